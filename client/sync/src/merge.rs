@@ -155,9 +155,10 @@ fn moved_with(side: &Tree, other: &Tree, synced: &BTreeMap<Id, Base>, id: Id) ->
     let went = |above: &Id| {
         let now = side.get(*above).map(|node| &node.place).filter(|place| !place.is_aside());
         let was = synced.get(above).and_then(|base| base.place.as_ref());
-        now.is_some() && was.is_some() && now != was && !other.contains(*above)
+        now.is_some() && was.is_some() && now != was
     };
-    side.above(id).any(|above| went(&above))
+    // What was deleted from a directory that is still there did not go with one further up.
+    side.above(id).take_while(|above| !other.contains(*above)).any(|above| went(&above))
 }
 
 impl Work<'_> {

@@ -132,11 +132,15 @@ impl<F: Forest> Gathered<'_, F> {
             Place { parent: *parent.unwrap_or(&place.parent), name: place.name.clone() }
         };
         for (side, tree) in [(Side::Local, &before.local), (Side::Remote, &before.remote)] {
-            for (id, _) in tree.iter().filter(|(_, node)| node.kind.is_directory()) {
+            for (id, node) in tree.iter().filter(|(_, node)| node.kind.is_directory()) {
                 let now = *named.get(&id).filter(|_| side == Side::Local).unwrap_or(&id);
                 // One that is not what the server has under its name takes with it what is in it.
                 let is_another = now != id && matches!(id, Id::Known(_));
-                if is_another || !merged.tree.contains(now) {
+                // So does one that comes back because it was moved there: once it is here, all else in it would look deleted.
+                let was_at = before.synced.get(&id).and_then(|base| base.place.as_ref());
+                let comes_back =
+                    !before.local.contains(id) && was_at.is_some_and(|place| *place != node.place);
+                if is_another || comes_back || !merged.tree.contains(now) {
                     self.all_in(side, id, &mut missing)?;
                 }
             }

@@ -2,7 +2,8 @@
 //! bytes `x`, `a=x*` one that may be run, `a>x` a link; before it stands the node's number, of the client's own from 100 on.
 
 use holdfast_client_sync::{
-    Base, Conflicts, Content, Id, Kind, Label, Merged, Node, Place, Step, Tree, Trees, merge, steps,
+    Base, Conflicts, Content, Id, Kind, Label, Merged, Node, Place, Step, Tree, Trees, merge, merge_part,
+    steps,
 };
 use holdfast_core::ids::NodeId;
 
@@ -368,4 +369,16 @@ fn what_a_killed_client_left_aside_is_found() {
 fn empty_directories_are_kept() {
     assert_eq!(merged("", "100 a/ 101 a/b/", "1 c/"), "a/ a/b/ c/");
     assert_eq!(merged("1 a/ 2 a/b/", "1 a/ 2 a/b/", "1 a/"), "a/");
+}
+
+#[test]
+fn what_was_deleted_by_itself_does_not_come_back_with_a_directory_further_up() {
+    assert_eq!(merged("1 a/ 2 b/ 3 b/f=x", "1 c/ 2 c/b/ 3 c/b/f=x", "2 b/"), "c/ c/b/");
+}
+
+#[test]
+fn a_directory_that_comes_back_brings_its_files_though_it_is_merged_alone() {
+    let now = trees("1 d/ 2 d/f=x", "", "1 e/ 2 e/f=x");
+    let part = merge_part(&now, [Id::Known(NodeId(1))], Conflicts::Copy, Label("L"), 1000);
+    assert_eq!(arrived(&part.expect("memory reads").merged), "e/ e/f=x");
 }

@@ -2,6 +2,8 @@
 //!
 //! `HOLDFAST_SYNC_CASES` says how many cases there are, and `HOLDFAST_SYNC_START` the first seed.
 
+mod reference;
+
 use holdfast_client_sync::{
     Base, Conflicts, Content, Id, Kind, Label, Merged, Node, Place, Step, Tree, TreeError, Trees, merge,
     merge_part, steps,
@@ -249,7 +251,7 @@ fn disagreed(trees: &Trees) -> Vec<Id> {
 }
 
 /// Merges trees some nodes at a time: all that is true of the merge in whole is true of this, too.
-fn check_parts(mut trees: Trees, conflicts: Conflicts, rng: &mut Rng) {
+fn check_parts(mut trees: Trees, conflicts: Conflicts, rng: &mut Rng) -> Tree {
     let untouched = |side: &Tree, id: Id| {
         let mut chain = std::iter::once(id).chain(side.above(id));
         chain.all(|id| side.get(id).map(|node| Base::from(node.clone())).as_ref() == trees.synced.get(&id))
@@ -302,6 +304,7 @@ fn check_parts(mut trees: Trees, conflicts: Conflicts, rng: &mut Rng) {
         assert!(!trees.remote.contains(id), "{id:?} was deleted");
     }
     assert_eq!(trees.local.len(), trees.remote.len(), "both sides are one");
+    trees.remote
 }
 
 #[test]
@@ -339,11 +342,31 @@ fn what_two_sides_do_to_one_tree_is_merged() {
         let trees = Trees { remote, local, synced: map_of(&base) };
         let kept = |trees: &Trees| contents(&merge(trees.clone(), Conflicts::Copy, LABEL, 1000).tree);
         assert_eq!(kept(&trees), kept(&swapped(&trees)), "whoever did what, the same is kept");
+        check_against_reference(&base, &trees, &mut rng);
         for conflicts in [Conflicts::Copy, Conflicts::LastWriter, Conflicts::Manual] {
             check(&trees, conflicts);
             check_parts(trees.clone(), conflicts, &mut rng);
         }
     });
+}
+
+/// The planner comes to what the reference model does: whoever did what, and in whichever order it is worked on.
+fn check_against_reference(base: &Tree, trees: &Trees, rng: &mut Rng) {
+    for trees in [trees.clone(), swapped(trees)] {
+        let whole = merge(trees.clone(), Conflicts::Copy, LABEL, 1000).tree;
+        let wanted = reference::merged(base, &trees.local, &trees.remote);
+        let by_parts = check_parts(trees.clone(), Conflicts::Copy, rng);
+        for (how, tree) in [("in whole", whole), ("part by part", by_parts)] {
+            if let Some(wanted) = &wanted {
+                let sides = || [base, &trees.local, &trees.remote].map(reference::shown);
+                assert_eq!(reference::shown(&tree), *wanted, "{how}: synced, local, remote: {:?}", sides());
+            }
+            for new in contents(&tree).difference(&contents(base)) {
+                let holders = tree.iter().filter(|(_, node)| content_of(node) == Some(*new));
+                assert_eq!(holders.count(), 1, "{how}: copies do not breed");
+            }
+        }
+    }
 }
 
 /// What each did is the other's doing.

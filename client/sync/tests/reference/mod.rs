@@ -1,0 +1,70 @@
+//! What two sides' changes of one tree come to, said as plainly as it can be and with nothing of the planner.
+//!
+//! Names may be taken twice here: what a conflicted copy is called is left out on both sides of the comparison.
+
+use holdfast_client_sync::{Id, Node, Tree};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Paths, with the byte that a file or link of these tests is made of.
+pub type Paths = BTreeSet<(String, Option<u8>)>;
+
+/// What one side has changed is taken over; where both have, the server's stands.
+fn three_way<T: PartialEq + Clone>(base: &T, here: &T, there: &T) -> T {
+    if there == base { here } else { there }.clone()
+}
+
+/// What both sides become under the strategy of conflicted copies; `None` where directories were moved into each other.
+pub fn merged(base: &Tree, local: &Tree, remote: &Tree) -> Option<Paths> {
+    let (mut nodes, mut kept) = (BTreeMap::new(), Vec::new());
+    for (side, other) in [(local, remote), (remote, local)] {
+        let is_changed = |id: Id| {
+            let both = base.get(id).zip(side.get(id));
+            both.is_none_or(|(was, is)| (&was.place, &was.kind) != (&is.place, &is.kind))
+        };
+        for (id, node) in side.iter().filter(|(id, _)| !other.contains(*id)) {
+            nodes.insert(id, node.clone());
+            // An edit or a move counts more than a deletion, and what a moved directory holds goes with it.
+            if is_changed(id) || side.above(id).take_while(|id| !other.contains(*id)).any(is_changed) {
+                kept.push(node.clone());
+            }
+        }
+    }
+    for (id, was) in base.iter() {
+        let (Some(here), Some(there)) = (local.get(id), remote.get(id)) else { continue };
+        let place = three_way(&was.place, &here.place, &there.place);
+        let node = Node { place, kind: three_way(&was.kind, &here.kind, &there.kind), executable: false };
+        if ![&was.kind, &node.kind].contains(&&here.kind) {
+            // Both have edited it: these are two files, each where its side has it.
+            kept.extend([here.clone(), there.clone()]);
+            continue;
+        }
+        kept.push(node.clone());
+        nodes.insert(id, node);
+    }
+    paths(&nodes, &kept)
+}
+
+/// A tree in the same form.
+pub fn shown(tree: &Tree) -> Paths {
+    let nodes: BTreeMap<Id, Node> = tree.iter().map(|(id, node)| (id, node.clone())).collect();
+    paths(&nodes, nodes.values()).expect("a tree has no cycles")
+}
+
+/// The paths of what is kept, and of the directories above.
+fn paths<'a>(nodes: &'a BTreeMap<Id, Node>, kept: impl IntoIterator<Item = &'a Node>) -> Option<Paths> {
+    let mut paths = Paths::new();
+    for node in kept {
+        let way = std::iter::successors(Some(node), |node| nodes.get(&node.place.parent));
+        let way: Vec<&Node> = way.take(nodes.len() + 1).collect();
+        if way.len() > nodes.len() {
+            return None;
+        }
+        let mut path = String::new();
+        for node in way.into_iter().rev() {
+            // The names of these tests are told apart by their first letters.
+            path.extend(['/', char::from(node.place.name[0])]);
+            paths.insert((path.clone(), node.kind.content().map(|content| content.0[0])));
+        }
+    }
+    Some(paths)
+}
