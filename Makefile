@@ -2,7 +2,7 @@
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help run build everything test bench lint sim torment chaos setup setup-test
+.PHONY: help run build everything test bench lint sim torment scale chaos setup setup-test
 
 # RocksDB is built once for a machine and linked by every later build.
 ROCKSDB = ROCKSDB_LIB_DIR="$$(deploy/rocksdb.sh)" && export ROCKSDB_LIB_DIR ROCKSDB_STATIC=1
@@ -39,6 +39,9 @@ sim: setup ## Runs the simulator: make sim SEEDS=1000 START=0 CASES=1000000
 
 torment: everything ## Kills devices and their server among people at work: make torment SEEDS=50 START=1
 	@HOLDFAST_TORMENT_SEEDS=$(or $(SEEDS),50) HOLDFAST_TORMENT_START=$(or $(START),1) bash -c '$(CARGO) test --release --locked --workspace --test sync_torment -- --nocapture'
+
+scale: everything ## Syncs very many files, and directories, in one directory: make scale COUNT=1000000
+	@HOLDFAST_SCALE=$(or $(COUNT),1000000) bash -c '$(CARGO) test --release --locked --workspace --test sync_scale -- --nocapture --test-threads 1'
 
 chaos: everything ## Torments a cluster in network namespaces: make chaos SECONDS=600 SEED=1, PREVIOUS=COMMIT for an upgrade among the faults
 	@target/release/holdfast-chaos --seconds $(or $(SECONDS),300) --seed $(or $(SEED),1) \

@@ -13,6 +13,7 @@ import os
 import random
 import re
 import shutil
+import sqlite3
 import statistics
 import subprocess
 import tempfile
@@ -62,6 +63,9 @@ class Device:
     def cpu(self):
         fields = Path(f"/proc/{self.daemon.pid}/stat").read_text().rsplit(")", 1)[1].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+    def read_mib(self):
+        return int(re.search(r"rchar: (\d+)", Path(f"/proc/{self.daemon.pid}/io").read_text())[1]) / (1 << 20)
 
     def memory_mib(self):
         return int(re.search(r"VmHWM:\s+(\d+)", Path(f"/proc/{self.daemon.pid}/status").read_text())[1]) / 1024
@@ -146,11 +150,9 @@ def measure(world, address, s3, args, devices):
         directory = source / f"{number // 1000}"
         directory.mkdir(exist_ok=True)
         (directory / f"{number}").write_bytes(chance.randbytes(4096))
-    local = other = float("nan")
+    other = float("nan")
     if not args.alone:
-        begun = time.perf_counter()
-        subprocess.run(["rsync", "-a", f"{source}/", world / "rsync"], check=True)
-        local = args.files / (time.perf_counter() - begun)
+        by_local_copies(source, f"{args.files} files of 4 KiB", args.files, "files/s")
         other = args.files / by_rclone(s3, source, ":s3:plain-small")
     one.stop()
     source.rename(one.root / "small")
@@ -158,7 +160,7 @@ def measure(world, address, s3, args, devices):
     one.start()
     one.wait()
     up = time.perf_counter() - begun
-    say(f"{args.files} files of 4 KiB up", f"{args.files / up:.0f} files/s", f"1000 (rsync -a: {local:.0f}, rclone to S3: {other:.0f})")
+    say(f"{args.files} files of 4 KiB up", f"{args.files / up:.0f} files/s", f"1000 (rclone to S3: {other:.0f})")
     begun = time.perf_counter()
     two.start()
     two.wait()
@@ -166,10 +168,10 @@ def measure(world, address, s3, args, devices):
     if not args.alone:
         other = args.files / by_rclone(s3, ":s3:plain-small", world / "rclone")
     say(f"{args.files} files of 4 KiB down", f"{down:.0f} files/s", f"1000 (rclone from S3: {other:.0f})")
-    begun = time.perf_counter()
+    sent, begun = one.sent(), time.perf_counter()
     (one.root / "small").rename(one.root / "renamed")
     until(lambda: (two.root / "renamed").exists())
-    say(f"a folder of {args.files} files renamed", f"{time.perf_counter() - begun:.2f} s", "2 s")
+    say(f"a folder of {args.files} files renamed", f"{time.perf_counter() - begun:.2f} s, {one.sent() - sent} bytes", "2 s, no data")
     before = one.cpu()
     for number in range(20):
         (one.root / "renamed/0/0").write_text(f"save {number}")
@@ -180,10 +182,8 @@ def measure(world, address, s3, args, devices):
     one.stop()
     one.start()
     one.wait()
-    begun, sent = time.perf_counter(), one.sent()
-    one.wait()
-    took = time.perf_counter() - begun
-    say("a second run over the same tree", f"{(one.sent() - sent) / 1024:.1f} KiB in {took:.2f} s", "sends nothing, reads no file")
+    spent = f"{one.sent()} bytes sent, {one.read_mib():.0f} MiB read"
+    say("a second run over the same tree", spent, f"no data; its database, not {args.files / 256:.0f} MiB of files")
 
 
 def noise(path, mib, seed):
@@ -194,6 +194,18 @@ def noise(path, mib, seed):
     # What is measured next does not pay for it.
     os.sync()
     return path
+
+
+def by_local_copies(source, what, amount, unit):
+    """Says how fast cp and rsync copy a directory on this disk, until the copy is durable."""
+    copy = source.with_name("copy")
+    for program in ("cp", "rsync"):
+        os.sync()
+        begun = time.perf_counter()
+        subprocess.run([program, "-a", f"{source}/", copy], check=True)
+        os.sync()
+        say(f"{what}, {program} -a", f"{amount / (time.perf_counter() - begun):.0f} {unit}", "-")
+        shutil.rmtree(copy)
 
 
 def by_rclone(s3, source, to):
@@ -222,10 +234,7 @@ def measure_large(world, address, s3, args, devices):
     # What the server has already is not stored again: each is another file. None is kept for longer than it is needed.
     (world / "alone").mkdir()
     source = noise(world / "alone/source", mib, 2)
-    begun = time.perf_counter()
-    shutil.copyfile(source, world / "copy")
-    say(f"{mib} MiB, cp", f"{mib / (time.perf_counter() - begun):.0f} MiB/s", "-")
-    (world / "copy").unlink()
+    by_local_copies(world / "alone", f"{mib} MiB", mib, "MiB/s")
     # One PUT takes 5 GiB.
     plain = noise(world / "plain", min(mib, 4096), 3)
     by_s3(s3, plain, "plain", "-X", "PUT")
@@ -247,10 +256,24 @@ def measure_large(world, address, s3, args, devices):
     down = mib / (time.perf_counter() - begun)
     say("the same down", f"{down:.0f} MiB/s", f"half of what S3 GET reaches: {get / 2:.0f}")
 
+    two.stop()
+    shutil.rmtree(two.root)
+    # What an edit costs is measured with 1 GiB.
+    mib = min(mib, 1024)
+    os.truncate(large, mib << 20)
+
+    def sql(path, *statements):
+        database = sqlite3.connect(path)
+        database.executescript(";".join(statements))
+        database.close()
+
+    numbers = f"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {mib * 256})"
+    sql(world / "rows.db", "CREATE TABLE rows (data)", f"{numbers} INSERT INTO rows SELECT randomblob(4000) FROM n")
+    (world / "rows.db").rename(one.root / "rows.db")
+    one.wait()
+
     def page():
-        with open(large, "r+b") as file:
-            file.seek(large.stat().st_size // 2 // 4096 * 4096)
-            file.write(random.Random(4).randbytes(4096))
+        sql(one.root / "rows.db", f"UPDATE rows SET data = randomblob(4000) WHERE rowid = {mib * 128}")
 
     def insert():
         with open(large, "rb") as old, open(world / "inserted", "wb") as new:
@@ -258,9 +281,8 @@ def measure_large(world, address, s3, args, devices):
             shutil.copyfileobj(old, new, 1 << 20)
         (world / "inserted").rename(large)
 
-    say(f"a page of 4 KiB changed in {mib} MiB", one.cost(page), "64 KiB")
-    say("1 byte inserted at its front", one.cost(insert), "two chunks (2048 KiB)")
-    two.stop()
+    say(f"a page of 4 KiB changed in {mib} MiB of SQLite", one.cost(page), "64 KiB")
+    say(f"1 byte inserted at the front of {mib} MiB", one.cost(insert), "two chunks (2048 KiB)")
     # In turns, for what a machine does in a minute differs by more than the two.
     mib, rounds, up, down = min(mib, 512), 4, {"quic": 0, "tcp": 0}, {"quic": 0, "tcp": 0}
     for transport in up:

@@ -28,6 +28,9 @@ pub const BLOCK_BYTES: usize = 32 << 10;
 /// Chunks that one manifest segment names. A segment is then under 48 KiB, and the work to release it is bounded.
 pub const SEGMENT_CHUNKS_MAX: usize = 1024;
 
+/// Segments that a device asks about at once: each of their chunks is looked up.
+pub const SEGMENTS_ASKED_MAX: usize = 64;
+
 /// One raft entry's commands. raft-rs sends entries whole, so that one must not hold up a heartbeat.
 pub const RAFT_ENTRY_BYTES_MAX: usize = 1 << 20;
 

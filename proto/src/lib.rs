@@ -39,6 +39,14 @@ impl From<Result<reply::Result, Failure>> for Reply {
     }
 }
 
+impl sync::Put {
+    /// Bytes of the file, where it is not told as runs.
+    pub fn bytes(&self) -> u64 {
+        let chunks = self.chunks.iter().map(|chunk| u64::from(chunk.bytes));
+        chunks.chain(self.segments.iter().map(|segment| segment.bytes)).fold(0, u64::saturating_add)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

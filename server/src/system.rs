@@ -148,8 +148,7 @@ pub fn resume_collection(data: &Path) -> Result<(), SystemError> {
 pub async fn run(config: Config) -> Result<(), SystemError> {
     let _lock = lock(&config.data)?;
     // Ports are taken before anything is made: a clash changes nothing.
-    let s3 = TcpListener::bind(config.s3)
-        .await
+    let s3 = holdfast_gateway_server::listen(config.s3)
         .map_err(io_at(format!("listening on {} (another address: --s3, or s3 in the file)", config.s3)))?;
     let metrics_listener = TcpListener::bind(config.metrics).await.map_err(io_at(format!(
         "listening on {} (another address: --metrics, or metrics in the file)",

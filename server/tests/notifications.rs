@@ -385,3 +385,24 @@ fn what_is_in_a_renamed_directory_has_other_keys() {
     }
     assert!(!events.iter().any(|(_, key)| key.ends_with("gone") || key == "else"), "{events:?}");
 }
+
+#[test]
+fn an_event_says_which_request_made_an_object_though_that_is_gone() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (_server, hook, client) = told(dir.path(), &[]);
+    let all = "<Event>s3:ObjectCreated:*</Event><Event>s3:ObjectRemoved:*</Event>";
+    assert_eq!(configure(&client, "news", "hook", all), 200);
+    hook.refuses.store(2, Ordering::SeqCst);
+    let answer = client.request("PUT", "/news/brief", &[], b"x");
+    client.delete("/news/brief");
+    eventually("both events came", || hook.events().len() >= 2);
+    let taken = hook.taken.lock().expect("a lock");
+    let [made, removed] = [0, 1].map(|at| &taken[at].1["Records"][0]);
+    assert_eq!(made["requestParameters"]["sourceIPAddress"], "127.0.0.1");
+    assert_eq!(made["userIdentity"], made["s3"]["bucket"]["ownerIdentity"]);
+    assert_eq!(removed["requestParameters"]["sourceIPAddress"], "0.0.0.0");
+    for name in ["x-amz-request-id", "x-amz-id-2"] {
+        assert_eq!(made["responseElements"][name], answer.headers[name]);
+        assert_eq!(removed["responseElements"][name], "");
+    }
+}

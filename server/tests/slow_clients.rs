@@ -171,22 +171,60 @@ fn answers_that_nobody_takes_keep_no_others_from_theirs() {
     }
 }
 
+#[tokio::test]
+async fn answers_that_nobody_takes_are_not_without_number() {
+    let (_dir, server, _client) = open_with_objects();
+    let mut connections = JoinSet::new();
+    let mut connect = async |from: u8| {
+        let stream = connect_from(from, &server).await;
+        let shaken = h2::client::Builder::new().initial_window_size(1).handshake::<_, bytes::Bytes>(stream);
+        let (sender, connection) = shaken.await.expect("HTTP/2");
+        connections.spawn(connection);
+        sender
+    };
+    let ask = async |sender: &h2::client::SendRequest<bytes::Bytes>| {
+        let request = hyper::Request::get(format!("http://{}/open/large", server.s3));
+        let request = request.header("range", "bytes=0-99").body(()).expect("a request");
+        let mut sender = sender.clone().ready().await.expect("a place");
+        sender.send_request(request, true).expect("it is sent").0.await.expect("an answer")
+    };
+    let mut untaken = Vec::new();
+    for _ in 0..32 {
+        let sender = connect(1).await;
+        untaken.extend(join_all((0..100).map(|_| ask(&sender))).await);
+    }
+    assert_eq!(untaken.iter().filter(|answer| answer.status() == 206).count(), 3072);
+    let last = untaken.last().expect("there are some");
+    assert!(last.status() == 503 && last.headers().contains_key("retry-after"));
+    assert_eq!(ask(&connect(2).await).await.status(), 206, "another address has its own");
+    let sender = connect(1).await;
+    let ended = tokio::time::timeout(common::SOON, connections.join_next()).await;
+    assert!(ended.is_ok(), "a connection ends that is in the way");
+    let again = async { while ask(&sender).await.status() != 206 {} };
+    tokio::time::timeout(common::SOON, again).await.expect("its places are free");
+}
+
+/// A connection from one of this host's addresses.
+async fn connect_from(host: u8, server: &Server) -> tokio::net::TcpStream {
+    let socket = tokio::net::TcpSocket::new_v4().expect("a socket");
+    socket.bind(([127, 0, 0, host], 0).into()).expect("an address of this host");
+    socket.connect(server.s3.parse().expect("an address")).await.expect("it listens")
+}
+
 /// Requests that do not end, from as many addresses as it takes; `None` where the system lets nobody have so many files open.
-fn hold(server: &Server, count: u16) -> Option<Vec<tokio::net::TcpStream>> {
+fn hold(server: &Server, count: u16) -> Option<Vec<TcpStream>> {
     let mut files = getrlimit(Resource::Nofile);
     files.current = files.maximum;
     let enough = files.maximum.is_none_or(|files| files > 2 * u64::from(count));
     (enough && setrlimit(Resource::Nofile, files).is_ok()).then_some(())?;
-    let to = server.s3.parse().expect("an address");
+    let to = &server.s3;
     let kind = "application/x-www-form-urlencoded";
     let request =
         format!("POST / HTTP/1.1\r\nhost: {to}\r\ncontent-type: {kind}\r\ncontent-length: 100\r\n\r\nx");
     let one = async |n: u16| {
-        let socket = tokio::net::TcpSocket::new_v4().expect("a socket");
-        socket.bind(([127, 0, 0, 1 + (n / 1000) as u8], 0).into()).expect("an address of this host");
-        let mut stream = socket.connect(to).await.expect("it listens");
+        let mut stream = connect_from(1 + (n / 1000) as u8, server).await;
         tokio::io::AsyncWriteExt::write_all(&mut stream, request.as_bytes()).await.expect("it is open");
-        stream
+        stream.into_std().expect("a socket")
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build().expect("a runtime");
     Some(runtime.block_on(async {
@@ -202,15 +240,12 @@ fn hold(server: &Server, count: u16) -> Option<Vec<tokio::net::TcpStream>> {
 fn past_its_limits_the_server_asks_clients_to_come_again() {
     let (_dir, server, _client) = open();
     let Some(held) = possible("many open files", hold(&server, 4000)) else { return };
-    common::eventually("one more is asked to come again", || {
-        let mut stream = TcpStream::connect(&server.s3).expect("it listens");
-        stream
-            .write_all(format!("GET /open HTTP/1.1\r\nhost: {}\r\n\r\n", server.s3).as_bytes())
-            .expect("it is open");
+    // No further request asks: it would have a place for a moment, which is free for ever after the others were refused.
+    let is_refused = |stream: &TcpStream| {
         let mut answer = [0; 2048];
-        let read = stream.read(&mut answer).expect("an answer");
+        let read = stream.peek(&mut answer).unwrap_or_default();
         let answer = String::from_utf8_lossy(&answer[..read]).to_ascii_lowercase();
         answer.starts_with("http/1.1 503") && answer.contains("retry-after: 1")
-    });
-    drop(held);
+    };
+    common::eventually("some are asked to come again", || held.iter().any(is_refused));
 }

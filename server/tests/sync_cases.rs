@@ -130,6 +130,33 @@ fn times_may_be_odd() {
 }
 
 #[test]
+fn a_time_that_changes_alone_travels_and_makes_no_version() {
+    let world = World::new();
+    let [a, mut b] = world.devices(["laptop", "desk"]);
+    let day = |number: u64| SystemTime::UNIX_EPOCH + Duration::from_secs(number * 86_400);
+    let time = |device: &Device, name| fs::metadata(device.root.join(name)).and_then(|it| it.modified()).ok();
+    let names = ["touched", "both", "marked"];
+    names.iter().for_each(|name| a.write(name, name));
+    agree(&[&a, &b]);
+    stamp(&b.root.join("touched"), day(30_000));
+    common::eventually("it is noticed", || time(&a, "touched") == Some(day(30_000)));
+    b.wait();
+    b.kill();
+    stamp(&a.root.join("both"), day(2));
+    stamp(&b.root.join("both"), day(3));
+    stamp(&a.root.join("marked"), day(4));
+    fs::set_permissions(b.root.join("marked"), PermissionsExt::from_mode(0o755)).expect("it is ours");
+    a.wait();
+    b.start();
+    agree(&[&a, &b]);
+    assert_eq!(a.tree(), ["both=both", "marked=marked*", "touched=touched"]);
+    for (name, number) in names.into_iter().zip([30_000, 2, 4]) {
+        assert_eq!([time(&a, name), time(&b, name)], [Some(day(number)); 2], "{name}");
+        assert_eq!(a.run(&["versions", &format!("docs/{name}")]).lines().count(), 1);
+    }
+}
+
+#[test]
 fn what_was_moved_and_looks_as_before_may_hold_something_else() {
     let world = World::new();
     let [mut a, b] = world.devices(["laptop", "desk"]);
@@ -422,7 +449,7 @@ fn every_case_has_a_test_or_a_reason() {
         }
     }
     let table = fs::read_to_string(root.join("server/tests/sync_cases.md")).expect("the table");
-    let (mut keys, mut gaps) = (BTreeSet::new(), Vec::new());
+    let mut keys = BTreeSet::new();
     for line in table
         .lines()
         .filter(|line| line.starts_with("| ") && !line.starts_with("| Case") && !line.starts_with("| ---"))
@@ -432,11 +459,7 @@ fn every_case_has_a_test_or_a_reason() {
         assert!(keys.insert((*case).to_owned()), "{case} stands there twice");
         let named: Vec<&str> = tests.split('`').skip(1).step_by(2).collect();
         named.iter().for_each(|name| assert!(names.contains(*name), "{case}: there is no test {name}"));
-        let reason = tests.strip_prefix("none: ").is_some_and(|reason| reason.len() > 10);
-        assert!(!named.is_empty() || reason, "{case} has no test, and no reason why");
-        if named.is_empty() {
-            gaps.push(*case);
-        }
+        assert!(!named.is_empty(), "{case} has no test");
     }
     let invariants = (1..=17)
         .map(|n| format!("S{n}"))
@@ -446,18 +469,25 @@ fn every_case_has_a_test_or_a_reason() {
         let has = |key: &String| key.split(' ').next() == Some(&invariant);
         assert!(keys.iter().any(has), "{invariant} is missing");
     }
-    // None comes to them unseen.
-    assert_eq!(gaps, GAPS, "cases without a test");
+    for (kind, count) in HARD_CASES {
+        let rows = keys.iter().filter(|key| key.split(':').next() == Some(kind));
+        assert_eq!(rows.count(), count, "hard cases of {kind}");
+    }
 }
 
-/// Cases without a test.
-const GAPS: [&str; 8] = [
-    "F1 work per save",
-    "F2 memory",
-    "F4 many files in one directory",
-    "Types: bundles",
-    "Types: resource forks and alternate streams",
-    "Editors: files that nobody else may open",
-    "Scale: a million files, and a hundred thousand in one directory",
-    "Scale: a million directories",
+/// How many there are of each kind: none leaves the table unseen.
+const HARD_CASES: [(&str, usize); 13] = [
+    ("Moves", 16),
+    ("Types", 9),
+    ("Identity", 6),
+    ("Time", 6),
+    ("Editors", 14),
+    ("Names", 13),
+    ("Filesystem", 15),
+    ("Scale", 6),
+    ("Process", 13),
+    ("Delete", 6),
+    ("Ignore", 5),
+    ("Sharing", 11),
+    ("Net", 9),
 ];

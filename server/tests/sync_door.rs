@@ -4,22 +4,18 @@ mod common;
 
 use common::{
     devices::PASSWORD,
-    door::{Door, PATIENCE, begin, call, pair, sign_in},
+    door::{Door, PATIENCE, begin, call, code, commit, pair, send, sign_in},
 };
 use futures::FutureExt;
 use holdfast_client_link::{Connection, LinkError, Transport};
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{
-    Call, Changes, Chunk, ChunkRef, Commit, CommitChunks, EmptyTrash, Fetch, Have, ListDevices,
+    Call, Changes, Chunk, ChunkRef, Commit, CommitChunks, EmptyTrash, Fetch, Have, KeepSegments, ListDevices,
     ListDirectory, ListNames, ListSpaces, ListTrash, ListVersions, MakeCode, MakeDirectory, MakeSpace, Move,
     NameChange, NamedVersion, Pair, Piece, Put, Range, ReadChanges, ReadManifest, ReadSignatures, Restore,
-    RevokeDevice, Run, ShareFolder, SignIn, Upload, VersionOf, call::Call as Asked, failure::Code,
+    RevokeDevice, Run, ShareFolder, SignIn, Stage, Upload, VersionOf, call::Call as Asked, failure::Code,
     name_change::Change, reply::Reply,
 };
-
-async fn code(connection: &Connection, asked: Asked) -> Option<Code> {
-    call(connection, asked).await.expect_err("it is refused").code()
-}
 
 fn all_calls(space: &str) -> Vec<Asked> {
     let (space, path, of) = (space.to_owned(), b"file".to_vec(), VersionOf { node: 1, version: 1 });
@@ -34,6 +30,8 @@ fn all_calls(space: &str) -> Vec<Asked> {
             ..ReadChanges::default()
         }),
         Asked::Have(Have { space: space.clone(), ..Have::default() }),
+        Asked::Stage(Stage { space: space.clone(), chunks: Vec::new() }),
+        Asked::KeepSegments(KeepSegments { space: space.clone(), ..KeepSegments::default() }),
         Asked::Upload(Upload { space: space.clone(), ..Upload::default() }),
         Asked::Commit(Commit {
             space: space.clone(),
@@ -47,31 +45,6 @@ fn all_calls(space: &str) -> Vec<Asked> {
         Asked::EmptyTrash(EmptyTrash { space: space.clone(), after: Vec::new() }),
         Asked::ListTrash(ListTrash { space, after: Vec::new() }),
     ]
-}
-
-async fn send(
-    connection: &Connection,
-    space: &str,
-    chunks: &[(&[u8], &[u8])],
-) -> Result<Option<Reply>, LinkError> {
-    let mut stream =
-        begin(connection, Asked::Upload(Upload { space: space.into(), ..Upload::default() })).await;
-    for (id, data) in chunks {
-        stream
-            .send(&Chunk { id: id.to_vec(), data: data.to_vec().into(), base: None })
-            .await
-            .expect("it is sent");
-    }
-    stream.finish().await.expect("it is sent");
-    stream.reply(PATIENCE).await
-}
-
-fn commit(space: &str, change: Change) -> Asked {
-    Asked::Commit(Commit {
-        space: space.into(),
-        changes: vec![NameChange { change: Some(change), within: None }],
-        more: false,
-    })
 }
 
 fn put(path: &[u8], data: &[u8]) -> Change {
@@ -140,7 +113,7 @@ async fn a_hash_is_no_key_to_anybodys_bytes() {
     let stored = door.server.metric("holdfast_pack_stored_bytes_total");
     // Bob knows the hash, and even the version's numbers.
     let of = VersionOf { node: done.outcomes[0].node, version: done.outcomes[0].version.expect("a file") };
-    let named = NamedVersion { path: b"secret".to_vec(), of: Some(of) };
+    let named = NamedVersion { path: b"secret".to_vec(), of: Some(of), near: None };
     let have = Have {
         space: "bobs".into(),
         chunks: vec![id.as_bytes().to_vec()],
@@ -308,7 +281,7 @@ async fn what_may_not_be_read_is_not_moved_to_where_it_may() {
     // What is in it he may move one by one, as far as he may.
     assert_eq!(code(&bob, commit("docs", directory)).await, Some(Code::Invalid));
     // Nor is its content told by its hash.
-    let named = |path: &[u8]| vec![NamedVersion { path: path.to_vec(), of: Some(nodes[0]) }];
+    let named = |path: &[u8]| vec![NamedVersion { path: path.to_vec(), of: Some(nodes[0]), near: None }];
     assert!(!known(&bob, "docs", id, named(b"secret")).await);
     assert!(!known(&bob, "docs", id, named(b"open/file")).await, "it is another file's");
     assert_eq!(code(&bob, commit("docs", put(b"stolen", data))).await, Some(Code::ChunksGone));

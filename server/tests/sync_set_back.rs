@@ -191,11 +191,11 @@ fn a_file_that_is_too_large_is_listed_and_keeps_no_other() {
     let world = World::new();
     let [a, b] = world.devices(["laptop", "desk"]);
     let huge = fs::File::create(a.root.join("huge")).expect("it is made");
-    huge.set_len(241 << 30).expect("it has holes");
+    huge.set_len((5 << 40) + 1).expect("it has holes");
     a.write("small", "x");
     let refused = a.refused(&["sync", "wait", "--timeout", "60"]);
     assert!(refused.contains("1 file is not synced"), "{refused}");
-    assert!(a.run(&["sync", "status"]).contains("huge: it is larger than the 240 GiB"));
+    assert!(a.run(&["sync", "status"]).contains("huge: it is larger than the 5 TiB"));
     b.wait();
     assert_eq!(b.tree(), ["small=x"]);
 }

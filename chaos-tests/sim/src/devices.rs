@@ -17,14 +17,16 @@ use cluster::{Cluster, Door};
 use files::{Body, Files, Killed};
 use futures::{FutureExt, future::LocalBoxFuture, task::noop_waker};
 use holdfast_client_engine::{
-    Dirty, Engine, Pace, Passed, Root,
+    Dirty, Engine, Keep, Pace, Passed, Root,
     disk::{Disk, INTERNAL},
     error::{Error, Result},
+    state::shown,
     strategy,
     system::Names,
 };
 use people::{People, Story};
 use std::{
+    collections::BTreeSet,
     panic::{AssertUnwindSafe, catch_unwind, resume_unwind},
     path::PathBuf,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -37,6 +39,9 @@ const DEVICES: [&str; 3] = ["laptop", "desk", "phone"];
 const EVENTS: u64 = 4000;
 const ROUNDS_MAX: usize = 60;
 const TURNS_MAX: usize = 20_000;
+
+/// How far clocks are set back.
+const SET_BACK_NS: i64 = 7_777_777_777_777;
 
 const MARK: &str = "mark";
 
@@ -161,6 +166,14 @@ impl Device {
         }
     }
 
+    /// Decides about the conflicts that wait for that.
+    fn keep_both(&mut self) {
+        let Some(engine) = &mut self.engine else { return };
+        for path in engine.conflicts().expect("the database") {
+            engine.resolve(&names(&path), Keep::Both).expect("nobody else is at work");
+        }
+    }
+
     fn kill(&mut self) {
         // Whatever it drops must not stop at the same fuse.
         self.files.state().weather.fuse = None;
@@ -240,7 +253,16 @@ impl World {
         let tick_ns = [4_000_000, 1, 1_000_000_000, 2_000_000_000][rng.below(4) as usize];
         let knows_births = rng.below(4) > 0;
         // Some do little at a time.
-        let some = Pace { window: 4, deletions: 1, pass_ns: 0, slice_ns: 0, large_bytes: 2, slow_bytes: 3 };
+        let staged_bytes = if seed.is_multiple_of(4) { u64::MAX } else { 4 };
+        let some = Pace {
+            window: 4,
+            deletions: 1,
+            pass_ns: 0,
+            slice_ns: 0,
+            large_bytes: 2,
+            slow_bytes: 3,
+            staged_bytes,
+        };
         let pace = if seed.is_multiple_of(2) { some } else { Pace::default() };
         let mut devices = Vec::new();
         for name in DEVICES {
@@ -364,6 +386,8 @@ impl World {
                 self.devices[at].files.state().weather.room = room;
                 self.report.full += usize::from(room.is_some());
             }
+            // By more than a run lasts: a change at the very time of an earlier one is beyond any engine.
+            31 if self.rng.chance(20) => self.devices[at].files.state().sleep(-SET_BACK_NS),
             22..=25 => self.devices[at].is_up = true,
             26..=30 => self.deliver(at),
             _ if self.devices[at].is_up => self.turn(at),
@@ -415,6 +439,7 @@ impl World {
                 Turn::Passed(Ok(passed)) => {
                     let quiet = device.engine.as_ref().is_some_and(|engine| engine.dirty == Dirty::Nothing);
                     if asked && quiet && passed == Passed::Done {
+                        device.keep_both();
                         return true;
                     }
                     if !asked {
@@ -441,6 +466,13 @@ impl World {
                 let more: Vec<_> = tree.iter().filter(|line| !server.contains(line)).collect();
                 self.violate(format!("{name} lacks {lacks:?} and has {more:?}"));
             }
+            let times = self.cluster().times();
+            for (path, there) in times {
+                let here = self.devices[at].files.state().modified_ns(&names(&path)).unwrap_or(there);
+                if here != there {
+                    self.violate(format!("{name} has {path} of {here}, and the server of {there}"));
+                }
+            }
             let problems =
                 self.devices[at].engine.as_ref().map(|engine| engine.problems().expect("the database"));
             match problems {
@@ -465,17 +497,36 @@ impl World {
         if let Some((bytes, node)) = again {
             self.violate(format!("{node:?} has {} again", String::from_utf8_lossy(&bytes)));
         }
-        let mut found = self.cluster().contents.clone();
-        for device in &self.devices {
-            for (_, body) in device.files.state().below(&[]) {
-                if let Body::File(bytes) = body {
-                    found.insert(bytes);
-                }
-            }
+        self.check_owed();
+    }
+
+    /// All files on all disks, also those that engines keep for themselves.
+    fn files(&self) -> Vec<(Names, Vec<u8>)> {
+        let all = self.devices.iter().flat_map(|device| device.files.state().below(&[]));
+        all.filter_map(|(names, body)| if let Body::File(bytes) = body { Some((names, bytes)) } else { None })
+            .collect()
+    }
+
+    /// Every content that nobody took away is somewhere.
+    fn check_owed(&mut self) {
+        let mut owed: BTreeSet<_> =
+            self.people().owed.difference(&self.cluster().contents).cloned().collect();
+        for (_, bytes) in self.files() {
+            owed.remove(&bytes);
         }
-        let owed = self.people().owed.clone();
-        if let Some(lost) = owed.difference(&found).next() {
+        if let Some(lost) = owed.first() {
             self.violate(format!("lost: {}", String::from_utf8_lossy(lost)));
+        }
+    }
+
+    /// What must be so at every instant: nothing is lost, and people see whole contents alone.
+    fn check_safety(&mut self) {
+        self.check_owed();
+        // A power cut leaves empty what people did not sync.
+        let is_good = |bytes: &[u8]| people::is_whole(bytes) || self.powerless && bytes.is_empty();
+        let torn = self.files().into_iter().find(|(names, bytes)| names[0] != INTERNAL && !is_good(bytes));
+        if let Some((names, bytes)) = torn {
+            self.violate(format!("{} holds {bytes:?}", shown(&names)));
         }
     }
 
@@ -494,7 +545,11 @@ impl World {
 
 /// Runs one seed.
 pub fn run(seed: u64, planted: Planted) -> Report {
-    let conflicts = if seed.is_multiple_of(4) { "last-writer" } else { "copy" };
+    let conflicts = match seed {
+        _ if seed.is_multiple_of(4) => "last-writer",
+        _ if seed.is_multiple_of(5) => "manual",
+        _ => "copy",
+    };
     let mut world = World::new(seed, conflicts);
     world.cluster().planted = planted;
     for device in &world.devices {
@@ -510,7 +565,11 @@ pub fn run(seed: u64, planted: Planted) -> Report {
         let visits = if stormy { 2 + world.rng.below(20) } else { 0 };
         world.devices.iter().for_each(|device| device.files.state().weather.visits = visits);
         for _ in 0..EVENTS / 3 {
+            let before = world.moved();
             world.event();
+            if world.moved() != before {
+                world.check_safety();
+            }
             if world.report.violation.is_some() {
                 return world.report();
             }

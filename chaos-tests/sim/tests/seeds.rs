@@ -127,6 +127,7 @@ fn what_is_seen_of_a_file_can_be_explained() {
 fn names_that_a_disk_does_not_tell_apart_are_not_mixed_up() {
     for seed in seeds(50) {
         let report = devices::letters::run(seed);
+        assert_eq!(report, devices::letters::run(seed), "seed {seed} is not deterministic");
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
     }
 }
@@ -135,6 +136,7 @@ fn names_that_a_disk_does_not_tell_apart_are_not_mixed_up() {
 fn slow_saves_keep_a_files_history() {
     for seed in seeds(50) {
         let report = devices::saves::run(seed);
+        assert_eq!(report, devices::saves::run(seed), "seed {seed} is not deterministic");
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
     }
 }

@@ -5,17 +5,17 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use holdfast_client_engine::{
     error::{Error, Result, plain},
-    server::{Life, Listed, Receiving, Sending, Server},
+    server::{Life, Listed, Receiving, Sending, Server, reference},
 };
-use holdfast_client_link::{Connection, Fingerprint, LinkError, PATIENCE, Stream, Transport};
+use holdfast_client_link::{Connection, Fingerprint, LinkError, PATIENCE, Stream, Transport, failure};
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{
-    Call, Changes, Chunk, ChunkRef, Commit, CommitChunks, Device, Emptied, EmptyTrash, Fetch, Have, Link,
-    ListDevices, ListDirectory, ListLinks, ListNames, ListShares, ListSpaces, ListTrash, ListVersions,
-    MadeLink, MakeCode, MakeLink, MakeSpace, Manifest, NameChange, NameVersion, NamedVersion, Names, Outcome,
-    Pair, Paired, PairingCode, Piece, Range, ReadChanges, ReadManifest, ReadSignatures, RemoveLink,
-    RemoveSpace, Restore, RestoreTo, Restored, RevokeDevice, Share, ShareFolder, SignIn, Spaces, Trash,
-    Upload, Version, VersionOf, call::Call as Asked, failure::Code, name_change, reply::Reply,
+    Call, Changes, Chunk, ChunkRef, Commit, CommitChunks, Device, Emptied, EmptyTrash, Fetch, Have,
+    KeepSegments, Link, ListDevices, ListDirectory, ListLinks, ListNames, ListShares, ListSpaces, ListTrash,
+    ListVersions, MadeLink, MakeCode, MakeLink, MakeSpace, Manifest, NameChange, NameVersion, NamedVersion,
+    Names, Outcome, Pair, Paired, PairingCode, Piece, Range, ReadChanges, ReadManifest, ReadSignatures,
+    RemoveLink, RemoveSpace, Restore, RestoreTo, Restored, RevokeDevice, Share, ShareFolder, SignIn, Spaces,
+    Stage, Trash, Upload, Version, VersionOf, call::Call as Asked, failure::Code, name_change, reply::Reply,
 };
 use std::{
     sync::Arc,
@@ -28,6 +28,9 @@ const PAGE: u32 = 1000;
 
 /// How long it may take to bring a version back.
 const RESTORING: Duration = Duration::from_secs(1800);
+
+/// How much longer a commit may take for each segment that it names.
+const READING_SEGMENT: Duration = Duration::from_millis(20);
 
 /// Chunks in one question.
 const ASKED: usize = 4096;
@@ -391,8 +394,34 @@ impl Server for Api {
         Ok(Box::new(Upward { api: self, space: space.to_owned(), left: bytes, long, part, before: None }))
     }
 
+    async fn keep_segments(&self, asked: KeepSegments) -> Result<Vec<bool>> {
+        let count = asked.segments.len();
+        match self.call(Asked::KeepSegments(asked)).await {
+            Ok(Reply::Had(had)) if had.known.len() == count => Ok(had.known),
+            Ok(_) => unexpected(),
+            Err(error) if error.code() == Some(Code::Malformed) => {
+                let text =
+                    "the server is older than this hf, and cannot take so large a file from it: upgrade it";
+                Err(LinkError::Refused(failure(Code::Invalid, text)).into())
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    async fn stage(&self, space: &str, chunks: &[(ChunkId, u32)]) -> Result<()> {
+        let stage = Stage { space: space.to_owned(), chunks: chunks.iter().map(reference).collect() };
+        self.call(Asked::Stage(stage)).await?;
+        self.receipts.forget(&chunks.iter().map(|(id, _)| *id).collect::<Vec<_>>());
+        Ok(())
+    }
+
     async fn commit(&self, space: &str, mut changes: Vec<NameChange>) -> Result<Vec<Outcome>> {
         let (count, leant_on) = (changes.len(), self.receipts.of(&changes));
+        let segments = |change: &NameChange| match &change.change {
+            Some(name_change::Change::Put(put)) => put.segments.len() as u32,
+            _ => 0,
+        };
+        let patience = PATIENCE + READING_SEGMENT * changes.iter().map(segments).sum();
         let rest = take_rest(&mut changes);
         let commit = Commit { space: space.to_owned(), changes, more: !rest.is_empty() };
         let mut stream = self.say(Asked::Commit(commit)).await?;
@@ -407,7 +436,7 @@ impl Server for Api {
             }
         }
         stream.finish().await?;
-        let Some(Reply::Committed(done)) = self.next(&mut stream, PATIENCE).await? else {
+        let Some(Reply::Committed(done)) = self.next(&mut stream, patience).await? else {
             return unexpected();
         };
         self.receipts.forget(&leant_on);

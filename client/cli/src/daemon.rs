@@ -351,6 +351,9 @@ async fn keep_in_sync(
     let _held = hold(&root.directory)?;
     let linux = Linux::open(&root.directory).map_err(at(&root.directory))?;
     let mut engine = Engine::open(root.synced.clone(), Arc::new(linux), Arc::new(api.clone()))?;
+    if let Ok(mib) = std::env::var("HF_CACHE_MIB") {
+        engine.limit_cache(mib.parse().or_else(|_| plain("HF_CACHE_MIB is a number of MiB, such as 16"))?)?;
+    }
     let heard = hub.clone();
     let mut watching = Watching::new(engine.path(), move |what| match what {
         Heard::Changed(names) => heard.touch(names),

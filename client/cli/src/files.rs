@@ -10,7 +10,9 @@ use holdfast_client_engine::{
     chunks,
     error::{Error, Result, at, plain},
     server::{Listed, Server, reference},
+    staging::{STAGED_BYTES, Staging, segments},
 };
+use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{
     Move, NameChange, NamedVersion, Properties, Put, Range, RemoveDirectory, RemoveFile, VersionOf,
     failure::Code, name_change::Change,
@@ -20,7 +22,7 @@ use std::{
     collections::HashSet,
     ffi::OsStr,
     fs::{self, File, Permissions},
-    io::{self, Seek, Write},
+    io::{self, Write},
     os::unix::{
         ffi::OsStrExt,
         fs::{MetadataExt, PermissionsExt},
@@ -137,7 +139,7 @@ async fn list_file(api: &Api, text: &str, (space, path): (&str, &str)) -> Result
 
 async fn write_to(api: &Api, from: &Place, listed: Listed, sink: &mut impl Write, shown: bool) -> Result<()> {
     let text = &from.path;
-    let bytes: u64 = listed.chunks.iter().map(|(_, bytes)| u64::from(*bytes)).sum();
+    let bytes = chunks::size(&listed.chunks);
     if bytes == 0 {
         return Ok(());
     }
@@ -152,7 +154,7 @@ async fn write_to(api: &Api, from: &Place, listed: Listed, sink: &mut impl Write
             chunks.peek().copied().filter(|(_, length)| held.len() >= *length as usize)
         {
             let chunk = held.split_to(length as usize);
-            if holdfast_core::ids::ChunkId::of(&chunk) != id {
+            if ChunkId::of(&chunk) != id {
                 return plain(format!("what was received of {text} is damaged"));
             }
             sink.write_all(&chunk).map_err(at(text))?;
@@ -271,43 +273,29 @@ pub async fn download(api: &Api, from: &Place, to: &Path, shown: bool) -> Result
 pub async fn upload(api: &Api, from: &Path, to: &Place, alone: bool) -> Result<()> {
     let (space, path) = (&to.space, &to.path);
     let is_link = !alone && from.is_symlink();
-    let mut file = if is_link { link_as_file(from) } else { File::open(from) }.map_err(at(from))?;
+    let file = if is_link { link_as_file(from) } else { File::open(from) }.map_err(at(from))?;
     let metadata = file.metadata().map_err(at(from))?;
     if !metadata.is_file() {
         return plain(format!("{} is no file", from.display()));
     }
-    let cut = tokio::task::block_in_place(|| chunks::cut(&mut file, metadata.len())).map_err(at(from))?;
-    let on = match api.manifest(space, path.as_bytes(), None).await {
-        Ok(listed) => Some(VersionOf { node: listed.node, version: listed.file.version }),
-        Err(error) if error.code() == Some(Code::NotFound) => None,
+    let cut = tokio::task::block_in_place(|| chunks::cut(&file, metadata.len())).map_err(at(from))?;
+    let (on, bytes_before) = match api.manifest(space, path.as_bytes(), None).await {
+        Ok(listed) => {
+            (Some(VersionOf { node: listed.node, version: listed.file.version }), listed.file.bytes)
+        }
+        Err(error) if error.code() == Some(Code::NotFound) => (None, 0),
         Err(error) => return Err(error),
     };
-    let ids: Vec<_> = cut.chunks.iter().map(|(id, _)| *id).collect();
-    let path_bytes = path.as_bytes().to_vec();
-    let versions: Vec<_> = on.map(|of| NamedVersion { path: path_bytes, of: Some(of) }).into_iter().collect();
-    let known = api.have(space, &ids, &versions).await?;
-    if known.iter().any(|known| !known) {
-        let bar = if alone { progress::bytes(metadata.len(), path) } else { ProgressBar::hidden() };
-        let missing = cut.chunks.iter().zip(&known).filter(|(_, known)| !**known);
-        let missing = missing.map(|((_, bytes), _)| u64::from(*bytes)).sum();
-        let (mut sending, mut offset, mut sent) = (api.upload(space, missing).await?, 0, HashSet::new());
-        for (chunk, known) in cut.chunks.iter().zip(known) {
-            if !known && sent.insert(chunk.0) {
-                sending.chunk(chunk.0, chunks::read(&file, offset, *chunk).map_err(at(from))?).await?;
-            }
-            offset += u64::from(chunk.1);
-            bar.set_position(offset);
-        }
-        sending.finish().await?;
-    }
+    let before = on.map(|of| NamedVersion { path: path.as_bytes().to_vec(), of: Some(of), near: None });
+    let bar = if alone { progress::bytes(cut.bytes, path) } else { ProgressBar::hidden() };
+    let put =
+        Outgoing { api, space, file: &file, from, bytes_before, bar }.send(&cut, before.as_slice()).await?;
     let properties = Properties {
         mtime_ns: Some(metadata.mtime().saturating_mul(1_000_000_000).saturating_add(metadata.mtime_nsec())),
         executable: metadata.permissions().mode() & 0o100 != 0,
         link: is_link,
     };
-    let chunks = cut.chunks.iter().map(reference).collect();
-    let (path, properties, runs) = (path.as_bytes().to_vec(), Some(properties), Vec::new());
-    let put = Put { path, on, chunks, properties, runs };
+    let put = Put { path: path.as_bytes().to_vec(), on, properties: Some(properties), ..put };
     let text = format!(
         "{space}:{} is a directory, or was changed meanwhile: to put it there, write {space}:{}/",
         to.path, to.path
@@ -315,11 +303,67 @@ pub async fn upload(api: &Api, from: &Path, to: &Place, alone: bool) -> Result<(
     commit(api, space, vec![Change::Put(put)], &text).await
 }
 
+/// A file on its way to a space.
+struct Outgoing<'a> {
+    api: &'a Api,
+    space: &'a str,
+    file: &'a File,
+    from: &'a Path,
+    /// Of the version that it replaces.
+    bytes_before: u64,
+    bar: ProgressBar,
+}
+
+impl Outgoing<'_> {
+    /// Sends what `versions` do not hold of it. What a commit says of its bytes.
+    async fn send(self, cut: &chunks::Cut, versions: &[NamedVersion]) -> Result<Put> {
+        if cut.bytes < STAGED_BYTES {
+            self.send_chunks((0, &cut.chunks), versions, 0).await?;
+            return Ok(Put { chunks: cut.chunks.iter().map(reference).collect(), ..Put::default() });
+        }
+        let mut staging = Staging::new(&cut.chunks, self.bytes_before);
+        let now_ns = || UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos() as i64;
+        while let Some(segment) = staging.next(self.api, self.space, now_ns()).await? {
+            self.send_chunks((segment.range.start, segment.chunks), &segment.near(versions), segment.left)
+                .await?;
+            self.api.stage(self.space, segment.chunks).await?;
+        }
+        Ok(Put { segments: segments(&cut.chunks), ..Put::default() })
+    }
+
+    /// The same of chunks that begin at an offset, unless there is no room for them or for `coming` bytes.
+    async fn send_chunks(
+        &self,
+        (mut offset, chunks): (u64, &[(ChunkId, u32)]),
+        versions: &[NamedVersion],
+        coming: u64,
+    ) -> Result<()> {
+        let ids: Vec<_> = chunks.iter().map(|(id, _)| *id).collect();
+        let known = self.api.have(self.space, &ids, versions).await?;
+        let missing = chunks.iter().zip(&known).filter(|(_, known)| !**known);
+        let missing: u64 = missing.map(|((_, bytes), _)| u64::from(*bytes)).sum();
+        if missing == 0 {
+            return Ok(());
+        }
+        let (mut sending, mut sent) =
+            (self.api.upload(self.space, missing.max(coming)).await?, HashSet::new());
+        for (chunk, known) in chunks.iter().zip(known) {
+            if !known && sent.insert(chunk.0) {
+                sending
+                    .chunk(chunk.0, chunks::read(self.file, offset, *chunk).map_err(at(self.from))?)
+                    .await?;
+            }
+            offset += u64::from(chunk.1);
+            self.bar.set_position(offset);
+        }
+        sending.finish().await
+    }
+}
+
 /// A file that holds where a link leads.
 fn link_as_file(link: &Path) -> io::Result<File> {
     let mut file = tempfile::tempfile()?;
     file.write_all(fs::read_link(link)?.as_os_str().as_bytes())?;
-    file.rewind()?;
     Ok(file)
 }
 

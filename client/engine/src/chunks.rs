@@ -1,13 +1,26 @@
 //! Files as chunks.
 
-use crate::system::{File, read_exact_at};
+use crate::system::{File, Reading, read_exact_at};
 use bytes::Bytes;
 use holdfast_client_sync::Content;
 use holdfast_core::{chunker::ChunkerProfile, ids::ChunkId, manifest::ContentHasher};
-use std::io::{self, Read};
+use std::{
+    io::{self, Read},
+    ops::Deref,
+    sync::LazyLock,
+};
 
 /// Bytes that are read at once.
 const BUFFER: usize = 4 << 20;
+
+/// Chunks of a hole that are passed at once: that takes as long as to read a buffer.
+const HOLE_STEP: u64 = 1 << 16;
+
+/// What a large hole is cut into: the longest chunk, of zeros. It is neither read nor fetched.
+pub static ZEROS: LazyLock<(ChunkId, u32)> = LazyLock::new(|| {
+    let zeros = vec![0; ChunkerProfile::V1.max()];
+    (ChunkId::of(&zeros), zeros.len() as u32)
+});
 
 /// A file's chunks in order, and the name of all its bytes.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -17,19 +30,25 @@ pub struct Cut {
     pub bytes: u64,
 }
 
-/// What a reader gives, as it is cut.
-pub struct Cutter<R> {
-    reader: R,
+/// Bytes of chunks.
+pub fn size(chunks: &[(ChunkId, u32)]) -> u64 {
+    chunks.iter().map(|(_, bytes)| u64::from(*bytes)).sum()
+}
+
+/// A file, as it is cut.
+pub struct Cutter<F> {
+    file: F,
+    /// What was read behind the last cut.
     buffer: Vec<u8>,
     chunks: Vec<(ChunkId, u32)>,
     hasher: ContentHasher,
     bytes: u64,
 }
 
-impl<R: Read> Cutter<R> {
-    pub fn new(reader: R, expected: u64) -> Self {
+impl<'a, F: Deref<Target = dyn File + 'a>> Cutter<F> {
+    pub fn new(file: F, expected: u64) -> Self {
         let buffer = Vec::with_capacity((expected as usize + 1).min(BUFFER));
-        Self { reader, buffer, chunks: Vec::new(), hasher: ContentHasher::default(), bytes: 0 }
+        Self { file, buffer, chunks: Vec::new(), hasher: ContentHasher::default(), bytes: 0 }
     }
 
     /// Reads and cuts a few MiB more. All of it, once that was the last.
@@ -37,8 +56,12 @@ impl<R: Read> Cutter<R> {
     /// # Errors
     /// Where it cannot be read.
     pub fn step(&mut self) -> io::Result<Option<Cut>> {
+        if self.pass_hole() {
+            return Ok(None);
+        }
         let room = BUFFER - self.buffer.len();
-        let last = (&mut self.reader).take(room as u64).read_to_end(&mut self.buffer)? < room;
+        let rest = Reading::from(&*self.file, self.bytes + self.buffer.len() as u64);
+        let last = rest.take(room as u64).read_to_end(&mut self.buffer)? < room;
         let (profile, mut start) = (ChunkerProfile::V1, 0);
         while let Some(length) = profile.cut(&self.buffer[start..], last).filter(|length| *length > 0) {
             let id = ChunkId::of(&self.buffer[start..start + length]);
@@ -55,14 +78,27 @@ impl<R: Read> Cutter<R> {
             bytes: self.bytes,
         }))
     }
+
+    /// Cuts zeros without reading them. Whether there were any: the system is asked only where some have just been seen.
+    fn pass_hole(&mut self) -> bool {
+        let Some(&(id, length)) = self.chunks.last().filter(|last| **last == *ZEROS) else { return false };
+        let count = (self.file.hole_at(self.bytes) / u64::from(length)).min(HOLE_STEP);
+        for _ in 0..count {
+            self.buffer.clear();
+            self.hasher.update(id, length);
+            self.chunks.push((id, length));
+            self.bytes += u64::from(length);
+        }
+        count > 0
+    }
 }
 
-/// Cuts what a reader gives.
+/// Cuts a file.
 ///
 /// # Errors
 /// Where it cannot be read.
-pub fn cut(reader: impl Read, expected: u64) -> io::Result<Cut> {
-    let mut cutter = Cutter::new(reader, expected);
+pub fn cut(file: &dyn File, expected: u64) -> io::Result<Cut> {
+    let mut cutter = Cutter::new(file, expected);
     loop {
         if let Some(cut) = cutter.step()? {
             return Ok(cut);
@@ -84,7 +120,8 @@ pub fn read(file: &dyn File, offset: u64, (id, length): (ChunkId, u32)) -> io::R
 pub fn begun(file: &dyn File, chunks: &[(ChunkId, u32)]) -> (usize, u64) {
     let mut bytes = 0;
     for (count, chunk) in chunks.iter().enumerate() {
-        if read(file, bytes, *chunk).is_err() {
+        let is_hole = *chunk == *ZEROS && file.hole_at(bytes) >= u64::from(chunk.1);
+        if !is_hole && read(file, bytes, *chunk).is_err() {
             return (count, bytes);
         }
         bytes += u64::from(chunk.1);
@@ -123,16 +160,41 @@ pub fn called(file: &dyn File, lengths: &[u32]) -> io::Result<Content> {
     Ok(Content(hasher.finish()))
 }
 
-#[cfg(test)]
+#[cfg(all(test, target_os = "linux"))]
 mod tests {
     use super::*;
     use holdfast_core::manifest::content_of;
+
+    /// Cuts a file of so many bytes that has these at their offsets, and holes between them.
+    fn cut_with(bytes: usize, written: &[(usize, &[u8])]) -> Cut {
+        let file = tempfile::tempfile().expect("a temporary file");
+        file.set_len(bytes as u64).expect("it has holes");
+        for (offset, data) in written {
+            std::os::unix::fs::FileExt::write_all_at(&file, data, *offset as u64).expect("it is written");
+        }
+        cut(&file, bytes as u64).expect("it is read")
+    }
+
+    proptest::proptest! {
+        #![proptest_config(proptest::prelude::ProptestConfig::with_cases(16))]
+        #[test]
+        fn holes_are_cut_as_zeros_are(
+            offsets in proptest::collection::vec(0usize..30 << 20, 0..4),
+            bytes in 31usize << 20..40 << 20,
+        ) {
+            let island: Vec<u8> = (0..20_000u32).flat_map(|at| ChunkId::of(&at.to_le_bytes()).0).collect();
+            let written: Vec<(usize, &[u8])> = offsets.iter().map(|at| (*at, &island[..])).collect();
+            let mut whole = vec![0; bytes];
+            offsets.iter().for_each(|at| whole[*at..][..island.len()].copy_from_slice(&island));
+            proptest::prop_assert_eq!(cut_with(bytes, &written), cut_with(bytes, &[(0, &whole)]));
+        }
+    }
 
     #[test]
     fn files_are_cut_as_the_server_cuts_them() {
         let text: Vec<u8> =
             (0..9_000_000u32).map(|at| (at.wrapping_mul(2_654_435_761) >> 13) as u8).collect();
-        let whole = cut(&text[..], text.len() as u64).expect("memory reads");
+        let whole = cut_with(text.len(), &[(0, &text)]);
         assert_eq!(whole.bytes, text.len() as u64);
         let (mut at, mut again) = (0, Vec::new());
         while at < text.len() {
@@ -142,7 +204,7 @@ mod tests {
         }
         assert_eq!(whole.chunks, again);
         assert_eq!(whole.content, Content(content_of(again)));
-        assert_eq!(cut(&[][..], 0).expect("memory reads").content, Content([0; 32]));
-        assert_eq!(cut(&b"small"[..], 5).expect("memory reads").chunks.len(), 1);
+        assert_eq!(cut_with(0, &[]).content, Content([0; 32]));
+        assert_eq!(cut_with(5, &[(0, b"small")]).chunks.len(), 1);
     }
 }

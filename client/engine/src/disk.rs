@@ -644,6 +644,22 @@ impl Disk {
         file.stat()
     }
 
+    /// Gives a file another time. What it is then.
+    ///
+    /// # Errors
+    /// [`io::ErrorKind::NotFound`] where it is not the one that `is_known`.
+    pub fn touch(&self, names: &[Vec<u8>], is_known: impl Fn(&Stat) -> bool, ns: i64) -> io::Result<Stat> {
+        let (file, stat) = self.read(names)?;
+        if !is_known(&stat) {
+            return Err(io::ErrorKind::NotFound.into());
+        }
+        file.set_modified(ns)?;
+        if self.is_alone() {
+            file.sync()?;
+        }
+        file.stat()
+    }
+
     /// Clears the local trash of what is older than so many days, by the server's clock alone: this device's may be years
     /// ahead.
     pub fn empty_trash(&self, days: i64) {

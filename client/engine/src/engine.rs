@@ -9,6 +9,7 @@ use crate::{
     ignored::{Ignored, has_patterns},
     scan::{scan, scan_some},
     server::Server,
+    staging::STAGED_BYTES,
     state::{Info, State, key_of, shown},
     store::{Left, Store},
     system::{Names, System, blocking},
@@ -41,6 +42,7 @@ mod remote;
 mod selection;
 mod send;
 mod sweep;
+mod times;
 mod transfers;
 mod under_way;
 mod vain;
@@ -73,6 +75,8 @@ pub struct Pace {
     pub large_bytes: u64,
     /// Files of so many bytes are read beside all others.
     pub slow_bytes: u64,
+    /// Files of so many bytes go segment by segment.
+    pub staged_bytes: u64,
 }
 
 impl Default for Pace {
@@ -84,6 +88,7 @@ impl Default for Pace {
             slice_ns: 500_000_000,
             large_bytes: 8 << 20,
             slow_bytes: 256 << 20,
+            staged_bytes: STAGED_BYTES,
         }
     }
 }
@@ -219,6 +224,14 @@ impl Engine {
             unmade: BTreeSet::new(),
             is_under_way: false,
         })
+    }
+
+    /// Has so many MiB of its trees be kept in memory, at most, however large they are.
+    ///
+    /// # Errors
+    /// Where the database fails.
+    pub fn limit_cache(&self, mib: u32) -> Result<()> {
+        self.store.limit_cache(mib)
     }
 
     pub fn path(&self) -> &Path {
@@ -494,7 +507,8 @@ impl Engine {
         }
         self.hold_back(&mut there, &mut here)?;
         self.spare_unseen(&mut here)?;
-        for id in &merged.held {
+        // What has a problem is read no further; and what is being read may be no conflict any more.
+        for id in merged.held.difference(&self.state.unread) {
             self.state.problems.insert(*id, conflicts::HELD.to_owned());
         }
         let done = match self.change_server(there).await {
@@ -510,6 +524,7 @@ impl Engine {
             }
             Err(error) => Err(error),
         };
+        let timed = if done.is_ok() { self.change_times().await } else { Ok(()) };
         // What is written down as changed is so after a power cut, too.
         blocking(|| self.means.disk.settle()).map_err(at(self.means.disk.path()))?;
         let State { trees, .. } = &self.state;
@@ -519,7 +534,7 @@ impl Engine {
             ids.iter().try_for_each(|id| self.store.answered(*id))?;
         }
         self.take_note(ids, pass)?;
-        done
+        done.and(timed)
     }
 
     fn look(&mut self) -> Result<()> {

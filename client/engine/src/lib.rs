@@ -18,6 +18,7 @@ mod partial;
 mod runs;
 mod scan;
 pub mod server;
+pub mod staging;
 pub mod state;
 pub mod store;
 pub mod system;

@@ -306,6 +306,16 @@ impl system::File for File {
         FileExt::read_at(self, buffer, offset)
     }
 
+    fn hole_at(&self, offset: u64) -> u64 {
+        let end = match rustix::fs::seek(self, rustix::fs::SeekFrom::Data(offset)) {
+            Ok(data) => data,
+            // No data follows.
+            Err(Errno::NXIO) => self.metadata().map_or(0, |found| found.len()),
+            Err(_) => 0,
+        };
+        end.saturating_sub(offset)
+    }
+
     fn append(&self, bytes: &[u8]) -> io::Result<()> {
         let mut file = self;
         file.write_all(bytes)?;

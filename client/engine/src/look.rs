@@ -8,11 +8,11 @@ use crate::{
     error::{Error, Result, at},
     state::{Chunks, Info, Local, shown},
     store::Store,
-    system::{Class, File, Names, Reading, Stat, elsewhere},
+    system::{Class, File, Names, Stat, elsewhere},
 };
 use futures::FutureExt;
 use holdfast_client_sync::{Base, Content, Forest, Id, Node, Place, Side};
-use holdfast_core::{chunker::ChunkerProfile, ids::ChunkId, manifest::content_of};
+use holdfast_core::{chunker::ChunkerProfile, ids::ChunkId, limits::OBJECT_BYTES_MAX, manifest::content_of};
 use std::{
     cell::{Cell, RefCell},
     collections::{BTreeMap, BTreeSet, HashMap, HashSet},
@@ -24,9 +24,6 @@ use std::{
 /// is to be, perhaps, and some are never closed.
 const QUIET_NS: u64 = 1_000_000_000;
 const PATIENCE_NS: u64 = 10_000_000_000;
-
-/// A commit names all chunks of a file, which are no more than 2^20.
-pub const SYNCED_BYTES_MAX: u64 = 240 << 30;
 
 /// The trees of a directory, whose files are read as soon as somebody asks what they hold.
 pub struct Looked<'a> {
@@ -183,11 +180,8 @@ impl<'a> Looked<'a> {
         if is_later || self.unread.borrow().contains_key(&id) {
             return Ok(());
         }
-        if local.info.size > SYNCED_BYTES_MAX {
-            let why = format!(
-                "it is larger than the {} GiB that can be synced: S3 takes it",
-                SYNCED_BYTES_MAX >> 30
-            );
+        if local.info.size > OBJECT_BYTES_MAX {
+            let why = format!("it is larger than the {} TiB that a file may have", OBJECT_BYTES_MAX >> 40);
             self.unread.borrow_mut().insert(id, why);
             return Ok(());
         }
@@ -307,7 +301,7 @@ impl Found {
         if cut.bytes != after.size {
             return Err(io::Error::other("it is being written"));
         }
-        let (Content(content), chunks) = (cut.content, cut.chunks);
+        let (Content(content), chunks) = (cut.content, Arc::new(cut.chunks));
         let executable = disk.executable(&after, executable);
         Ok(Self { content, info: Info::of_read(&after, began_ns), executable, chunks })
     }
@@ -330,13 +324,13 @@ fn read(
             disk.sync_names(names)?;
         }
         unchanged(&before, disk.stat(names)?)?;
-        let chunks = vec![(ChunkId::of(&target), target.len() as u32)];
+        let chunks = Arc::new(vec![(ChunkId::of(&target), target.len() as u32)]);
         let content = content_of(chunks.iter().copied());
         return Ok(Some(Found { content, info: Info::of_read(&before, now), executable: false, chunks }));
     }
     let Some(file) = open(disk, names, is_written)? else { return Ok(None) };
     let before = begin(disk, &*file, syncs)?;
-    let cut = cut(Reading::new(&*file), before.1.size)?;
+    let cut = cut(&*file, before.1.size)?;
     Found::of(disk, names, local.executable, before, cut).map(Some)
 }
 
@@ -370,7 +364,7 @@ pub struct Slow {
 async fn read_slowly(disk: Arc<Disk>, file: Box<dyn File>) -> io::Result<Slow> {
     let begun = elsewhere(move || begin(&disk, &*file, true).map(|before| (before, file))).await;
     let (before, file) = begun?;
-    let mut cutter = Cutter::new(Reading::new(file), before.1.size);
+    let mut cutter = Cutter::new(file, before.1.size);
     loop {
         let (read, rest) = elsewhere(move || (cutter.step(), cutter)).await;
         if let Some(cut) = read? {

@@ -40,7 +40,7 @@ fn refuse_on_windows(name: &[u8]) -> Option<&'static str> {
     let stem = text.split('.').next().unwrap_or_default().trim_end().to_uppercase();
     let is_numbered = NUMBERED.iter().any(|device| {
         let number = stem.strip_prefix(device).and_then(|rest| rest.parse::<u8>().ok());
-        stem.len() == 4 && number.is_some_and(|number| number > 0)
+        stem.len() == 4 && number.is_some()
     });
     let is_device = DEVICES.contains(&stem.as_str()) || is_numbered;
     is_device.then_some("Windows has given its name to a device")
@@ -58,12 +58,12 @@ mod tests {
             assert!(Rules::Windows.refuse(name.as_bytes()).is_some(), "{name:?}");
         }
         let only_on_unix =
-            ["a:b", "what?", "a\\b", "tab\t", "dot.", "space ", "con", "Nul.txt", "COM1", "lpt9.a.b"];
+            ["a:b", "what?", "a\\b", "tab\t", "dot.", "space ", "con", "Nul.txt", "COM1", "LPT0", "lpt9.a.b"];
         for name in only_on_unix {
             assert_eq!(Rules::Unix.refuse(name.as_bytes()), None, "{name:?}");
             assert!(Rules::Windows.refuse(name.as_bytes()).is_some(), "{name:?}");
         }
-        for name in ["letter.odt", "con man", "COM0", "COM10", "comet", ".hidden", "nullable", "größe"] {
+        for name in ["letter.odt", "con man", "COM10", "comet", ".hidden", "nullable", "größe"] {
             assert_eq!(Rules::Windows.refuse(name.as_bytes()), None, "{name:?}");
         }
         assert_eq!(Rules::Unix.refuse(b"\xff"), None);

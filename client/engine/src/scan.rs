@@ -13,7 +13,7 @@ use crate::{
 };
 use holdfast_client_sync::{Id, Place};
 use std::{
-    collections::{BTreeSet, HashSet, VecDeque},
+    collections::{BTreeMap, BTreeSet, HashSet, VecDeque},
     io,
 };
 
@@ -28,6 +28,9 @@ const REPLACED_NS: u64 = 3_000_000_000;
 
 /// Why a directory is not looked into that another file system is mounted at.
 pub const MOUNTED: &str = "another disk is mounted here: what is on it is not synced";
+
+/// Known nodes of a directory that are in memory at once.
+const PAGE: usize = 1024;
 
 /// What has to be looked at.
 enum Look {
@@ -193,7 +196,7 @@ impl<'a> Scan<'a> {
         {
             return self.store.skip(place, MOUNTED);
         }
-        let entries = match (self.disk.list(&names), place) {
+        let mut entries = match (self.disk.list(&names), place) {
             (Ok(entries), place) => {
                 place.map_or(Ok(()), |place| self.store.unskip(&place))?;
                 entries
@@ -209,7 +212,26 @@ impl<'a> Scan<'a> {
             }
         };
         self.store.unskip_all(directory)?;
-        let mut known = self.store.local_inside(directory)?;
+        entries.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
+        let (mut entries, mut after) = (entries.into_iter().peekable(), Some(Vec::new()));
+        while let Some(begin) = after {
+            let known = self.store.local_behind(directory, &begin, PAGE)?;
+            after = known.keys().nth(PAGE - 1).cloned();
+            let is_of_page = |(name, _): &(Vec<u8>, Stat)| after.as_ref().is_none_or(|last| name <= last);
+            let found = std::iter::from_fn(|| entries.next_if(is_of_page));
+            self.compare((directory, &names), known, found, deep)?;
+        }
+        Ok(())
+    }
+
+    /// Holds what is in a directory between two names against what is known there.
+    fn compare(
+        &mut self,
+        (directory, names): (Id, &Names),
+        mut known: BTreeMap<Vec<u8>, (Id, Local)>,
+        entries: impl Iterator<Item = (Vec<u8>, Stat)>,
+        deep: bool,
+    ) -> Result<()> {
         for (name, stat) in entries {
             let before = known.remove(&name);
             let place = Place { parent: directory, name };

@@ -5,7 +5,8 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{
-    self, Changes, ChunkRef, NameChange, NamedVersion, Names, Outcome, Piece, Range, Version, VersionOf,
+    self, Changes, ChunkRef, KeepSegments, NameChange, NamedVersion, Names, Outcome, Piece, Range, Version,
+    VersionOf,
 };
 use std::{sync::Arc, time::Duration};
 
@@ -31,6 +32,12 @@ pub trait Server: Send + Sync {
 
     /// Begins to send chunks, of so many bytes in all.
     async fn upload(&self, space: &str, bytes: u64) -> Result<Box<dyn Sending + '_>>;
+
+    /// Which of these segments this device need not stage again; they are kept for some more days.
+    async fn keep_segments(&self, asked: KeepSegments) -> Result<Vec<bool>>;
+
+    /// Makes a segment of chunks that were sent, or need not be.
+    async fn stage(&self, space: &str, chunks: &[(ChunkId, u32)]) -> Result<()>;
 
     async fn commit(&self, space: &str, changes: Vec<NameChange>) -> Result<Vec<Outcome>>;
 

@@ -6,7 +6,10 @@ use crate::system::{Class, Names, Stat};
 use holdfast_client_sync::{Content, Id, Kind, Node, Place, Tree, Trees};
 use holdfast_core::ids::{ChunkId, NodeId};
 use holdfast_proto::sync::Name;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::{
+    collections::{BTreeMap, BTreeSet, HashMap},
+    sync::Arc,
+};
 
 /// Directories that are not selected, by their paths, and the server's nodes where those are known.
 pub type Unselected = BTreeMap<Vec<u8>, Option<NodeId>>;
@@ -64,6 +67,11 @@ impl Info {
     /// What went from where it was put before anybody looked. Its inode may be found elsewhere.
     pub fn gone(before: Option<Self>) -> Self {
         Self { ctime_ns: NEVER, ..before.unwrap_or_default() }
+    }
+
+    /// Whether it may be on FAT, whose times are those of a zone, and no finer than hundredths of a second.
+    pub fn may_be_on_fat(&self) -> bool {
+        self.ctime_ns % (SECOND_NS / 100) == 0
     }
 
     pub fn is_unknown(&self) -> bool {
@@ -195,8 +203,8 @@ impl Remote {
     }
 }
 
-/// The chunks of a file, in order.
-pub type Chunks = Vec<(ChunkId, u32)>;
+/// The chunks of a file, in order. Of a terabyte they are a hundred megabytes, which nobody copies.
+pub type Chunks = Arc<Vec<(ChunkId, u32)>>;
 
 /// The part of what is known of a directory that is being worked on.
 #[derive(Default)]
@@ -216,6 +224,8 @@ pub struct State {
     pub tried: BTreeSet<Id>,
     /// What was changed here, and may not be changed on the server.
     pub denied: BTreeSet<Id>,
+    /// Files whose times on both sides are as near as they can be: one side was just given the other's, or did not take it.
+    pub timed: BTreeSet<Id>,
     /// Nodes of the server's that were made anew while the old ones stand here, and what they are here.
     pub reused: Vec<Id>,
 }

@@ -6,6 +6,7 @@ mod deleted;
 mod doing;
 mod open;
 mod remote;
+mod schema;
 mod selection;
 mod sent;
 mod sweep;
@@ -19,101 +20,19 @@ use crate::{
     state::{Info, Local, aside_names},
     system::{Class, Names},
 };
-use holdfast_client_sync::{Base, Content, Id, Kind, Place, Side, is_marked};
+use holdfast_client_sync::{Base, Content, Id, Kind, Place, Side, Times, are_zones_apart, is_marked};
 use holdfast_core::ids::NodeId;
 use rusqlite::{Connection, OptionalExtension, Row, params};
+use schema::{CHANGES, SCHEMA};
 use std::{
     cell::Cell,
     collections::BTreeMap,
     path::{Path, PathBuf},
 };
 
-const SCHEMA: &str = "
-    CREATE TABLE IF NOT EXISTS life (
-        one INTEGER PRIMARY KEY CHECK (one = 1), space INTEGER NOT NULL, epoch TEXT NOT NULL, cursor INTEGER,
-        next_fresh INTEGER NOT NULL, pass INTEGER NOT NULL, listing INTEGER NOT NULL, mark INTEGER NOT NULL DEFAULT 0
-    ) STRICT;
-    INSERT OR IGNORE INTO life VALUES (1, 0, '', NULL, 1, 1, 0, 0);
-    CREATE TABLE IF NOT EXISTS local (
-        id INTEGER PRIMARY KEY, parent INTEGER NOT NULL, name BLOB NOT NULL, class INTEGER NOT NULL, content BLOB,
-        executable INTEGER NOT NULL, inode INTEGER NOT NULL, device INTEGER NOT NULL, size INTEGER NOT NULL,
-        mtime INTEGER NOT NULL, ctime INTEGER NOT NULL, racy INTEGER NOT NULL, unread INTEGER NOT NULL
-    ) STRICT;
-    CREATE UNIQUE INDEX IF NOT EXISTS local_place ON local (parent, name);
-    CREATE INDEX IF NOT EXISTS local_inode ON local (inode);
-    CREATE INDEX IF NOT EXISTS local_content ON local (content) WHERE size >= 65536;
-    CREATE TABLE IF NOT EXISTS remote (
-        id INTEGER PRIMARY KEY, parent INTEGER NOT NULL, name BLOB NOT NULL, version INTEGER, bytes INTEGER NOT NULL,
-        mtime INTEGER NOT NULL, content BLOB, executable INTEGER NOT NULL, link INTEGER NOT NULL, listing INTEGER NOT NULL
-    ) STRICT;
-    CREATE INDEX IF NOT EXISTS remote_place ON remote (parent, name);
-    CREATE INDEX IF NOT EXISTS remote_content ON remote (content) WHERE bytes >= 65536;
-    CREATE TABLE IF NOT EXISTS synced (
-        id INTEGER PRIMARY KEY, parent INTEGER, name BLOB, class INTEGER, content BLOB, executable INTEGER
-    ) STRICT;
-    CREATE INDEX IF NOT EXISTS synced_parent ON synced (parent);
-    CREATE TABLE IF NOT EXISTS asked (
-        id INTEGER PRIMARY KEY, parent INTEGER, name BLOB, class INTEGER, content BLOB, executable INTEGER,
-        version INTEGER
-    ) STRICT;
-    CREATE INDEX IF NOT EXISTS asked_place ON asked (parent, name);
-    CREATE TABLE IF NOT EXISTS doing (
-        step INTEGER PRIMARY KEY, id INTEGER NOT NULL, parent INTEGER, name BLOB, class INTEGER, content BLOB,
-        executable INTEGER NOT NULL, place_agreed INTEGER NOT NULL, kind_agreed INTEGER NOT NULL,
-        executable_agreed INTEGER NOT NULL, inode INTEGER NOT NULL, size INTEGER NOT NULL, mtime INTEGER NOT NULL
-    ) STRICT;
-    CREATE TABLE IF NOT EXISTS open (
-        id INTEGER PRIMARY KEY, pass INTEGER NOT NULL, tries INTEGER NOT NULL, why TEXT
-    ) STRICT;
-    CREATE INDEX IF NOT EXISTS open_due ON open (pass) WHERE why IS NULL;
-    CREATE TABLE IF NOT EXISTS skipped (
-        parent INTEGER NOT NULL, name BLOB NOT NULL, why TEXT NOT NULL, PRIMARY KEY (parent, name)
-    ) STRICT, WITHOUT ROWID;
-    CREATE TABLE IF NOT EXISTS unselected (path BLOB PRIMARY KEY, id INTEGER) STRICT;
-    CREATE INDEX IF NOT EXISTS unselected_id ON unselected (id);
-    CREATE TABLE IF NOT EXISTS deleted (
-        at INTEGER NOT NULL, there INTEGER NOT NULL, here INTEGER NOT NULL
-    ) STRICT;
-    CREATE TABLE IF NOT EXISTS root (
-        one INTEGER PRIMARY KEY CHECK (one = 1), born INTEGER NOT NULL, device INTEGER NOT NULL,
-        age INTEGER NOT NULL DEFAULT 0
-    ) STRICT;
-    CREATE TABLE IF NOT EXISTS cuts (content BLOB PRIMARY KEY, lengths BLOB NOT NULL) STRICT;
-    PRAGMA user_version = 3;
-";
-
-/// What makes a database of each version one of the next.
-const CHANGES: [&str; 2] = [
-    "
-    BEGIN;
-    DROP TABLE IF EXISTS asked;
-    CREATE TABLE IF NOT EXISTS marked (one INTEGER PRIMARY KEY, born INTEGER NOT NULL) STRICT;
-    CREATE TABLE IF NOT EXISTS stands (one INTEGER PRIMARY KEY, device INTEGER NOT NULL) STRICT;
-    CREATE TABLE root (
-        one INTEGER PRIMARY KEY CHECK (one = 1), born INTEGER NOT NULL, device INTEGER NOT NULL
-    ) STRICT;
-    INSERT INTO root SELECT 1, born, device FROM marked JOIN stands;
-    DROP TABLE marked;
-    DROP TABLE stands;
-    PRAGMA user_version = 2;
-    COMMIT;
-",
-    "
-    BEGIN;
-    ALTER TABLE life ADD COLUMN mark INTEGER NOT NULL DEFAULT 0;
-    ALTER TABLE root ADD COLUMN age INTEGER NOT NULL DEFAULT 0;
-    PRAGMA user_version = 3;
-    COMMIT;
-",
-];
-
 /// KiB of the database that are kept in memory, and statements.
 const CACHE_KIB: i64 = 16 << 10;
 const STATEMENTS: usize = 64;
-
-/// How far time zones are apart, at least and at most.
-const ZONE_NS: u64 = 900 * 1_000_000_000;
-const ZONES_NS: u64 = 27 * 3600 * 1_000_000_000;
 
 /// Files of which is known how the server cuts them.
 const CUTS_MAX: i64 = 100_000;
@@ -259,6 +178,14 @@ impl Store {
         Ok(store)
     }
 
+    /// Has so many MiB of it be kept in memory, at most.
+    ///
+    /// # Errors
+    /// Where the database fails.
+    pub fn limit_cache(&self, mib: u32) -> Result<()> {
+        Ok(self.connection.pragma_update(None, "cache_size", -(i64::from(mib) << 10))?)
+    }
+
     /// Takes a damaged database out of the way. Whoever begins without one deletes nothing.
     ///
     /// # Errors
@@ -393,9 +320,19 @@ impl Store {
 
     /// What is in a local directory, by name.
     pub fn local_inside(&self, parent: Id) -> Result<BTreeMap<Vec<u8>, (Id, Local)>> {
-        let sql = select("parent = ?");
+        self.local_behind(parent, b"", usize::MAX)
+    }
+
+    /// The first of those behind a name.
+    pub fn local_behind(
+        &self,
+        parent: Id,
+        after: &[u8],
+        most: usize,
+    ) -> Result<BTreeMap<Vec<u8>, (Id, Local)>> {
+        let sql = select("parent = ? AND name > ? ORDER BY name");
         let mut statement = self.connection.prepare_cached(&sql)?;
-        let rows = statement.query_map(params![number(parent)], local_of)?;
+        let rows = statement.query_map(params![number(parent), after], local_of)?.take(most);
         rows.map(|row| Ok(row.map(|(id, local)| (local.place.name.clone(), (id, local)))?)).collect()
     }
 
@@ -578,6 +515,19 @@ impl Store {
         }
     }
 
+    /// The times that a file had on both sides when they agreed about it last.
+    pub fn times(&self, id: Id) -> Result<Option<Times>> {
+        let sql = "SELECT mtime_here, mtime_there FROM synced
+            WHERE id = ? AND mtime_here IS NOT NULL AND mtime_there IS NOT NULL";
+        let read = |row: &Row<'_>| Ok(Times { here: row.get(0)?, there: row.get(1)? });
+        Ok(self.connection.prepare_cached(sql)?.query_row(params![number(id)], read).optional()?)
+    }
+
+    pub fn set_times(&self, id: Id, times: Times) -> Result<()> {
+        let sql = "UPDATE synced SET mtime_here = ?, mtime_there = ? WHERE id = ?";
+        self.execute(sql, params![times.here, times.there, number(id)]).map(drop)
+    }
+
     /// What a table has of some of a node's attributes.
     fn part(&self, table: &str, id: Id) -> Result<Option<Base>> {
         let sql = format!("SELECT parent, name, class, content, executable FROM {table} WHERE id = ?");
@@ -625,11 +575,7 @@ impl Store {
         let read = |row: &Row<'_>| Ok((row.get::<_, i64>(0)?, row.get::<_, i64>(1)? as u64));
         let mut statement = self.connection.prepare_cached("SELECT born, age FROM root")?;
         let known = statement.query_row([], read).optional()?;
-        let is_same = |born: i64| {
-            // FAT writes the time of a zone, which may have changed since.
-            let apart = born.abs_diff(born_ns);
-            [born, born_ns].contains(&0) || apart <= ZONES_NS && apart.is_multiple_of(ZONE_NS)
-        };
+        let is_same = |born: i64| [born, born_ns].contains(&0) || are_zones_apart(born, born_ns);
         Ok(known.is_some_and(|(born, known)| !is_same(born) || age < known))
     }
 

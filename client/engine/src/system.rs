@@ -122,6 +122,9 @@ pub trait File: Send + Sync {
     /// As many bytes as there are and have room; none at the end.
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize>;
 
+    /// Bytes from `offset` on that are zeros and need not be read; 0 where nobody knows. Not for files that are appended to.
+    fn hole_at(&self, offset: u64) -> u64;
+
     /// Writes behind what was written before.
     fn append(&self, bytes: &[u8]) -> io::Result<()>;
 
@@ -148,7 +151,12 @@ pub struct Reading<F> {
 
 impl<F> Reading<F> {
     pub fn new(file: F) -> Self {
-        Self { file, offset: 0 }
+        Self::from(file, 0)
+    }
+
+    /// The same from an offset on.
+    pub fn from(file: F, offset: u64) -> Self {
+        Self { file, offset }
     }
 }
 

@@ -19,7 +19,7 @@ pub enum Id {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Content(pub [u8; 32]);
 
-/// What a node is. Times are not part of it: touching a file changes nothing.
+/// What a node is. Times are not part of it: see [`Times`](crate::Times).
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Kind {
     Directory,

@@ -8,10 +8,12 @@ mod forms;
 mod heard;
 mod hoisted;
 mod links;
+mod listener;
 mod metrics_page;
 mod patience;
 mod refusals;
 pub mod scope;
+mod streams;
 mod unsigned;
 mod version_2;
 mod website;
@@ -47,6 +49,8 @@ use hyper_util::{
     server::graceful::{GracefulShutdown, Watcher},
 };
 use links::Links;
+pub use listener::listen;
+use listener::usable;
 pub use patience::SMALL;
 use percent_encoding::percent_decode_str;
 use refusals::{not_allowed, refusal_of, refuse, refused_at_once, rewritten, slow_down, with_references};
@@ -58,9 +62,10 @@ use std::{
     sync::Arc,
     time::Duration,
 };
+use streams::{OfConnection, Streams};
 use tokio::{
     io::{AsyncRead, AsyncWrite},
-    net::{TcpListener, TcpStream},
+    net::TcpListener,
     sync::Semaphore,
     task::JoinSet,
     time::timeout,
@@ -81,9 +86,6 @@ const HEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long a client may leave an answer unread: what it does not take holds memory that others wait for.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// How long a listener waits after it could not take a connection.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// Requests that are worked on at once, of all connections together; more are asked to come again.
 const REQUESTS_MAX: usize = CONNECTIONS_MAX / 8 * 7;
@@ -130,6 +132,13 @@ impl Peer {
     }
 }
 
+/// By what a request is found in a log, and the gateway whose log that is: `x-amz-request-id` and `x-amz-id-2`.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct RequestIds {
+    pub request: String,
+    pub gateway: String,
+}
+
 /// A status that an operation sets where s3s knows only its own.
 #[derive(Debug, Clone, Copy)]
 pub struct Status(pub StatusCode);
@@ -167,6 +176,7 @@ pub async fn serve(
         metrics,
         requests,
         of_address: Seats::new(REQUESTS_OF_ONE),
+        streams: Streams::new(),
     };
     let graceful = GracefulShutdown::new();
     let (connections, of_address) =
@@ -241,23 +251,6 @@ pub async fn serve(
     }
 }
 
-/// A connection with small answers sent at once; `None` where there is none after all.
-async fn usable(accepted: std::io::Result<(TcpStream, SocketAddr)>) -> Option<(TcpStream, SocketAddr)> {
-    use std::io::ErrorKind::{ConnectionAborted, ConnectionReset, Interrupted};
-    match accepted {
-        Ok((stream, address)) => stream.set_nodelay(true).is_ok().then_some((stream, address)),
-        Err(error) if matches!(error.kind(), ConnectionAborted | ConnectionReset | Interrupted) => None,
-        // Out of descriptors or memory, or the network's own trouble: it passes.
-        Err(error) => {
-            let is_full = matches!(error.raw_os_error(), Some(23 | 24));
-            let hint = if is_full { ": raise the limit of open files" } else { "" };
-            tracing::warn!(%error, "connections wait{hint}");
-            tokio::time::sleep(ACCEPT_PAUSE).await;
-            None
-        }
-    }
-}
-
 /// What answers requests.
 #[derive(Clone)]
 struct Front {
@@ -273,6 +266,7 @@ struct Front {
     metrics: GatewayMetrics,
     requests: Arc<Semaphore>,
     of_address: Seats<IpAddr>,
+    streams: Streams,
 }
 
 /// What a request is about, by its host and its path.
@@ -313,17 +307,9 @@ impl Front {
     where
         I: AsyncRead + AsyncWrite + Send + 'static,
     {
-        let answer = service_fn(move |request| {
-            let front = self.clone();
-            async move {
-                let answer = front.answer(peer, request).await?;
-                let engine = front.door.engine.clone();
-                let others_wait = move || engine.is_short_of_memory_to_read();
-                Ok::<_, s3s::HttpError>(
-                    answer.map(|body| patience::patient(body, WRITE_TIMEOUT, others_wait, is_2)),
-                )
-            }
-        });
+        let streams = is_2.then(|| self.streams.of_connection(address_of(peer.address)));
+        let own = streams.clone();
+        let answer = service_fn(move |request| self.clone().answer_patiently(peer, request, own.clone()));
         let mut stream = TimeoutStream::new(stream);
         stream.set_write_timeout(Some(WRITE_TIMEOUT));
         if is_2 {
@@ -331,7 +317,7 @@ impl Front {
             stream.set_read_timeout(Some(3 * PING_EVERY));
         }
         let stream = TokioIo::new(Box::pin(stream));
-        let ended = if is_2 {
+        let ended = if let Some(streams) = streams {
             let mut server = http2::Builder::new(TokioExecutor::new());
             server
                 .timer(TokioTimer::new())
@@ -341,7 +327,10 @@ impl Front {
                 .max_header_list_size(HEADERS_MAX)
                 .initial_stream_window_size(STREAM_WINDOW)
                 .initial_connection_window_size(CONNECTION_WINDOW);
-            watcher.watch(server.serve_connection(stream, answer)).await
+            tokio::select! {
+                ended = watcher.watch(server.serve_connection(stream, answer)) => ended,
+                () = streams.is_in_the_way(WRITE_TIMEOUT) => Ok(()),
+            }
         } else {
             let mut server = http1::Builder::new();
             server
@@ -354,6 +343,25 @@ impl Front {
         if let Err(error) = ended {
             tracing::debug!(%error, "a connection ended");
         }
+    }
+
+    /// An answer that holds little, and not for long, where its client does not take it.
+    async fn answer_patiently(
+        self,
+        peer: Peer,
+        request: Request<Incoming>,
+        streams: Option<Arc<OfConnection>>,
+    ) -> Result<Response<s3s::Body>, s3s::HttpError> {
+        let engine = self.door.engine.clone();
+        let others_wait = move || engine.is_short_of_memory_to_read();
+        let patient = |body| patience::patient(body, WRITE_TIMEOUT, others_wait, streams.is_some());
+        let Some(streams) = &streams else { return Ok(self.answer(peer, request).await?.map(patient)) };
+        let Some(place) = streams.take() else {
+            self.metrics.requests.with_label_values(&[method_label(request.method()), "503"]).inc();
+            // A body would be one more that nobody takes.
+            return Ok(slow_down().map(|_| s3s::Body::empty()));
+        };
+        Ok(self.answer(peer, request).await?.map(|body| place.until_sent(patient(body))))
     }
 
     /// What a request's host and path are about.
@@ -419,6 +427,9 @@ impl Front {
         let wanted_method = request.headers().get(header::ACCESS_CONTROL_REQUEST_METHOD);
         let wanted_method = wanted_method.and_then(|method| Method::from_bytes(method.as_bytes()).ok());
         request.extensions_mut().insert(peer);
+        if !method.is_safe() {
+            request.extensions_mut().insert(RequestIds { request: id.clone(), gateway: self.id.to_string() });
+        }
         let _flight = InFlight::enter(&self.metrics);
         let span = tracing::info_span!("request", id, %method, path);
         let heard = Heard::of(&mut request);

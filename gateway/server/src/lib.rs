@@ -42,7 +42,7 @@ pub use addressing::Domains;
 pub use archive::Archivist;
 pub use engine::{Engine, EngineConfig, EngineError};
 pub use holdfast_gateway_object::open_chunk;
-pub use http::{Doorway, serve, serve_metrics};
+pub use http::{Doorway, listen, serve, serve_metrics};
 pub use lifecycle::Lifecycle;
 pub use loose::{LooseDevices, LoosePack, LooseShard, Walk};
 pub use maintenance::{Done, Maintenance, MaintenanceConfig, OpenDevice, Upkeep};

@@ -4,7 +4,7 @@ use crate::{
     clock::{rfc3339_ms, unix_ms},
     journal::{Ahead, Entry, Follower, Follows, Moved, Page, Part, Renamed, Taken, lanes, leads, parts},
     outbound,
-    s3::{Subscription, cursors, subscriptions, version_id},
+    s3::{Origin, Subscription, cursors, subscriptions, version_id},
 };
 use futures::future::join_all;
 use holdfast_core::ids::NodeId;
@@ -20,6 +20,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::{
     collections::{BTreeMap, BTreeSet},
+    net::Ipv4Addr,
     time::Duration,
 };
 
@@ -41,6 +42,9 @@ const PAUSE: Duration = Duration::from_millis(500);
 const PAUSE_DOUBLINGS: u32 = 4;
 
 const COPIED: &str = "ObjectCreated:Copy";
+
+/// Who does what lifecycle rules say, and from where, in S3's events.
+const SERVICE: &str = "s3.amazonaws.com";
 
 /// What an event's key keeps as it is.
 const KEY: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'*');
@@ -122,13 +126,17 @@ struct Event<'a> {
     is_own: bool,
 }
 
+fn origin_of(made: Option<&Made>) -> Origin {
+    made.and_then(|made| made.by.as_deref()).map(Origin::read).unwrap_or_default()
+}
+
 /// What S3 calls it that a version was made.
 fn made_by(made: Option<&Made>) -> &'static str {
-    match made.and_then(|made| made.by.as_deref()) {
+    match origin_of(made).operation.as_str() {
         _ if made.is_some_and(|made| made.by_upload) => "ObjectCreated:CompleteMultipartUpload",
-        Some("Copy") => COPIED,
-        Some("Post") => "ObjectCreated:Post",
-        Some(_) | None => "ObjectCreated:Put",
+        "Copy" => COPIED,
+        "Post" => "ObjectCreated:Post",
+        _ => "ObjectCreated:Put",
     }
 }
 
@@ -183,6 +191,17 @@ fn message(bucket: &Bucket, config: &BucketConfig, event: &Event<'_>, subscripti
         let id = Some(event.record.version).filter(|id| id.0 > 0);
         object["versionId"] = id.map_or_else(|| "null".to_owned(), version_id).into();
     }
+    // Of other requests than those that make versions the journal keeps nothing. Parsers demand these fields all the same.
+    let origin = origin_of(event.made.as_ref().filter(|_| makes && event.record.change == Change::Put));
+    let (request, gateway) = origin.ids.map(|ids| (ids.request, ids.gateway)).unwrap_or_default();
+    let writer = || owner(event.version.map_or("", |(_, extra)| &extra.owner));
+    let (principal, address) = match event.name.starts_with("Lifecycle") {
+        true => (SERVICE.to_owned(), SERVICE.to_owned()),
+        false => {
+            let address = origin.address.unwrap_or(Ipv4Addr::UNSPECIFIED.into());
+            (origin.requester.unwrap_or_else(writer), address.to_string())
+        }
+    };
     json!({"Records": [{
         "eventVersion": match event.name.split(':').next() {
             Some("ObjectCreated" | "ObjectRemoved") => "2.1",
@@ -193,7 +212,9 @@ fn message(bucket: &Bucket, config: &BucketConfig, event: &Event<'_>, subscripti
         "awsRegion": crate::s3::REGION,
         "eventTime": rfc3339_ms(event.made.as_ref().filter(|_| makes).map_or_else(unix_ms, |made| made.modified_ms)),
         "eventName": event.name,
-        "userIdentity": {"principalId": owner(event.version.map_or("", |(_, extra)| &extra.owner))},
+        "userIdentity": {"principalId": principal},
+        "requestParameters": {"sourceIPAddress": address},
+        "responseElements": {"x-amz-request-id": request, "x-amz-id-2": gateway},
         "s3": {
             "s3SchemaVersion": "1.0",
             "configurationId": subscription,

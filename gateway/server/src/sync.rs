@@ -9,12 +9,14 @@ mod delta;
 mod heads;
 mod link;
 mod names;
+mod properties;
 mod read;
 mod receipts;
 mod restore;
 mod sent;
 mod share;
 mod shelf;
+mod stage;
 mod store;
 mod trash;
 
@@ -65,6 +67,9 @@ const FILES_OF_USER: usize = 512;
 /// Commits at once that are told as runs: each is written out in memory.
 const EXPANDING: usize = 4;
 
+/// Staged files of one user that are committed at once: all their chunks are read.
+const STAGED_OF_USER: usize = 2;
+
 /// Passwords that are checked at once: each takes memory, and guessing is to be slow. And how many wait for that.
 const PASSWORDS_AT_ONCE: usize = 2;
 const PASSWORDS_WAITING: usize = 64;
@@ -97,6 +102,7 @@ pub struct SyncDoor {
     of_device: Seats<String>,
     of_user: Seats<String>,
     files: Seats<String>,
+    staged: Seats<String>,
     expanding: Arc<Semaphore>,
     large: Arc<Semaphore>,
     heads: Arc<Heads>,
@@ -360,6 +366,7 @@ impl SyncDoor {
             of_device: Seats::new(CONNECTIONS_OF_DEVICE),
             of_user: Seats::new(CONNECTIONS_OF_USER),
             files: Seats::new(FILES_OF_USER),
+            staged: Seats::new(STAGED_OF_USER),
             expanding: Arc::new(Semaphore::new(EXPANDING)),
             large: Arc::new(Semaphore::new(LARGE_CALLS)),
             heads: Arc::new(Heads::new(s3.meta().clone())),
@@ -469,6 +476,8 @@ impl Session {
             Asked::ReadChanges(read) => self.read_changes(stream, read).await,
             Asked::Have(have) => self.have(stream, have).await,
             Asked::Upload(upload) => self.upload(stream, upload).await,
+            Asked::Stage(stage) => self.stage(stream, stage).await,
+            Asked::KeepSegments(keep) => self.keep_segments(stream, keep).await,
             Asked::Commit(commit) => self.commit(stream, commit).await,
             Asked::ReadManifest(read) => self.read_manifest(stream, read).await,
             Asked::Fetch(fetch) => self.fetch(stream, fetch).await,

@@ -21,7 +21,7 @@ use holdfast_core::{
 };
 use holdfast_meta_raft_machine::{
     command::{Command, NewContent, Outcome, Rejection, Request},
-    records::{Checksum, ChecksumAlgorithm, ChunkRef, Extra, PLAIN_CHUNK, SegmentRef, Version},
+    records::{CONTENT, Checksum, ChecksumAlgorithm, ChunkRef, Extra, PLAIN_CHUNK, SegmentRef, Version},
 };
 pub use lease::{Lease, LeaseKeeper};
 pub use segment::NewSegment;
@@ -85,6 +85,8 @@ pub struct Ingested {
 impl Ingested {
     /// Has a version say what its only chunk is before it is sealed, where it goes inline.
     pub fn name_plain(&self, extra: &mut Extra) {
+        // Its bytes may be cut otherwise than before.
+        extra.documents.remove(CONTENT);
         match self.plain {
             Some(plain) => drop(extra.documents.insert(PLAIN_CHUNK.to_owned(), plain.id.to_string())),
             None => drop(extra.documents.remove(PLAIN_CHUNK)),

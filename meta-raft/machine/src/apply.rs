@@ -34,7 +34,7 @@ use holdfast_core::{
 };
 
 /// The newest cluster version that this binary can apply.
-pub const CLUSTER_VERSION: u32 = 16;
+pub const CLUSTER_VERSION: u32 = 17;
 
 /// What applying an entry gives: writes, which the caller makes durable in log order, and one outcome a request.
 #[derive(Debug)]
@@ -180,6 +180,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             Command::DeleteBucket { name } => self.delete_bucket(&name),
             Command::RegisterPack(pack) => self.register_pack(pack),
             Command::RegisterSegment { id, domain, chunks } => self.register_segment(id, domain, chunks),
+            Command::KeepSegments { ids, for_ms } => self.keep_segments(ids, for_ms),
             Command::NameChunks { segment, plain } => self.name_chunks(segment, plain),
             Command::PutObject { bucket, key, condition, object } => {
                 self.put_object(bucket, &key, condition, object, Extra::default())

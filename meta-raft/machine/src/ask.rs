@@ -490,6 +490,14 @@ questions! {
     /// See [`people::used`].
     false UsedByOwners {} => BTreeMap<String, u64>: |_question, view| people::used(view);
     true PlainChunksOf { id: SegmentId } => Option<PlainChunks>: |question, view| query::plain_chunks(view, question.id);
+    /// Whose objects are that may be gone, in the order asked.
+    false OwnersOf { bucket: BucketId, keys: Vec<Vec<u8>> } => Vec<Option<String>>: |question, view| {
+        let find = |key: &Vec<u8>| {
+            let Some((node, current)) = query::entry(view, question.bucket, key)? else { return Ok(None) };
+            Ok(Some(query::extra(view, question.bucket, node, current.version)?.owner))
+        };
+        question.keys.iter().map(find).collect()
+    };
 }
 
 #[cfg(test)]

@@ -598,4 +598,10 @@ pub enum Command {
         segment: SegmentId,
         plain: Vec<ChunkRef>,
     },
+    /// Has the grace period of those segments that nothing names begin so long from now. Unlike a lease, that keeps nothing
+    /// else. Since [`Command::KEEP_SEGMENTS_SINCE`].
+    KeepSegments {
+        ids: Vec<SegmentId>,
+        for_ms: u64,
+    },
 }

@@ -8,8 +8,8 @@ use crate::{
     keys::{self, Tree},
     query,
     records::{
-        Change, Content, DirEntry, ENCRYPTION, Extra, FILE, JournalLine, JournalRecord, PLAIN_CHUNK, Record,
-        Summary, Version,
+        CONTENT, Change, Content, DirEntry, ENCRYPTION, Extra, FILE, JournalLine, JournalRecord, PLAIN_CHUNK,
+        Record, Summary, Version,
     },
 };
 use holdfast_core::{
@@ -246,6 +246,9 @@ fn content<V: View + ?Sized>(
     extra: &Extra,
     read: &mut usize,
 ) -> Result<Option<[u8; 32]>, KvError> {
+    if let Some(ChunkId(said)) = extra.documents.get(CONTENT).and_then(|text| ChunkId::from_hex(text)) {
+        return Ok(Some(said));
+    }
     let sealed = extra.documents.contains_key(ENCRYPTION);
     let bytes = view.get(&keys::version(bucket, node, id))?;
     let Some(version) = bytes.map(|bytes| Version::from_bytes(&bytes)).transpose()? else { return Ok(None) };

@@ -165,6 +165,7 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::DeleteVersion { .. }
         | Command::RemoveBucket { .. }
         | Command::ChangeTree { .. }
+        | Command::KeepSegments { .. }
         | Command::Share { .. }
         | Command::MakeLink { .. }
         | Command::RemoveLink { .. }
@@ -236,6 +237,7 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::CurrentVersion(_)
         | Ask::InlineBytes(_)
         | Ask::SegmentOf(_)
+        | Ask::OwnersOf(_)
         | Ask::PlainChunksOf(_)
         | Ask::UsedByOwners(_)
         | Ask::ChunksOf(_)

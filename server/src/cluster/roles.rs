@@ -137,11 +137,11 @@ async fn until(mut stopped: watch::Receiver<bool>) {
 pub async fn run(config: HostConfig) -> Result<(), SystemError> {
     let (stop, stopped) = watch::channel(false);
     let s3 = match config.roles.has(Role::Gateway) {
-        true => Some(bind("S3", config.s3).await?),
+        true => Some(bind("S3", config.s3)?),
         false => None,
     };
     let admin = match config.admin.filter(|_| config.roles.has(Role::Meta)) {
-        Some(address) => Some(bind("the admin API", address).await?),
+        Some(address) => Some(bind("the admin API", address)?),
         None => None,
     };
     let mut running = start(config, stopped).await?;
@@ -235,9 +235,8 @@ pub async fn run(config: HostConfig) -> Result<(), SystemError> {
     result.and(drained)
 }
 
-async fn bind(what: &str, address: std::net::SocketAddr) -> Result<TcpListener, SystemError> {
-    let bound = TcpListener::bind(address).await;
-    bound.map_err(io_at(format!("{what}: listening on {address}")))
+fn bind(what: &str, address: std::net::SocketAddr) -> Result<TcpListener, SystemError> {
+    holdfast_gateway_server::listen(address).map_err(io_at(format!("{what}: listening on {address}")))
 }
 
 /// Starts what a host is before it can ask anybody anything.
@@ -253,7 +252,7 @@ async fn start(config: HostConfig, stopped: watch::Receiver<bool>) -> Result<Run
     let pool = BufferPool::new(IDLE_BUFFERS);
     let listener = Listener::bind(config.listen, tls.clone()).await;
     let listener = listener.map_err(io_at(format!("listening on {}", config.listen)))?;
-    let metrics_listener = bind("metrics", config.metrics).await?;
+    let metrics_listener = bind("metrics", config.metrics)?;
     let registry = Registry::new();
     let mut duties = Duties::new();
     let metrics_page = serve_metrics(metrics_listener, registry.clone(), until(stopped.clone()));

@@ -278,6 +278,8 @@ def lists_of_grants():
     alice.put_bucket_acl(Bucket=bucket, ACL="public-read-write")
     bob.put_object(Bucket=bucket, Key="bobs", Body=b"bob")
     assert bob.get_object_acl(Bucket=bucket, Key="bobs")["Owner"]["ID"] == "bob"
+    for page in alice.list_objects(Bucket=bucket), alice.list_objects_v2(Bucket=bucket, FetchOwner=True):
+        assert [(one["Key"], one["Owner"]["ID"]) for one in page["Contents"]] == [("bobs", "bob"), ("k", "alice")]
     fails("AccessDenied", 403, alice.get_object, Bucket=bucket, Key="bobs")
     # Nor does the bucket's policy give away what is not its owner's.
     open_to_all = document(statement("Allow", "*", "s3:GetObject", f"arn:aws:s3:::{bucket}/*"))
@@ -604,10 +606,12 @@ def lifecycles():
         rule("noncurrent", "many/", NoncurrentVersionExpiration={"NoncurrentDays": 1, "NewerNoncurrentVersions": 1}),
         rule("markers", "gone/", Expiration={"ExpiredObjectDeleteMarker": True}),
         rule("uploads", "", AbortIncompleteMultipartUpload={"DaysAfterInitiation": 1}),
+        rule("cool", "cool/", Transitions=[{"Days": 1, "StorageClass": "GLACIER_IR"}]),
         rule("never", "never/", Expiration={"Days": 100_000}) | {"Status": "Disabled"},
     ]
     alice.put_object(Bucket=bucket, Key="old/a", Body=b"x")
     alice.put_object(Bucket=bucket, Key="new/a", Body=b"x")
+    alice.put_object(Bucket=bucket, Key="cool/a", Body=b"x" * 200_000)
     names = [alice.put_object(Bucket=bucket, Key="many/a", Body=str(at).encode())["VersionId"] for at in range(4)]
     marked = alice.put_object(Bucket=bucket, Key="gone/a", Body=b"x")["VersionId"]
     alice.delete_object(Bucket=bucket, Key="gone/a")
@@ -629,6 +633,8 @@ def lifecycles():
     eventually("an object expires", lambda: "Contents" not in alice.list_objects_v2(Bucket=bucket, Prefix="old/"))
     assert len(versions_of("old/")[0]) == 1, "behind a marker"
     eventually("old versions go", lambda: versions_of("many/") == ([names[3], names[2]], 0))
+    eventually("a class changes", lambda: alice.head_object(Bucket=bucket, Key="cool/a").get("StorageClass") == "GLACIER_IR")
+    assert read(alice, bucket, "cool/a") == b"x" * 200_000
     eventually("a marker goes", lambda: versions_of("gone/") == ([], 0))
     eventually("uploads go", lambda: "Uploads" not in alice.list_multipart_uploads(Bucket=bucket))
     assert alice.list_objects_v2(Bucket=bucket, Prefix="new/")["KeyCount"] == 1

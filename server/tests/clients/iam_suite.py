@@ -316,4 +316,20 @@ def tokens():
     fails("InvalidClientTokenId", 403, client(("HFNOBODY", "x" * 40), "iam").list_users)
 
 
-run(users, groups_and_policies, whole_accounts, roles, facts_of_callers, regions, tokens)
+def pages():
+    names = ["page-a", "Page-b", "page-c", "page-d", "page-e"]
+    for name in names:
+        iam.create_user(UserName=name, Path="/paged/")
+    fails("ValidationError", 400, iam.list_users, MaxItems=1001)
+    seen = []
+    # Whoever deletes what was listed misses nothing.
+    for page in iam.get_paginator("list_users").paginate(PathPrefix="/paged/", PaginationConfig={"PageSize": 2}):
+        seen.append([user["UserName"] for user in page["Users"]])
+        for name in seen[-1]:
+            iam.delete_user(UserName=name)
+    assert seen == [names[:2], names[2:4], names[4:]]
+    one_by_one = iam.get_paginator("list_policies").paginate(PaginationConfig={"PageSize": 1})
+    assert [page["Policies"] for page in one_by_one] == [[one] for one in iam.list_policies()["Policies"]]
+
+
+run(users, pages, groups_and_policies, whole_accounts, roles, facts_of_callers, regions, tokens)

@@ -5,7 +5,10 @@ use super::{
     devices::{PASSWORD, feed},
 };
 use holdfast_client_link::{Connection, LinkError, Stream, Transport};
-use holdfast_proto::sync::{Call, Pair, SignIn, call::Call as Asked, reply::Reply};
+use holdfast_proto::sync::{
+    Call, Chunk, Commit, NameChange, Pair, SignIn, Upload, call::Call as Asked, failure::Code,
+    name_change::Change, reply::Reply,
+};
 use std::{process::Command, time::Duration};
 
 pub const PATIENCE: Duration = Duration::from_secs(20);
@@ -38,6 +41,10 @@ impl Door {
         }
         let options = options.into_iter().map(str::to_owned).collect();
         Self { dir, server, address, options }
+    }
+
+    pub fn data(&self) -> String {
+        self.dir.path().join("data").display().to_string()
     }
 
     /// The same server, killed and started again.
@@ -97,4 +104,33 @@ pub async fn call(connection: &Connection, asked: Asked) -> Result<Option<Reply>
     let mut stream = begin(connection, asked).await;
     stream.finish().await.expect("it is sent");
     stream.reply(PATIENCE).await
+}
+
+pub async fn send(
+    connection: &Connection,
+    space: &str,
+    chunks: &[(&[u8], &[u8])],
+) -> Result<Option<Reply>, LinkError> {
+    let mut stream =
+        begin(connection, Asked::Upload(Upload { space: space.into(), ..Upload::default() })).await;
+    for (id, data) in chunks {
+        stream
+            .send(&Chunk { id: id.to_vec(), data: data.to_vec().into(), base: None })
+            .await
+            .expect("it is sent");
+    }
+    stream.finish().await.expect("it is sent");
+    stream.reply(PATIENCE).await
+}
+
+pub fn commit(space: &str, change: Change) -> Asked {
+    Asked::Commit(Commit {
+        space: space.into(),
+        changes: vec![NameChange { change: Some(change), within: None }],
+        more: false,
+    })
+}
+
+pub async fn code(connection: &Connection, asked: Asked) -> Option<Code> {
+    call(connection, asked).await.expect_err("it is refused").code()
 }

@@ -11,7 +11,8 @@ use aws_sdk_s3::{
         ObjectLockEnabled, ObjectLockMode, ObjectLockRetentionMode, ObjectLockRule, ObjectOwnership,
         OwnershipControls, OwnershipControlsRule, PublicAccessBlockConfiguration, RestoreRequest,
         ServerSideEncryption, ServerSideEncryptionByDefault, ServerSideEncryptionConfiguration,
-        ServerSideEncryptionRule, StorageClass, Tag, Tagging, WebsiteConfiguration,
+        ServerSideEncryptionRule, StorageClass, Tag, Tagging, Transition, TransitionStorageClass,
+        WebsiteConfiguration,
     },
 };
 
@@ -58,9 +59,11 @@ pub async fn who_may(s3: &Client) {
 
 /// Lifecycle, website, logging and default encryption.
 pub async fn of_buckets(s3: &Client) {
+    let cooling = Transition::builder().days(1).storage_class(TransitionStorageClass::Glacier).build();
     let rule = LifecycleRule::builder()
         .status(ExpirationStatus::Enabled)
         .filter(LifecycleRuleFilter::builder().prefix("old/").build())
+        .transitions(cooling.clone())
         .expiration(LifecycleExpiration::builder().days(7).build());
     let rules = BucketLifecycleConfiguration::builder().rules(rule.build().expect("a rule"));
     s3.put_bucket_lifecycle_configuration()
@@ -73,6 +76,7 @@ pub async fn of_buckets(s3: &Client) {
     assert!(old.expect("a put").expiration().is_some_and(|said| said.contains("expiry-date")));
     let kept = s3.get_bucket_lifecycle_configuration().bucket(BUCKET).send().await.expect("rules");
     assert_eq!(kept.rules().len(), 1);
+    assert_eq!(kept.rules()[0].transitions(), [cooling]);
 
     let index = IndexDocument::builder().suffix("index.html").build().expect("a document");
     let website = WebsiteConfiguration::builder().index_document(index).build();

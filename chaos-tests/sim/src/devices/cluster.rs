@@ -8,6 +8,7 @@ use bytes::Bytes;
 use holdfast_client_engine::{
     error::{Error, Result, plain},
     server::{Life, Listed, Receiving, Sending, Server},
+    staging::segment_of,
 };
 use holdfast_client_link::{LinkError, failure};
 use holdfast_core::{
@@ -27,8 +28,8 @@ use holdfast_meta_raft_machine::{
     records::{Attributes, BucketConfig, Content, Etag, FILE, Versioning},
 };
 use holdfast_proto::sync::{
-    self, Change, Changes, File, Name, NameChange, NamedVersion, Names, Outcome as Told, Piece, Properties,
-    Range, Version, VersionOf, change, failure::Code, name_change,
+    self, Change, Changes, File, KeepSegments, Name, NameChange, NamedVersion, Names, Outcome as Told, Piece,
+    Properties, Range, Version, VersionOf, change, failure::Code, name_change,
 };
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -50,6 +51,8 @@ pub struct Cluster {
     starts: u64,
     /// What devices have sent since the gateway was started.
     sent: HashMap<String, HashMap<ChunkId, Bytes>>,
+    /// What they have staged, by device and name.
+    staged: HashMap<(String, Vec<u8>), Vec<u8>>,
     /// All contents that a commit brought, for ever.
     pub contents: BTreeSet<Vec<u8>>,
     /// Contents that each file had, and those that files had again, which nobody wrote again: nobody writes one twice.
@@ -73,6 +76,7 @@ impl Cluster {
             index: 0,
             starts: 1,
             sent: HashMap::new(),
+            staged: HashMap::new(),
             contents: BTreeSet::new(),
             had: BTreeMap::new(),
             again: BTreeMap::new(),
@@ -105,6 +109,10 @@ impl Cluster {
     pub fn restart(&mut self) {
         self.starts += 1;
         self.sent.clear();
+        // It was away for days.
+        if self.starts.is_multiple_of(3) {
+            self.staged.clear();
+        }
     }
 
     /// Where the journal ends.
@@ -112,11 +120,11 @@ impl Cluster {
         query::usage(&self.store, BUCKET).expect("memory reads").unwrap_or_default().journal_next
     }
 
-    /// All names, as paths: directories, and files with what they hold.
-    pub fn tree(&self) -> Vec<String> {
+    /// All names, with their paths.
+    fn paths(&self) -> Vec<(String, Named)> {
         let page = names::names(&self.store, BUCKET, b"", b"", usize::MAX).expect("memory reads");
         let by_node: BTreeMap<NodeId, &Named> = page.names.iter().map(|named| (named.node, named)).collect();
-        let mut lines = Vec::new();
+        let mut paths = Vec::new();
         for named in &page.names {
             let (mut path, mut at) = (vec![named.name.clone()], named.parent);
             while let Some(above) = by_node.get(&at) {
@@ -124,7 +132,30 @@ impl Cluster {
                 at = above.parent;
             }
             path.reverse();
-            let path = String::from_utf8_lossy(&path.join(&b'/')).into_owned();
+            paths.push((String::from_utf8_lossy(&path.join(&b'/')).into_owned(), named.clone()));
+        }
+        paths
+    }
+
+    /// When each file was modified.
+    pub fn times(&self) -> Vec<(String, i64)> {
+        let time = |(path, named): (String, Named)| {
+            let properties = read(named.file?.described.as_deref());
+            Some((path, properties.mtime_ns.filter(|_| !properties.link)?))
+        };
+        self.paths().into_iter().filter_map(time).collect()
+    }
+
+    /// The bytes of chunks that a device has sent, one behind another.
+    fn sent(&self, device: &str, chunks: impl Iterator<Item = ChunkId>) -> Result<Vec<u8>> {
+        let found = chunks.map(|id| self.sent.get(device)?.get(&id).cloned());
+        Ok(found.collect::<Option<Vec<Bytes>>>().ok_or_else(gone)?.concat())
+    }
+
+    /// All names, as paths: directories, and files with what they hold.
+    pub fn tree(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        for (path, named) in self.paths() {
             lines.push(match &named.file {
                 None => format!("{path}/"),
                 Some(file) => {
@@ -224,13 +255,10 @@ impl Cluster {
         Ok(match change.change.ok_or_else(none)? {
             name_change::Change::MakeDirectory(make) => TreeChange::MakeDirectory { path: make.path },
             name_change::Change::Put(put) => {
-                let sent = self.sent.get(device);
-                let mut bytes = Vec::new();
-                for chunk in &put.chunks {
-                    let id = ChunkId::from_slice(&chunk.id).ok_or_else(none)?;
-                    let found = sent.and_then(|sent| sent.get(&id));
-                    let gone = || refused(Code::ChunksGone, "chunks that it leans on were not sent");
-                    bytes.extend_from_slice(found.ok_or_else(gone)?);
+                let ids = put.chunks.iter().filter_map(|chunk| ChunkId::from_slice(&chunk.id));
+                let mut bytes = self.sent(device, ids)?;
+                for segment in put.segments {
+                    bytes.extend(self.staged.get(&(device.to_owned(), segment.content)).ok_or_else(gone)?);
                 }
                 contents.push(bytes.clone());
                 let object = NewObject {
@@ -253,6 +281,13 @@ impl Cluster {
                 name: FILE.to_owned(),
                 text: write(&wanted.properties.unwrap_or_default()),
             },
+            name_change::Change::Touch(touch) => {
+                let on = on(touch.on.ok_or_else(none)?);
+                let mut extra = query::extra(&self.store, BUCKET, on.0, on.1).expect("memory reads");
+                let was = extra.documents.remove(FILE);
+                let text = write(&Properties { mtime_ns: Some(touch.mtime_ns), ..read(was.as_deref()) });
+                TreeChange::Redescribe { path: touch.path, on, was, text }
+            }
             name_change::Change::RemoveFile(remove) => {
                 TreeChange::RemoveFile { path: remove.path, on: on(remove.on.ok_or_else(none)?) }
             }
@@ -287,9 +322,14 @@ fn told(change: &TreeChange) -> String {
         },
         TreeChange::Move { node, from, to } => format!("move {node:?} {} to {}", text(from), text(to)),
         TreeChange::Describe { path, on, .. } => format!("describe {} on {on:?}", text(path)),
+        TreeChange::Redescribe { path, text: now, .. } => format!("touch {}: {now:?}", text(path)),
         TreeChange::RemoveFile { path, on } => format!("remove {} on {on:?}", text(path)),
         TreeChange::RemoveDirectory { node, path } => format!("remove {node:?} {}", text(path)),
     }
+}
+
+fn gone() -> Error {
+    refused(Code::ChunksGone, "chunks that it leans on were not sent")
 }
 
 fn refused(code: Code, text: &str) -> Error {
@@ -437,6 +477,20 @@ impl Server for Door {
         Ok(Box::new(Upward { door: self, chunks: Vec::new() }))
     }
 
+    async fn keep_segments(&self, asked: KeepSegments) -> Result<Vec<bool>> {
+        let names = asked.segments.into_iter().map(|segment| (self.device.clone(), segment.content));
+        self.call(|cluster| Ok(names.map(|name| cluster.staged.contains_key(&name)).collect())).await
+    }
+
+    async fn stage(&self, _space: &str, chunks: &[(ChunkId, u32)]) -> Result<()> {
+        self.call(|cluster| {
+            let bytes = cluster.sent(&self.device, chunks.iter().map(|(id, _)| *id))?;
+            cluster.staged.insert((self.device.clone(), segment_of(chunks).content), bytes);
+            Ok(())
+        })
+        .await
+    }
+
     async fn commit(&self, _space: &str, changes: Vec<NameChange>) -> Result<Vec<Told>> {
         self.call(|cluster| cluster.commit(&self.device, changes)).await
     }
@@ -484,7 +538,13 @@ impl Server for Door {
             .call(|cluster| {
                 let (node, version, _) = cluster.version(path, Some(of))?;
                 *cluster.fetched.entry(path.to_vec()).or_default() += 1;
-                let bytes = Bytes::from(cluster.bytes(node, version).unwrap_or_default());
+                let mut bytes = cluster.bytes(node, version).unwrap_or_default();
+                // Some are damaged on their way.
+                if let Some(first) = bytes.first_mut().filter(|_| cluster.loss > 0 && cluster.rng.chance(10))
+                {
+                    *first ^= 1;
+                }
+                let bytes = Bytes::from(bytes);
                 let cut = |range: &Range| bytes.slice(range.start as usize..range.end as usize);
                 Ok(ranges.iter().map(cut).rev().collect())
             })
@@ -493,7 +553,7 @@ impl Server for Door {
     }
 
     async fn signatures(&self, _: &str, _: &[u8], _: VersionOf, _: Vec<Range>) -> Result<Vec<Bytes>> {
-        plain("files here have one chunk")
+        Err(refused(Code::Invalid, "files here are too small for deltas"))
     }
 }
 

@@ -266,6 +266,10 @@ impl File for Opened {
         Ok(count)
     }
 
+    fn hole_at(&self, _offset: u64) -> u64 {
+        0
+    }
+
     fn append(&self, bytes: &[u8]) -> io::Result<()> {
         self.files.change(&format!("append {} {}", self.number, bytes.len()), |state| {
             if let Some(room) = &mut state.weather.room {

@@ -36,6 +36,11 @@ impl Story {
     }
 }
 
+/// Whether bytes are all of a content that people write.
+pub fn is_whole(bytes: &[u8]) -> bool {
+    bytes.strip_prefix(b"content ").is_some_and(|number| number.len() == 6)
+}
+
 /// All that a person sees.
 fn seen(state: &State) -> Vec<(Names, Body)> {
     let mut all = state.below(&[]);
@@ -119,7 +124,7 @@ impl People {
         let name = NAMES[self.rng.below(NAMES.len() as u64) as usize].as_bytes().to_vec();
         let Some(directory) = self.pick(&directories).cloned() else { return };
         let goal: Names = [directory.as_slice(), &[name]].concat();
-        match self.rng.below(14) {
+        match self.rng.below(15) {
             0..=2 => self.write(state, &goal),
             3 | 4 => {
                 if let Some(names) = self.pick(&files).cloned() {
@@ -166,6 +171,12 @@ impl People {
                     let target = self.content();
                     let done = state.add_link(&goal, &target);
                     self.tell(state, "a link is made", &goal, &done);
+                }
+            }
+            13 => {
+                if let Some(names) = self.pick(&files).cloned() {
+                    let done = state.set_time(&names);
+                    self.tell(state, "somebody touches", &names, &done);
                 }
             }
             _ => {

@@ -52,7 +52,7 @@ impl Engine {
         let (coming, read) = (coming.into_inner(), read.into_inner());
         for (id, chunks) in &read {
             // Until the server has it, it is not to be read again.
-            if chunks.iter().map(|(_, bytes)| u64::from(*bytes)).sum::<u64>() >= self.pace.slow_bytes {
+            if chunks::size(chunks) >= self.pace.slow_bytes {
                 let content = Content(content_of(chunks.iter().copied()));
                 self.transfers.ways().cut.insert(*id, (content, chunks.clone()));
             }
@@ -155,7 +155,7 @@ impl Engine {
         };
         let of = VersionOf { node, version };
         match self.means.api.manifest(&self.means.space, &key_of(&names, false), Some(of)).await {
-            Ok(listed) => Ok(Some(listed.chunks)),
+            Ok(listed) => Ok(Some(listed.chunks.into())),
             Err(error) if error.code().is_some() && !error.is_passing() => Ok(None),
             Err(error) => Err(error),
         }

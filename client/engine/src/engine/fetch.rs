@@ -6,13 +6,13 @@
 
 use super::{Engine, Means, remote::id_of, vain::Goes};
 use crate::{
-    chunks,
+    chunks::{self, ZEROS},
     databases::check_closed,
     disk::{Room, Temporary},
     error::{Error, Result, at, plain},
     partial,
     state::{RemoteFile, disk_names, key_of, names_in, names_of},
-    system::{File, Names, Reading, blocking, read_exact_at},
+    system::{File, Names, blocking, read_exact_at},
 };
 use bytes::Bytes;
 use futures::{FutureExt, StreamExt, future::BoxFuture, stream};
@@ -27,7 +27,6 @@ use holdfast_proto::sync::{Range, VersionOf, failure::Code};
 use std::{
     collections::{BTreeMap, HashMap},
     io,
-    sync::LazyLock,
 };
 use tokio::task::yield_now;
 
@@ -39,9 +38,6 @@ const RANGES: usize = 1024;
 
 /// Zeros that are left out of a file, at least.
 const HOLE: usize = 64 << 10;
-
-/// What a large hole is cut into: the longest chunk, of zeros.
-static ZEROS: LazyLock<ChunkId> = LazyLock::new(|| ChunkId::of(&vec![0; ChunkerProfile::V1.max()]));
 
 /// A file to be fetched.
 struct Wanted {
@@ -274,7 +270,7 @@ impl Means {
         let chunks = &listed.chunks[there..];
         let here = if chunks.is_empty() { Found::default() } else { blocking(|| self.found_here(wanted)) };
         // What is here already is written once more; a hole is not.
-        let full = chunks.iter().filter(|(id, _)| *id != *ZEROS);
+        let full = chunks.iter().filter(|chunk| **chunk != *ZEROS);
         let room = self.disk.reserve(full.map(|(_, bytes)| u64::from(*bytes)).sum()).map_err(at(path))?;
         let mut making = Making { path, out: &*out, chunks, here: &here, coming: Vec::new(), room };
         blocking(|| making.take_what_is_here())?;
@@ -317,7 +313,7 @@ impl Means {
         let like = wanted.local().filter_map(|names| self.disk.read(names).ok().map(|(file, _)| file));
         for file in like.chain(partial::others(&self.disk, wanted.of)) {
             let size = file.stat().map_or(0, |stat| stat.size);
-            let Ok(cut) = chunks::cut(Reading::new(&*file), size) else { continue };
+            let Ok(cut) = chunks::cut(&*file, size) else { continue };
             found.add(file, &cut.chunks);
             if cut.content == wanted.content {
                 break;
@@ -349,7 +345,7 @@ impl Found {
         let mut ranges = Vec::<Range>::new();
         for (id, bytes) in chunks {
             let end = start + u64::from(*bytes);
-            if !self.at.contains_key(id) {
+            if (*id, *bytes) != *ZEROS && !self.at.contains_key(id) {
                 match ranges.last_mut() {
                     Some(Range { end: last, .. }) if *last == start => *last = end,
                     _ => ranges.push(Range { start, end }),
@@ -383,6 +379,12 @@ impl Making<'_> {
     /// Writes the chunks that are here, up to the first that is not.
     fn take_what_is_here(&mut self) -> Result<()> {
         while let Some((chunk, rest)) = self.chunks.split_first() {
+            let zeros = self.chunks.iter().take_while(|chunk| **chunk == *ZEROS).count();
+            if zeros > 0 {
+                self.out.skip(zeros as u64 * u64::from(ZEROS.1)).map_err(at(self.path))?;
+                self.chunks = &self.chunks[zeros..];
+                continue;
+            }
             let Some(data) = self.here.read(*chunk) else { break };
             // Somebody writes to the file that it is taken from.
             let data = data.map_err(|_| Error::Changed(self.path.to_owned()))?;

@@ -184,6 +184,7 @@ impl Engine {
             Ok(Some(info)) => {
                 if step.carry_out(&mut self.state.trees.local).is_ok() {
                     self.state.infos.insert(id, info);
+                    self.state.timed.extend((needs_file(step) && !info.is_unknown()).then_some(id));
                 }
                 Ok(())
             }

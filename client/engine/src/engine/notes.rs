@@ -1,6 +1,6 @@
 //! What became of nodes that were worked on, written down.
 
-use super::Engine;
+use super::{Engine, times::Timing};
 use crate::{
     error::Result,
     state::{Local, State},
@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 impl Engine {
     /// Writes down what nodes are by now on both sides, and whether that is the same.
     pub(super) fn take_note(&mut self, ids: BTreeSet<Id>, pass: i64) -> Result<()> {
+        let timings = self.timings()?;
         let mut state = std::mem::take(&mut self.state);
         state.trees.agree();
         let State { trees, infos, unread, names, problems, tried, reused, denied, .. } = state;
@@ -68,10 +69,17 @@ impl Engine {
             let why = problems.get(&id).map(String::as_str).or(seen.as_ref().err().copied());
             // What was to be seen of the server may be another by what was just heard.
             let is_new = !self.store.is_hidden(id)? && seen.is_ok_and(|seen| seen.as_ref() != there);
+            if let Some(Timing::Synced(times)) = timings.get(&id) {
+                self.store.set_times(id, *times)?;
+            }
+            let is_same = here == there && !matches!(timings.get(&id), Some(Timing::Outdated(..)));
             match why {
                 // What is not read, and nobody knows why, is being written: it is read soon.
-                None if here == there && !is_new && !unread.contains(&id) => self.store.close(id)?,
-                why => self.store.leave(id, pass, tried.contains(&id), why)?,
+                None if is_same && !is_new && !unread.contains(&id) => self.store.close(id)?,
+                why => {
+                    tracing::trace!(?id, ?here, ?there, why, unread = unread.contains(&id), "it stays open");
+                    self.store.leave(id, pass, tried.contains(&id), why)?;
+                }
             }
         }
         for id in reused {

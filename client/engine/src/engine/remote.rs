@@ -4,10 +4,10 @@ use super::{Engine, Keep, key, node_of, server_name, server_names, vain::Goes};
 use crate::{
     chunks,
     error::{Error, Result, at},
-    look::SYNCED_BYTES_MAX,
     server::reference,
-    state::{Remote, RemoteFile, disk_names},
-    system::{Names, Reading, blocking},
+    staging,
+    state::{Chunks, Remote, RemoteFile, disk_names},
+    system::{Names, blocking},
 };
 use holdfast_client_sync::{Base, Content, Id, Kind, Node, Place, Side, Step, Tree, is_copy_of, stem_of};
 use holdfast_core::ids::{ChunkId, NodeId};
@@ -18,8 +18,11 @@ use holdfast_proto::sync::{
 use std::collections::{BTreeMap, HashSet};
 
 /// Changes in one commit, and bytes of files in it.
-const BATCH: usize = 400;
+pub(super) const BATCH: usize = 400;
 const BATCH_BYTES: u64 = 64 << 20;
+
+/// Bytes that are on their way and not staged: the server remembers no more than 2^20 chunks of a device.
+const UNDER_WAY_MAX: u64 = 240 << 30;
 
 /// Copies that are made of a file whose changes the server does not take.
 const COPIES_MAX: usize = 5;
@@ -198,8 +201,8 @@ impl Engine {
         }
         let is_known = ways.there.get(id).is_some();
         let size = self.state.infos.get(&id).map_or(0, |info| info.size);
-        let under_way = ways.there.bytes();
-        let is_full = ways.there.is_full() || under_way > 0 && under_way + size > SYNCED_BYTES_MAX;
+        let sizes = ways.there.sizes().chain([size]).map(|size| size.min(self.pace.staged_bytes));
+        let is_full = ways.there.is_full() || sizes.sum::<u64>() > UNDER_WAY_MAX;
         let goes = ways.there.goes(id) || !is_known && is_full;
         self.late.extend(goes.then_some(id));
         goes
@@ -238,8 +241,10 @@ impl Engine {
             }
             Step::Mark { id, executable } => {
                 let Some(on) = self.on(*id, becoming) else { return Ok(None) };
-                let is_link = tree.get(*id).is_some_and(|node| matches!(node.kind, Kind::Link { .. }));
-                let properties = Some(self.properties(*id, is_link, *executable));
+                // Its time stays the server's: the file here may be an older version.
+                let file = self.state.file(*id);
+                let (mtime_ns, link) = (file.map(|file| file.mtime_ns), file.is_some_and(|file| file.link));
+                let properties = Some(Properties { mtime_ns, executable: *executable, link });
                 Change::Describe(Describe { path: key(tree, *id), on: Some(on), properties })
             }
             Step::Move { id, to } => {
@@ -273,13 +278,23 @@ impl Engine {
         Some(VersionOf { node, version: self.state.names.get(&node)?.file?.version })
     }
 
-    fn properties(&self, id: Id, link: bool, executable: bool) -> Properties {
-        Properties { mtime_ns: self.state.infos.get(&id).map(|info| info.mtime_ns), executable, link }
+    /// The commit of a local file, and its size.
+    fn put(&self, id: Id, node: &Node, path: Vec<u8>, on: Option<VersionOf>) -> Result<(Put, u64)> {
+        let cut = self.cut(id, &node.kind)?;
+        let mtime_ns = self.state.infos.get(&id).map(|info| info.mtime_ns);
+        let (executable, link) = (node.executable, matches!(node.kind, Kind::Link { .. }));
+        let properties = Some(Properties { mtime_ns, executable, link });
+        let mut put = Put { path, on, properties, ..Put::default() };
+        let bytes = chunks::size(&cut);
+        match bytes < self.pace.staged_bytes {
+            true => put.chunks = cut.iter().map(reference).collect(),
+            false => put.segments = staging::segments(&cut),
+        }
+        Ok((put, bytes))
     }
 
-    /// The commit of a local file, whose chunks are known from when it was looked at.
-    fn put(&self, id: Id, node: &Node, path: Vec<u8>, on: Option<VersionOf>) -> Result<(Put, u64)> {
-        let Node { kind, executable, .. } = node;
+    /// The chunks of a local file, which are known from when it was looked at.
+    pub(super) fn cut(&self, id: Id, kind: &Kind) -> Result<Chunks> {
         let names = disk_names(&self.state.trees.local, id);
         let same = self.state.trees.local.get(id).is_some_and(|node| node.kind == *kind);
         let changed = || Error::Changed(crate::state::shown(&names));
@@ -298,7 +313,7 @@ impl Engine {
                 Kind::Link { .. } => {
                     let target =
                         self.means.disk.read_link(&names).map_err(at(crate::state::shown(&names)))?;
-                    vec![(ChunkId::of(&target), target.len() as u32)]
+                    vec![(ChunkId::of(&target), target.len() as u32)].into()
                 }
                 Kind::File { .. } | Kind::Directory => {
                     let (file, stat) =
@@ -307,8 +322,8 @@ impl Engine {
                     if stat.size >= self.pace.slow_bytes {
                         return Err(changed());
                     }
-                    let cut = blocking(|| chunks::cut(Reading::new(&*file), stat.size));
-                    cut.map_err(at(crate::state::shown(&names)))?.chunks
+                    let cut = blocking(|| chunks::cut(&*file, stat.size));
+                    cut.map_err(at(crate::state::shown(&names)))?.chunks.into()
                 }
             },
         };
@@ -316,10 +331,7 @@ impl Engine {
         if kind.content() != Some(Content(content)) {
             return Err(changed());
         }
-        let bytes = cut.iter().map(|(_, bytes)| u64::from(*bytes)).sum();
-        let chunks = cut.iter().map(reference).collect();
-        let properties = Some(self.properties(id, matches!(kind, Kind::Link { .. }), *executable));
-        Ok((Put { path, on, chunks, properties, runs: Vec::new() }, bytes))
+        Ok(cut)
     }
 
     /// Sends and commits a batch. Whether what comes after it can be committed, too.
@@ -475,7 +487,7 @@ impl Engine {
                 let properties = put.properties.unwrap_or_default();
                 Some(RemoteFile {
                     version,
-                    bytes: put.chunks.iter().map(|chunk| u64::from(chunk.bytes)).sum(),
+                    bytes: put.bytes(),
                     mtime_ns: properties.mtime_ns.unwrap_or_default(),
                     content,
                     executable: node.executable,

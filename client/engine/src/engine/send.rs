@@ -6,13 +6,14 @@ use crate::{
     chunks,
     error::{Error, Result},
     runs::runs,
+    staging::Staging,
     state::{Chunks, disk_names, key_of, shown},
     system::{Names, blocking},
 };
 use bytes::Bytes;
 use fast_rsync::{Signature, diff};
 use futures::FutureExt;
-use holdfast_client_sync::{Content, Id, Kind, Side, Step};
+use holdfast_client_sync::{Content, Id, Kind, Node, Side, Step};
 use holdfast_core::ids::{ChunkId, NodeId};
 use holdfast_proto::sync::{
     NameChange, NamedVersion, Piece, Put, Range, Run, VersionOf, failure::Code, name_change::Change,
@@ -125,12 +126,15 @@ impl Engine {
         }))
     }
 
-    /// Where the chunks are that are told of a file; its `whole` list says where they begin.
-    fn places(&self, step: &Step, told: &Put, whole: &Put) -> Vec<(ChunkId, Place)> {
-        let id = id_of(step);
+    fn source(&self, id: Id) -> Arc<Source> {
         let local = &self.state.trees.local;
         let is_link = local.get(id).is_some_and(|node| matches!(node.kind, Kind::Link { .. }));
-        let source = Arc::new(Source { names: disk_names(local, id), is_link });
+        Arc::new(Source { names: disk_names(local, id), is_link })
+    }
+
+    /// Where the chunks are that are told of a file; its `whole` list says where they begin.
+    fn places(&self, step: &Step, told: &Put, whole: &Put) -> Vec<(ChunkId, Place)> {
+        let source = self.source(id_of(step));
         let fresh: HashSet<&[u8]> = told.chunks.iter().map(|chunk| chunk.id.as_slice()).collect();
         let (mut found, mut offset) = (Vec::new(), 0);
         for chunk in &whole.chunks {
@@ -152,15 +156,16 @@ impl Engine {
     ) -> Result<bool> {
         let alone = if let [alone] = steps { Some(alone) } else { None };
         let ended = alone.and_then(|step| self.transfers.ways().there.take(id_of(step)));
-        ended.transpose()?;
+        let has_ended = ended.transpose()?.is_some();
         let (mut wanted, mut places, mut versions) = (Vec::new(), HashMap::new(), Vec::new());
         for ((step, change), Told { change: told, .. }) in steps.iter().zip(changes).zip(told) {
             let (Some(Change::Put(put)), Some(Change::Put(whole))) = (&told.change, &change.change) else {
                 continue;
             };
-            let path = key(&self.state.trees.remote, id_of(step));
-            versions.extend(put.on.map(|of| NamedVersion { path, of: Some(of) }));
-            versions.extend(self.holder(id_of(step))?);
+            if !put.segments.is_empty() && !has_ended && !self.stage(step, put, alone.is_some()).await? {
+                return Ok(false);
+            }
+            versions.extend(self.alike(id_of(step), put)?);
             for (id, place) in self.places(step, put, whole) {
                 if places.insert(id, place).is_none() {
                     wanted.push(id);
@@ -174,14 +179,38 @@ impl Engine {
         if missing.is_empty() {
             return Ok(true);
         }
-        let deltas = self.deltas(told, &missing, &places).await?;
+        let bases: Vec<&Base> = told.iter().filter_map(|told| told.base.as_ref()).collect();
+        let deltas = self.means.deltas(&bases, &missing, &places).await?;
         if let Some(brought) = alone.and_then(Step::brings)
             && bytes_of(&missing, &places, &deltas) >= self.pace.large_bytes
         {
             self.send_beside(brought, &changes[0], (missing, places, deltas));
             return Ok(false);
         }
-        self.means.send(&missing, &places, deltas).await.map(|()| true)
+        self.means.send(&missing, &places, deltas, 0).await.map(|()| true)
+    }
+
+    /// Stages a file's segments, `beside` what comes after it or now. Whether the server has them by then.
+    async fn stage(&mut self, step: &Step, put: &Put, beside: bool) -> Result<bool> {
+        let (Step::Create { node: Node { kind, .. }, .. } | Step::Edit { kind, .. }) = step else {
+            return Ok(true);
+        };
+        let (id, means) = (id_of(step), self.means.clone());
+        let (chunks, source, alike) = (self.cut(id, kind)?, self.source(id), self.alike(id, put)?);
+        let before = put.on.and(self.state.file(id)).map_or(0, |file| file.bytes);
+        let what = kind.content().filter(|_| beside).map(|content| (content, chunks.clone()));
+        let work = async move { means.stage(source, &chunks, &alike, before).await }.boxed();
+        let Some(what) = what else { return work.await.map(|()| true) };
+        self.transfers.ways().there.add(id, what, work);
+        self.late.insert(id);
+        Ok(false)
+    }
+
+    /// Versions on the server that may hold a file's chunks: first the one that it builds on.
+    fn alike(&self, id: Id, put: &Put) -> Result<Vec<NamedVersion>> {
+        let path = key(&self.state.trees.remote, id);
+        let before = put.on.map(|of| NamedVersion { path, of: Some(of), near: None });
+        Ok(before.into_iter().chain(self.holder(id)?).collect())
     }
 
     fn send_beside(
@@ -191,14 +220,14 @@ impl Engine {
         (missing, places, deltas): (Vec<ChunkId>, HashMap<ChunkId, Place>, Deltas),
     ) {
         let Some(Change::Put(put)) = &change.change else { return };
-        let chunks: Chunks = put
+        let chunks = put
             .chunks
             .iter()
             .filter_map(|chunk| Some((ChunkId::from_slice(&chunk.id)?, chunk.bytes)))
             .collect();
         let means = self.means.clone();
-        let work = async move { means.send(&missing, &places, deltas).await }.boxed();
-        self.transfers.ways().there.add(id, (content, chunks), work);
+        let work = async move { means.send(&missing, &places, deltas, 0).await }.boxed();
+        self.transfers.ways().there.add(id, (content, Chunks::new(chunks)), work);
         self.late.insert(id);
     }
 
@@ -213,41 +242,7 @@ impl Engine {
         let file = self.store.remote(holder)?.and_then(|remote| remote.file);
         let of = file.map(|file| VersionOf { node, version: file.version });
         let names = self.store.remote_names(holder)?;
-        Ok(names.map(|names| NamedVersion { path: key_of(&names, false), of }))
-    }
-
-    /// What chunks differ in from those that they are made of, where that is less.
-    async fn deltas(
-        &mut self,
-        told: &[Told],
-        missing: &[ChunkId],
-        places: &HashMap<ChunkId, Place>,
-    ) -> Result<Deltas> {
-        let mut deltas = HashMap::new();
-        for base in told.iter().filter_map(|told| told.base.as_ref()) {
-            let like = missing.iter().filter_map(|id| Some((*id, *base.like.get(id)?)));
-            let like: Vec<(ChunkId, Range)> = like.collect();
-            if like.is_empty() || like.len() > SIGNATURES_MAX {
-                continue;
-            }
-            let ranges = like.iter().map(|(_, range)| *range).collect();
-            let Means { api, space, .. } = &self.means;
-            let signatures = match api.signatures(space, &base.path, base.of, ranges).await {
-                Ok(signatures) => signatures,
-                Err(error) if error.code().is_some() => continue,
-                Err(error) => return Err(error),
-            };
-            for ((id, range), signature) in like.into_iter().zip(signatures) {
-                let Some(place) = places.get(&id) else { continue };
-                let data = self.means.read_chunk(id, place)?;
-                let Some(delta) = blocking(|| delta_of(signature, &data)) else {
-                    continue;
-                };
-                let piece = Piece { path: base.path.clone(), of: Some(base.of), range: Some(range) };
-                deltas.insert(id, (delta, piece));
-            }
-        }
-        Ok(deltas)
+        Ok(names.map(|names| NamedVersion { path: key_of(&names, false), of, near: None }))
     }
 }
 
@@ -258,18 +253,84 @@ fn bytes_of(missing: &[ChunkId], places: &HashMap<ChunkId, Place>, deltas: &Delt
 }
 
 impl Means {
-    /// Sends chunks; when this returns, the server has them.
+    /// Sends and stages the segments of a file that the server lacks. The version that it builds on has `before` bytes.
+    async fn stage(
+        &self,
+        file: Arc<Source>,
+        chunks: &[(ChunkId, u32)],
+        alike: &[NamedVersion],
+        before: u64,
+    ) -> Result<()> {
+        let mut staging = Staging::new(chunks, before);
+        while let Some(segment) = staging.next(&*self.api, &self.space, self.disk.now_ns()).await? {
+            let (mut wanted, mut places, mut like) = (Vec::new(), HashMap::new(), HashMap::new());
+            let mut offset = segment.range.start;
+            for &(id, bytes) in segment.chunks {
+                let end = offset + u64::from(bytes);
+                if places.insert(id, Place { file: file.clone(), offset, bytes }).is_none() {
+                    wanted.push(id);
+                    // Files so large are written to in place: disk images, databases.
+                    like.extend(
+                        (offset < before).then_some((id, Range { start: offset, end: end.min(before) })),
+                    );
+                }
+                offset = end;
+            }
+            let missing = self.missing(wanted, &segment.near(alike)).await?;
+            let base = alike.first().and_then(|old| Some(Base { path: old.path.clone(), of: old.of?, like }));
+            let deltas = self.deltas(base.as_ref().as_slice(), &missing, &places).await?;
+            self.send(&missing, &places, deltas, segment.left).await?;
+            self.api.stage(&self.space, segment.chunks).await?;
+        }
+        Ok(())
+    }
+
+    /// What chunks differ in from those that they are made of, where that is less.
+    async fn deltas(
+        &self,
+        bases: &[&Base],
+        missing: &[ChunkId],
+        places: &HashMap<ChunkId, Place>,
+    ) -> Result<Deltas> {
+        let mut deltas = HashMap::new();
+        for base in bases {
+            let like = missing.iter().filter_map(|id| Some((*id, *base.like.get(id)?)));
+            let like: Vec<(ChunkId, Range)> = like.collect();
+            if like.is_empty() || like.len() > SIGNATURES_MAX {
+                continue;
+            }
+            let ranges = like.iter().map(|(_, range)| *range).collect();
+            let signatures = match self.api.signatures(&self.space, &base.path, base.of, ranges).await {
+                Ok(signatures) => signatures,
+                Err(error) if error.code().is_some() => continue,
+                Err(error) => return Err(error),
+            };
+            for ((id, range), signature) in like.into_iter().zip(signatures) {
+                let Some(place) = places.get(&id) else { continue };
+                let data = self.read_chunk(id, place)?;
+                let Some(delta) = blocking(|| delta_of(signature, &data)) else {
+                    continue;
+                };
+                let piece = Piece { path: base.path.clone(), of: Some(base.of), range: Some(range) };
+                deltas.insert(id, (delta, piece));
+            }
+        }
+        Ok(deltas)
+    }
+
+    /// Sends chunks; when this returns, the server has them. It refuses at once where it has no room for them, or for `coming` bytes.
     async fn send(
         &self,
         missing: &[ChunkId],
         places: &HashMap<ChunkId, Place>,
         deltas: Deltas,
+        coming: u64,
     ) -> Result<()> {
         let with_deltas = !deltas.is_empty();
-        match self.upload(missing, places, deltas).await {
+        match self.upload(missing, places, deltas, coming).await {
             // What came out of a delta was something else: that can be, and is seen.
             Err(error) if with_deltas && error.code() == Some(Code::Malformed) => {
-                self.upload(missing, places, Deltas::new()).await
+                self.upload(missing, places, Deltas::new(), coming).await
             }
             other => other,
         }
@@ -280,8 +341,10 @@ impl Means {
         missing: &[ChunkId],
         places: &HashMap<ChunkId, Place>,
         mut deltas: Deltas,
+        coming: u64,
     ) -> Result<()> {
-        let mut sending = self.api.upload(&self.space, bytes_of(missing, places, &deltas)).await?;
+        let mut sending =
+            self.api.upload(&self.space, bytes_of(missing, places, &deltas).max(coming)).await?;
         for id in missing {
             match (deltas.remove(id), places.get(id)) {
                 (Some((delta, base)), _) => sending.delta(*id, delta, base).await?,

@@ -2,6 +2,7 @@
 
 use super::Engine;
 use crate::{
+    chunks,
     databases::database_of,
     disk::Temporary,
     error::{Error, Result},
@@ -47,10 +48,9 @@ impl Engine {
 }
 
 impl OneWay<Sent, ()> {
-    /// Bytes of all that is being sent: the server remembers no more than one file may have.
-    pub fn bytes(&self) -> u64 {
-        let chunks = self.0.values().flat_map(|transfer| &transfer.what.1);
-        chunks.map(|(_, bytes)| u64::from(*bytes)).sum()
+    /// Bytes of each file that is being sent.
+    pub fn sizes(&self) -> impl Iterator<Item = u64> {
+        self.0.values().map(|transfer| chunks::size(&transfer.what.1))
     }
 }
 

@@ -222,6 +222,7 @@ mod tests {
             class INTEGER, content BLOB, executable INTEGER) STRICT; DROP TABLE root; ALTER TABLE life DROP COLUMN mark;
             CREATE TABLE stands (one INTEGER PRIMARY KEY, device INTEGER NOT NULL) STRICT; INSERT INTO stands VALUES (1, 3);
             CREATE TABLE marked (one INTEGER PRIMARY KEY, born INTEGER NOT NULL) STRICT; INSERT INTO marked VALUES (1, 5);
+            ALTER TABLE synced DROP COLUMN mtime_here; ALTER TABLE synced DROP COLUMN mtime_there;
             PRAGMA user_version = 1;";
         old.execute_batch(to_before).expect("it is changed");
         drop(old);

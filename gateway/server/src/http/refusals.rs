@@ -98,7 +98,9 @@ pub fn with_message<'a>(text: &'a str, code: &str) -> Cow<'a, str> {
 
 /// Whoever asks is to come again later; when, is said where all answers go out.
 pub fn slow_down() -> Response<s3s::Body> {
-    refuse(StatusCode::SERVICE_UNAVAILABLE, "SlowDown", "Please reduce your request rate")
+    let mut refused = refuse(StatusCode::SERVICE_UNAVAILABLE, "SlowDown", "Please reduce your request rate");
+    refused.headers_mut().insert(header::RETRY_AFTER, header::HeaderValue::from_static("1"));
+    refused
 }
 
 /// Why a copy's source names no object, as `BUCKET/KEY`.

@@ -4,6 +4,7 @@ mod details;
 mod entities;
 mod keys;
 mod managed;
+mod pages;
 mod providers;
 
 use super::answer::{Refusal, Xml};

@@ -46,7 +46,10 @@ use hyper::{
 };
 use s3s::{S3Error, S3ErrorCode, S3Request, S3Result, access::S3AccessContext, path::S3Path, s3_error};
 use sender::requester;
-use std::{net::SocketAddr, sync::Arc};
+use std::{
+    net::{IpAddr, SocketAddr},
+    sync::Arc,
+};
 
 /// What devices speak: QUIC has no other.
 const SYNC_TLS: &str = "1.3";
@@ -86,6 +89,11 @@ impl Scene {
     /// Where the request is about none, which is not one that asks.
     pub fn bucket(&self) -> S3Result<&Arc<BucketView>> {
         self.bucket.as_ref().ok_or_else(error::no_such_bucket)
+    }
+
+    /// Who sends the request, as logs say it, and from where.
+    pub fn sender(&self) -> (String, Option<IpAddr>) {
+        (requester(&self.who), self.facts.peer.map(|peer| peer.address.ip().to_canonical()))
     }
 
     /// The canonical id of whoever writes; nobody's writes are the bucket owner's.

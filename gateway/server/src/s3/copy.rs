@@ -1,7 +1,7 @@
 //! Copies on the server. A whole object's copy names the same segments: no byte moves.
 
 use super::{
-    S3Door,
+    Origin, S3Door,
     access::{Named, Scene, scene},
     attributes::{attribute_fields, attributes, checksum_type, etag, parse_algorithm, second, set_checksum},
     classes::{self, class_of},
@@ -13,7 +13,7 @@ use super::{
     lifecycle::expiration,
     multipart::{find, keeps_checksums, part_number, put_part},
     objects::{check_key, put_command, refuse_unknown, refuse_version},
-    replication,
+    owners, replication,
     settings::BucketView,
     upload_checksums,
     versions::{parse_version, show, shown_version, written_version},
@@ -24,9 +24,7 @@ use holdfast_core::limits::PUT_BYTES_MAX;
 use holdfast_meta_raft_machine::{
     ask::{InlineBytes, LookedUp, Object},
     command::{Condition, NewContent, NewObject, Outcome, Precondition, Rejection},
-    records::{
-        Bucket, Checksum, Content, ENCRYPTION, Extra, MADE, PLAIN_CHUNK, Version, VersionName, Versioning,
-    },
+    records::{Bucket, Checksum, Content, ENCRYPTION, Extra, PLAIN_CHUNK, Version, VersionName, Versioning},
 };
 use hyper::HeaderMap;
 use s3s::{
@@ -153,9 +151,8 @@ pub async fn copy_object(
     let replaced = attributes(attribute_fields!(input), scene.headers())?;
     let mut wanted = extra_of(door, &scene, &headers, target, &input.key)?;
     classes::note_of(door, target, &wanted).await?;
-    if target.notifies {
-        wanted.documents.insert(MADE.to_owned(), "Copy".to_owned());
-    }
+    owners::note(door, target, &wanted.owner).await?;
+    Origin::keep(door, &scene, ("Copy", request.extensions.get()), &mut wanted).await?;
     let encryption = Encryption::of_write(door, &scene, &headers, target).await?;
     encryption.iter().try_for_each(|encryption| encryption.keep(&mut wanted))?;
     let algorithm = header(&headers, "x-amz-checksum-algorithm")?.map(parse_algorithm).transpose()?;

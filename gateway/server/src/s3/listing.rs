@@ -7,6 +7,7 @@ use super::{
     buckets::add_region,
     classes::classes_of,
     error::{Detailed, argument},
+    owners::owners_of,
     restores::restores_of,
     settings::BucketView,
 };
@@ -22,7 +23,7 @@ use s3s::{
     S3Request, S3Response, S3Result,
     dto::{
         CommonPrefix, EncodingType, ListObjectsInput, ListObjectsOutput, ListObjectsV2Input,
-        ListObjectsV2Output, Object, OptionalObjectAttributesList, Owner,
+        ListObjectsV2Output, Object, OptionalObjectAttributesList,
     },
 };
 
@@ -82,7 +83,7 @@ async fn objects(
     bucket: &BucketView,
     page: &Page,
     encoding: Encoding,
-    owner: Option<&Owner>,
+    with_owners: bool,
     also: Option<&OptionalObjectAttributesList>,
 ) -> S3Result<(Vec<Object>, Vec<CommonPrefix>)> {
     let keys = page.items.iter().filter_map(|item| match item {
@@ -90,6 +91,10 @@ async fn objects(
         Item::CommonPrefix(_) => None,
     });
     let mut classes = classes_of(door, bucket, keys.clone()).await?;
+    let mut owners = match with_owners {
+        true => Some(owners_of(door, bucket, keys.clone().map(|(key, _)| key)).await?),
+        false => None,
+    };
     let mut restores = restores_of(door, bucket, also, keys).await?;
     let (mut objects, mut prefixes) = (Vec::new(), Vec::new());
     for item in &page.items {
@@ -100,7 +105,7 @@ async fn objects(
                 e_tag: Some(etag(&summary.etag)),
                 key: Some(encoding.bytes(key)),
                 last_modified: Some(second(summary.modified_ms)),
-                owner: owner.cloned(),
+                owner: owners.as_mut().and_then(Iterator::next),
                 size: Some(summary.bytes as i64),
                 restore_status: restores.next().flatten(),
                 storage_class: Some(classes.take().into()),
@@ -119,7 +124,6 @@ pub async fn list_objects(
 ) -> S3Result<S3Response<ListObjectsOutput>> {
     let scene = scene(&request)?;
     let bucket = scene.bucket()?;
-    let owner = door.shown_owner(&bucket.config.owner);
     let input = request.input;
     let encoding = Encoding::new(input.encoding_type.as_ref())?;
     let max = page_size("max-keys", input.max_keys)?;
@@ -132,8 +136,8 @@ pub async fn list_objects(
     };
     let page = door.ask(Listing { bucket: bucket.bucket.id, wanted }).await?;
     let also = input.optional_object_attributes.as_ref();
-    let owner = Some(&owner).filter(|_| !matches!(scene.who, Who::Anonymous));
-    let (contents, common_prefixes) = objects(door, bucket, &page, encoding, owner, also).await?;
+    let with_owners = !matches!(scene.who, Who::Anonymous);
+    let (contents, common_prefixes) = objects(door, bucket, &page, encoding, with_owners, also).await?;
     // Without a delimiter, clients continue after the last key.
     let next = page.items.last().filter(|_| page.truncated && delimiter.is_some());
     Ok(S3Response::new(ListObjectsOutput {
@@ -157,7 +161,6 @@ pub async fn list_objects_v2(
 ) -> S3Result<S3Response<ListObjectsV2Output>> {
     let scene = scene(&request)?;
     let bucket = scene.bucket()?;
-    let owner = door.shown_owner(&bucket.config.owner);
     let input = request.input;
     let encoding = Encoding::new(input.encoding_type.as_ref())?;
     let max = page_size("max-keys", input.max_keys)?;
@@ -174,9 +177,9 @@ pub async fn list_objects_v2(
         max,
     };
     let page = door.ask(Listing { bucket: bucket.bucket.id, wanted }).await?;
-    let owner = Some(&owner).filter(|_| input.fetch_owner == Some(true));
+    let with_owners = input.fetch_owner == Some(true);
     let also = input.optional_object_attributes.as_ref();
-    let (contents, common_prefixes) = objects(door, bucket, &page, encoding, owner, also).await?;
+    let (contents, common_prefixes) = objects(door, bucket, &page, encoding, with_owners, also).await?;
     let next = page.items.last().filter(|_| page.truncated);
     let mut response = S3Response::new(ListObjectsV2Output {
         name: Some(input.bucket),

@@ -1,7 +1,7 @@
 //! Multipart uploads.
 
 use super::{
-    S3Door,
+    Origin, S3Door,
     access::{Scene, scene},
     amended::trailing,
     attributes::{
@@ -17,7 +17,7 @@ use super::{
     lifecycle::{expiration, expiration_of, given_up},
     listing::{Encoding, page_size},
     objects::{check_key, check_length, declared_length, empty_body, refuse_unknown, refuse_version},
-    replication, upload_checksums,
+    owners, replication, upload_checksums,
     versions::{shown_version, written_version},
 };
 use crate::{
@@ -113,6 +113,8 @@ pub async fn create_multipart_upload(
     check_key(&input.key)?;
     let mut extra = extra_of(door, &scene, &request.headers, bucket, &input.key)?;
     classes::note_of(door, bucket, &extra).await?;
+    owners::note(door, bucket, &extra.owner).await?;
+    Origin::keep(door, &scene, ("Put", request.extensions.get()), &mut extra).await?;
     let encryption = Encryption::of_write(door, &scene, &request.headers, bucket).await?;
     encryption.iter().try_for_each(|encryption| encryption.keep(&mut extra))?;
     replication::mark(&scene, &request.headers, bucket, &input.key, encryption.as_ref(), &mut extra)?;

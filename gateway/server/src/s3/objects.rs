@@ -1,7 +1,7 @@
 //! Objects: put, get, head, delete.
 
 use super::{
-    S3Door,
+    Origin, S3Door,
     access::{Query, Scene, scene},
     amended::trailing,
     attributes::{
@@ -16,7 +16,7 @@ use super::{
     lifecycle::{expiration, expiration_of},
     locks::hold_of,
     multipart::part_number,
-    replication,
+    owners, replication,
     versions::{parse_version, shown_version, written_version},
 };
 use crate::{engine::EngineError, http::SMALL, identity::Who, upload::Incoming};
@@ -29,7 +29,7 @@ use holdfast_core::{
 use holdfast_meta_raft_machine::{
     ask::Object,
     command::{Command, Condition, NewObject, Outcome, Precondition},
-    records::{Checksum, Content, Etag, Extra, MADE, Version},
+    records::{Checksum, Content, Etag, Extra, Version},
 };
 use hyper::{
     HeaderMap, Uri,
@@ -62,9 +62,9 @@ pub async fn put_object(
     refuse_version(&uri)?;
     let mut extra = extra_of(door, &scene, &headers, bucket, &input.key)?;
     classes::note_of(door, bucket, &extra).await?;
-    if bucket.notifies && scene.posted().is_some() {
-        extra.documents.insert(MADE.to_owned(), "Post".to_owned());
-    }
+    owners::note(door, bucket, &extra.owner).await?;
+    let operation = if scene.posted().is_some() { "Post" } else { "Put" };
+    Origin::keep(door, &scene, (operation, extensions.get()), &mut extra).await?;
     let encryption = Encryption::of_write(door, &scene, &headers, bucket).await?;
     encryption.iter().try_for_each(|encryption| encryption.keep(&mut extra))?;
     replication::mark(&scene, &headers, bucket, &input.key, encryption.as_ref(), &mut extra)?;

@@ -2,29 +2,32 @@
 
 use super::{
     Answer, At, Ended, Refused, Session,
-    names::describe,
+    properties::describe,
     refuse, say,
-    shelf::{Named, SEALED_AGAIN_MAX, Writing},
+    shelf::{Named, SEALED_AGAIN_MAX, Shelf, Writing},
+    stage::{SEGMENTS_MAX, StagedFile},
     store::chunk_id,
 };
 use crate::{
     engine::new_segment_id,
-    s3::{Encryption, replication},
+    s3::{Encryption, Origin, owners, replication},
     upload::NewSegment,
 };
 use holdfast_client_link::{Stream, failure};
 use holdfast_core::{
-    ids::{ChunkId, NodeId, VersionId},
-    limits::{KEY_BYTES_MAX, OBJECT_BYTES_MAX, SEGMENT_CHUNKS_MAX},
+    ids::{ChunkId, NodeId, SegmentId, VersionId},
+    limits::{KEY_BYTES_MAX, SEGMENT_CHUNKS_MAX},
     manifest::content_of,
 };
 use holdfast_meta_raft_machine::{
-    command::{Command, Guarded, NewContent, NewObject, Outcome, Rejection, Request, TreeChange, Within},
+    command::{
+        Changed, Command, Guarded, NewContent, NewObject, Outcome, Rejection, Request, TreeChange, Within,
+    },
     names::described,
     records::{Attributes, ChunkRef, Etag, Extra, SegmentRef},
 };
 use holdfast_proto::sync::{
-    self, Commit, CommitChunks, Committed, Failure, Move, NameChange, Outcome as Told, VersionOf,
+    self, Commit, CommitChunks, Committed, Failure, Move, NameChange, Outcome as Told, Put, VersionOf,
     failure::Code, name_change, reply::Reply,
 };
 use hyper::HeaderMap;
@@ -59,21 +62,51 @@ async fn more_chunks(stream: &mut Stream, changes: &mut [NameChange]) -> Result<
     Ok(())
 }
 
-fn count_chunks(changes: &[NameChange]) -> usize {
-    let count = |change: &NameChange| match &change.change {
-        Some(name_change::Change::Put(put)) => put.chunks.len(),
-        _ => 0,
-    };
-    changes.iter().map(count).sum()
+/// The files that changes bring, with the numbers of those.
+pub(super) fn puts_of(changes: &[NameChange]) -> impl Iterator<Item = (u32, &Put)> {
+    (0..).zip(changes).filter_map(|(number, change)| match &change.change {
+        Some(name_change::Change::Put(put)) => Some((number, put)),
+        _ => None,
+    })
 }
 
-/// The chunks that a change brings.
-fn chunks_of(change: Option<&name_change::Change>) -> Vec<ChunkId> {
-    match change {
-        Some(name_change::Change::Put(put)) => {
-            put.chunks.iter().filter_map(|chunk| ChunkId::from_slice(&chunk.id)).collect()
+fn count_chunks(changes: &[NameChange]) -> usize {
+    puts_of(changes).map(|(_, put)| put.chunks.len()).sum()
+}
+
+/// The segments that a change names.
+fn segments_of(guarded: &Guarded) -> Vec<SegmentId> {
+    let TreeChange::Put { object, .. } = &guarded.change else { return Vec::new() };
+    let NewContent::Segments(segments) = &object.content else { return Vec::new() };
+    segments.iter().map(|segment| segment.id).collect()
+}
+
+/// Why change `number` of a commit is refused.
+pub(super) fn not_sent(number: u32) -> Refused {
+    Refused(Failure { at: number, ..failure(Code::ChunksGone, "chunks that it leans on were not sent") })
+}
+
+/// The object that a file of so many `chunks` is.
+pub(super) fn file_of(segments: Vec<SegmentRef>, content: [u8; 32], chunks: usize) -> NewObject {
+    let (md5, parts) = (std::array::from_fn(|at| content[at]), chunks.clamp(1, 10_000) as u16);
+    NewObject {
+        bytes: segments.iter().map(|segment| segment.bytes).sum(),
+        // No MD5 of its bytes, which nobody here has seen together: S3's clients know such tags by their number.
+        etag: Etag::Multipart { md5, parts },
+        content: NewContent::Segments(segments),
+        attributes: Attributes::default(),
+        checksum: None,
+        parts: Vec::new(),
+    }
+}
+
+impl At {
+    /// Refuses more chunks than so many bytes are cut into: each costs as much to keep track of, however small it is.
+    pub(super) fn check_cuts(&self, chunks: usize, bytes: u64) -> Result<(), Refused> {
+        match chunks as u64 > bytes / self.bucket.bucket.chunker.min() as u64 + 1 {
+            true => refuse(Code::Invalid, "the file is cut into smaller chunks than the space's"),
+            false => Ok(()),
         }
-        _ => Vec::new(),
     }
 }
 
@@ -82,7 +115,7 @@ fn too_large_to_seal(changes: &[NameChange], chosen: &BTreeMap<u32, Encryption>)
     let mut bytes = 0;
     for number in chosen.keys() {
         if let Some(name_change::Change::Put(put)) = &changes.get(*number as usize)?.change {
-            bytes += put.chunks.iter().map(|chunk| u64::from(chunk.bytes)).sum::<u64>();
+            bytes = put.bytes().saturating_add(bytes);
         }
         if bytes > SEALED_AGAIN_MAX {
             let text = "it was encrypted by S3, and is too large for that here, as the space does not encrypt: have its bucket \
@@ -109,6 +142,7 @@ fn paths_of(change: &mut name_change::Change) -> Vec<&mut Vec<u8>> {
         name_change::Change::Put(put) => vec![&mut put.path],
         name_change::Change::Move(moved) => vec![&mut moved.from, &mut moved.to],
         name_change::Change::Describe(wanted) => vec![&mut wanted.path],
+        name_change::Change::Touch(touch) => vec![&mut touch.path],
         name_change::Change::RemoveFile(remove) => vec![&mut remove.path],
         name_change::Change::RemoveDirectory(remove) => vec![&mut remove.path],
     }
@@ -124,6 +158,12 @@ impl Session {
         if count_chunks(&asked.changes) > CHUNKS_OF_FRAME {
             refuse(Code::Malformed, "too many chunks in one frame")?;
         }
+        if puts_of(&asked.changes).map(|(_, put)| put.segments.len()).sum::<usize>() > SEGMENTS_MAX {
+            refuse(
+                Code::Invalid,
+                format!("a commit has {SEGMENTS_MAX} segments at most: S3 takes the file"),
+            )?;
+        }
         if asked.more {
             at.demand_to_write()?;
             let _one = self.large.acquire().await;
@@ -133,8 +173,12 @@ impl Session {
             at = self.at(&asked.space).await?;
         }
         let mut room = CHUNKS_MAX;
-        let told_as_runs = |change: &NameChange| matches!(&change.change, Some(name_change::Change::Put(put)) if !put.runs.is_empty());
-        let written_out = match asked.changes.iter().any(told_as_runs) {
+        let mut staged = self.read_staged(&at, &asked.changes).await?;
+        if !staged.is_empty() {
+            at = self.at(&asked.space).await?;
+        }
+        let has_runs = puts_of(&asked.changes).any(|(_, put)| !put.runs.is_empty());
+        let written_out = match has_runs {
             true => {
                 let turn = self.door.expanding.acquire().await;
                 // Who waited is judged anew.
@@ -143,11 +187,7 @@ impl Session {
             }
             false => None,
         };
-        let puts = |(number, change): (usize, &NameChange)| match &change.change {
-            Some(name_change::Change::Put(put)) => Some((number as u32, put.on)),
-            _ => None,
-        };
-        let puts: Vec<_> = asked.changes.iter().enumerate().filter_map(puts).collect();
+        let puts: Vec<_> = puts_of(&asked.changes).map(|(number, put)| (number, put.on)).collect();
         // To delete and to rename takes no key.
         let writing = if puts.is_empty() { Writing::nothing() } else { self.writing(&at).await? };
         let in_the_clear = puts.into_iter().filter(|_| writing.encryption.is_none());
@@ -170,47 +210,11 @@ impl Session {
         let mut changes = Vec::with_capacity(asked.changes.len());
         for (number, change) in asked.changes.into_iter().enumerate() {
             let within = change.within.map(|within| guard(&at, within));
-            let how = (&writing, chosen.get(&(number as u32)));
+            let how = (&writing, chosen.get(&(number as u32)), staged.remove(&(number as u32)));
             let change = self.change(&at, how, change, number as u32, &mut segments).await?;
             changes.push(Guarded { change, within });
         }
-        let engine = &self.door.s3.engine;
-        let owner = at.scene.writer();
-        let shelf = writing.shelf;
-        let leant_on = segments.iter().flat_map(NewSegment::plain).map(|chunk| chunk.id).collect();
-        let sent = self.door.sent.by(&at.who);
-        let mut tries = 0;
-        let outcome = loop {
-            let register = |segment: &NewSegment| segment.register(shelf.domain);
-            let mut requests: Vec<Request> = segments.iter().flat_map(register).collect();
-            let command = Command::ChangeTree {
-                bucket: at.bucket.bucket.id,
-                owner: owner.clone(),
-                changes: changes.clone(),
-            };
-            requests.push(Request { id: Some(engine.new_request_id().await?), command });
-            let outcome = engine.meta().submit(requests).await?.pop().unwrap_or(Outcome::Done);
-            match outcome.accepted() {
-                Err(Rejection::SegmentGone | Rejection::ChunkGone(_)) if tries < COMMIT_TRIES => {
-                    tokio::time::sleep(Duration::from_millis(50) * tries).await;
-                    tries += 1;
-                }
-                Err(gone @ (Rejection::SegmentGone | Rejection::ChunkGone(_))) => {
-                    sent.forget();
-                    return Err(gone.into());
-                }
-                Err(full @ Rejection::OverQuota) => {
-                    // It keeps no smaller file from being sent.
-                    sent.committed(&engine.shared, shelf, leant_on).await?;
-                    return Err(full.into());
-                }
-                other => break other?,
-            }
-        };
-        sent.committed(&engine.shared, shelf, leant_on).await?;
-        let Outcome::Changed(changed) = outcome else {
-            return Ok(refuse(Code::Internal, "the metadata answered something else")?);
-        };
+        let changed = self.change_tree(&at, writing.shelf, &segments, changes).await?;
         drop(written_out);
         let told = changed
             .iter()
@@ -218,11 +222,85 @@ impl Session {
         say(stream, Reply::Committed(Committed { outcomes: told.collect() })).await
     }
 
+    /// Has the metadata make changes that were judged.
+    async fn change_tree(
+        &self,
+        at: &At,
+        shelf: Shelf,
+        segments: &[NewSegment],
+        changes: Vec<Guarded>,
+    ) -> Result<Vec<Changed>, Refused> {
+        let (bucket, owner) = (at.bucket.bucket.id, at.scene.writer());
+        if changes.iter().any(|guarded| matches!(guarded.change, TreeChange::Put { .. })) {
+            owners::note(&self.door.s3, &at.bucket, &owner).await?;
+        }
+        let (sent, named) = (self.door.sent.by(&at.who), changes.iter().flat_map(segments_of).collect());
+        match self.submit(at, shelf, segments, &Command::ChangeTree { bucket, owner, changes }).await {
+            Ok(Outcome::Changed(changed)) => {
+                sent.staged.forget(named);
+                Ok(changed)
+            }
+            Ok(_) => refuse(Code::Internal, "the metadata answered something else"),
+            Err(refused) => {
+                if refused.0.code() == Code::Quota {
+                    sent.staged.release(&self.door.s3.engine.shared, named).await?;
+                }
+                Err(refused)
+            }
+        }
+    }
+
+    /// Registers segments of chunks that the device has sent, and runs the command that leans on them.
+    pub(super) async fn submit(
+        &self,
+        at: &At,
+        shelf: Shelf,
+        segments: &[NewSegment],
+        command: &Command,
+    ) -> Result<Outcome, Refused> {
+        let (engine, sent) = (&self.door.s3.engine, self.door.sent.by(&at.who));
+        let is_gone = |outcome: &Result<Outcome, Rejection>| {
+            matches!(outcome, Err(Rejection::SegmentGone | Rejection::ChunkGone(_)))
+        };
+        let mut tries = 0;
+        let outcome = loop {
+            let mut requests: Vec<Request> =
+                segments.iter().flat_map(|segment| segment.register(shelf.domain)).collect();
+            requests.push(Request { id: Some(engine.new_request_id().await?), command: command.clone() });
+            let mut outcomes = engine.meta().submit(requests).await?.into_iter().map(Outcome::accepted);
+            let outcome = match outcomes.next_back().unwrap_or(Ok(Outcome::Done)) {
+                // To keep what is not there is no error of its own.
+                kept @ Ok(Outcome::Kept(_)) => outcomes.find(Result::is_err).unwrap_or(kept),
+                other => other,
+            };
+            if !is_gone(&outcome) || tries == COMMIT_TRIES {
+                break outcome;
+            }
+            tokio::time::sleep(Duration::from_millis(50) * tries).await;
+            tries += 1;
+        };
+        if is_gone(&outcome) {
+            sent.forget();
+        }
+        // What there is no room for keeps no smaller file from being sent.
+        if matches!(outcome, Ok(_) | Err(Rejection::OverQuota)) {
+            let leant_on = segments.iter().flat_map(NewSegment::plain).map(|chunk| chunk.id).collect();
+            sent.committed(&engine.shared, shelf, leant_on).await?;
+        }
+        Ok(outcome?)
+    }
+
     /// Refuses a commit for one of its changes. Nothing keeps what was sent for that.
     async fn give_up(&self, at: &At, writing: &Writing, changes: &[NameChange], refused: Refused) -> Answer {
         let (sent, shared) = (self.door.sent.by(&at.who), &self.door.s3.engine.shared);
-        let change = changes.get(refused.0.at as usize).and_then(|change| change.change.as_ref());
-        sent.committed(shared, writing.shelf, chunks_of(change)).await?;
+        let found = puts_of(changes).find(|(number, _)| *number == refused.0.at);
+        if let Some((_, put)) = found {
+            let chunks = put.chunks.iter().filter_map(|chunk| ChunkId::from_slice(&chunk.id)).collect();
+            let staged =
+                put.segments.iter().map(|segment| self.staged(at, writing.shelf, segment).id).collect();
+            sent.committed(shared, writing.shelf, chunks).await?;
+            sent.staged.release(shared, staged).await?;
+        }
         Err(refused.into())
     }
 
@@ -231,7 +309,7 @@ impl Session {
     async fn change(
         &self,
         at: &At,
-        (writing, chosen): (&Writing, Option<&Encryption>),
+        (writing, chosen, staged): (&Writing, Option<&Encryption>, Option<StagedFile>),
         change: NameChange,
         number: u32,
         segments: &mut Vec<NewSegment>,
@@ -253,19 +331,21 @@ impl Session {
             name_change::Change::Put(put) => {
                 at.demand("s3:PutObject", Some(&put.path))?;
                 let text = describe(&put.properties.unwrap_or_default());
-                let mut chunks = Vec::with_capacity(put.chunks.len());
-                for chunk in put.chunks {
-                    chunks.push(ChunkRef { id: chunk_id(&chunk.id)?, plain: chunk.bytes });
-                }
-                let before = segments.len();
-                let mut object = Box::new(self.object(at, writing, chunks, number, segments)?);
                 let mut extra = Extra { owner: at.scene.writer(), ..described(text) };
+                let before = segments.len();
+                let mut object = Box::new(match staged {
+                    None => self.object(at, writing.shelf, &put.chunks, number, segments)?,
+                    Some(file) => {
+                        file.object(at, writing.shelf, &mut extra).ok_or_else(|| not_sent(number))?
+                    }
+                });
                 let key = String::from_utf8_lossy(&put.path);
                 let encryption = chosen.or(writing.encryption.as_ref());
                 encryption.iter().try_for_each(|encryption| encryption.keep(&mut extra))?;
                 if let Some(chosen) = chosen {
                     self.seal_object(at, chosen, &mut object, &segments[before..], &mut extra).await?;
                 }
+                Origin::keep(&self.door.s3, &at.scene, ("Put", None), &mut extra).await?;
                 replication::mark(&at.scene, &HeaderMap::new(), &at.bucket, &key, encryption, &mut extra)?;
                 TreeChange::Put { path: put.path, on: put.on.map(on), object, extra }
             }
@@ -275,10 +355,12 @@ impl Session {
             }
             name_change::Change::Describe(wanted) => {
                 at.demand("s3:PutObject", Some(&wanted.path))?;
-                let text = describe(&wanted.properties.unwrap_or_default());
-                let name = holdfast_meta_raft_machine::records::FILE.to_owned();
                 let of = on(wanted.on.ok_or_else(malformed)?);
-                TreeChange::Describe { path: wanted.path, on: of, name, text }
+                self.marked(at, (wanted.path, of), wanted.properties.unwrap_or_default()).await?
+            }
+            name_change::Change::Touch(touch) => {
+                at.demand("s3:PutObject", Some(&touch.path))?;
+                self.touched(at, (touch.path, on(touch.on.ok_or_else(malformed)?)), touch.mtime_ns).await?
             }
             name_change::Change::RemoveFile(remove) => {
                 at.demand("s3:DeleteObject", Some(&remove.path))?;
@@ -318,51 +400,39 @@ impl Session {
         Ok(())
     }
 
+    /// Chunks as they are stored, if the device may lean on all of them.
+    pub(super) fn sent_chunks(
+        &self,
+        at: &At,
+        shelf: Shelf,
+        chunks: &[sync::ChunkRef],
+        number: u32,
+    ) -> Result<Vec<Named>, Refused> {
+        let plain = |chunk: &sync::ChunkRef| Ok(ChunkRef { id: chunk_id(&chunk.id)?, plain: chunk.bytes });
+        let chunks = chunks.iter().map(plain).collect::<Result<Vec<_>, Refused>>()?;
+        at.check_cuts(chunks.len(), chunks.iter().map(|chunk| u64::from(chunk.plain)).sum())?;
+        let sent = self.door.sent.by(&at.who);
+        let find = |chunk: &ChunkRef| sent.find(shelf, chunk.id).filter(|found| found.plain == *chunk);
+        chunks.iter().map(find).collect::<Option<_>>().ok_or_else(|| not_sent(number))
+    }
+
     /// An object of chunks that the device may lean on.
     fn object(
         &self,
         at: &At,
-        writing: &Writing,
-        chunks: Vec<ChunkRef>,
+        shelf: Shelf,
+        chunks: &[sync::ChunkRef],
         number: u32,
         segments: &mut Vec<NewSegment>,
     ) -> Result<NewObject, Refused> {
-        let sent = self.door.sent.by(&at.who);
-        let bytes: u64 = chunks.iter().map(|chunk| u64::from(chunk.plain)).sum();
-        if chunks.len() > CHUNKS_MAX || bytes > OBJECT_BYTES_MAX {
-            return refuse(Code::Invalid, "the file is larger than a file may be");
-        }
-        // Each chunk costs as much to keep track of, however small it is.
-        let least = at.bucket.bucket.chunker.min() as u64;
-        if chunks.len() as u64 > bytes / least + 1 {
-            return refuse(Code::Invalid, "the file is cut into smaller chunks than the space's");
-        }
-        let find =
-            |chunk: &ChunkRef| sent.find(writing.shelf, chunk.id).filter(|found| found.plain == *chunk);
-        let Some(named) = chunks.iter().map(find).collect::<Option<Vec<Named>>>() else {
-            let text = "chunks that it leans on were not sent";
-            let failure = holdfast_client_link::failure(Code::ChunksGone, text);
-            return Err(Refused(holdfast_proto::sync::Failure { at: number, ..failure }));
-        };
-        let content = content_of(chunks.iter().map(|chunk| (chunk.id, chunk.plain)));
+        let named = self.sent_chunks(at, shelf, chunks, number)?;
         let mut refs = Vec::new();
         for some in named.chunks(SEGMENT_CHUNKS_MAX) {
             let id = new_segment_id();
             refs.push(SegmentRef { id, bytes: some.iter().map(|chunk| u64::from(chunk.plain.plain)).sum() });
-            let plain = some.iter().filter(|_| writing.shelf.is_sealed()).map(|chunk| chunk.plain);
-            let chunks = some.iter().map(|chunk| chunk.stored).collect();
-            segments.push(NewSegment { id, chunks, plain: plain.collect() });
+            segments.push(shelf.segment(id, some));
         }
-        let mut tag = [0; 16];
-        tag.copy_from_slice(&content[..16]);
-        Ok(NewObject {
-            bytes,
-            // No MD5 of its bytes, which nobody here has seen together: S3's clients know such tags by their number.
-            etag: Etag::Multipart { md5: tag, parts: chunks.len().clamp(1, 10_000) as u16 },
-            content: NewContent::Segments(refs),
-            attributes: Attributes::default(),
-            checksum: None,
-            parts: Vec::new(),
-        })
+        let content = content_of(named.iter().map(|chunk| (chunk.plain.id, chunk.plain.plain)));
+        Ok(file_of(refs, content, named.len()))
     }
 }

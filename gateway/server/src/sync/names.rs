@@ -1,6 +1,6 @@
 //! What is in a space, and what has changed: pages, and waiting for the next change.
 
-use super::{Answer, Session, account::CONFLICTS, refuse, say, share::space_id};
+use super::{Answer, Session, account::CONFLICTS, properties::read, refuse, say, share::space_id};
 use holdfast_client_link::Stream;
 use holdfast_core::ids::{BucketId, NodeId};
 use holdfast_meta_raft_machine::{
@@ -13,7 +13,6 @@ use holdfast_proto::sync::{
     Change, Changes, File, ListDirectory, ListNames, Name, Names, Properties, ReadChanges, change,
     failure::Code, reply::Reply,
 };
-use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -23,26 +22,8 @@ const PAGE_MAX: u32 = 1000;
 /// How long a call waits for a change, at most.
 const WAIT_MAX: Duration = Duration::from_secs(30);
 
-/// What a file is beside its bytes, as its document says it.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct Described {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    mtime_ns: Option<i64>,
-    #[serde(default)]
-    executable: bool,
-    #[serde(default)]
-    link: bool,
-}
-
-/// The document of a file.
-pub(super) fn describe(properties: &Properties) -> Option<String> {
-    let Properties { mtime_ns, executable, link } = *properties;
-    serde_json::to_string(&Described { mtime_ns, executable, link }).ok()
-}
-
 pub(super) fn show_file(file: FileShown) -> File {
-    let described = file.described.and_then(|text| serde_json::from_str::<Described>(&text).ok());
-    let Described { mtime_ns, executable, link } = described.unwrap_or_default();
+    let Properties { mtime_ns, executable, link } = read(file.described.as_deref());
     File {
         version: file.version.0,
         bytes: file.bytes,

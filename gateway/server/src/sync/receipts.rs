@@ -4,8 +4,9 @@
 
 use super::shelf::Shelf;
 use holdfast_client_link::Identity;
-use holdfast_core::ids::ChunkId;
+use holdfast_core::ids::{BucketId, ChunkId, SegmentId};
 use holdfast_meta_raft_machine::records::JournalRecord;
+use holdfast_proto::sync::Segment;
 use subtle::ConstantTimeEq;
 
 /// Bytes of a receipt by which it is known to be one.
@@ -50,6 +51,14 @@ impl Receipts {
         let stored = if shelf.is_sealed() { ChunkId::from_slice(stored)? } else { id };
         let good = self.of(device, shelf, id, stored).ct_eq(receipt);
         bool::from(good).then_some(stored)
+    }
+
+    /// What a segment is called that a device stages in a bucket. Nobody else's has that name: that it is there shows that the device
+    /// had its chunks, and that they are so many bytes.
+    pub fn segment(&self, device: &str, bucket: BucketId, shelf: Shelf, segment: &Segment) -> SegmentId {
+        let numbers = [bucket.0, segment.bytes].map(u64::to_le_bytes).concat();
+        let hash = self.hash("staged", &[device.as_bytes(), &shelf.name_bytes(), &numbers, &segment.content]);
+        SegmentId(std::array::from_fn(|at| hash.as_bytes()[at]))
     }
 
     /// By what a journal is known that has this record; never 0.

@@ -10,7 +10,7 @@ use crate::{
         rules::{Day, Rule},
         spacing_ms,
     },
-    s3::{lifecycle_of, name_of, replication},
+    s3::{Origin, lifecycle_of, name_of, owners, replication},
 };
 use holdfast_client_link::Stream;
 use holdfast_core::ids::VersionId;
@@ -303,6 +303,8 @@ impl Session {
         let owner = at.scene.writer();
         let mut extra = Extra { owner, documents: extra.documents, tags: extra.tags, ..Extra::default() };
         let key = String::from_utf8_lossy(&path);
+        owners::note(&self.door.s3, &at.bucket, &extra.owner).await?;
+        Origin::keep(&self.door.s3, &at.scene, ("Put", None), &mut extra).await?;
         replication::mark(&at.scene, &HeaderMap::new(), &at.bucket, &key, None, &mut extra)?;
         Ok(TreeChange::Put { path, on, object: Box::new(object), extra })
     }

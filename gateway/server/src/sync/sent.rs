@@ -3,6 +3,7 @@
 use super::{
     Signed,
     shelf::{Named, Shelf},
+    stage::Staged,
 };
 use crate::{
     engine::{EngineError, Shared, new_segment_id},
@@ -27,7 +28,7 @@ use std::{
 };
 use tokio::sync::{RwLock, RwLockReadGuard};
 
-/// Chunks that are remembered of one device, which bounds the files that it can commit; and of all of them.
+/// Chunks that are remembered of one device, which bounds the files that it can commit without staging them; and of all of them.
 const REMEMBERED_MAX: usize = 1 << 20;
 const REMEMBERED_BY_ALL: usize = 2 << 20;
 
@@ -48,6 +49,7 @@ pub(super) struct Sent {
 /// What one device has sent, or may read.
 pub(super) struct SentBy {
     known: Mutex<Known>,
+    pub staged: Staged,
     /// Keeps what it sent from being collected before it is committed.
     lease: tokio::sync::Mutex<Option<(LeaseKeeper, Instant)>>,
     /// Held by whoever writes what it sends, until that is known here.
@@ -123,6 +125,7 @@ impl Sent {
                 let known = Known { touched: Some(Instant::now()), ..Known::default() };
                 let fresh = Arc::new(SentBy {
                     known: Mutex::new(known),
+                    staged: Staged::default(),
                     lease: tokio::sync::Mutex::default(),
                     writing: RwLock::default(),
                     total: self.total.clone(),
@@ -153,7 +156,11 @@ fn make_room(devices: &mut HashMap<String, Arc<SentBy>>, but: &Arc<SentBy>) {
             break;
         }
         all -= size;
-        devices.remove(&name);
+        match devices.get(&name) {
+            // What it has staged counts on.
+            Some(by) if !by.staged.is_empty() => by.forget(),
+            Some(_) | None => drop(devices.remove(&name)),
+        }
     }
 }
 
@@ -174,8 +181,11 @@ impl SentBy {
         let before = known.chunks.len();
         for Named { plain: ChunkRef { id, plain: bytes }, stored } in chunks {
             if known.chunks.len() >= REMEMBERED_MAX {
-                // What was named lately is asked for once more.
-                known.retain(|_, chunk| chunk.uncommitted.is_some());
+                known.retain(|_, chunk| chunk.uncommitted.is_some() || chunk.awaited);
+                if known.chunks.len() >= REMEMBERED_MAX / 2 {
+                    // What was named lately is asked for once more.
+                    known.retain(|_, chunk| chunk.uncommitted.is_some());
+                }
                 if known.chunks.len() >= REMEMBERED_MAX {
                     break;
                 }
@@ -202,7 +212,7 @@ impl SentBy {
 
     /// Bytes that it has sent and nothing leans on yet, which will be an owner's.
     pub fn uncommitted_bytes(&self, owner: &str) -> u64 {
-        self.known().uncommitted_bytes.get(owner).copied().unwrap_or_default()
+        self.known().uncommitted_bytes.get(owner).copied().unwrap_or_default() + self.staged.bytes(owner)
     }
 
     pub fn all_uncommitted_bytes(&self) -> u64 {
@@ -235,8 +245,9 @@ impl SentBy {
     }
 
     /// Gives up what was sent long ago and nothing leans on, as its owner has no room for more.
-    pub fn make_room(&self) {
+    pub async fn make_room(&self, shared: &Shared) -> Result<(), EngineError> {
         self.give_up(KEPT_WITHOUT_ROOM);
+        self.staged.make_room(shared, KEPT_WITHOUT_ROOM).await
     }
 
     fn give_up(&self, age: Duration) {

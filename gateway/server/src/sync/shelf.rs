@@ -44,6 +44,12 @@ impl Shelf {
         [self.domain.0.to_le_bytes().as_slice(), self.key.as_ref().map_or(&[], |key| key.as_slice())].concat()
     }
 
+    /// A segment of chunks that are on it.
+    pub fn segment(&self, id: SegmentId, chunks: &[Named]) -> NewSegment {
+        let plain = chunks.iter().filter(|_| self.is_sealed()).map(|chunk| chunk.plain).collect();
+        NewSegment { id, chunks: chunks.iter().map(|chunk| chunk.stored).collect(), plain }
+    }
+
     /// A chunk on it that devices call `id`.
     pub fn name(&self, id: ChunkId, stored: ChunkRef) -> Named {
         let seal = if self.is_sealed() { SEAL_BYTES } else { 0 };

@@ -15,14 +15,14 @@ use bytes::Bytes;
 use holdfast_client_link::{LinkError, Stream};
 use holdfast_core::{
     ids::ChunkId,
-    limits::{PACK_BYTES, PACK_CHUNKS_MAX},
+    limits::{KEY_BYTES_MAX, PACK_BYTES, PACK_CHUNKS_MAX},
 };
 use holdfast_meta_raft_machine::{
     ask::AccountOf,
     command::Rejection,
     records::{Content, Extra, Version},
 };
-use holdfast_proto::sync::{Chunk, Done, Had, Have, Upload, failure::Code, reply::Reply};
+use holdfast_proto::sync::{Chunk, Done, Had, Have, Range, Upload, failure::Code, reply::Reply};
 use std::{
     collections::HashSet,
     sync::Arc,
@@ -42,7 +42,7 @@ const SEGMENTS_MAX: usize = 4096;
 /// How long a device may be quiet until memory that was given to it goes to others.
 const QUIET_AFTER: Duration = Duration::from_secs(1);
 
-/// Bytes of one device that no commit leans on: more than the largest file has.
+/// Bytes of one device that no commit leans on: more than the largest file has that is not staged.
 const UNCOMMITTED_MAX: u64 = 2 << 40;
 
 /// How long memory may be held by a device that sends too little to fill it, while others wait.
@@ -60,6 +60,15 @@ const WRITING_MAX: usize = 3;
 pub(super) fn chunk_id(bytes: &[u8]) -> Result<ChunkId, Refused> {
     let malformed = || Refused(holdfast_client_link::failure(Code::Malformed, "a chunk's id has 32 bytes"));
     ChunkId::from_slice(bytes).ok_or_else(malformed)
+}
+
+/// The next chunk of an upload, of `most` bytes at most: for a larger one no memory is taken.
+async fn next_chunk(stream: &mut Stream, most: usize) -> Result<Option<Chunk>, LinkError> {
+    // Beside its bytes a frame has an id, and of a delta the path of what it builds on.
+    match stream.length(SLOWEST, most + 2 * KEY_BYTES_MAX).await? {
+        Some(length) => stream.body(length).await.map(Some),
+        None => Ok(None),
+    }
 }
 
 impl Session {
@@ -96,7 +105,8 @@ impl Session {
             }
             let readable = self.version(&at, &named.path, named.of).await;
             let Ok((version, extra)) = readable else { continue };
-            self.find(&at, (&version, &extra), &writing, &sent, &mut unknown, &mut segments).await?;
+            self.find(&at, (&version, &extra, named.near), &writing, &sent, &mut unknown, &mut segments)
+                .await?;
         }
         // What it has sent itself is there as long as its lease.
         let found: Vec<Option<Named>> = wanted.iter().map(|id| sent.find(shelf, *id)).collect();
@@ -117,7 +127,7 @@ impl Session {
     async fn find(
         &self,
         at: &At,
-        (version, extra): (&Version, &Extra),
+        (version, extra, near): (&Version, &Extra, Option<Range>),
         writing: &Writing,
         sent: &SentBy,
         unknown: &mut HashSet<ChunkId>,
@@ -129,7 +139,12 @@ impl Session {
         if Shelf::new(writing.shelf.domain, seal.as_ref()) != writing.shelf {
             return Ok(());
         }
-        for part in parts.iter().take(*segments) {
+        let mut end = 0;
+        for part in parts {
+            end += part.bytes;
+            if near.is_some_and(|near| end <= near.start || near.end <= end - part.bytes) {
+                continue;
+            }
             *segments -= 1;
             let named = self.named(part.id, extra).await?;
             // Of another domain they are not what a commit here can lean on.
@@ -139,7 +154,7 @@ impl Session {
                     sent.may_read(writing.shelf, [chunk]);
                 }
             }
-            if unknown.is_empty() {
+            if unknown.is_empty() || *segments == 0 {
                 break;
             }
         }
@@ -148,7 +163,7 @@ impl Session {
 
     /// Refuses chunks for a space whose owner may not store them, of which so many bytes are to come; what was sent and never
     /// committed counts, too.
-    async fn check_room(&self, at: &At, sent: &SentBy, coming: u64) -> Result<(), Refused> {
+    pub(super) async fn check_room(&self, at: &At, sent: &SentBy, coming: u64) -> Result<(), Refused> {
         let owner = &at.bucket.config.owner;
         let account = self.door.meta().ask(AccountOf { owner: owner.clone() }).await?;
         let is_over = |waiting: u64| {
@@ -156,13 +171,13 @@ impl Session {
             account.as_ref().is_some_and(|account| wanted(account.used) > account.quota)
         };
         if is_over(sent.uncommitted_bytes(owner)) {
-            sent.make_room();
+            sent.make_room(&self.door.s3.engine.shared).await?;
         }
         if is_over(sent.uncommitted_bytes(owner)) {
             return Err(Rejection::OverQuota.into());
         }
         if sent.is_full() {
-            sent.make_room();
+            sent.make_room(&self.door.s3.engine.shared).await?;
         }
         match sent.all_uncommitted_bytes() > UNCOMMITTED_MAX || sent.is_full() {
             true => refuse(Code::Quota, "too much was sent that no commit leans on"),
@@ -208,7 +223,7 @@ impl Session {
         loop {
             // While nothing comes, nothing is kept from others.
             let next = {
-                let mut next = std::pin::pin!(stream.receive_within::<Chunk>(SLOWEST));
+                let mut next = std::pin::pin!(next_chunk(stream, at.bucket.bucket.chunker.max()));
                 match timeout(QUIET_AFTER, &mut next).await {
                     Ok(next) => next?,
                     Err(_quiet) => {

@@ -204,6 +204,19 @@ impl<V: View + ?Sized> Tx<'_, V> {
         Ok(Outcome::Done)
     }
 
+    pub(super) fn keep_segments(&mut self, ids: Vec<SegmentId>, for_ms: u64) -> Step<Outcome> {
+        let (until, mut kept) = (self.now().saturating_add(for_ms), Vec::new());
+        for id in ids {
+            let key = keys::segment_use(id);
+            let Some(SegmentUse { refs, zero_since_ms: Some(since) }) = self.read(&key)? else { continue };
+            self.kv.retract(keys::zero(since, Unreferenced::Segment(id)))?;
+            self.kv.put(keys::zero(until, Unreferenced::Segment(id)), Vec::new());
+            self.write(key, &SegmentUse { refs, zero_since_ms: Some(until) });
+            kept.push(id);
+        }
+        Ok(Outcome::Kept(kept))
+    }
+
     /// Counts one more version or part that names `segments`.
     pub(super) fn reference(&mut self, segments: &[SegmentRef]) -> Step<()> {
         for segment in segments {

@@ -8,7 +8,8 @@ use super::{
 use crate::{
     command::{Changed, Condition, Guarded, Outcome, Precondition, Rejection, TreeChange, Within},
     keys::{self, Tree},
-    records::{Change, DirEntry, Extra, NOTIFICATION, REPLICATION, Record, Versioning},
+    query,
+    records::{Change, DirEntry, Extra, FILE, NOTIFICATION, REPLICATION, Record, Versioning},
 };
 use holdfast_core::{
     ids::{BucketId, NodeId, VersionId},
@@ -52,6 +53,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             other @ TreeChange::MakeDirectory { .. }
             | other @ TreeChange::Put { .. }
             | other @ TreeChange::Describe { .. }
+            | other @ TreeChange::Redescribe { .. }
             | other @ TreeChange::RemoveFile { .. }
             | other @ TreeChange::RemoveDirectory { .. } => slashes(other.path()),
         };
@@ -150,6 +152,13 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 self.write(key, &extra);
                 self.journal(bucket, Change::Describe, on, walk.last(), &path)?;
                 Ok(Changed { node: on.0, version: Some(on.1) })
+            }
+            TreeChange::Redescribe { path, on, was, text } => {
+                if query::extra(&self.kv, bucket, on.0, on.1)?.documents.remove(FILE) != was {
+                    return Err(overtaken.into());
+                }
+                let describe = TreeChange::Describe { path, on, name: FILE.to_owned(), text };
+                self.change_name(bucket, owner, describe, at, looks)
             }
             TreeChange::RemoveFile { path, on } => {
                 let walk = self.walk(Tree::Live, bucket, &path)?;

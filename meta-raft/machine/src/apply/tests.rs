@@ -37,6 +37,7 @@ mod journal;
 mod names;
 mod pools;
 mod sealed;
+mod staged;
 mod uploads;
 
 use pools::COLD;

@@ -7,6 +7,12 @@ impl Command {
     /// The cluster version that knows what chunks are before they are sealed.
     pub const NAME_CHUNKS_SINCE: u32 = 15;
 
+    /// The one that knows [`TreeChange::Redescribe`].
+    pub const REDESCRIBE_SINCE: u32 = 17;
+
+    /// The one that keeps segments for a commit that is still to come.
+    pub const KEEP_SEGMENTS_SINCE: u32 = 17;
+
     /// The first cluster version that knows the command, and what it holds.
     pub fn since_version(&self) -> u32 {
         self.kind_since().max(self.checksum().map_or(1, ChecksumAlgorithm::since_version))
@@ -96,6 +102,12 @@ impl Command {
             Self::DeleteVersion { demand: Demand::Deleted(..), .. } => Demand::DELETED_SINCE,
             Self::NoteCursor { .. } => 5,
             Self::FoundClassPool { .. } | Self::SetDeviceClass { .. } | Self::MoveContent { .. } => 6,
+            Self::KeepSegments { .. } => Self::KEEP_SEGMENTS_SINCE,
+            Self::ChangeTree { changes, .. }
+                if changes.iter().any(|of| matches!(of.change, TreeChange::Redescribe { .. })) =>
+            {
+                Self::REDESCRIBE_SINCE
+            }
             Self::ChangeTree { .. }
             | Self::SetQuota { .. }
             | Self::Share { .. }

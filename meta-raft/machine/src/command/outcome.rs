@@ -2,7 +2,7 @@
 
 use super::Changed;
 use crate::records::VersionName;
-use holdfast_core::ids::{BucketId, ChunkId, Epoch, HostId, NodeId, PackId, PgId, VersionId};
+use holdfast_core::ids::{BucketId, ChunkId, Epoch, HostId, NodeId, PackId, PgId, SegmentId, VersionId};
 use serde::{Deserialize, Serialize};
 
 /// What a command came to.
@@ -28,6 +28,8 @@ pub enum Outcome {
     Removed(Removed),
     /// Of each change, in order.
     Changed(Vec<Changed>),
+    /// The segments that are there and that nothing names.
+    Kept(Vec<SegmentId>),
 }
 
 /// What a delete did.

@@ -27,6 +27,8 @@ pub enum TreeChange {
     RemoveFile { path: Vec<u8>, on: (NodeId, VersionId) },
     /// Removes a directory that has nothing in it.
     RemoveDirectory { node: NodeId, path: Vec<u8> },
+    /// Changes the document [`FILE`](crate::records::FILE) of a file's newest version, if it is still what it `was`.
+    Redescribe { path: Vec<u8>, on: (NodeId, VersionId), was: Option<String>, text: Option<String> },
 }
 
 /// A change, and which directory the name that it makes must come to.
@@ -60,6 +62,7 @@ impl TreeChange {
             | Self::Put { path, .. }
             | Self::Move { to: path, .. }
             | Self::Describe { path, .. }
+            | Self::Redescribe { path, .. }
             | Self::RemoveFile { path, .. }
             | Self::RemoveDirectory { path, .. } => path,
         }

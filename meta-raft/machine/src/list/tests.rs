@@ -350,6 +350,7 @@ fn a_removal_takes_only_what_it_demands() {
         | other @ Outcome::Host(_)
         | other @ Outcome::Settling { .. }
         | other @ Outcome::Changed(_)
+        | other @ Outcome::Kept(_)
         | other @ Outcome::Removed(_) => panic!("{other:?}"),
     };
     let (one, two) = (written(11), written(12));
@@ -362,6 +363,7 @@ fn a_removal_takes_only_what_it_demands() {
         | other @ Command::RegisterPack(_)
         | other @ Command::RegisterSegment { .. }
         | other @ Command::NameChunks { .. }
+        | other @ Command::KeepSegments { .. }
         | other @ Command::PutObject { .. }
         | other @ Command::DeleteObject { .. }
         | other @ Command::CreateUpload { .. }

@@ -65,7 +65,7 @@ pub const NOTIFICATION: &str = "notification";
 /// The document of a bucket that names, line by line, the cursors of those for whom its journal keeps what they have not read.
 pub const READERS: &str = "readers";
 
-/// Under this name a version says how it was made, where that is neither by a PUT nor by parts.
+/// Under this name a version says which request made it, where its bucket tells others of that.
 pub const MADE: &str = "made";
 
 /// Documents of versions whose changes are events: grants, the storage class, and what became of copies elsewhere. The last
@@ -86,6 +86,9 @@ pub const ENCRYPTION: &str = "encryption";
 /// The document of an encrypted version that is kept inline: the name of its only chunk before it is sealed, in hexadecimal. See
 /// [`super::PlainChunks`].
 pub const PLAIN_CHUNK: &str = "plain-chunk";
+
+/// The document of a version with very many chunks that has the name of its content, in hex: who lists it need not read them.
+pub const CONTENT: &str = "content";
 
 /// The document of an upload that says who began it, by ARN.
 pub const INITIATOR: &str = "initiator";

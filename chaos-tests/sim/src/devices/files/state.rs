@@ -358,6 +358,20 @@ impl State {
         }
     }
 
+    pub fn modified_ns(&mut self, names: &[Vec<u8>]) -> io::Result<i64> {
+        let number = self.resolve(names)?;
+        Ok(self.inode(number)?.mtime_ns)
+    }
+
+    /// What `touch` does.
+    pub fn set_time(&mut self, names: &[Vec<u8>]) -> io::Result<()> {
+        let (number, now) = (self.resolve(names)?, self.stamp());
+        let inode = self.inode(number)?;
+        (inode.mtime_ns, inode.ctime_ns) = (now, now);
+        self.touch(names);
+        Ok(())
+    }
+
     pub fn run_or_not(&mut self, names: &[Vec<u8>]) -> io::Result<()> {
         let (number, now) = (self.resolve(names)?, self.stamp());
         let inode = self.inode(number)?;

@@ -162,15 +162,17 @@ fn delete(call: &Call<'_>, kind: Kind, records: &mut Records, known: &Entity) ->
     Ok(Xml::default())
 }
 
-fn list(call: &Call<'_>, kind: Kind, records: &Records) -> Xml {
+/// An entity with the name by which it is listed.
+fn by_name(entity: Entity) -> (String, Entity) {
+    (entity.name.to_ascii_lowercase(), entity)
+}
+
+fn list(call: &Call<'_>, kind: Kind, records: &Records) -> Outcome {
     let prefix = call.maybe("PathPrefix").unwrap_or("/");
     let found = all::<Entity>(records, &call.key(kind, ""));
-    let mut answer = Xml::default();
-    let wanted = found.iter().filter(|entity| entity.path.starts_with(prefix));
-    answer
-        .members(&format!("{}s", kind.title()), wanted, |xml, entity| sketch(call, kind, entity, xml))
-        .all();
-    answer
+    let wanted = found.into_iter().filter(|entity| entity.path.starts_with(prefix)).map(by_name);
+    let list = format!("{}s", kind.title());
+    call.page((Xml::default(), &list), wanted, |xml, entity| sketch(call, kind, &entity, xml))
 }
 
 /// Renames a user or a group, and all that names it.
@@ -215,10 +217,10 @@ fn around<'a>(action: &'a str, title: &str) -> Option<(&'a str, &'a str)> {
 fn own_policies(call: &Call<'_>, title: &str, verb: &str, known: &mut Entity) -> Outcome {
     let mut answer = Xml::default();
     if verb == "List" {
-        answer.members("PolicyNames", known.policies.keys(), |xml, name| {
+        let names = known.policies.keys().map(|name| (name.clone(), name));
+        return call.page((answer, "PolicyNames"), names, |xml, name| {
             xml.content(name);
         });
-        return Ok(std::mem::take(answer.all()));
     }
     let name = call.name("PolicyName")?;
     let missing = || Refusal::missing(format!("The policy with name {name} cannot be found."));
@@ -348,7 +350,7 @@ pub fn run(call: &Call<'_>, kind: Kind, records: &mut Records) -> Option<Outcome
     };
     match (verb, rest) {
         ("Create", "") => return Some(create(call, kind, records)),
-        ("List", "s") => return Some(Ok(list(call, kind, records))),
+        ("List", "s") => return Some(list(call, kind, records)),
         _ => {}
     }
     if named.is_none() && (kind, verb, rest) == (Kind::User, "Get", "") {
@@ -356,24 +358,19 @@ pub fn run(call: &Call<'_>, kind: Kind, records: &mut Records) -> Option<Outcome
     }
     let known = || of(records);
     Some(match (kind, verb, rest) {
-        (Kind::Group, "Get", "") => known().map(|known| {
-            let mut answer = one(call, kind, &known);
+        (Kind::Group, "Get", "") => known().and_then(|known| {
             let users = known.members.iter().filter_map(|name| entity(records, call, Kind::User, name).ok());
-            std::mem::take(
-                answer.members("Users", users, |xml, user| show(call, Kind::User, &user, xml)).all(),
-            )
+            let answer = (one(call, kind, &known), "Users");
+            call.page(answer, users.map(by_name), |xml, user| show(call, Kind::User, &user, xml))
         }),
         (_, "Get", "") => known().map(|known| one(call, kind, &known)),
         (_, "Delete", "") => known().and_then(|known| delete(call, kind, records, &known)),
         (Kind::User | Kind::Group, "Update", "") => {
             known().and_then(|known| rename(call, kind, records, known))
         }
-        (Kind::User, "ListGroupsForUser", _) => known().map(|known| {
-            let mut answer = Xml::default();
-            let groups = groups_of(call, records, &known.name);
-            std::mem::take(
-                answer.members("Groups", &groups, |xml, group| show(call, Kind::Group, group, xml)).all(),
-            )
+        (Kind::User, "ListGroupsForUser", _) => known().and_then(|known| {
+            let groups = groups_of(call, records, &known.name).into_iter().map(by_name);
+            call.page((Xml::default(), "Groups"), groups, |xml, group| show(call, Kind::Group, &group, xml))
         }),
         (Kind::Role, "ListInstanceProfilesForRole", _) => known().map(|_| Xml::nothing("InstanceProfiles")),
         (Kind::User, "GetLoginProfile" | "DeleteLoginProfile", _) => known().and_then(|known| {

@@ -83,15 +83,14 @@ pub fn run(call: &Call<'_>, records: &mut Records) -> Option<Outcome> {
     Some(match call.action {
         "CreateAccessKey" => create(call, records),
         "UpdateAccessKey" | "DeleteAccessKey" => change(call, records),
-        "ListAccessKeys" => whose(call, records).map(|(holder, name)| {
-            let mut answer = Xml::default();
-            answer.members("AccessKeyMetadata", keys_of(records, &holder), |xml, (access, key)| {
+        "ListAccessKeys" => whose(call, records).and_then(|(holder, name)| {
+            let keys = keys_of(records, &holder).into_iter().map(|key| (key.0.to_string(), key));
+            call.page((Xml::default(), "AccessKeyMetadata"), keys, |xml, (access, key)| {
                 xml.text("UserName", &name)
                     .text("AccessKeyId", access)
                     .text("Status", status(&key))
                     .text("CreateDate", rfc3339_s(key.created_ms));
-            });
-            std::mem::take(answer.all())
+            })
         }),
         _ => return None,
     })

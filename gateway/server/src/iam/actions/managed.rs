@@ -251,32 +251,27 @@ fn show_entities(call: &Call<'_>, records: &Records, named: &str) -> Xml {
     std::mem::take(answer.all())
 }
 
-fn list(call: &Call<'_>, records: &Records) -> Xml {
+fn list(call: &Call<'_>, records: &Records) -> Outcome {
     let scope = call.maybe("Scope").unwrap_or("All");
     let prefix = call.maybe("PathPrefix").unwrap_or("/");
     let attached_only = call.maybe("OnlyAttached") == Some("true");
-    let mut answer = Xml::default();
-    answer.node("Policies", |list| {
-        for policy in all::<Managed>(records, &call.key("policy", "")) {
-            let own = arn(call.account, "policy", &policy.path, &policy.name);
-            let attached = !attached_only || !entities_with(call, records, &own).is_empty();
-            if scope != "AWS" && policy.path.starts_with(prefix) && attached {
-                list.node("member", |xml| sketch(call, records, &policy, xml));
-            }
-        }
-        for (arn, _) in built_in().filter(|_| scope != "Local" && prefix == "/") {
-            if !attached_only || !entities_with(call, records, &arn).is_empty() {
-                list.node("member", |xml| show_built_in(&arn, xml));
-            }
-        }
-    });
-    std::mem::take(answer.all())
+    let own = all::<Managed>(records, &call.key("policy", "")).into_iter();
+    let own = own.filter(|policy| scope != "AWS" && policy.path.starts_with(prefix));
+    let own = own.map(|policy| (arn(call.account, "policy", &policy.path, &policy.name), Some(policy)));
+    let others = built_in().filter(|_| scope != "Local" && prefix == "/").map(|(arn, _)| (arn, None));
+    let wanted =
+        own.chain(others).filter(|(arn, _)| !attached_only || !entities_with(call, records, arn).is_empty());
+    let wanted = wanted.map(|policy| (policy.0.clone(), policy));
+    call.page((Xml::default(), "Policies"), wanted, |xml, (arn, own)| match own {
+        Some(policy) => sketch(call, records, &policy, xml),
+        None => show_built_in(&arn, xml),
+    })
 }
 
 pub fn run(call: &Call<'_>, records: &mut Records) -> Option<Outcome> {
     match call.action {
         "CreatePolicy" => Some(create(call, records)),
-        "ListPolicies" => Some(Ok(list(call, records))),
+        "ListPolicies" => Some(list(call, records)),
         action if WITH_POLICY.contains(&action) => Some(with_policy(call, records)),
         _ => None,
     }

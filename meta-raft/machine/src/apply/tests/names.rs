@@ -635,3 +635,20 @@ fn a_directory_is_listed_without_what_is_in_its_directories() {
     assert_eq!(list(b"d/", &after.expect("there is more"), 2), (names(&["y"]), None, true));
     assert_eq!(list(b"none/", b"", 10), (names(&[]), None, false));
 }
+
+#[test]
+fn a_description_that_leans_on_another_is_overtaken_by_a_third() {
+    let mut machine = Machine::new();
+    machine.run(0, Command::RaiseClusterVersion { version: crate::CLUSTER_VERSION });
+    let (path, object) = (b"f".to_vec(), Box::new(Machine::object(Vec::new())));
+    let put = TreeChange::Put { path: path.clone(), on: None, object, extra: Default::default() };
+    let Outcome::Changed(made) = machine.change(put) else { panic!("it is not made") };
+    let on = (made[0].node, made[0].version.expect("a file"));
+    let mut describe = |was: Option<&str>, text: &str| {
+        let (was, text) = (was.map(str::to_owned), Some(text.to_owned()));
+        machine.change(TreeChange::Redescribe { path: path.clone(), on, was, text }).accepted().map(drop)
+    };
+    assert_eq!(describe(None, "one"), Ok(()));
+    assert_eq!(describe(None, "two"), Err(Rejection::Overtaken { at: 0 }));
+    assert_eq!(describe(Some("one"), "two"), Ok(()));
+}

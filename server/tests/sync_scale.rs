@@ -1,0 +1,273 @@
+//! Files of terabytes, and directories of very many files. What they cost is counted, not timed.
+
+mod common;
+
+use common::{
+    devices::{Device, World},
+    door::{Door, PATIENCE, begin, call, code, commit, pair, send, sign_in},
+    noise,
+    suites::order,
+};
+use holdfast_client_link::Connection;
+use holdfast_core::{ids::ChunkId, manifest::content_of};
+use holdfast_proto::sync::{
+    ChunkRef, KeepSegments, ListNames, MakeSpace, Put, ReadManifest, Segment, Stage, Upload,
+    call::Call as Asked, failure::Code, name_change::Change, reply::Reply,
+};
+use std::{
+    fs,
+    iter::repeat_n,
+    os::unix::fs::{FileExt, MetadataExt},
+};
+
+const MIB: u64 = 1 << 20;
+const TIB: u64 = 1 << 40;
+
+/// The smallest chunk, and a full segment of them.
+const CHUNK: usize = 128 << 10;
+const SEGMENT: u64 = 1024 * CHUNK as u64;
+
+fn settle(devices: &[&Device]) {
+    for device in devices {
+        device.run(&["sync", "wait", "--timeout", "3000"]);
+    }
+}
+
+fn image(device: &Device) -> fs::File {
+    let mut options = fs::File::options();
+    options.read(true).write(true).create(true).open(device.root.join("image")).expect("it opens")
+}
+
+fn holds(device: &Device, offset: u64, wanted: &[u8]) -> bool {
+    let mut found = vec![0; wanted.len()];
+    image(device).read_exact_at(&mut found, offset).expect("it is read");
+    found == wanted
+}
+
+/// A number that the kernel keeps of a device's daemon.
+fn counted(device: &Device, file: &str, name: &str) -> u64 {
+    let pid = device.daemon.as_ref().expect("it runs").id();
+    let text = fs::read_to_string(format!("/proc/{pid}/{file}")).expect("it is read");
+    let number = text.lines().find_map(|line| line.strip_prefix(name)?.split_whitespace().next());
+    number.and_then(|number| number.parse().ok()).expect("a number")
+}
+
+/// A disk image with some data and many holes is made, and edited on both sides.
+fn check_image(world: &World, bytes: u64) {
+    let [a, b] = world.devices(["laptop", "desk"]);
+    let offsets = [0, bytes / 3, bytes - 3 * MIB];
+    let mut islands = offsets.map(|offset| (offset, noise(offset + 1, 3 * MIB as usize)));
+    let file = image(&a);
+    islands.iter().for_each(|(offset, data)| file.write_all_at(data, *offset).expect("it is written"));
+    drop(file);
+    settle(&[&a, &b]);
+    assert!(a.traffic().0 < 16 * MIB, "holes are not sent: {:?}", a.traffic());
+    // The other device has staged nothing of it.
+    for ((editor, other), (offset, data)) in [(&a, &b), (&b, &a)].into_iter().zip(&mut islands[1..]) {
+        let (before, page) = (editor.traffic().0, noise(*offset, 4096));
+        data[MIB as usize..][..4096].copy_from_slice(&page);
+        image(editor).write_all_at(&page, *offset + MIB).expect("it is written");
+        settle(&[editor, other]);
+        let sent = editor.traffic().0 - before;
+        assert!(sent < 300 << 10, "{sent} bytes for a page");
+    }
+    for device in [&a, &b] {
+        let found = image(device).metadata().expect("it is there");
+        assert!(found.len() == bytes && found.blocks() * 512 < 32 * MIB, "{found:?}");
+        assert!(islands.iter().all(|(offset, data)| holds(device, *offset, data)));
+        assert!(counted(device, "status", "VmHWM:") < 300 << 10);
+    }
+    a.run(&["cp", &a.root.join("image").display().to_string(), "docs:copy"]);
+    for (key, (offset, data)) in ["/docs/image", "/docs/copy"].into_iter().zip(&islands[1..]) {
+        let range = format!("bytes={offset}-{}", offset + 3 * MIB - 1);
+        assert!(world.client().with_headers("GET", key, &[("range", &range)], b"").body == *data);
+    }
+}
+
+#[test]
+fn a_file_of_a_terabyte_is_synced_and_edited() {
+    check_image(&World::new(), TIB);
+}
+
+#[test]
+fn what_is_staged_is_sealed_where_a_space_encrypts() {
+    check_image(&World::with(&["--encrypt"]), 20 << 30);
+}
+
+async fn make_space(device: &Connection, name: &str) {
+    let make = MakeSpace { name: name.into(), versions: 3, ..MakeSpace::default() };
+    call(device, Asked::MakeSpace(make)).await.expect("it is made");
+}
+
+/// The call that stages 1024 times one chunk, and what the segment is called.
+fn staging(data: &[u8]) -> (Asked, Segment) {
+    let (id, bytes) = (ChunkId::of(data), data.len() as u32);
+    let chunks = vec![ChunkRef { id: id.as_bytes().to_vec(), bytes }; 1024];
+    let content = content_of(repeat_n((id, bytes), 1024)).to_vec();
+    (Asked::Stage(Stage { space: "docs".into(), chunks }), Segment { content, bytes: SEGMENT })
+}
+
+async fn stage(device: &Connection, data: &[u8]) -> Segment {
+    send(device, "docs", &[(ChunkId::of(data).as_bytes(), data)]).await.expect("it is sent");
+    let (asked, segment) = staging(data);
+    call(device, asked).await.expect("it is staged");
+    segment
+}
+
+async fn is_kept(device: &Connection, space: &str, segment: &Segment) -> bool {
+    let keep =
+        KeepSegments { space: space.into(), segments: vec![segment.clone()], ..KeepSegments::default() };
+    let answer = call(device, Asked::KeepSegments(keep)).await;
+    let Ok(Some(Reply::Had(had))) = answer else { panic!("{answer:?}") };
+    had.known[0]
+}
+
+fn put(space: &str, segments: Vec<Segment>) -> Asked {
+    commit(space, Change::Put(Put { path: b"file".to_vec(), segments, ..Put::default() }))
+}
+
+#[tokio::test]
+async fn a_file_has_ten_million_chunks_that_were_staged_before_its_server_was_killed() {
+    let door = Door::open(&["alice"]);
+    let alice = door.connect().await;
+    let device = pair(&alice, "alice").await;
+    sign_in(&alice, device.clone()).await;
+    make_space(&alice, "docs").await;
+    let data = noise(1, CHUNK);
+    let segment = stage(&alice, &data).await;
+    let door = door.restart();
+    let alice = door.connect().await;
+    sign_in(&alice, device).await;
+    assert!(is_kept(&alice, "docs", &segment).await);
+    let mut committing = begin(&alice, put("docs", vec![segment; 10_000])).await;
+    committing.reply(common::SOON).await.expect("it is committed");
+
+    let list = ListNames { space: "docs".into(), after: Vec::new(), limit: 1 };
+    let Ok(Some(Reply::Names(listed))) = call(&alice, Asked::ListNames(list)).await else {
+        panic!("no names")
+    };
+    let file = listed.names[0].file.clone().expect("a file");
+    let content = content_of(repeat_n((ChunkId::of(&data), CHUNK as u32), 10_240_000));
+    assert_eq!((file.bytes, file.content), (10_000 * SEGMENT, Some(content.to_vec())));
+    let read = ReadManifest { space: "docs".into(), path: b"file".to_vec(), of: None };
+    let (mut stream, mut count) = (begin(&alice, Asked::ReadManifest(read)).await, 0);
+    while let Some(Reply::Manifest(some)) = stream.reply(PATIENCE).await.expect("it is read") {
+        count += some.chunks.len();
+    }
+    assert_eq!(count, 10_240_000);
+    let last = [("range", &*format!("bytes=-{CHUNK}"))];
+    assert!(door.server.client().with_headers("GET", "/docs/file", &last, b"").body == data);
+}
+
+#[tokio::test]
+async fn a_segments_name_is_no_key_to_its_bytes() {
+    let door = Door::open(&["alice"]);
+    let (laptop, phone) = (door.signed_in("alice").await, door.signed_in("alice").await);
+    make_space(&laptop, "docs").await;
+    make_space(&laptop, "other").await;
+    let data = noise(1, CHUNK);
+    let segment = stage(&laptop, &data).await;
+    let shorter = Segment { bytes: SEGMENT - 1, ..segment.clone() };
+    for (device, space, told) in
+        [(&phone, "docs", &segment), (&laptop, "other", &segment), (&laptop, "docs", &shorter)]
+    {
+        assert!(!is_kept(device, space, told).await);
+        assert_eq!(code(device, put(space, vec![told.clone()])).await, Some(Code::ChunksGone));
+    }
+    assert_eq!(code(&phone, staging(&data).0).await, Some(Code::ChunksGone));
+    let endless = Segment { bytes: u64::MAX, ..segment.clone() };
+    for too_much in [vec![endless; 2], vec![segment; 40_001]] {
+        assert_eq!(code(&laptop, put("docs", too_much)).await, Some(Code::Invalid));
+    }
+}
+
+async fn with_quota(bytes: u64) -> (Door, Connection) {
+    let door = Door::open(&["alice"]);
+    order(&["--data", &door.data()], &["user", "quota", "alice", &bytes.to_string()]);
+    let alice = door.signed_in("alice").await;
+    make_space(&alice, "docs").await;
+    (door, alice)
+}
+
+#[tokio::test]
+async fn what_is_staged_counts_for_a_quota_until_its_commit_is_made_or_refused() {
+    let (_door, alice) = with_quota(SEGMENT * 3 / 2).await;
+    let upload = |bytes| Asked::Upload(Upload { space: "docs".into(), bytes, receipts: false });
+    let segment = stage(&alice, &noise(1, CHUNK)).await;
+    assert_eq!(code(&alice, upload(SEGMENT)).await, Some(Code::Quota));
+    assert_eq!(code(&alice, put("docs", vec![segment.clone(); 2])).await, Some(Code::Quota));
+    call(&alice, upload(SEGMENT)).await.expect("what was refused takes no room");
+    assert!(is_kept(&alice, "docs", &segment).await);
+    assert_eq!(code(&alice, upload(SEGMENT)).await, Some(Code::Quota));
+    call(&alice, put("docs", vec![segment])).await.expect("it is committed");
+    call(&alice, upload(SEGMENT / 2)).await.expect("it counts once");
+}
+
+#[tokio::test]
+async fn what_a_quota_refused_is_not_kept_by_asking_for_it() {
+    let (_door, alice) = with_quota(SEGMENT * 3 / 2).await;
+    let mut segments = Vec::new();
+    for seed in 1..4 {
+        let segment = stage(&alice, &noise(seed, CHUNK)).await;
+        assert_eq!(code(&alice, put("docs", vec![segment.clone(); 2])).await, Some(Code::Quota));
+        segments.push(segment);
+    }
+    let nothing = KeepSegments { space: "docs".into(), ..KeepSegments::default() };
+    for asked in
+        [KeepSegments { segments, ..nothing.clone() }, KeepSegments { bytes: 2 * SEGMENT, ..nothing }]
+    {
+        assert_eq!(code(&alice, Asked::KeepSegments(asked)).await, Some(Code::Quota));
+    }
+    stage(&alice, &noise(4, CHUNK)).await;
+}
+
+/// Has so many names be made in one directory, or as many as `HOLDFAST_SCALE` says, and saves a file among them.
+fn check_crowd(usual: usize, make: fn(&std::path::Path) -> std::io::Result<()>) {
+    let count = std::env::var("HOLDFAST_SCALE").map_or(usual, |count| count.parse().expect("a number"));
+    let world = World::new();
+    let [mut a, b] = world.devices(["laptop", "desk"]);
+    a.kill();
+    a.write("crowd/saved", "at first");
+    for number in 0..count {
+        make(&a.root.join(format!("crowd/{number}"))).expect("it is made");
+    }
+    let mut daemon = a.command(&["daemon"]);
+    a.start_as(daemon.env("HF_CACHE_MIB", "8"));
+    settle(&[&a, &b, &a]);
+    assert_eq!(fs::read_dir(b.root.join("crowd")).expect("it is there").count(), count + 1);
+    let spent = || [&a, &b].map(|device| counted(device, "io", "syscr:") + counted(device, "io", "syscw:"));
+    let before = spent();
+    for text in (0..20).map(|round| format!("round {round}")) {
+        a.write("crowd/saved", &text);
+        common::eventually("it arrives", || b.read("crowd/saved") == text);
+    }
+    for ((device, before), after) in [&a, &b].into_iter().zip(before).zip(spent()) {
+        let (of_name, of_save) = (before / count as u64, (after - before) / 20);
+        let memory_mib = counted(device, "status", "VmHWM:") >> 10;
+        println!("reads and writes: {of_name} a name, {of_save} a save; {memory_mib} MiB at most");
+        assert!(of_name < 100 && of_save < 1000 && memory_mib < 300);
+    }
+}
+
+#[test]
+fn a_hundred_thousand_files_that_are_alike_are_in_one_directory() {
+    check_crowd(100_000, |path| fs::write(path, "the same"));
+}
+
+#[test]
+fn many_directories_cost_what_files_do() {
+    check_crowd(20_000, |path| fs::create_dir(path));
+}
+
+#[test]
+fn a_second_run_reads_no_file() {
+    let world = World::new();
+    let [mut a] = world.devices(["laptop"]);
+    fs::write(a.root.join("file"), noise(1, 32 * MIB as usize)).expect("it is written");
+    // What was read in the instant of its last change is read once more.
+    settle(&[&a, &a]);
+    a.kill();
+    a.start();
+    a.wait();
+    assert!(counted(&a, "io", "rchar:") < 8 * MIB);
+}
