@@ -11,12 +11,12 @@ use common::{
 };
 use std::io::{Read, Write};
 
-/// What the server says to these bytes until it closes the connection.
+/// What the server says to these bytes until it closes the connection. This side stays open: who ends it has given up.
 fn raw(server: &Server, bytes: &[u8]) -> String {
     let mut stream = std::net::TcpStream::connect(&server.s3).expect("it listens");
     stream.set_read_timeout(Some(common::SOON)).expect("a socket");
     // It may answer and close before it has read all of it.
-    let _sent = stream.write_all(bytes).and_then(|()| stream.shutdown(std::net::Shutdown::Write));
+    let _sent = stream.write_all(bytes);
     let mut answer = Vec::new();
     let _reset = stream.read_to_end(&mut answer);
     String::from_utf8_lossy(&answer).into_owned()
@@ -303,7 +303,8 @@ fn a_document_in_tiny_pieces_costs_no_more_than_in_one() {
     let (_dir, server) = server();
     let before = server.peak_memory();
     // Nobody has signed it: it is read before anybody knows what it is about.
-    let head = "POST /box?delete HTTP/1.1\r\nhost: h\r\ntransfer-encoding: chunked\r\n\r\n";
+    let head =
+        "POST /box?delete HTTP/1.1\r\nhost: h\r\nconnection: close\r\ntransfer-encoding: chunked\r\n\r\n";
     let pieces = "1\r\n \r\n".repeat(1_000_000);
     let answer = raw(&server, format!("{head}{pieces}0\r\n\r\n").as_bytes());
     assert!(answer.contains("MalformedXML") || answer.contains("AccessDenied"), "{answer}");
@@ -338,18 +339,20 @@ fn a_head_is_no_place_for_much() {
     // Nor where a browser asks before it sends anything.
     let asked = "OPTIONS /box/headed HTTP/1.1\r\nhost: h\r\norigin: http://o\r\naccess-control-request-method: PUT\r\n";
     let names = "a,".repeat(50_000);
-    let answer = raw(&server, format!("{asked}access-control-request-headers: {names}a\r\n\r\n").as_bytes());
+    let answer = raw(
+        &server,
+        format!("{asked}connection: close\r\naccess-control-request-headers: {names}a\r\n\r\n").as_bytes(),
+    );
     assert!(answer.contains("RequestHeaderSectionTooLarge"), "{answer}");
 }
 
 #[test]
 fn requests_cannot_be_smuggled() {
     let (_dir, server) = server();
-    let inner = "GET /box/secret HTTP/1.1\r\nhost: h\r\n\r\n";
+    let inner = "GET /box/secret HTTP/1.1\r\nhost: h\r\nconnection: close\r\n\r\n";
     let public = br#"{"Statement":{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::box/*"}}"#;
     assert_eq!(server.client().request("PUT", "/box", &[("policy", "")], public).status, 204);
-    // Who ends its side at once may end all of it before there is an answer.
-    common::eventually("by itself it is answered", || raw(&server, inner.as_bytes()).contains(" 200 "));
+    assert!(raw(&server, inner.as_bytes()).contains(" 200 "), "by itself it is answered");
     let heads = [
         // Two lengths, two codings, and both.
         format!("content-length: 0\r\ncontent-length: {}\r\n", inner.len()),
@@ -369,7 +372,7 @@ fn requests_cannot_be_smuggled() {
         let answers =
             raw(&server, format!("PUT /box/new HTTP/1.1\r\nhost: h\r\n{head}\r\n{inner}").as_bytes());
         // An answer to the one request, or that and a refusal of what cannot be told from its body; never one to the second.
-        assert!(!answers.contains(" 200 "), "{head:?}: {answers}");
+        assert!(answers.starts_with("HTTP/1.1 4") && !answers.contains(" 200 "), "{head:?}: {answers}");
     }
     is_unharmed(&server);
 }

@@ -9,7 +9,7 @@ use common::{
 use std::{
     fs,
     io::{Seek, SeekFrom, Write},
-    os::unix::fs::PermissionsExt,
+    os::unix::fs::{FileExt, PermissionsExt},
 };
 
 const MIB: usize = 1 << 20;
@@ -189,15 +189,19 @@ fn large_files_on_their_way_hold_up_no_others() {
     assert!(sent < 240 * MIB as u64, "{sent} were sent of 200 MiB: what was sent is known");
 }
 
+/// A file that takes seconds to read and none to send: zeros, with no hole so long that it would be passed over.
+fn make_zeros(path: &std::path::Path, gib: u64) {
+    let file = fs::File::create(path).expect("it is made");
+    file.set_len(gib << 30).expect("it has holes");
+    (0..gib << 10).for_each(|mib| file.write_all_at(&[0], mib << 20).expect("it is written"));
+}
+
 #[test]
 fn a_huge_file_that_is_read_holds_up_no_others() {
     let world = World::new();
     let [a, b] = world.devices(["laptop", "desk"]);
     agree(&[&a, &b]);
-    // To read it takes seconds, and to send it none: it has holes.
-    let huge = fs::File::create(large(&a)).expect("it is made");
-    huge.set_len(20 << 30).expect("it has holes");
-    drop(huge);
+    make_zeros(&large(&a), 20);
     let is_there = || world.client().request("HEAD", "/docs/large", &[], b"").status == 200;
     for n in 0..3 {
         a.write(&format!("{n}"), "short");
@@ -219,13 +223,10 @@ fn a_huge_file_that_is_read_holds_up_no_others() {
 fn a_huge_file_is_there_until_its_successor_is() {
     let world = World::new();
     let [a, b] = world.devices(["laptop", "desk"]);
-    let make = |path: &std::path::Path, gib: u64| {
-        fs::File::create(path).and_then(|file| file.set_len(gib << 30)).expect("it has holes");
-    };
-    make(&large(&a), 1);
+    make_zeros(&large(&a), 1);
     agree(&[&a, &b]);
     // It is known, and being read, when it takes the other's place.
-    make(&a.root.join("next"), 8);
+    make_zeros(&a.root.join("next"), 8);
     a.write("short", "x");
     common::eventually("what is short comes in between", || b.has("short"));
     fs::rename(a.root.join("next"), large(&a)).expect("it is there");

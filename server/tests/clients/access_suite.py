@@ -345,7 +345,7 @@ def lists_of_grants():
     for acl, whose in (("private", "bob"), ("bucket-owner-full-control", "alice")):
         bob.put_object(Bucket="preferred", Key=acl, Body=b"x", ACL=acl)
         listed = alice.list_objects_v2(Bucket="preferred", Prefix=acl, FetchOwner=True)["Contents"][0]
-        assert listed["Owner"]["ID"] == "alice"
+        assert listed["Owner"]["ID"] == whose
         shown = (alice if whose == "alice" else bob).get_object_acl(Bucket="preferred", Key=acl)
         assert shown["Owner"]["ID"] == whose, shown
     fails(

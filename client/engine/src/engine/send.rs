@@ -196,7 +196,9 @@ impl Engine {
             return Ok(true);
         };
         let (id, means) = (id_of(step), self.means.clone());
-        let (chunks, source, alike) = (self.cut(id, kind)?, self.source(id), self.alike(id, put)?);
+        let (source, alike) = (self.source(id), self.alike(id, put)?);
+        // It could be read when the commit was planned.
+        let chunks = self.cut(id, kind).map_err(|_| Error::Changed(shown(&source.names)))?;
         let before = put.on.and(self.state.file(id)).map_or(0, |file| file.bytes);
         let what = kind.content().filter(|_| beside).map(|content| (content, chunks.clone()));
         let work = async move { means.stage(source, &chunks, &alike, before).await }.boxed();
