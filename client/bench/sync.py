@@ -4,7 +4,9 @@
     client/bench/sync.py [--files 100000] [--large-mib 1024] [--saves 100] [--alone]
 
 It needs target/release/holdfast and target/release/hf ("make build"), rsync, rclone, and space for the data a few times
-over.
+over. Loopback's large packets flatter QUIC; for those of Ethernet:
+
+    unshare -rn sh -c 'ip link set lo up mtu 1500 && client/bench/sync.py'
 """
 
 import argparse
@@ -21,6 +23,8 @@ import time
 from pathlib import Path
 
 BIN = Path(__file__).resolve().parents[2] / "target/release"
+# What HF_TRANSPORT is set to.
+TRANSPORTS = {"quic": "quic", "tcp": "tcp", "chosen": ""}
 PASSWORD = "a password to measure with\n"
 
 
@@ -284,16 +288,16 @@ def measure_large(world, address, s3, args, devices):
     say(f"a page of 4 KiB changed in {mib} MiB of SQLite", one.cost(page), "64 KiB")
     say(f"1 byte inserted at the front of {mib} MiB", one.cost(insert), "two chunks (2048 KiB)")
     # In turns, for what a machine does in a minute differs by more than the two.
-    mib, rounds, up, down = min(mib, 512), 4, {"quic": 0, "tcp": 0}, {"quic": 0, "tcp": 0}
+    mib, rounds, up, down = min(mib, 512), 4, dict.fromkeys(TRANSPORTS, 0), dict.fromkeys(TRANSPORTS, 0)
     for transport in up:
-        device = Device(world, transport, address, transport)
+        device = Device(world, transport, address, TRANSPORTS[transport])
         devices.append(device)
         one.run("spaces", "create", f"bench-{transport}")
         device.run("sync", "add", f"bench-{transport}", str(device.root))
         device.start()
         device.wait()
     for turn in range(rounds):
-        for device in devices[-2:]:
+        for device in devices[-len(TRANSPORTS) :]:
             noise(world / "next", mib, f"{device.name} {turn}")
             begun = time.perf_counter()
             (world / "next").rename(device.root / f"next-{turn}")
@@ -303,9 +307,12 @@ def measure_large(world, address, s3, args, devices):
             device.run("cp", f"bench-{device.name}:next-{turn}", str(world / "back"))
             down[device.name] += time.perf_counter() - begun
             (world / "back").unlink()
+            (device.root / f"next-{turn}").unlink()
+            device.wait()
     for way, seconds in (("up", up), ("down", down)):
-        quic, tcp = (rounds * mib / seconds[transport] for transport in ("quic", "tcp"))
-        say(f"{way} over QUIC and over TCP", f"{quic:.0f} and {tcp:.0f} MiB/s: {quic / tcp:.2f}", "0.9")
+        quic, tcp, chosen = (rounds * mib / seconds[transport] for transport in TRANSPORTS)
+        say(f"{way} over QUIC and over TCP", f"{quic:.0f} and {tcp:.0f} MiB/s: {quic / tcp:.2f}", "0.9, or else TCP is preferred")
+        say(f"{way} as hf chooses", f"{chosen:.0f} MiB/s: {chosen / tcp:.2f}", "0.9 of TCP")
 
 
 if __name__ == "__main__":

@@ -5,18 +5,29 @@ mod common;
 use common::{
     cluster::Cluster,
     devices::{Device, PASSWORD, agree, feed},
-    eventually, noise,
+    eventually,
+    network::{Fate, Network, relay},
+    noise,
 };
-use std::{fs, path::Path, process::Command};
+use std::{fs, path::Path, process::Command, sync::atomic::Ordering};
 
-fn pair(cluster: &Cluster, dir: &Path, name: &str, gateway: &str) -> Device {
+fn cluster_with_alice(dir: &Path) -> Cluster {
+    let cluster = Cluster::up(&dir.join("cluster"), &["--storage", "4", "--profile", "2+2"]);
+    let mut create = Command::new(env!("CARGO_BIN_EXE_holdfast"));
+    create.args(["user", "create", "alice", "--password-stdin", "--operator"]).arg(cluster.operator());
+    let created = feed(create, PASSWORD);
+    assert!(created.status.success(), "{}", String::from_utf8_lossy(&created.stderr));
+    cluster
+}
+
+fn pair(dir: &Path, name: &str, address: &str) -> Device {
     let device = Device {
         home: dir.join(format!("home-{name}")),
         root: dir.join(name),
         daemon: None,
         transport: None,
     };
-    device.login(&cluster.sync(gateway), "alice", name);
+    device.login(address, "alice", name);
     device
 }
 
@@ -28,15 +39,26 @@ fn sent(device: &Device) -> u64 {
 }
 
 #[test]
+fn where_tcp_leads_to_another_gateway_than_udp_nothing_is_sent_twice() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let cluster = cluster_with_alice(dir.path());
+    let balancer = Network::to(&cluster.sync("gateway-1"));
+    relay(&balancer.address, &cluster.sync("gateway-2"), u64::MAX, Fate::Breaks);
+    let laptop = pair(dir.path(), "laptop", &balancer.address);
+    laptop.run(&["spaces", "create", "docs"]);
+    let (film, data) = (dir.path().join("film"), noise(1, 40 << 20));
+    fs::write(&film, &data).expect("it is written");
+    laptop.run(&["cp", &film.display().to_string(), "docs:film"]);
+    assert!(cluster.client(1).request("GET", "/docs/film", &[], b"").body == data);
+    assert!(balancer.habits.carried_bytes.load(Ordering::Relaxed) < 1 << 20);
+}
+
+#[test]
 fn whichever_host_dies_in_the_middle_of_an_upload_all_of_it_arrives() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let mut cluster = Cluster::up(&dir.path().join("cluster"), &["--storage", "4", "--profile", "2+2"]);
-    let mut create = Command::new(env!("CARGO_BIN_EXE_holdfast"));
-    create.args(["user", "create", "alice", "--password-stdin", "--operator"]).arg(cluster.operator());
-    let created = feed(create, PASSWORD);
-    assert!(created.status.success(), "{}", String::from_utf8_lossy(&created.stderr));
-    let mut laptop = pair(&cluster, dir.path(), "laptop", "gateway-1");
-    let mut desk = pair(&cluster, dir.path(), "desk", "gateway-2");
+    let mut cluster = cluster_with_alice(dir.path());
+    let mut laptop = pair(dir.path(), "laptop", &cluster.sync("gateway-1"));
+    let mut desk = pair(dir.path(), "desk", &cluster.sync("gateway-2"));
     laptop.run(&["spaces", "create", "docs"]);
     for device in [&mut laptop, &mut desk] {
         device.run(&["sync", "add", "docs", &device.root.display().to_string()]);

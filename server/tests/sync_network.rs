@@ -6,15 +6,9 @@ mod common;
 use common::{
     devices::{Device, World, agree, blake},
     eventually,
-    network::Network,
+    network::{Fate, Network, relay},
 };
-use std::{
-    fs,
-    io::{self, Read},
-    net::{Shutdown, TcpListener, TcpStream},
-    sync::atomic::Ordering,
-    thread,
-};
+use std::{fs, sync::atomic::Ordering};
 
 /// Bytes of a file that takes some thousands of packets.
 const LARGE: usize = 24 << 20;
@@ -48,31 +42,12 @@ fn connections(device: &Device) -> usize {
     device.log().matches("connected").count()
 }
 
-/// Has a TCP connection go through until so many bytes of it have, one way; then it breaks.
-fn breaks_after(server: &str, bytes: u64) -> String {
-    let address = common::free_address();
-    let (near, server) = (TcpListener::bind(&address).expect("it is free"), server.to_owned());
-    thread::spawn(move || {
-        for near in near.incoming().flatten() {
-            let Ok(far) = TcpStream::connect(&server) else { continue };
-            let pairs = [(near.try_clone(), far.try_clone()), (Ok(far), Ok(near))];
-            for (from, into) in pairs {
-                let (from, mut into) = (from.expect("a socket"), into.expect("a socket"));
-                thread::spawn(move || {
-                    let _ended = io::copy(&mut (&from).take(bytes), &mut into);
-                    let _gone = (from.shutdown(Shutdown::Both), into.shutdown(Shutdown::Both));
-                });
-            }
-        }
-    });
-    address
-}
-
 #[test]
 fn over_a_line_that_breaks_every_few_megabytes_all_comes_in_the_end() {
     let world = World::new();
     let [near] = world.devices(["desk"]);
-    let address = breaks_after(&world.sync, 3 << 20);
+    let address = common::free_address();
+    relay(&address, &world.sync, 3 << 20, Fate::Breaks);
     let home = world.dir.path().join("home-laptop");
     let root = world.dir.path().join("laptop");
     let mut far = Device { home, root, daemon: None, transport: Some("tcp") };
@@ -84,6 +59,47 @@ fn over_a_line_that_breaks_every_few_megabytes_all_comes_in_the_end() {
         fs::write(from.root.join(&name), common::noise(seed, 10 << 20)).expect("it is written");
         eventually("it comes, piece by piece", || to.has(&name));
         assert_eq!(blake(&from.root.join(&name)), blake(&to.root.join(&name)));
+    }
+}
+
+#[test]
+fn a_long_download_takes_tcp_as_far_as_that_goes_and_quic_for_the_rest() {
+    const MIB: u64 = 40;
+    for (by_tcp, fate) in [(2 * MIB, Fate::Breaks), (25, Fate::Breaks), (25, Fate::Stalls), (0, Fate::Stalls)]
+    {
+        let world = World::new();
+        let (near, mut far, network) = beside_and_behind(&world);
+        far.kill();
+        relay(&network.address, &world.sync, by_tcp << 20, fate);
+        fs::write(near.root.join("film"), common::noise(1, (MIB << 20) as usize)).expect("it is written");
+        near.wait();
+        let copy = world.dir.path().join("copy");
+        far.run(&["cp", "docs:film", &copy.display().to_string()]);
+        assert_eq!(blake(&copy), blake(&near.root.join("film")));
+        let (by_quic, rest) =
+            (network.habits.carried_bytes.load(Ordering::Relaxed) >> 20, MIB.saturating_sub(by_tcp));
+        assert!((rest..=2 * rest).contains(&by_quic), "{by_quic} MiB over QUIC, where {rest} were left");
+    }
+}
+
+#[test]
+fn a_long_upload_takes_tcp_as_far_as_that_goes_and_quic_for_the_rest() {
+    for (by_tcp, by_quic, by_daemon) in [(80, 0..1, true), (5, 30..80, true), (5, 30..80, false)] {
+        let world = World::new();
+        let (near, mut far, network) = beside_and_behind(&world);
+        relay(&network.address, &world.sync, by_tcp << 20, Fate::Breaks);
+        if !by_daemon {
+            far.kill();
+        }
+        let film = far.root.join("film");
+        fs::write(&film, common::noise(1, 40 << 20)).expect("it is written");
+        if !by_daemon {
+            far.run(&["cp", &film.display().to_string(), "docs:film"]);
+        }
+        eventually("it arrives", || near.has("film"));
+        assert_eq!(blake(&film), blake(&near.root.join("film")));
+        let carried = network.habits.carried_bytes.load(Ordering::Relaxed) >> 20;
+        assert!(by_quic.contains(&carried), "{carried} MiB over QUIC, and {by_tcp} over TCP");
     }
 }
 

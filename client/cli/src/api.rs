@@ -1,27 +1,33 @@
 //! The server, as this device calls it: one connection that is made again where it ends.
 
+mod bulk;
+mod downward;
+mod upward;
+
 use crate::{home::Account, limits::Limits, receipts::Receipts};
 use async_trait::async_trait;
 use bytes::Bytes;
+use downward::Downward;
 use holdfast_client_engine::{
-    error::{Error, Result, plain},
+    error::{Result, plain},
     server::{Life, Listed, Receiving, Sending, Server, reference},
 };
 use holdfast_client_link::{Connection, Fingerprint, LinkError, PATIENCE, Stream, Transport, failure};
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{
-    Call, Changes, Chunk, ChunkRef, Commit, CommitChunks, Device, Emptied, EmptyTrash, Fetch, Have,
-    KeepSegments, Link, ListDevices, ListDirectory, ListLinks, ListNames, ListShares, ListSpaces, ListTrash,
-    ListVersions, MadeLink, MakeCode, MakeLink, MakeSpace, Manifest, NameChange, NameVersion, NamedVersion,
-    Names, Outcome, Pair, Paired, PairingCode, Piece, Range, ReadChanges, ReadManifest, ReadSignatures,
-    RemoveLink, RemoveSpace, Restore, RestoreTo, Restored, RevokeDevice, Share, ShareFolder, SignIn, Spaces,
-    Stage, Trash, Upload, Version, VersionOf, call::Call as Asked, failure::Code, name_change, reply::Reply,
+    Call, Changes, ChunkRef, Commit, CommitChunks, Device, Emptied, EmptyTrash, Fetch, Have, KeepSegments,
+    Link, ListDevices, ListDirectory, ListLinks, ListNames, ListShares, ListSpaces, ListTrash, ListVersions,
+    MadeLink, MakeCode, MakeLink, MakeSpace, Manifest, NameChange, NameVersion, NamedVersion, Names, Outcome,
+    Pair, Paired, PairingCode, Range, ReadChanges, ReadManifest, ReadSignatures, RemoveLink, RemoveSpace,
+    Restore, RestoreTo, Restored, RevokeDevice, Share, ShareFolder, SignIn, Spaces, Stage, Trash, Version,
+    VersionOf, call::Call as Asked, failure::Code, name_change, reply::Reply,
 };
 use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
 use tokio::sync::Mutex;
+use upward::Upward;
 
 /// Names and changes in one answer.
 const PAGE: u32 = 1000;
@@ -34,9 +40,6 @@ const READING_SEGMENT: Duration = Duration::from_millis(20);
 
 /// Chunks in one question.
 const ASKED: usize = 4096;
-
-/// Bytes that are sent in one part.
-const PART_BYTES: u64 = 16 << 20;
 
 /// Chunks that a commit names in its first frame, and in those that follow.
 const CHUNKS_IN_FRAME: usize = 50_000;
@@ -60,6 +63,8 @@ pub struct Api {
     open: Arc<Mutex<Option<Open>>>,
     limits: Arc<Limits>,
     receipts: Arc<Receipts>,
+    /// When a long transfer last failed over TCP.
+    tcp_failed: Arc<Mutex<Option<Instant>>>,
 }
 
 /// A connection on which somebody is signed in, and since when.
@@ -132,6 +137,7 @@ impl Api {
             open: Arc::default(),
             limits: Arc::default(),
             receipts: Arc::default(),
+            tcp_failed: Arc::default(),
         }
     }
 
@@ -149,19 +155,23 @@ impl Api {
         let known = Some(self.account.fingerprint()?);
         let connection = Connection::open(&self.account.server, known, transport()?).await?;
         tracing::info!(transport = ?connection.transport(), "connected");
+        let life = self.sign_in(&connection).await?;
+        *open = Some(Open { connection: connection.clone(), life: life.clone(), since: Instant::now() });
+        Ok((connection, life))
+    }
+
+    async fn sign_in(&self, connection: &Connection) -> Result<Life> {
         let sign_in = SignIn {
             user: self.account.user.clone(),
             device: self.account.device.clone(),
             secret: self.account.secret()?,
         };
         let signing_in = Asked::SignIn(sign_in);
-        let Reply::SignedIn(signed) = ask(&connection, signing_in.clone(), PATIENCE).await? else {
+        let Reply::SignedIn(signed) = ask(connection, signing_in.clone(), PATIENCE).await? else {
             return unexpected();
         };
         connection.greet(Call { call: Some(signing_in) });
-        let life = Life::new(signed.epoch, signed.lives, signed.now_ms);
-        *open = Some(Open { connection: connection.clone(), life: life.clone(), since: Instant::now() });
-        Ok((connection, life))
+        Ok(Life::new(signed.epoch, signed.lives, signed.now_ms))
     }
 
     /// What time it is at the server, in milliseconds since 1970: this device's clock may be wrong.
@@ -387,11 +397,7 @@ impl Server for Api {
     }
 
     async fn upload(&self, space: &str, bytes: u64) -> Result<Box<dyn Sending + '_>> {
-        let long = bytes > PART_BYTES;
-        let stream =
-            self.say(Asked::Upload(Upload { space: space.to_owned(), bytes, receipts: long })).await?;
-        let part = Part { stream, bytes: 0, chunks: Vec::new() };
-        Ok(Box::new(Upward { api: self, space: space.to_owned(), left: bytes, long, part, before: None }))
+        Ok(Box::new(Upward::begin(self, space, bytes).await?))
     }
 
     async fn keep_segments(&self, asked: KeepSegments) -> Result<Vec<bool>> {
@@ -476,9 +482,7 @@ impl Server for Api {
         ranges: Vec<Range>,
     ) -> Result<Box<dyn Receiving + '_>> {
         let fetch = Fetch { space: space.to_owned(), path: path.to_vec(), of: Some(of), ranges };
-        let mut stream = self.say(Asked::Fetch(fetch)).await?;
-        stream.finish().await?;
-        Ok(Box::new(Downward { api: self, stream }))
+        Ok(Box::new(Downward::begin(self, fetch).await?))
     }
 
     async fn signatures(
@@ -497,108 +501,5 @@ impl Server for Api {
             signatures.push(chunk.data);
         }
         Ok(signatures)
-    }
-}
-
-/// Chunks on their way to the server: many go in parts, for each of which there are receipts.
-struct Upward<'a> {
-    api: &'a Api,
-    space: String,
-    /// Bytes that are still to be sent.
-    left: u64,
-    long: bool,
-    part: Part,
-    /// The part before, until it is durable.
-    before: Option<Part>,
-}
-
-struct Part {
-    stream: Stream,
-    bytes: u64,
-    chunks: Vec<ChunkId>,
-}
-
-impl Upward<'_> {
-    async fn send(&mut self, id: ChunkId, data: Bytes, base: Option<Piece>) -> Result<()> {
-        let bytes = data.len() as u64;
-        if self.long && self.part.bytes >= PART_BYTES {
-            self.begin_part().await?;
-        }
-        self.api.limits.up(data.len()).await;
-        let chunk = Chunk { id: id.as_bytes().to_vec(), data, base };
-        if let Err(error) = self.part.stream.send(&chunk).await {
-            // Whoever refuses says why.
-            self.api.next(&mut self.part.stream, Duration::from_secs(1)).await?;
-            return Err(error.into());
-        }
-        self.left = self.left.saturating_sub(bytes);
-        self.part.bytes += bytes;
-        if self.long {
-            self.part.chunks.push(id);
-        }
-        Ok(())
-    }
-
-    async fn begin_part(&mut self) -> Result<()> {
-        let upload = Upload { space: self.space.clone(), bytes: self.left, receipts: true };
-        let stream = self.api.say(Asked::Upload(upload)).await?;
-        let mut ended = std::mem::replace(&mut self.part, Part { stream, bytes: 0, chunks: Vec::new() });
-        ended.stream.finish().await?;
-        match self.before.replace(ended) {
-            Some(before) => settle(self.api, before).await,
-            None => Ok(()),
-        }
-    }
-}
-
-/// Waits until a part is durable.
-async fn settle(api: &Api, mut part: Part) -> Result<()> {
-    match api.next(&mut part.stream, PATIENCE).await? {
-        Some(Reply::Done(done)) => {
-            api.receipts.keep(&part.chunks, &done);
-            Ok(())
-        }
-        Some(_) | None => plain("the server did not take what was sent"),
-    }
-}
-
-#[async_trait]
-impl Sending for Upward<'_> {
-    async fn chunk(&mut self, id: ChunkId, data: Bytes) -> Result<()> {
-        self.send(id, data, None).await
-    }
-
-    async fn delta(&mut self, id: ChunkId, delta: Bytes, base: Piece) -> Result<()> {
-        self.send(id, delta, Some(base)).await
-    }
-
-    async fn finish(self: Box<Self>) -> Result<()> {
-        let Self { api, mut part, before, .. } = *self;
-        part.stream.finish().await?;
-        if let Some(before) = before {
-            settle(api, before).await?;
-        }
-        settle(api, part).await
-    }
-}
-
-/// Bytes on their way from the server.
-struct Downward<'a> {
-    api: &'a Api,
-    stream: Stream,
-}
-
-#[async_trait]
-impl Receiving for Downward<'_> {
-    async fn next(&mut self) -> Result<Option<Bytes>> {
-        match self.api.next(&mut self.stream, PATIENCE).await? {
-            None => Ok(None),
-            Some(Reply::Chunk(chunk)) => {
-                // What is not taken does not come: the connection holds a few MiB.
-                self.api.limits.down(chunk.data.len()).await;
-                Ok(Some(chunk.data))
-            }
-            Some(_) => Err(Error::Link(LinkError::Malformed("an answer to another question"))),
-        }
     }
 }

@@ -334,6 +334,21 @@ impl Outgoing<'_> {
     /// The same of chunks that begin at an offset, unless there is no room for them or for `coming` bytes.
     async fn send_chunks(
         &self,
+        chunks: (u64, &[(ChunkId, u32)]),
+        versions: &[NamedVersion],
+        coming: u64,
+    ) -> Result<()> {
+        match self.send_missing(chunks, versions, coming).await {
+            // What broke over TCP goes on over QUIC.
+            Err(error) if error.is_passing() && error.code().is_none() => {
+                self.send_missing(chunks, versions, coming).await
+            }
+            done => done,
+        }
+    }
+
+    async fn send_missing(
+        &self,
         (mut offset, chunks): (u64, &[(ChunkId, u32)]),
         versions: &[NamedVersion],
         coming: u64,

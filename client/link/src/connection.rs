@@ -148,6 +148,17 @@ impl Connection {
         other.map_err(|second| worse(error, second))
     }
 
+    /// A connection over TCP to the same address and certificate: a new one, unless this is one.
+    ///
+    /// # Errors
+    /// As [`Connection::open`].
+    pub async fn over_tcp(&self) -> Result<Self, LinkError> {
+        match &self.way {
+            Way::Quic(connection) => Self::by_tcp(connection.remote_address(), Some(self.fingerprint)).await,
+            Way::Tcp(_) => Ok(self.clone()),
+        }
+    }
+
     /// What frames go over.
     pub fn transport(&self) -> Transport {
         match self.way {

@@ -2,8 +2,8 @@
 
 use std::{
     collections::HashMap,
-    io,
-    net::{SocketAddr, UdpSocket},
+    io::{self, Read},
+    net::{Shutdown, SocketAddr, TcpListener, TcpStream, UdpSocket},
     sync::{
         Arc, Weak,
         atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering},
@@ -87,7 +87,7 @@ impl Drop for Network {
 impl Network {
     /// A network, of UDP alone, that leads to an address.
     pub fn to(server: &str) -> Self {
-        let near = UdpSocket::bind("127.0.0.1:0").expect("a port");
+        let near = UdpSocket::bind(super::free_address()).expect("a port");
         let address = near.local_addr().expect("it is bound").to_string();
         let habits = Arc::new(Habits { largest: USUAL.into(), ..Habits::default() });
         let (server, of) = (server.parse().expect("an address"), habits.clone());
@@ -146,4 +146,32 @@ fn is_passing(error: &io::Error) -> bool {
         error.kind(),
         io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut | io::ErrorKind::ConnectionRefused
     )
+}
+
+/// What becomes of a connection.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Fate {
+    Breaks,
+    Stalls,
+}
+
+/// Has each TCP connection to `address` go through until so many bytes of it have, one way.
+pub fn relay(address: &str, server: &str, bytes: u64, fate: Fate) {
+    let (near, server) = (TcpListener::bind(address).expect("it is free"), server.to_owned());
+    thread::spawn(move || {
+        for near in near.incoming().flatten() {
+            let Ok(far) = TcpStream::connect(&server) else { continue };
+            let pairs = [(near.try_clone(), far.try_clone()), (Ok(far), Ok(near))];
+            for (from, into) in pairs {
+                let (from, mut into) = (from.expect("a socket"), into.expect("a socket"));
+                thread::spawn(move || {
+                    let _ended = io::copy(&mut (&from).take(bytes), &mut into);
+                    if fate == Fate::Stalls {
+                        let _ended = io::copy(&mut &from, &mut io::sink());
+                    }
+                    let _gone = (from.shutdown(Shutdown::Both), into.shutdown(Shutdown::Both));
+                });
+            }
+        }
+    });
 }
