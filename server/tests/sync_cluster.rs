@@ -39,18 +39,18 @@ fn sent(device: &Device) -> u64 {
 }
 
 #[test]
-fn where_tcp_leads_to_another_gateway_than_udp_nothing_is_sent_twice() {
+fn where_tcp_leads_to_another_gateway_than_udp_it_is_not_taken() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let cluster = cluster_with_alice(dir.path());
     let balancer = Network::to(&cluster.sync("gateway-1"));
     relay(&balancer.address, &cluster.sync("gateway-2"), u64::MAX, Fate::Breaks);
     let laptop = pair(dir.path(), "laptop", &balancer.address);
     laptop.run(&["spaces", "create", "docs"]);
-    let (film, data) = (dir.path().join("film"), noise(1, 40 << 20));
+    let (film, data) = (dir.path().join("film"), noise(1, 64 << 20));
     fs::write(&film, &data).expect("it is written");
     laptop.run(&["cp", &film.display().to_string(), "docs:film"]);
     assert!(cluster.client(1).request("GET", "/docs/film", &[], b"").body == data);
-    assert!(balancer.habits.carried_bytes.load(Ordering::Relaxed) < 1 << 20);
+    assert!(balancer.habits.carried_bytes.load(Ordering::Relaxed) > 64 << 20);
 }
 
 #[test]

@@ -65,7 +65,12 @@ async fn nobody_gets_anything_without_signing_in() {
         Asked::ListSpaces(ListSpaces {}),
         Asked::ListDevices(ListDevices {}),
         Asked::RevokeDevice(RevokeDevice { id: "x".into() }),
-        Asked::SignIn(SignIn { user: "alice".into(), device: "x".into(), secret: vec![0; 32] }),
+        Asked::SignIn(SignIn {
+            user: "alice".into(),
+            device: "x".into(),
+            secret: vec![0; 32],
+            gateway: None,
+        }),
         Asked::Pair(Pair {
             user: "alice".into(),
             password: "wrong horse".into(),

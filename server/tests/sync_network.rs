@@ -84,15 +84,21 @@ fn a_long_download_takes_tcp_as_far_as_that_goes_and_quic_for_the_rest() {
 
 #[test]
 fn a_long_upload_takes_tcp_as_far_as_that_goes_and_quic_for_the_rest() {
-    for (by_tcp, by_quic, by_daemon) in [(80, 0..1, true), (5, 30..80, true), (5, 30..80, false)] {
+    // The first 16 MiB go over QUIC in any case.
+    let cases = [
+        (80, Fate::Breaks, 16..36, true),
+        (5, Fate::Breaks, 50..128, false),
+        (1, Fate::Stalls, 50..128, true),
+    ];
+    for (by_tcp, fate, by_quic, by_daemon) in cases {
         let world = World::new();
         let (near, mut far, network) = beside_and_behind(&world);
-        relay(&network.address, &world.sync, by_tcp << 20, Fate::Breaks);
+        relay(&network.address, &world.sync, by_tcp << 20, fate);
         if !by_daemon {
             far.kill();
         }
         let film = far.root.join("film");
-        fs::write(&film, common::noise(1, 40 << 20)).expect("it is written");
+        fs::write(&film, common::noise(1, 64 << 20)).expect("it is written");
         if !by_daemon {
             far.run(&["cp", &film.display().to_string(), "docs:film"]);
         }

@@ -19,8 +19,8 @@ use holdfast_proto::sync::{
     Link, ListDevices, ListDirectory, ListLinks, ListNames, ListShares, ListSpaces, ListTrash, ListVersions,
     MadeLink, MakeCode, MakeLink, MakeSpace, Manifest, NameChange, NameVersion, NamedVersion, Names, Outcome,
     Pair, Paired, PairingCode, Range, ReadChanges, ReadManifest, ReadSignatures, RemoveLink, RemoveSpace,
-    Restore, RestoreTo, Restored, RevokeDevice, Share, ShareFolder, SignIn, Spaces, Stage, Trash, Version,
-    VersionOf, call::Call as Asked, failure::Code, name_change, reply::Reply,
+    Restore, RestoreTo, Restored, RevokeDevice, Share, ShareFolder, SignIn, SignedIn, Spaces, Stage, Trash,
+    Version, VersionOf, call::Call as Asked, failure::Code, name_change, reply::Reply,
 };
 use std::{
     sync::Arc,
@@ -70,6 +70,8 @@ pub struct Api {
 /// A connection on which somebody is signed in, and since when.
 struct Open {
     connection: Connection,
+    /// Which process it leads to, where that says so.
+    gateway: Option<u64>,
     life: Life,
     since: Instant,
 }
@@ -155,23 +157,27 @@ impl Api {
         let known = Some(self.account.fingerprint()?);
         let connection = Connection::open(&self.account.server, known, transport()?).await?;
         tracing::info!(transport = ?connection.transport(), "connected");
-        let life = self.sign_in(&connection).await?;
-        *open = Some(Open { connection: connection.clone(), life: life.clone(), since: Instant::now() });
+        let SignedIn { epoch, lives, now_ms, gateway } = self.sign_in(&connection, None).await?;
+        let life = Life::new(epoch, lives, now_ms);
+        *open =
+            Some(Open { connection: connection.clone(), gateway, life: life.clone(), since: Instant::now() });
         Ok((connection, life))
     }
 
-    async fn sign_in(&self, connection: &Connection) -> Result<Life> {
+    /// Makes a connection this device's, at any gateway or at one alone.
+    async fn sign_in(&self, connection: &Connection, gateway: Option<u64>) -> Result<SignedIn> {
         let sign_in = SignIn {
             user: self.account.user.clone(),
             device: self.account.device.clone(),
             secret: self.account.secret()?,
+            gateway,
         };
         let signing_in = Asked::SignIn(sign_in);
         let Reply::SignedIn(signed) = ask(connection, signing_in.clone(), PATIENCE).await? else {
             return unexpected();
         };
         connection.greet(Call { call: Some(signing_in) });
-        Ok(Life::new(signed.epoch, signed.lives, signed.now_ms))
+        Ok(signed)
     }
 
     /// What time it is at the server, in milliseconds since 1970: this device's clock may be wrong.

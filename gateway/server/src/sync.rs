@@ -108,6 +108,8 @@ pub struct SyncDoor {
     heads: Arc<Heads>,
     sent: Arc<Sent>,
     receipts: Receipts,
+    /// Tells this process from other gateways, which do not know what was sent to it.
+    id: u64,
 }
 
 /// Why a call is refused.
@@ -372,6 +374,7 @@ impl SyncDoor {
             heads: Arc::new(Heads::new(s3.meta().clone())),
             sent: Arc::default(),
             receipts: Receipts::new(&identity),
+            id: rand::random(),
             s3,
         };
         Ok((door, identity))

@@ -81,7 +81,7 @@ pub async fn pair(connection: &Connection, user: &str) -> SignIn {
         Pair { user: user.into(), password: PASSWORD.into(), device: "a device".into(), ..Pair::default() };
     match call(connection, Asked::Pair(pair)).await {
         Ok(Some(Reply::Paired(paired))) => {
-            SignIn { user: user.into(), device: paired.device, secret: paired.secret }
+            SignIn { user: user.into(), device: paired.device, secret: paired.secret, gateway: None }
         }
         other => panic!("it is not paired: {other:?}"),
     }

@@ -87,7 +87,7 @@ impl Drop for Network {
 impl Network {
     /// A network, of UDP alone, that leads to an address.
     pub fn to(server: &str) -> Self {
-        let near = UdpSocket::bind(super::free_address()).expect("a port");
+        let near = (0..8).find_map(|_| UdpSocket::bind(super::free_address()).ok()).expect("a port");
         let address = near.local_addr().expect("it is bound").to_string();
         let habits = Arc::new(Habits { largest: USUAL.into(), ..Habits::default() });
         let (server, of) = (server.parse().expect("an address"), habits.clone());
@@ -167,7 +167,10 @@ pub fn relay(address: &str, server: &str, bytes: u64, fate: Fate) {
                 thread::spawn(move || {
                     let _ended = io::copy(&mut (&from).take(bytes), &mut into);
                     if fate == Fate::Stalls {
-                        let _ended = io::copy(&mut &from, &mut io::sink());
+                        // Until the test ends.
+                        loop {
+                            thread::park();
+                        }
                     }
                     let _gone = (from.shutdown(Shutdown::Both), into.shutdown(Shutdown::Both));
                 });

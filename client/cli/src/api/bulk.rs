@@ -13,44 +13,54 @@ use tokio::time::timeout;
 /// Bytes that are worth the round trips of another connection.
 const LONG_BYTES: u64 = 32 << 20;
 
-/// How long TCP may take to connect, and for a frame of a download. On a slower line CPU does not matter.
-pub(super) const TCP_PATIENCE: Duration = Duration::from_secs(3);
+/// How long TCP may take to connect.
+const TCP_CONNECTING: Duration = Duration::from_secs(5);
+
+/// How long it may take for a frame. On a slower line CPU does not matter.
+pub(super) const TCP_PATIENCE: Duration = Duration::from_secs(10);
 
 /// How long TCP is left alone after it has failed.
 const TCP_PAUSE: Duration = Duration::from_secs(600);
 
-/// TCP connections of one transfer, beside the QUIC connection.
-pub(super) struct Bulk(Connection);
+/// The TCP connections of one transfer, from when it has any.
+#[derive(Default)]
+pub(super) struct Bulk(Option<Connection>);
 
 impl Bulk {
-    /// A stream on which `asked` was said.
-    pub async fn say(&self, asked: Asked) -> Result<Stream> {
-        let mut stream = self.0.stream().await?;
-        stream.send(&Call { call: Some(asked) }).await?;
-        Ok(stream)
+    /// A stream over TCP on which `asked` was said, where that works and is worth while for the `bytes` that are left.
+    pub async fn say(&mut self, api: &Api, asked: &Asked, bytes: u64) -> Option<Stream> {
+        let said = timeout(TCP_CONNECTING, self.try_to_say(api, asked, bytes)).await;
+        let Ok(Ok(stream)) = said else {
+            self.0 = None;
+            api.give_up_tcp().await;
+            return None;
+        };
+        stream
+    }
+
+    async fn try_to_say(&mut self, api: &Api, asked: &Asked, bytes: u64) -> Result<Option<Stream>> {
+        if self.0.is_none() && bytes >= LONG_BYTES {
+            self.0 = api.beside_quic().await?;
+        }
+        let Some(connection) = &self.0 else { return Ok(None) };
+        let mut stream = connection.stream().await?;
+        stream.send(&Call { call: Some(asked.clone()) }).await?;
+        Ok(Some(stream))
     }
 }
 
 impl Api {
-    /// Begins a transfer of so many bytes: over TCP where that is worth while and works, or else as any call.
-    pub(super) async fn begin_transfer(&self, asked: Asked, bytes: u64) -> Result<(Stream, Option<Bulk>)> {
-        if bytes >= LONG_BYTES && transport()?.is_none() {
-            let (connection, _) = self.connection().await?;
-            let is_due = self.tcp_failed.lock().await.is_none_or(|failed| failed.elapsed() > TCP_PAUSE);
-            if is_due && connection.transport() == Transport::Quic {
-                match timeout(TCP_PATIENCE, self.begin_over_tcp(&connection, asked.clone())).await {
-                    Ok(Ok((stream, bulk))) => return Ok((stream, Some(bulk))),
-                    Ok(Err(_)) | Err(_) => self.give_up_tcp().await,
-                }
-            }
+    /// TCP to the gateway that QUIC leads to, unless somebody has chosen the transport or it has failed lately.
+    async fn beside_quic(&self) -> Result<Option<Connection>> {
+        let has_failed = self.tcp_failed.lock().await.is_some_and(|failed| failed.elapsed() < TCP_PAUSE);
+        let open = self.open.lock().await.as_ref().map(|open| (open.connection.clone(), open.gateway));
+        let Some((quic, gateway @ Some(_))) = open else { return Ok(None) };
+        if has_failed || transport()?.is_some() || quic.transport() != Transport::Quic {
+            return Ok(None);
         }
-        Ok((self.say(asked).await?, None))
-    }
-
-    async fn begin_over_tcp(&self, beside: &Connection, asked: Asked) -> Result<(Stream, Bulk)> {
-        let bulk = Bulk(beside.over_tcp().await?);
-        self.sign_in(&bulk.0).await?;
-        Ok((bulk.say(asked).await?, bulk))
+        let connection = quic.over_tcp().await?;
+        self.sign_in(&connection, gateway).await?;
+        Ok(Some(connection))
     }
 
     pub(super) async fn give_up_tcp(&self) {

@@ -2,7 +2,11 @@
 //!
 //! Where TCP breaks or stalls under a long download, as when a laptop changes networks, the rest comes over QUIC.
 
-use super::{Api, bulk::TCP_PATIENCE, unexpected};
+use super::{
+    Api,
+    bulk::{Bulk, TCP_PATIENCE},
+    unexpected,
+};
 use async_trait::async_trait;
 use bytes::Bytes;
 use holdfast_client_engine::{error::Result, server::Receiving};
@@ -20,9 +24,13 @@ pub(super) struct Downward<'a> {
 impl<'a> Downward<'a> {
     pub async fn begin(api: &'a Api, fetch: Fetch) -> Result<Self> {
         let bytes = fetch.ranges.iter().map(|range| range.end - range.start).sum();
-        let (mut stream, bulk) = api.begin_transfer(Asked::Fetch(fetch.clone()), bytes).await?;
+        let asked = Asked::Fetch(fetch.clone());
+        let (mut stream, rest) = match Bulk::default().say(api, &asked, bytes).await {
+            Some(stream) => (stream, Some(fetch)),
+            None => (api.say(asked).await?, None),
+        };
         stream.finish().await?;
-        Ok(Self { api, stream, rest: bulk.map(|_| fetch) })
+        Ok(Self { api, stream, rest })
     }
 
     async fn piece(&mut self) -> Result<Option<Bytes>> {

@@ -2,7 +2,10 @@
 //!
 //! Nothing that was sent is kept here. After a failure the caller asks what the server has, and sends the rest.
 
-use super::{Api, bulk::Bulk, unexpected};
+use super::{
+    Api,
+    bulk::{Bulk, TCP_PATIENCE},
+};
 use async_trait::async_trait;
 use bytes::Bytes;
 use holdfast_client_engine::{
@@ -11,133 +14,138 @@ use holdfast_client_engine::{
 };
 use holdfast_client_link::{LinkError, PATIENCE, Stream};
 use holdfast_core::ids::ChunkId;
-use holdfast_proto::sync::{Chunk, Have, Piece, Upload, call::Call as Asked, reply::Reply};
-use std::{io, time::Duration};
+use holdfast_proto::sync::{Chunk, Piece, Upload, call::Call as Asked, reply::Reply};
+use std::{
+    io,
+    time::{Duration, Instant},
+};
+use tokio::time::timeout;
 
 /// Bytes that are sent in one part.
 const PART_BYTES: u64 = 16 << 20;
 
 pub(super) struct Upward<'a> {
-    api: &'a Api,
     space: String,
-    bulk: Option<Bulk>,
+    bulk: Bulk,
     /// Bytes that are still to be sent.
     left: u64,
     long: bool,
-    part: Part,
+    part: Part<'a>,
     /// The part before, until it is durable.
-    before: Option<Part>,
-}
-
-struct Part {
-    stream: Stream,
-    bytes: u64,
-    chunks: Vec<ChunkId>,
+    before: Option<Part<'a>>,
 }
 
 impl<'a> Upward<'a> {
+    /// The first part goes as any call: over QUIC a refusal is heard at once, and it shows how fast the line is.
     pub async fn begin(api: &'a Api, space: &str, bytes: u64) -> Result<Self> {
         let long = bytes > PART_BYTES;
         let upload = Upload { space: space.to_owned(), bytes, receipts: long };
-        let (stream, bulk) = api.begin_transfer(Asked::Upload(upload), bytes).await?;
-        let part = Part { stream, bytes: 0, chunks: Vec::new() };
-        Ok(Self { api, space: space.to_owned(), bulk, left: bytes, long, part, before: None })
+        let part = Part::new(api, api.say(Asked::Upload(upload)).await?, false);
+        Ok(Self { space: space.to_owned(), bulk: Bulk::default(), left: bytes, long, part, before: None })
     }
 
     async fn send(&mut self, id: ChunkId, data: Bytes, base: Option<Piece>) -> Result<()> {
-        let bytes = data.len() as u64;
         if self.long && self.part.bytes >= PART_BYTES {
             self.begin_part().await?;
         }
-        self.api.limits.up(data.len()).await;
-        let chunk = Chunk { id: id.as_bytes().to_vec(), data, base };
-        if let Err(error) = self.part.stream.send(&chunk).await {
-            // Whoever refuses says why.
-            self.api.next(&mut self.part.stream, Duration::from_secs(1)).await?;
-            return Err(error.into());
-        }
-        self.left = self.left.saturating_sub(bytes);
-        self.part.bytes += bytes;
-        if self.long {
-            self.part.chunks.push(id);
-        }
-        Ok(())
+        self.left = self.left.saturating_sub(data.len() as u64);
+        self.part.chunks.extend(self.long.then_some(id));
+        self.part.send(Chunk { id: id.as_bytes().to_vec(), data, base }).await
     }
 
     async fn begin_part(&mut self) -> Result<()> {
-        let upload = Upload { space: self.space.clone(), bytes: self.left, receipts: true };
-        let stream = match &self.bulk {
-            Some(bulk) => bulk.say(Asked::Upload(upload)).await?,
-            None => self.api.say(Asked::Upload(upload)).await?,
+        self.part.finish().await?;
+        let api = self.part.api;
+        let asked = Asked::Upload(Upload { space: self.space.clone(), bytes: self.left, receipts: true });
+        let is_fast = self.part.began.elapsed() < TCP_PATIENCE;
+        let next = if is_fast && let Some(stream) = self.bulk.say(api, &asked, self.left).await {
+            Part::new(api, stream, true)
+        } else {
+            Part::new(api, api.say(asked).await?, false)
         };
-        let mut ended = std::mem::replace(&mut self.part, Part { stream, bytes: 0, chunks: Vec::new() });
-        ended.stream.finish().await?;
-        match self.before.replace(ended) {
-            Some(mut before) => settle(self.api, &mut before).await,
+        match self.before.replace(std::mem::replace(&mut self.part, next)) {
+            Some(before) => before.settle().await,
             None => Ok(()),
         }
-    }
-
-    async fn end(&mut self) -> Result<()> {
-        self.part.stream.finish().await?;
-        if let Some(before) = &mut self.before {
-            settle(self.api, before).await?;
-        }
-        settle(self.api, &mut self.part).await?;
-        match (&self.bulk, self.part.chunks.last()) {
-            (Some(_), Some(last)) => self.check_same_gateway(*last).await,
-            _ => Ok(()),
-        }
-    }
-
-    /// A load balancer may lead TCP to another gateway than QUIC. The one that commits knows nothing of a chunk then, until it is
-    /// shown the receipts.
-    async fn check_same_gateway(&self, sent: ChunkId) -> Result<()> {
-        let have =
-            Have { space: self.space.clone(), chunks: vec![sent.as_bytes().to_vec()], ..Have::default() };
-        match self.api.call(Asked::Have(have)).await? {
-            Reply::Had(had) if had.known == [true] => Ok(()),
-            Reply::Had(_) => {
-                Err(LinkError::Io(io::Error::other("TCP leads to another gateway than UDP")).into())
-            }
-            _ => unexpected(),
-        }
-    }
-
-    /// Has the next attempt go over QUIC, where this one has broken over TCP.
-    async fn noted(&self, done: Result<()>) -> Result<()> {
-        if self.bulk.is_some() && matches!(done, Err(Error::Link(LinkError::Io(_)))) {
-            self.api.give_up_tcp().await;
-        }
-        done
-    }
-}
-
-/// Waits until a part is durable.
-async fn settle(api: &Api, part: &mut Part) -> Result<()> {
-    match api.next(&mut part.stream, PATIENCE).await? {
-        Some(Reply::Done(done)) => {
-            api.receipts.keep(&part.chunks, &done);
-            Ok(())
-        }
-        Some(_) | None => plain("the server did not take what was sent"),
     }
 }
 
 #[async_trait]
 impl Sending for Upward<'_> {
     async fn chunk(&mut self, id: ChunkId, data: Bytes) -> Result<()> {
-        let sent = self.send(id, data, None).await;
-        self.noted(sent).await
+        self.send(id, data, None).await
     }
 
     async fn delta(&mut self, id: ChunkId, delta: Bytes, base: Piece) -> Result<()> {
-        let sent = self.send(id, delta, Some(base)).await;
-        self.noted(sent).await
+        self.send(id, delta, Some(base)).await
     }
 
-    async fn finish(mut self: Box<Self>) -> Result<()> {
-        let ended = self.end().await;
-        self.noted(ended).await
+    async fn finish(self: Box<Self>) -> Result<()> {
+        let Self { mut part, before, .. } = *self;
+        part.finish().await?;
+        if let Some(before) = before {
+            before.settle().await?;
+        }
+        part.settle().await
+    }
+}
+
+/// One call of an upload.
+struct Part<'a> {
+    api: &'a Api,
+    stream: Stream,
+    /// It goes over TCP, beside the connection of all other calls.
+    is_bulk: bool,
+    began: Instant,
+    bytes: u64,
+    chunks: Vec<ChunkId>,
+}
+
+impl<'a> Part<'a> {
+    fn new(api: &'a Api, stream: Stream, is_bulk: bool) -> Self {
+        Self { api, stream, is_bulk, began: Instant::now(), bytes: 0, chunks: Vec::new() }
+    }
+
+    async fn send(&mut self, chunk: Chunk) -> Result<()> {
+        self.api.limits.up(chunk.data.len()).await;
+        self.bytes += chunk.data.len() as u64;
+        let patience = if self.is_bulk { TCP_PATIENCE } else { Duration::MAX };
+        let error = match timeout(patience, self.stream.send(&chunk)).await {
+            Ok(Ok(())) => return Ok(()),
+            Ok(Err(error)) => error,
+            Err(late) => io::Error::from(late).into(),
+        };
+        // Whoever refuses says why.
+        let why = self.stream.reply(Duration::from_secs(1)).await.err();
+        Err(self.failed(why.unwrap_or(error)).await)
+    }
+
+    async fn finish(&mut self) -> Result<()> {
+        match self.stream.finish().await {
+            Ok(()) => Ok(()),
+            Err(error) => Err(self.failed(error).await),
+        }
+    }
+
+    /// Waits until it is durable.
+    async fn settle(mut self) -> Result<()> {
+        match self.stream.reply(PATIENCE).await {
+            Ok(Some(Reply::Done(done))) => {
+                self.api.receipts.keep(&self.chunks, &done);
+                Ok(())
+            }
+            Ok(_) => plain("the server did not take what was sent"),
+            Err(error) => Err(self.failed(error).await),
+        }
+    }
+
+    /// Has the next attempt take another connection, where this one is at fault.
+    async fn failed(&self, error: LinkError) -> Error {
+        match error.code() {
+            Some(_) => {}
+            None if self.is_bulk => self.api.give_up_tcp().await,
+            None => self.api.forget().await,
+        }
+        error.into()
     }
 }

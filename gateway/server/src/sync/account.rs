@@ -169,9 +169,16 @@ impl Session {
         if !good || identities.principal(&asked.user).is_none() {
             refuse(Code::NotSignedIn, "this device is not known, or no longer: \"hf login\" again")?;
         }
+        if asked.gateway.is_some_and(|wanted| wanted != self.door.id) {
+            refuse(Code::Busy, "this is another gateway than the one that was asked for")?;
+        }
         self.signed.store(Some(Arc::new(Signed { user: asked.user, device: asked.device })));
         let (epoch, lives) = (self.door.epoch.clone(), identities.lives.clone());
-        say(stream, Reply::SignedIn(SignedIn { epoch, lives, now_ms: unix_ms() })).await
+        say(
+            stream,
+            Reply::SignedIn(SignedIn { epoch, lives, now_ms: unix_ms(), gateway: Some(self.door.id) }),
+        )
+        .await
     }
 
     pub(super) async fn list_spaces(&self, stream: &mut Stream) -> Answer {
