@@ -31,21 +31,20 @@ fn is_rounded(kept: i64, given: i64, coarse: bool) -> bool {
 }
 
 impl Times {
-    /// Whether they are as near as the disk may be able to have them.
-    fn agree(self, coarse: bool) -> bool {
-        is_rounded(self.here, self.there, coarse)
-    }
-
     /// The side that is to take the other's time, given what both were when they were `synced` last, and whether the disk may
     /// be as `coarse` as FAT. Where both have changed the server's stands; where they never were synced the earlier one, for the
     /// later is that of a copy.
     pub fn outdated(self, synced: Option<Self>, coarse: bool) -> Option<Side> {
+        let may_be = |time| is_rounded(self.here, time, coarse);
         let is_still =
-            |time| is_rounded(self.here, time, coarse) || coarse && are_zones_apart(self.here, time);
+            |time| is_rounded(self.here, time, false) || coarse && are_zones_apart(self.here, time);
         match synced {
-            _ if self.agree(coarse) => None,
+            _ if is_rounded(self.here, self.there, false) => None,
             Some(synced) if synced.there != self.there => Some(Side::Local),
-            Some(synced) => (!is_still(synced.here)).then_some(Side::Remote),
+            Some(synced) if is_still(synced.here) => None,
+            // Whether it cannot come nearer, only the disk knows.
+            _ if may_be(self.there) || synced.is_some_and(|synced| may_be(synced.here)) => Some(Side::Local),
+            Some(_) => Some(Side::Remote),
             None if self.here < self.there => Some(Side::Remote),
             None => Some(Side::Local),
         }
@@ -72,6 +71,13 @@ mod tests {
     }
 
     #[test]
+    fn a_disk_of_whole_seconds_is_not_left_one_behind() {
+        for synced in [None, Some(times(NOON, NOON))] {
+            assert_eq!(times(NOON, NOON + SECOND_NS).outdated(synced, true), Some(Side::Local));
+        }
+    }
+
+    #[test]
     fn copies_that_meet_keep_the_earlier_time() {
         assert_eq!(times(NOON, NOON + HOUR).outdated(None, false), Some(Side::Remote));
         assert_eq!(times(NOON + HOUR, NOON).outdated(None, false), Some(Side::Local));
@@ -81,7 +87,9 @@ mod tests {
     fn what_a_disk_makes_of_a_time_is_nobodys_doing() {
         let exact = NOON + 1_234_567_891;
         for tick in TICKS_NS {
-            assert_eq!(times(exact - exact % tick, exact).outdated(None, true), None, "{tick}");
+            let kept = times(exact - exact % tick, exact);
+            assert_ne!(kept.outdated(None, true), Some(Side::Remote), "{tick}");
+            assert_eq!(kept.outdated(Some(kept), true), None, "{tick}");
         }
         assert_eq!(times(NOON + HOUR, exact).outdated(Some(times(NOON, exact)), true), None, "summer time");
         let clamped = times(NOON, i64::MAX);
