@@ -372,7 +372,7 @@ async fn keep_in_sync(
             watching.catch_up();
         }
         // Where a file system cannot be watched, or so much of it, it is looked at again and again.
-        let look_every = if watching.is_whole() { WHOLE } else { PAUSE_MAX };
+        let look_every = if watching.is_whole() { WHOLE } else { between_looks(engine.files()) };
         engine.dirty.join(dirty);
         // While large files are on their way, too; what was never tried has its turn before that.
         let is_idle = done || engine.waits;
@@ -479,6 +479,12 @@ async fn keep_in_sync(
             () = tokio::time::sleep_until((looked + look_every).min(Instant::now() + retry)) => {}
         }
     }
+}
+
+/// How often a directory is looked at that is not watched: a large one not so often that one look follows the other.
+fn between_looks(files: usize) -> Duration {
+    const FILES_PER_PAUSE: usize = 200_000;
+    (PAUSE_MAX * (1 + files / FILES_PER_PAUSE) as u32).min(WHOLE)
 }
 
 /// Ends a task with whoever started it.

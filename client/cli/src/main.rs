@@ -28,6 +28,10 @@ use home::Home;
 use saying::say;
 use std::{io::IsTerminal, process::ExitCode};
 
+/// A scan runs on any thread, and glibc keeps for each of them the memory of the largest directory that it has listed.
+#[global_allocator]
+static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
+
 fn main() -> ExitCode {
     let filter = std::env::var("HF_LOG").ok().filter(|text| !text.is_empty());
     // The first two write down whole frames, with the device's secret; the last complains of each directory that is deleted.

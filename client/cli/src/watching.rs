@@ -106,37 +106,38 @@ impl Watching {
             self.is_whole &= blocking(|| watch_all(watcher, left, &internal));
         }
         if was_whole && !self.is_whole {
-            tracing::warn!("not all of the directory is watched: it is looked at again and again");
+            tracing::warn!(
+                "not all of the directory is watched: it is looked at again and again; raising fs.inotify.max_user_watches may help"
+            );
         }
     }
 }
 
 /// Whether directories and all that are in them are watched now, but for one that is none of anybody's business.
-fn watch_all(watcher: &mut RecommendedWatcher, mut left: Vec<PathBuf>, internal: &Path) -> bool {
-    let mut is_whole = true;
-    while let Some(directory) = left.pop() {
-        let is_there = fs::symlink_metadata(&directory).is_ok_and(|found| found.is_dir());
-        if !is_there || directory == internal {
-            continue;
-        }
-        if let Err(error) = watcher.watch(&directory, RecursiveMode::NonRecursive) {
-            // It may have gone.
-            is_whole &= matches!(error.kind, ErrorKind::PathNotFound);
-            tracing::debug!(%error, "a directory is not watched");
-            if matches!(error.kind, ErrorKind::MaxFilesWatch) {
-                return false;
+fn watch_all(watcher: &mut RecommendedWatcher, tops: Vec<PathBuf>, internal: &Path) -> bool {
+    // Only what is watched waits to be listed: no more paths are held than the system has watches.
+    let (mut is_whole, mut unlisted) = (true, Vec::new());
+    let mut found: Box<dyn Iterator<Item = PathBuf>> = Box::new(tops.into_iter());
+    loop {
+        let is_there = |path: &PathBuf| fs::symlink_metadata(path).is_ok_and(|found| found.is_dir());
+        for directory in found.filter(|path| path != internal).filter(is_there) {
+            if let Err(error) = watcher.watch(&directory, RecursiveMode::NonRecursive) {
+                // It may have gone.
+                is_whole &= matches!(error.kind, ErrorKind::PathNotFound);
+                tracing::debug!(%error, "a directory is not watched");
+                if matches!(error.kind, ErrorKind::MaxFilesWatch) {
+                    return false;
+                }
             }
+            unlisted.push(directory);
         }
-        match fs::read_dir(&directory) {
-            Ok(inside) => {
-                let directories =
-                    inside.flatten().filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
-                left.extend(directories.map(|entry| entry.path()));
-            }
-            Err(error) => is_whole &= error.kind() == io::ErrorKind::NotFound,
-        }
+        let Some(directory) = unlisted.pop() else { return is_whole };
+        let inside =
+            fs::read_dir(directory).inspect_err(|error| is_whole &= error.kind() == io::ErrorKind::NotFound);
+        let entries = inside.into_iter().flatten().flatten();
+        let directories = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
+        found = Box::new(directories.map(|entry| entry.path()));
     }
-    is_whole
 }
 
 fn hear(root: &Path, event: &Event, unwatched: &Unwatched, tell: &dyn Fn(Heard)) {

@@ -346,8 +346,9 @@ impl Disk {
     /// Where it cannot be read, in whole: what is not seen must not count as deleted.
     pub fn list(&self, names: &[Vec<u8>]) -> io::Result<Vec<(Vec<u8>, Stat)>> {
         let directory = self.directory(names)?;
-        let mut found = Vec::new();
-        for name in directory.list()? {
+        let listed = directory.list()?;
+        let mut found = Vec::with_capacity(listed.len());
+        for name in listed {
             if names.is_empty() && name == INTERNAL {
                 continue;
             }

@@ -161,6 +161,8 @@ pub struct Engine {
     /// When this pass had looked at what there is, and how long that took.
     began_ns: i64,
     looked_ns: u64,
+    /// How long it took then to count all that is open.
+    counted_ns: u64,
     /// Nothing was left to be done in the last pass but what large files on their way hold up.
     pub waits: bool,
     /// When the directory got older last, and whether it was changed since.
@@ -220,6 +222,7 @@ impl Engine {
             vain: HashMap::new(),
             began_ns: 0,
             looked_ns: 0,
+            counted_ns: 0,
             ignored: Cell::new(None),
             unmade: BTreeSet::new(),
             is_under_way: false,
@@ -381,6 +384,7 @@ impl Engine {
         life.pass += 1;
         self.store.set_life(&life)?;
         self.left.send_replace(self.store.to_do()?);
+        self.counted_ns = self.means.disk.now_ns().abs_diff(self.began_ns);
         self.sweep(life.pass).await?;
         // What is new here does not wait for all that is to come.
         let mut first = self.store.due_here(life.pass, PART)?;

@@ -25,6 +25,9 @@ const AGAIN_NS: u64 = 3600 * 1_000_000_000;
 /// A pass that is called away to look at everything works for so many times as long as it took to do that before.
 const LOOKING_SHARE: u64 = 2;
 
+/// A pass lasts so many times as long as it took to count what is open, at least.
+const COUNTING_SHARE: u64 = 5;
+
 impl Engine {
     fn brought(&self, step: &Step) -> Option<Brought> {
         let (id, content) = step.brings()?;
@@ -69,13 +72,13 @@ impl Engine {
         // What is aside is on its way to somewhere.
         let is_aside = || self.state.trees.local.iter().any(|(_, node)| node.place.is_aside());
         let worked_ns = self.means.disk.now_ns().abs_diff(self.began_ns);
+        // Each pass counts all that is open: with slices of one length, a backlog would cost its square.
+        let slice_ns = self.pace.slice_ns.max(self.counted_ns.saturating_mul(COUNTING_SHARE));
         let is_called = match *self.called.borrow() {
             Called::No => false,
-            Called::ForSome => worked_ns > self.pace.slice_ns,
+            Called::ForSome => worked_ns > slice_ns,
             // Most of the time is for work, however long it takes to look.
-            Called::ForMuch => {
-                worked_ns > self.pace.slice_ns.max(self.looked_ns.saturating_mul(LOOKING_SHARE))
-            }
+            Called::ForMuch => worked_ns > slice_ns.max(self.looked_ns.saturating_mul(LOOKING_SHARE)),
         };
         !self.confirmed && (worked_ns > self.pace.pass_ns || is_called) && !is_aside()
     }
