@@ -1,6 +1,6 @@
 //! What is not tried again for a while, and when a pass has gone on for long enough.
 
-use super::{Called, Engine};
+use super::{Called, Engine, Pace};
 use crate::error::Error;
 use holdfast_client_sync::{Content, Id, Place, Step};
 use holdfast_proto::sync::failure::Code;
@@ -72,14 +72,48 @@ impl Engine {
         // What is aside is on its way to somewhere.
         let is_aside = || self.state.trees.local.iter().any(|(_, node)| node.place.is_aside());
         let worked_ns = self.means.disk.now_ns().abs_diff(self.began_ns);
+        let allowed_ns = self.pace.allowed_ns(*self.called.borrow(), self.looked_ns, self.counted_ns);
+        !self.confirmed && worked_ns > allowed_ns && !is_aside()
+    }
+}
+
+impl Pace {
+    /// How long a pass may go on that took so long to look at the directory, and to count what is open.
+    fn allowed_ns(&self, called: Called, looked_ns: u64, counted_ns: u64) -> u64 {
         // Each pass counts all that is open: with slices of one length, a backlog would cost its square.
-        let slice_ns = self.pace.slice_ns.max(self.counted_ns.saturating_mul(COUNTING_SHARE));
-        let is_called = match *self.called.borrow() {
-            Called::No => false,
-            Called::ForSome => worked_ns > slice_ns,
+        let slice_ns = self.slice_ns.max(counted_ns.saturating_mul(COUNTING_SHARE));
+        self.pass_ns.min(match called {
+            Called::No => u64::MAX,
+            Called::ForSome => slice_ns,
             // Most of the time is for work, however long it takes to look.
-            Called::ForMuch => worked_ns > slice_ns.max(self.looked_ns.saturating_mul(LOOKING_SHARE)),
-        };
-        !self.confirmed && (worked_ns > self.pace.pass_ns || is_called) && !is_aside()
+            Called::ForMuch => slice_ns.max(looked_ns.saturating_mul(LOOKING_SHARE)),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::PART;
+
+    #[test]
+    fn a_backlog_is_worked_off_in_linear_time_however_often_the_pass_is_called_away() {
+        // What one node costs in this model.
+        const COUNTING_NS: u64 = 3_000;
+        const SETTLING_NS: u64 = 300_000;
+        for backlog in [10_000, 100_000, 1_000_000, 3_000_000] {
+            let (mut open, mut counting_ns) = (backlog, 0);
+            while open > 0 {
+                let counted_ns = open * COUNTING_NS;
+                let allowed_ns = Pace::default().allowed_ns(Called::ForSome, 0, counted_ns);
+                let settled = (allowed_ns.saturating_sub(counted_ns) / SETTLING_NS).max(PART as u64);
+                open = open.saturating_sub(settled);
+                counting_ns += counted_ns;
+            }
+            assert!(
+                counting_ns <= backlog * SETTLING_NS / 3,
+                "{backlog} nodes: {counting_ns} ns of counting"
+            );
+        }
     }
 }
