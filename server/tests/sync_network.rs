@@ -106,6 +106,7 @@ fn a_long_upload_takes_tcp_as_far_as_that_goes_and_quic_for_the_rest() {
         assert_eq!(blake(&film), blake(&near.root.join("film")));
         let carried = network.habits.carried_bytes.load(Ordering::Relaxed) >> 20;
         assert!(by_quic.contains(&carried), "{carried} MiB over QUIC, and {by_tcp} over TCP");
+        assert!(!far.log().contains("not synced for now"), "all else was given up with it: {}", far.log());
     }
 }
 

@@ -340,9 +340,7 @@ impl Outgoing<'_> {
     ) -> Result<()> {
         match self.send_missing(chunks, versions, coming).await {
             // What broke over TCP goes on over QUIC.
-            Err(error) if error.is_passing() && error.code().is_none() => {
-                self.send_missing(chunks, versions, coming).await
-            }
+            Err(error) if error.is_broken_link() => self.send_missing(chunks, versions, coming).await,
             done => done,
         }
     }

@@ -58,6 +58,11 @@ impl Error {
             | Self::Unconfirmed(_) => false,
         }
     }
+
+    /// Whether the connection has failed, and nobody has refused anything.
+    pub fn is_broken_link(&self) -> bool {
+        matches!(self, Self::Link(LinkError::Io(_)))
+    }
 }
 
 /// Names the file that something failed with.

@@ -329,7 +329,13 @@ impl Means {
         coming: u64,
     ) -> Result<()> {
         let with_deltas = !deltas.is_empty();
-        match self.upload(missing, places, deltas, coming).await {
+        let mut sent = self.upload(missing, places, deltas.clone(), coming).await;
+        // What broke over TCP goes on over QUIC: a pass that fails gives up all other transfers, too.
+        if sent.as_ref().is_err_and(Error::is_broken_link) {
+            let left = self.missing(missing.to_vec(), &[]).await?;
+            sent = self.upload(&left, places, deltas, 0).await;
+        }
+        match sent {
             // What came out of a delta was something else: that can be, and is seen.
             Err(error) if with_deltas && error.code() == Some(Code::Malformed) => {
                 self.upload(missing, places, Deltas::new(), coming).await
