@@ -143,6 +143,10 @@ pub struct RequestIds {
 #[derive(Debug, Clone, Copy)]
 pub struct Status(pub StatusCode);
 
+/// A body that an operation writes itself, where s3s would not write it as S3 does.
+#[derive(Debug, Clone)]
+pub struct Document(pub String);
+
 /// How a door is called, and whether it speaks TLS.
 #[derive(Clone, Default)]
 pub struct Doorway {
@@ -615,6 +619,9 @@ impl Front {
             } else if declared.is_some_and(|declared| raw.is_other_than(declared.as_bytes())) {
                 response = refusal_of(&error::wrong_sha256());
             }
+        }
+        if let Some(Document(text)) = response.extensions_mut().remove() {
+            *response.body_mut() = text.into();
         }
         newer_checksums::unpack_header(response.headers_mut());
         if names_checksums && response.status() == StatusCode::OK {

@@ -102,6 +102,20 @@ def versions():
     fails("NoSuchBucket", 404, alice.abort_multipart_upload, Bucket=bucket, Key="unfinished", UploadId=upload)
 
 
+def order_of_versions():
+    """SDKs sort versions and delete markers into two lists: their order is seen in the document alone."""
+    bucket = "order"
+    alice.create_bucket(Bucket=bucket)
+    alice.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+    made = []
+    for key in ("z", "a"):
+        for act in (alice.put_object, alice.delete_object, alice.put_object):
+            made.append(act(Bucket=bucket, Key=key)["VersionId"])
+    url = alice.generate_presigned_url("list_object_versions", Params={"Bucket": bucket})
+    listed = re.findall("<VersionId>(.*?)</VersionId>", urllib.request.urlopen(url).read().decode())
+    assert listed == made[::-1], (listed, made)
+
+
 def conditions():
     bucket = "conditions"
     alice.create_bucket(Bucket=bucket)
@@ -601,16 +615,20 @@ def lifecycles():
     older = {"ID": "old", "Status": "Enabled", "Prefix": "older/", "Expiration": {"Days": 9}}
     alice.put_bucket_lifecycle(Bucket=bucket, LifecycleConfiguration={"Rules": [older]})
     assert alice.get_bucket_lifecycle_configuration(Bucket=bucket)["Rules"] == [older]
+    assert alice.get_bucket_lifecycle(Bucket=bucket)["Rules"] == [older]
     rules = [
         rule("expire", "old/", Expiration={"Days": 1}),
         rule("noncurrent", "many/", NoncurrentVersionExpiration={"NoncurrentDays": 1, "NewerNoncurrentVersions": 1}),
         rule("markers", "gone/", Expiration={"ExpiredObjectDeleteMarker": True}),
         rule("uploads", "", AbortIncompleteMultipartUpload={"DaysAfterInitiation": 1}),
         rule("cool", "cool/", Transitions=[{"Days": 1, "StorageClass": "GLACIER_IR"}]),
+        rule("large", "", Expiration={"Days": 1}) | {"Filter": {"And": {"Prefix": "sized/", "ObjectSizeGreaterThan": 1}}},
         rule("never", "never/", Expiration={"Days": 100_000}) | {"Status": "Disabled"},
     ]
     alice.put_object(Bucket=bucket, Key="old/a", Body=b"x")
     alice.put_object(Bucket=bucket, Key="new/a", Body=b"x")
+    alice.put_object(Bucket=bucket, Key="sized/a", Body=b"x")
+    alice.put_object(Bucket=bucket, Key="sized/b", Body=b"xx")
     alice.put_object(Bucket=bucket, Key="cool/a", Body=b"x" * 200_000)
     names = [alice.put_object(Bucket=bucket, Key="many/a", Body=str(at).encode())["VersionId"] for at in range(4)]
     marked = alice.put_object(Bucket=bucket, Key="gone/a", Body=b"x")["VersionId"]
@@ -637,6 +655,8 @@ def lifecycles():
     assert read(alice, bucket, "cool/a") == b"x" * 200_000
     eventually("a marker goes", lambda: versions_of("gone/") == ([], 0))
     eventually("uploads go", lambda: "Uploads" not in alice.list_multipart_uploads(Bucket=bucket))
+    eventually("the larger one expires", lambda: versions_of("sized/b")[1] == 1)
+    assert read(alice, bucket, "sized/a") == b"x"
     assert alice.list_objects_v2(Bucket=bucket, Prefix="new/")["KeyCount"] == 1
     put(rule("later\non", "new/", Expiration={"Days": 1000}))
     told = alice.head_object(Bucket=bucket, Key="new/a")["Expiration"]
@@ -893,4 +913,4 @@ def forms():
     assert [found["Key"] for found in alice.list_objects_v2(Bucket=bucket)["Contents"]] == ["in/k"]
 
 
-run(versions, conditions, locks, tags, strangers, lists_of_grants, policies, demands, named_elsewhere, attributes, archives, origins, forms, lifecycles)
+run(versions, order_of_versions, conditions, locks, tags, strangers, lists_of_grants, policies, demands, named_elsewhere, attributes, archives, origins, forms, lifecycles)

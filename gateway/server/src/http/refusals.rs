@@ -96,7 +96,7 @@ pub fn with_message<'a>(text: &'a str, code: &str) -> Cow<'a, str> {
     text.replacen("</Code>", &format!("</Code><Message>{message}</Message>"), 1).into()
 }
 
-/// Whoever asks is to come again later; when, is said where all answers go out.
+/// Whoever asks is to come again in a second.
 pub fn slow_down() -> Response<s3s::Body> {
     let mut refused = refuse(StatusCode::SERVICE_UNAVAILABLE, "SlowDown", "Please reduce your request rate");
     refused.headers_mut().insert(header::RETRY_AFTER, header::HeaderValue::from_static("1"));

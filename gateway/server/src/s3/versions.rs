@@ -5,11 +5,12 @@ use super::{
     access::scene,
     attributes::{algorithm_name, checksum_type, etag, http_date, second},
     classes::classes_of,
-    documents::malformed,
+    documents::{malformed, to_xml},
     error::{self, Detailed, argument},
     listing::{Encoding, page_size},
     restores::restores_of,
 };
+use crate::http::Document;
 use holdfast_core::ids::VersionId;
 use holdfast_meta_raft_machine::{
     ask::{Object, VersionListing},
@@ -26,7 +27,9 @@ use s3s::{
         PutBucketVersioningInput, PutBucketVersioningOutput,
     },
     s3_error,
+    xml::{SerResult, Serialize, SerializeContent, Serializer},
 };
+use std::io::Write;
 
 /// A version's name as clients see it.
 pub fn show(name: VersionName) -> String {
@@ -163,6 +166,34 @@ pub async fn put_bucket_versioning(
     Ok(S3Response::new(PutBucketVersioningOutput::default()))
 }
 
+/// A page of versions as S3 writes it. s3s would write all delete markers first, and clients tell from the order which is the newer.
+struct VersionsPage {
+    head: ListObjectVersionsOutput,
+    entries: Vec<Entry>,
+    prefixes: Vec<CommonPrefix>,
+}
+
+enum Entry {
+    Version(ObjectVersion),
+    Marker(DeleteMarkerEntry),
+}
+
+impl Serialize for VersionsPage {
+    fn serialize<W: Write>(&self, writer: &mut Serializer<W>) -> SerResult {
+        writer.decl()?;
+        writer.element_with_ns("ListVersionsResult", "http://s3.amazonaws.com/doc/2006-03-01/", |writer| {
+            self.head.serialize_content(writer)?;
+            for entry in &self.entries {
+                match entry {
+                    Entry::Version(version) => writer.content("Version", version)?,
+                    Entry::Marker(marker) => writer.content("DeleteMarker", marker)?,
+                }
+            }
+            writer.flattened_list("CommonPrefixes", &self.prefixes)
+        })
+    }
+}
+
 pub async fn list_object_versions(
     door: &S3Door,
     request: S3Request<ListObjectVersionsInput>,
@@ -194,7 +225,7 @@ pub async fn list_object_versions(
     let mut classes = classes_of(door, bucket, shown.clone()).await?;
     let also = input.optional_object_attributes.as_ref();
     let mut restores = restores_of(door, bucket, also, shown).await?;
-    let (mut versions, mut markers, mut prefixes) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut entries, mut prefixes) = (Vec::new(), Vec::new());
     let mut next = (None, None);
     for item in page.items {
         match item {
@@ -207,16 +238,16 @@ pub async fn list_object_versions(
                 let owner = Some(door.shown_owner(&version.owner));
                 let (class, restore_status) = (classes.take(), restores.next().flatten());
                 if version.marker {
-                    markers.push(DeleteMarkerEntry {
+                    entries.push(Entry::Marker(DeleteMarkerEntry {
                         is_latest: Some(version.latest),
                         key: Some(encoding.bytes(&version.key)),
                         last_modified: Some(second(version.modified_ms)),
                         owner,
                         version_id: Some(show(version.name)),
-                    });
+                    }));
                     continue;
                 }
-                versions.push(ObjectVersion {
+                entries.push(Entry::Version(ObjectVersion {
                     checksum_algorithm: version
                         .checksum
                         .map(|(algorithm, _)| vec![algorithm_name(algorithm)]),
@@ -230,12 +261,12 @@ pub async fn list_object_versions(
                     size: Some(version.bytes as i64),
                     storage_class: Some(class.into()),
                     version_id: Some(show(version.name)),
-                });
+                }));
             }
         }
     }
     let (next_key, next_version) = if page.truncated { next } else { (None, None) };
-    Ok(S3Response::new(ListObjectVersionsOutput {
+    let head = ListObjectVersionsOutput {
         name: Some(input.bucket),
         prefix: Some(encoding.text(input.prefix.as_deref().unwrap_or_default())),
         delimiter: encoding.option(delimiter.as_ref()),
@@ -245,10 +276,10 @@ pub async fn list_object_versions(
         is_truncated: Some(page.truncated),
         next_key_marker: next_key,
         next_version_id_marker: next_version,
-        versions: Some(versions),
-        delete_markers: Some(markers),
-        common_prefixes: Some(prefixes),
         encoding_type: input.encoding_type,
         ..Default::default()
-    }))
+    };
+    let mut response = S3Response::new(ListObjectVersionsOutput::default());
+    response.extensions.insert(Document(to_xml(&VersionsPage { head, entries, prefixes })?));
+    Ok(response)
 }
