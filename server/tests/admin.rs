@@ -137,7 +137,11 @@ fn the_command_line_manages_users_over_https() {
     assert_eq!(carol.get("/carols/plain"), b"y");
     order(&way, &["key", "delete", &access]);
     eventually("the key is of no use", || carol.request("GET", "/carols/k", &[], b"").status == 403);
-    assert!(!cluster.logs().contains(&secret));
+    assert!(!cluster.has_logged(&secret));
+
+    // On a member's host its data directory is enough.
+    let member = cluster.dir("meta-1").join("data").display().to_string();
+    assert!(order(&["--data", &member], &["user", "list"]).contains("carol"));
 }
 
 #[test]

@@ -219,6 +219,5 @@ fn a_role_is_assumed_with_a_token_in_a_cluster() {
     let options = ["--meta", "1", "--storage", "3", "--gateways", "1", "--profile", "2+1"];
     let cluster = Cluster::up(&dir.path().join("c"), &options);
     let secrets = assume_with_tokens(&cluster.gateways[0], &cluster.client(0));
-    let logs = cluster.logs();
-    assert!(!secrets.iter().any(|secret| logs.contains(secret)));
+    assert!(!secrets.iter().any(|secret| cluster.has_logged(secret)));
 }

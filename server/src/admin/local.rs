@@ -1,4 +1,4 @@
-//! The admin API of a system in one process: a socket in its data directory, which is for whoever may read that.
+//! The admin API of a system in one process, or of a member of the metadata: a socket in its data directory, which is for whoever may read that.
 
 use super::{events, kms, remotes, users};
 use axum::Router;

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 /// Which system is meant; without any of these, the cluster of the operator's identity.
 #[derive(Debug, Clone, ClapArgs)]
 pub struct Way {
-    /// The data directory of a running system on this host
+    /// The data directory of a running system, or of a member of the metadata, on this host
     #[arg(long, value_name = "DIR", global = true, conflicts_with = "admin")]
     pub data: Option<PathBuf>,
     /// The admin API of a cluster, as https://HOST:PORT

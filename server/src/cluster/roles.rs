@@ -6,12 +6,12 @@ use super::{
     watch::Watch,
 };
 use crate::{
-    admin::http as admin,
+    admin::{http as admin, local},
     config::host::HostConfig,
     system::{SystemError, flatten, io_at, lock, panicked, told_to_stop},
 };
 use bytes::Bytes;
-use futures::future::BoxFuture;
+use futures::{FutureExt, future::BoxFuture};
 use holdfast_client_link::{Bound, Listener as SyncListener};
 use holdfast_core::{buffer::BufferPool, ids::HostId, roles::Role};
 use holdfast_gateway_server::{
@@ -149,6 +149,11 @@ pub async fn run(config: HostConfig) -> Result<(), SystemError> {
     let stopping = told_to_stop();
     tokio::pin!(stopping);
     let serves_data = host.config.roles.has(Role::Gateway) || host.config.roles.has(Role::Storage);
+    if running.node.is_some() {
+        let socket = local::bind(&host.config.data).map_err(io_at(&host.config.data))?;
+        let serving = local::serve(socket, local::router(Meta::Remote(host.remote.clone())));
+        running.duties.spawn(serving.map(Ok));
+    }
     let ready = format!("ready host={} name={} rpc={}", host.id.0, host.config.name, host.config.listen);
     if running.node.is_some() && !serves_data {
         // A member is of use before there is a leader.

@@ -78,7 +78,10 @@ impl Reach {
         let response = match self {
             Self::Local(data) => {
                 let stream = local::connect(data).await.map_err(|error| {
-                    SystemError::Cluster(format!("no system runs with {}: {error}", data.display()))
+                    SystemError::Cluster(format!(
+                        "neither a whole system nor a member of the metadata runs with {}: {error}",
+                        data.display()
+                    ))
                 })?;
                 over(stream, request).await?
             }

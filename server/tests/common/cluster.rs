@@ -138,10 +138,19 @@ impl Cluster {
         nodes.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect()
     }
 
+    fn log(&self, node: &str) -> String {
+        std::fs::read_to_string(self.dir(node).join("log")).unwrap_or_default()
+    }
+
+    /// Whether a text is anywhere in any log.
+    pub fn has_logged(&self, text: &str) -> bool {
+        self.nodes().iter().any(|node| self.log(node).contains(text))
+    }
+
     /// The ends of all logs.
     pub fn logs(&self) -> String {
         let tail = |node: &String| {
-            let text = std::fs::read_to_string(self.dir(node).join("log")).unwrap_or_default();
+            let text = self.log(node);
             let lines: Vec<&str> = text.lines().collect();
             format!("== {node}\n{}\n", lines[lines.len().saturating_sub(8)..].join("\n"))
         };
@@ -153,8 +162,7 @@ impl Drop for Cluster {
     fn drop(&mut self) {
         for node in self.nodes() {
             let _gone = Command::new("kill").args(["-9", &self.pid(&node)]).output();
-            let log = std::fs::read_to_string(self.dir(&node).join("log")).unwrap_or_default();
-            let tells = !self.secret.is_empty() && log.contains(&self.secret);
+            let tells = !self.secret.is_empty() && self.log(&node).contains(&self.secret);
             // Whoever panics already is not to panic again.
             assert!(!tells || std::thread::panicking(), "the log of {node} has the owner's secret key");
         }
