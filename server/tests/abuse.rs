@@ -270,11 +270,12 @@ fn documents_that_explode_are_refused() {
         "<!DOCTYPE x [<!ENTITY e0 \"x\">{entities}]><Delete><Object><Key>&e11;</Key></Object></Delete>"
     );
     let outside = "<!DOCTYPE x [<!ENTITY e SYSTEM \"file:///etc/passwd\">]><Delete><Object><Key>&e;</Key></Object></Delete>";
-    let deep = format!("{}{}", "<a>".repeat(200_000), "</a>".repeat(200_000));
+    let nested = format!("{}{}", "<a>".repeat(200_000), "</a>".repeat(200_000));
+    let deep = format!("<Delete><Object>{nested}</Object></Delete>");
     let many = format!("<Delete>{}</Delete>", "<Object><Key>k</Key></Object>".repeat(1001));
     let large = format!("<Delete><Object><Key>{}</Key></Object></Delete>", "k".repeat(5 << 20));
     let before = server.peak_memory();
-    for body in [bomb.as_str(), outside, &deep, &many, &large] {
+    for body in [bomb.as_str(), outside, &nested, &deep, &many, &large] {
         for query in
             ["delete", "tagging", "cors", "lifecycle", "versioning", "replication", "notification", "website"]
         {
@@ -295,6 +296,22 @@ fn documents_that_explode_are_refused() {
     }
     let grown = server.peak_memory() - before;
     assert!(grown < 128 << 20, "documents took {grown} bytes of memory");
+    is_unharmed(&server);
+}
+
+#[test]
+fn json_that_is_short_and_very_deep_is_refused() {
+    let (_dir, server) = server();
+    for (open, close, depth) in [("[", "]", 9000), (r#"{"":"#, "}", 4000)] {
+        let policy = format!(r#"{{"Statement":{}1{}}}"#, open.repeat(depth), close.repeat(depth));
+        let answer = server.client().request("PUT", "/box", &[("policy", "")], policy.as_bytes());
+        assert_eq!(answer.status, 400);
+        assert!(
+            answer.text().contains("invalid Json"),
+            "it is refused for something else: {}",
+            answer.text()
+        );
+    }
     is_unharmed(&server);
 }
 

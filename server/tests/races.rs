@@ -7,6 +7,7 @@ mod sdk;
 use aws_sdk_s3::{
     Client,
     primitives::{ByteStream, DateTime},
+    types::{Delete, ObjectIdentifier},
 };
 use common::{ACCESS_KEY, SECRET_KEY, Server, cluster::Cluster, noise};
 use sdk::{begin, client, code, put};
@@ -148,9 +149,46 @@ enum Demand {
     Date(DateTime),
 }
 
+/// Deletes `race` under a demand, alone or as one of a batch.
+async fn delete(s3: &Client, demand: Demand, in_batch: bool) -> Result<(), String> {
+    let (alone, one) =
+        (s3.delete_object().bucket("box").key("race"), ObjectIdentifier::builder().key("race"));
+    let (alone, one) = match demand {
+        Demand::Tag(tag) => (alone.if_match(&tag), one.e_tag(tag)),
+        Demand::Size(size) => (alone.if_match_size(size), one.size(size)),
+        Demand::Date(date) => (alone.if_match_last_modified_time(date), one.last_modified_time(date)),
+    };
+    if !in_batch {
+        let gone = alone.send().await;
+        return if gone.is_ok() { Ok(()) } else { Err(code(gone)) };
+    }
+    let batch = Delete::builder().objects(one.build().expect("a key")).build().expect("a list");
+    let answer = s3.delete_objects().bucket("box").delete(batch).send().await.expect("an answer");
+    answer.errors().first().map_or(Ok(()), |error| Err(error.code().expect("a code").to_owned()))
+}
+
+/// Writes an object: the date that it gets.
+async fn modified(s3: &Client, key: &str) -> DateTime {
+    put(s3, key, b"").await;
+    let head = s3.head_object().bucket("box").key(key).send().await.expect("it is there");
+    *head.last_modified().expect("a date")
+}
+
+/// Deletions whose demand does not hold delete nothing.
+async fn deletions_that_come_too_late(s3: &Client) {
+    let before = DateTime::from_secs(modified(s3, "race").await.secs() - 1);
+    for demand in [Demand::Tag(format!("\"{}\"", "0".repeat(32))), Demand::Size(1), Demand::Date(before)] {
+        for in_batch in [false, true] {
+            let refused = delete(s3, demand.clone(), in_batch).await;
+            assert_eq!(refused, Err("PreconditionFailed".to_owned()), "{demand:?}");
+        }
+    }
+    s3.head_object().bucket("box").key("race").send().await.expect("it is still there");
+}
+
 /// Deletions under a demand, against writes of who read the same object.
 async fn deletions_against_writes(s3: &Client) {
-    for which in 0..3 {
+    for (which, in_batch) in (0..3).flat_map(|which| [(which, false), (which, true)]) {
         put(s3, "race", b"the last").await;
         let head = s3.head_object().bucket("box").key("race").send().await.expect("it is there");
         let now = head.e_tag().expect("a tag").to_owned();
@@ -160,19 +198,12 @@ async fn deletions_against_writes(s3: &Client) {
             _ => Demand::Date(*head.last_modified().expect("a date")),
         };
         // A date is told to the second, and who writes within it changes nothing that a deletion by date could see.
-        let sees_writes = !matches!(demand, Demand::Date(_));
+        while modified(s3, "clock").await <= *head.last_modified().expect("a date") {}
         let (won, lost) = race(|number| {
             let (s3, demand, now) = (s3.clone(), demand.clone(), now.clone());
             async move {
                 if number % 2 == 0 {
-                    let gone = s3.delete_object().bucket("box").key("race");
-                    let gone = match demand {
-                        Demand::Tag(tag) => gone.if_match(tag),
-                        Demand::Size(size) => gone.if_match_size(size),
-                        Demand::Date(date) => gone.if_match_last_modified_time(date),
-                    };
-                    let gone = gone.send().await;
-                    if gone.is_ok() { Ok(()) } else { Err(code(gone)) }
+                    delete(&s3, demand, in_batch).await
                 } else {
                     let body = ByteStream::from(format!("of writer {number}").into_bytes());
                     let put = s3.put_object().bucket("box").key("race").if_match(now).body(body).send().await;
@@ -189,11 +220,11 @@ async fn deletions_against_writes(s3: &Client) {
             Ok(found) => {
                 let bytes = found.body.collect().await.expect("bytes").to_vec();
                 assert!(bytes.starts_with(b"of writer"), "{demand:?}");
-                assert!(!sees_writes || won == 1, "{demand:?}: {won} won, {lost:?}");
+                assert!(won == 1, "{demand:?}: {won} won, {lost:?}");
             }
             Err(_) if matches!(demand, Demand::Tag(_)) => assert_eq!(won, 1, "{demand:?}: {lost:?}"),
             // Without a tag, a deletion that found nothing did what was asked; every writer came too late.
-            Err(_) => assert!(!sees_writes || lost.len() >= RACERS / 2, "{demand:?}: {lost:?}"),
+            Err(_) => assert!(lost.len() >= RACERS / 2, "{demand:?}: {lost:?}"),
         }
     }
 }
@@ -233,6 +264,7 @@ async fn all(address: &str, access: &str, secret: &str) {
     let s3 = client(address, access, secret);
     s3.create_bucket().bucket("box").send().await.expect("a bucket");
     races(&s3).await;
+    deletions_that_come_too_late(&s3).await;
     deletions_against_writes(&s3).await;
     completions_against_aborts(&s3).await;
 }

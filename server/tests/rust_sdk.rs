@@ -3,6 +3,8 @@
 mod common;
 #[path = "rust_sdk/configurations.rs"]
 mod configurations;
+#[path = "rust_sdk/corners.rs"]
+mod corners;
 #[path = "rust_sdk/identities.rs"]
 mod identities;
 #[path = "common/sdk.rs"]
@@ -192,6 +194,12 @@ async fn all(way: &[&str], address: &str, access: &str, secret: &str) {
     configurations::of_objects(&s3).await;
     order(way, &["kms", "key", "create", "sdk"]);
     configurations::of_keepers(&s3).await;
+    corners::conditions_of_reads(&s3).await;
+    corners::composite_checksum(&s3).await;
+    corners::null_version(&s3).await;
+    corners::governance_is_bypassed(&s3).await;
+    corners::what_is_only_kept(&s3).await;
+    corners::virtual_hosted(&s3, address).await;
     services::events(&s3).await;
     services::copies(&s3).await;
     identities::users_and_sessions(address, access, secret).await;

@@ -223,8 +223,8 @@ fn what_is_malformed_is_refused() {
     assert_eq!(Policy::of_resource("{", "arn:aws:s3:::b"), Err(PolicyError::NotJson));
     let deep = format!("{}{}", "[".repeat(100_000), "]".repeat(100_000));
     assert!(Policy::of_resource(&deep, "arn:aws:s3:::b").is_err());
-    let deep = format!("{}{}", "[".repeat(9_000), "]".repeat(9_000));
-    assert!(Policy::of_resource(&deep, "arn:aws:s3:::b").is_err(), "depth is bounded");
+    let deep = format!(r#"{{"Statement":{}{}}}"#, "[".repeat(9_000), "]".repeat(9_000));
+    assert_eq!(Policy::of_resource(&deep, "arn:aws:s3:::b"), Err(PolicyError::NotJson), "depth is bounded");
 }
 
 #[test]

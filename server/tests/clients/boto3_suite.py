@@ -111,6 +111,11 @@ def conditions():
     s3.get_object(Bucket="suite", Key="if", IfModifiedSince=modified.replace(year=2099))
     fails("PreconditionFailed", 412, s3.get_object, Bucket="suite", Key="if", IfUnmodifiedSince=modified.replace(year=2001))
     assert s3.get_object(Bucket="suite", Key="if", IfMatch=second)["Body"].read() == b"2"
+    for status, demand in [
+        (412, {"IfMatch": first}), (412, {"IfUnmodifiedSince": modified.replace(year=2001)}),
+        (304, {"IfNoneMatch": second}), (304, {"IfModifiedSince": modified}),
+    ]:
+        fails(str(status), status, s3.head_object, Bucket="suite", Key="if", **demand)
 
 
 def odd_headers():
@@ -265,7 +270,6 @@ def demands_of_sources():
             {"CopySourceIfUnmodifiedSince": then.replace(year=2001)},
         ]:
             fails("PreconditionFailed", 412, copy, **broken)
-    s3.abort_multipart_upload(**upload)
     bodies = {f'"{hashlib.md5(body).hexdigest()}"': body for body in (bytes([letter]) * 3000 for letter in b"0123456789")}
     ended = threading.Event()
 
@@ -274,27 +278,32 @@ def demands_of_sources():
             for body in bodies.values():
                 s3.put_object(**source, Body=body)
 
+    def copied(tag):
+        told = copies_of[0](CopySourceIfMatch=tag)["ETag"]
+        return told == tag and s3.get_object(Bucket="suite", Key="copy")["Body"].read() == bodies[tag]
+
+    # Each tells whether it got what has the tag.
+    acts = [
+        lambda tag: s3.get_object(**source, IfMatch=tag)["Body"].read() == bodies[tag],
+        lambda tag: s3.head_object(**source, IfMatch=tag)["ETag"] == tag,
+        copied,
+        lambda tag: copies_of[1](CopySourceIfMatch=tag)["ETag"] == tag,
+    ]
     writer = threading.Thread(target=write)
     writer.start()
     try:
-        read, copied = 0, 0
-        while read < 5 or copied < 5:
-            tag = s3.head_object(**source)["ETag"]
-            for what, act in (("read", lambda: s3.get_object(**source, IfMatch=tag)["Body"].read()), ("copied", lambda: copies_of[0](CopySourceIfMatch=tag))):
+        for act in acts:
+            won = 0
+            while won < 5:
                 try:
-                    got = act()
+                    assert act(s3.head_object(**source)["ETag"])
+                    won += 1
                 except s3.exceptions.ClientError as error:
-                    assert error.response["Error"]["Code"] == "PreconditionFailed", error
-                    continue
-                if what == "read":
-                    read += 1
-                    assert got == bodies[tag]
-                else:
-                    copied += 1
-                    assert got["ETag"] == tag and s3.get_object(Bucket="suite", Key="copy")["Body"].read() == bodies[tag]
+                    assert error.response["ResponseMetadata"]["HTTPStatusCode"] == 412, error
     finally:
         ended.set()
         writer.join()
+    s3.abort_multipart_upload(**upload)
 
 
 def multipart():

@@ -91,6 +91,11 @@ def events():
     eventually("all pictures were told of", lambda: len(told) >= 3)
     names = [("ObjectCreated:Copy", "d.jpg"), ("ObjectCreated:Put", "a.jpg"), ("ObjectCreated:Put", "c.jpg")]
     assert sorted(told) == [(*name, "pictures") for name in names], told
+    # As it was said before there were several.
+    older = {"Id": "older", "Topic": address, "Events": ["s3:ObjectRemoved:*"]}
+    owner.put_bucket_notification(Bucket="told-of", NotificationConfiguration={"TopicConfiguration": older})
+    kept = owner.get_bucket_notification(Bucket="told-of")["TopicConfiguration"]
+    assert (kept["Id"], kept["Topic"]) == ("older", address), kept
     owner.put_bucket_notification_configuration(Bucket="told-of", NotificationConfiguration={})
     hook.shutdown()
 

@@ -65,11 +65,24 @@ pub async fn users_and_sessions(address: &str, access: &str, secret: &str) {
     assert!(mine.credentials().is_some_and(|keys| !keys.session_token().is_empty()));
 
     let (reads, name) = ("reads", "rusty");
-    iam.delete_access_key().user_name(name).access_key_id(access).send().await.expect("no key");
     iam.delete_user_policy().user_name(name).policy_name(reads).send().await.expect("no policy");
+    by_a_group(&iam, name, &sdk::client(address, access, secret)).await;
+    iam.delete_access_key().user_name(name).access_key_id(access).send().await.expect("no key");
     iam.delete_user().user_name(name).send().await.expect("no user");
     let refused = sdk::client(address, access, secret).list_buckets().send().await;
     assert_eq!(code(refused), "InvalidAccessKeyId");
+}
+
+/// A user without a policy reads by a managed one of its group, as long as it is in that.
+async fn by_a_group(iam: &Iam, user: &str, s3: &Client) {
+    let policy = iam.create_policy().policy_name("reading").policy_document(READS_BOX).send().await;
+    let policy = policy.expect("a policy").policy.and_then(|policy| policy.arn);
+    iam.create_group().group_name("readers").send().await.expect("a group");
+    iam.attach_group_policy().group_name("readers").set_policy_arn(policy).send().await.expect("it has it");
+    iam.add_user_to_group().group_name("readers").user_name(user).send().await.expect("a member");
+    reads_only(s3).await;
+    iam.remove_user_from_group().group_name("readers").user_name(user).send().await.expect("no member");
+    assert_eq!(code(s3.get_object().bucket("box").key("asked").send().await), "AccessDenied");
 }
 
 async fn reads_only(s3: &Client) {
