@@ -26,6 +26,7 @@ test)
     want iproute2 "command -v ip"
     want nftables "command -v nft || test -x /usr/sbin/nft"
     want e2fsprogs "command -v mkfs.ext4 || test -x /usr/sbin/mkfs.ext4"
+    wish bindfs
     wish rclone
     wish s3cmd
     wish restic

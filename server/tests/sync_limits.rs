@@ -81,6 +81,25 @@ fn where_the_kernel_watches_no_more_directories_all_is_found_all_the_same() {
 }
 
 #[test]
+fn what_others_write_to_a_shared_file_system_is_found_without_being_told() {
+    let world = World::new();
+    let [b] = world.devices(["desk"]);
+    let [behind, root] = ["file server", "laptop"].map(|name| world.dir.path().join(name));
+    [&behind, &root].into_iter().for_each(|path| fs::create_dir(path).expect("it is made"));
+    let Some(_mounted) = possible("mounting with bindfs", Mounted::from_afar(&behind, root.clone())) else {
+        return;
+    };
+    let mut a = Device { home: world.dir.path().join("home-laptop"), root, daemon: None, transport: None };
+    a.login(&world.sync, "alice", "laptop");
+    a.run(&["sync", "add", "docs", &a.root.display().to_string()]);
+    a.start();
+    a.write("through the mount", "heard");
+    agree(&[&a, &b]);
+    fs::write(behind.join("by another host"), "unheard").expect("it is written");
+    eventually("it is found", || b.has("by another host"));
+}
+
+#[test]
 fn a_device_that_is_revoked_in_the_middle_of_an_upload_leaves_nothing_half_done() {
     let world = World::new();
     let [mut a, b] = world.devices(["laptop", "desk"]);

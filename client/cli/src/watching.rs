@@ -16,6 +16,24 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
+/// File systems that other hosts or processes change without the kernel's knowing, by their numbers in `statfs(2)`: NFS, three of
+/// SMB, FUSE, 9p, Ceph, two of AFS, Lustre, GFS2, OCFS2 and VirtualBox's shared folders. They take watches all the same.
+const SHARED: [u32; 13] = [
+    0x6969,
+    0x517b,
+    0xff53_4d42,
+    0xfe53_4d42,
+    0x6573_5546,
+    0x0102_1997,
+    0x00c3_6400,
+    0x5346_414f,
+    0x6b41_4653,
+    0x0bd0_0bd0,
+    0x0116_1970,
+    0x7461_636f,
+    0x786f_4256,
+];
+
 /// What is heard of a directory.
 pub enum Heard {
     Changed(Names),
@@ -46,7 +64,9 @@ pub struct Watching {
     tell: Arc<dyn Fn(Heard) + Send + Sync>,
     watcher: Option<RecommendedWatcher>,
     unwatched: Unwatched,
+    /// All its directories are watched.
     is_whole: bool,
+    is_shared: bool,
 }
 
 impl Watching {
@@ -58,6 +78,8 @@ impl Watching {
             watcher: None,
             unwatched: Unwatched::default(),
             is_whole: true,
+            is_shared: rustix::fs::statfs(directory)
+                .is_ok_and(|found| SHARED.contains(&(found.f_type as u32))),
         };
         watching.start_over();
         watching
@@ -65,7 +87,7 @@ impl Watching {
 
     /// Whether all that happens is heard.
     pub fn is_whole(&self) -> bool {
-        self.is_whole
+        self.is_whole && !self.is_shared
     }
 
     /// Forgets what was watched, which may have moved unheard, and watches all there is. Who looks at everything then misses

@@ -23,6 +23,12 @@ impl Mounted {
         let [from, to] = [directory, &path].map(|path| path.display().to_string());
         succeeds("mount", &["--bind", &from, &to]).then_some(Self(path))
     }
+
+    /// The same through FUSE: of what happens in `directory` itself the kernel tells nobody who watches `path`.
+    pub fn from_afar(directory: &Path, path: PathBuf) -> Option<Self> {
+        let [from, to] = [directory, &path].map(|path| path.display().to_string());
+        succeeds("bindfs", &[&from, &to]).then_some(Self(path))
+    }
 }
 
 impl Drop for Mounted {
