@@ -38,6 +38,7 @@ fn all_calls(space: &str) -> Vec<Asked> {
             changes: vec![NameChange { change: Some(make), within: None }],
             more: false,
         }),
+        Asked::CommitStaged(Commit { space: space.clone(), ..Commit::default() }),
         Asked::ReadManifest(ReadManifest { space: space.clone(), path: path.clone(), of: None }),
         Asked::Fetch(Fetch { space: space.clone(), path: path.clone(), of: Some(of), ranges: Vec::new() }),
         Asked::ListVersions(ListVersions { space: space.clone(), path: path.clone() }),
@@ -617,7 +618,7 @@ async fn receipts_are_good_at_a_server_that_was_started_again_for_who_got_them()
     assert!(call(&alice, Asked::MakeSpace(make)).await.is_ok());
     let data = common::noise(1, 100_000);
     let id = ChunkId::of(&data);
-    let upload = Upload { space: "docs".into(), bytes: data.len() as u64, receipts: true };
+    let upload = Upload { space: "docs".into(), bytes: data.len() as u64, receipts: true, progress: false };
     let mut stream = begin(&alice, Asked::Upload(upload)).await;
     let chunk = Chunk { id: id.as_bytes().to_vec(), data: data.clone().into(), base: None };
     stream.send(&chunk).await.expect("it is sent");

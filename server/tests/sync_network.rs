@@ -8,6 +8,7 @@ use common::{
     eventually,
     network::{Fate, Network, relay},
 };
+use holdfast_core::chunker::ChunkerProfile;
 use std::{fs, sync::atomic::Ordering};
 
 /// Bytes of a file that takes some thousands of packets.
@@ -43,11 +44,12 @@ fn connections(device: &Device) -> usize {
 }
 
 #[test]
-fn over_a_line_that_breaks_every_few_megabytes_all_comes_in_the_end() {
+fn over_a_line_that_breaks_every_few_megabytes_a_chunk_at_most_comes_twice_each_time() {
+    const BYTES: u64 = 24 << 20;
     let world = World::new();
     let [near] = world.devices(["desk"]);
     let address = common::free_address();
-    relay(&address, &world.sync, 3 << 20, Fate::Breaks);
+    let relayed = relay(&address, &world.sync, 5 << 20, Fate::Breaks);
     let home = world.dir.path().join("home-laptop");
     let root = world.dir.path().join("laptop");
     let mut far = Device { home, root, daemon: None, transport: Some("tcp") };
@@ -56,10 +58,16 @@ fn over_a_line_that_breaks_every_few_megabytes_all_comes_in_the_end() {
     far.start();
     for (from, to, seed) in [(&far, &near, 1), (&near, &far, 2)] {
         let name = format!("large {seed}");
-        fs::write(from.root.join(&name), common::noise(seed, 10 << 20)).expect("it is written");
+        fs::write(from.root.join(&name), common::noise(seed, BYTES as usize)).expect("it is written");
         eventually("it comes, piece by piece", || to.has(&name));
         assert_eq!(blake(&from.root.join(&name)), blake(&to.root.join(&name)));
     }
+    far.kill();
+    eventually("all is counted", || relayed.bytes.load(Ordering::Relaxed) > 2 * BYTES);
+    let (carried, breaks) = (relayed.bytes.load(Ordering::Relaxed), relayed.fates.load(Ordering::Relaxed));
+    // A hundredth is what TLS, WebSocket and other calls add.
+    let most = 2 * (BYTES + BYTES / 100) + breaks * ChunkerProfile::V1.max() as u64;
+    assert!(breaks >= 8 && carried <= most, "{carried} bytes, with {breaks} breaks");
 }
 
 #[test]
@@ -173,14 +181,18 @@ fn a_line_that_was_dark_is_found_again() {
 
 #[test]
 fn over_half_a_megabit_it_takes_its_time() {
+    // It fits into the connection's buffers at once, and takes longer from there than an answer may.
+    const BYTES: u64 = 4_200_000;
     let world = World::new();
     let (near, far, network) = beside_and_behind(&world);
     network.habits.bytes_per_second.store(500_000 / 8, Ordering::Relaxed);
-    let before = network.habits.carried_bytes.load(Ordering::Relaxed);
-    fs::write(far.root.join("photo"), common::noise(9, 300_000)).expect("it is written");
+    let (before, connected) = (network.habits.carried_bytes.load(Ordering::Relaxed), connections(&far));
+    fs::write(far.root.join("photo"), common::noise(9, BYTES as usize)).expect("it is written");
     near.write("note", "small");
+    far.run(&["sync", "wait", "--timeout", "300"]);
     agree(&[&near, &far]);
     assert_eq!(blake(&near.root.join("photo")), blake(&far.root.join("photo")));
     let carried = network.habits.carried_bytes.load(Ordering::Relaxed) - before;
-    assert!(carried < 600_000, "{carried} bytes went where 300 000 were enough");
+    assert!(carried < 2 * BYTES, "{carried} bytes went where {BYTES} were enough");
+    assert_eq!(connections(&far), connected, "it gave up and began again: {}", far.log());
 }

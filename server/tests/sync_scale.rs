@@ -8,11 +8,11 @@ use common::{
     noise,
     suites::order,
 };
-use holdfast_client_link::Connection;
-use holdfast_core::{ids::ChunkId, manifest::content_of};
+use holdfast_client_link::{Connection, Transport};
+use holdfast_core::{ids::ChunkId, limits::PACK_BYTES, manifest::content_of};
 use holdfast_proto::sync::{
-    ChunkRef, KeepSegments, ListNames, MakeSpace, Put, ReadManifest, Segment, Stage, Upload,
-    call::Call as Asked, failure::Code, name_change::Change, reply::Reply,
+    Chunk, ChunkRef, KeepSegments, ListNames, MakeSpace, Put, ReadManifest, Segment, Stage, Upload,
+    VersionOf, call::Call as Asked, failure::Code, name_change::Change, reply::Reply,
 };
 use std::{
     fs,
@@ -87,6 +87,11 @@ fn check_image(world: &World, bytes: u64) {
 #[test]
 fn a_file_of_a_terabyte_is_synced_and_edited() {
     check_image(&World::new(), TIB);
+}
+
+#[test]
+fn a_file_that_was_staged_when_it_was_new_is_edited_in_runs() {
+    check_image(&World::new(), 1 << 30);
 }
 
 #[test]
@@ -189,10 +194,61 @@ async fn with_quota(bytes: u64) -> (Door, Connection) {
     (door, alice)
 }
 
+fn upload(bytes: u64) -> Asked {
+    Asked::Upload(Upload { space: "docs".into(), bytes, ..Upload::default() })
+}
+
+#[tokio::test]
+async fn a_staged_file_needs_no_room_beside_one_that_it_replaces_for_good() {
+    let (door, alice) = with_quota(SEGMENT * 5 / 2).await;
+    let suspended = b"<VersioningConfiguration><Status>Suspended</Status></VersioningConfiguration>";
+    assert_eq!(door.server.client().request("PUT", "/docs", &[("versioning", "")], suspended).status, 200);
+    let first = stage(&alice, &noise(1, CHUNK)).await;
+    let Ok(Some(Reply::Committed(done))) = call(&alice, put("docs", vec![first; 2])).await else {
+        panic!("it is not committed")
+    };
+    assert_eq!(code(&alice, upload(2 * SEGMENT)).await, Some(Code::Quota));
+    let (bytes, bytes_before) = (2 * SEGMENT, 2 * SEGMENT);
+    let keep = KeepSegments { space: "docs".into(), segments: Vec::new(), bytes, bytes_before };
+    call(&alice, Asked::KeepSegments(keep)).await.expect("it fits");
+    call(&alice, upload(2 * SEGMENT)).await.expect("it fits");
+    let segments = vec![stage(&alice, &noise(2, CHUNK)).await, stage(&alice, &noise(3, CHUNK)).await];
+    let on = done.outcomes[0].version.map(|version| VersionOf { node: done.outcomes[0].node, version });
+    let edit = Put { path: b"file".to_vec(), segments, on, ..Put::default() };
+    call(&alice, commit("docs", Change::Put(edit))).await.expect("it is committed");
+    assert_eq!(code(&alice, upload(2 * SEGMENT)).await, Some(Code::Quota));
+}
+
+#[tokio::test]
+async fn receipts_come_while_an_upload_goes_on() {
+    for transport in [Transport::Quic, Transport::Tcp] {
+        let door = Door::open(&["alice"]);
+        let alice = door.signed_in_by("alice", Some(transport)).await;
+        make_space(&alice, "docs").await;
+        let upload = Upload { space: "docs".into(), bytes: 0, receipts: true, progress: true };
+        let mut stream = begin(&alice, Asked::Upload(upload)).await;
+        // More than the gateway keeps in memory of one upload.
+        let chunks = 5 * PACK_BYTES / CHUNK;
+        for seed in 1..=chunks {
+            let data = noise(seed as u64, CHUNK);
+            let chunk = Chunk { id: ChunkId::of(&data).as_bytes().to_vec(), data: data.into(), base: None };
+            stream.send(&chunk).await.expect("it is sent");
+        }
+        let Ok(Some(Reply::Stored(first))) = stream.reply(PATIENCE).await else { panic!("nothing is said") };
+        stream.finish().await.expect("it is sent");
+        let mut receipts = first.receipts;
+        while let Some(Reply::Stored(more) | Reply::Done(more)) =
+            stream.reply(PATIENCE).await.expect("a reply")
+        {
+            receipts.extend(more.receipts);
+        }
+        assert_eq!(receipts.len(), chunks * first.receipt_bytes as usize);
+    }
+}
+
 #[tokio::test]
 async fn what_is_staged_counts_for_a_quota_until_its_commit_is_made_or_refused() {
     let (_door, alice) = with_quota(SEGMENT * 3 / 2).await;
-    let upload = |bytes| Asked::Upload(Upload { space: "docs".into(), bytes, receipts: false });
     let segment = stage(&alice, &noise(1, CHUNK)).await;
     assert_eq!(code(&alice, upload(SEGMENT)).await, Some(Code::Quota));
     assert_eq!(code(&alice, put("docs", vec![segment.clone(); 2])).await, Some(Code::Quota));

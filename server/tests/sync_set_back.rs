@@ -176,13 +176,13 @@ fn what_was_sent_before_a_server_was_started_again_is_not_sent_again() {
     agree(&[&a, &b]);
     let data = noise(5, 260 * MIB);
     fs::write(a.root.join("large"), &data).expect("it is written");
-    // It goes in parts of 16 MiB, of which all but the last two are known to be durable; each byte is stored one and a half times.
+    // Each byte is stored one and a half times. Of four packs at most the device has no receipts yet.
     eventually("most of it is there", || stored(&world) > (210 * MIB) as f64 * 1.5);
     world.server.take().expect("it runs").kill();
     world.start();
     agree(&[&a, &b]);
     let again = stored(&world) / 1.5;
-    assert!(again < (110 * MIB) as f64, "{again} bytes were stored again");
+    assert!(again < ((260 - 210 + 4 * 5) * MIB) as f64, "{again} bytes were stored again");
     assert!(fs::read(b.root.join("large")).expect("it is read") == data);
 }
 

@@ -20,6 +20,7 @@ use holdfast_client_engine::{
     Dirty, Engine, Keep, Pace, Passed, Root,
     disk::{Disk, INTERNAL},
     error::{Error, Result},
+    staging::StagedFrom,
     state::shown,
     strategy,
     system::Names,
@@ -253,16 +254,10 @@ impl World {
         let tick_ns = [4_000_000, 1, 1_000_000_000, 2_000_000_000][rng.below(4) as usize];
         let knows_births = rng.below(4) > 0;
         // Some do little at a time.
-        let staged_bytes = if seed.is_multiple_of(4) { u64::MAX } else { 4 };
-        let some = Pace {
-            window: 4,
-            deletions: 1,
-            pass_ns: 0,
-            slice_ns: 0,
-            large_bytes: 2,
-            slow_bytes: 3,
-            staged_bytes,
-        };
+        let from = |every: u64| if seed.is_multiple_of(every) { u64::MAX } else { 4 };
+        let staged = StagedFrom { new: from(8), edited: from(4) };
+        let some =
+            Pace { window: 4, deletions: 1, pass_ns: 0, slice_ns: 0, large_bytes: 2, slow_bytes: 3, staged };
         let pace = if seed.is_multiple_of(2) { some } else { Pace::default() };
         let mut devices = Vec::new();
         for name in DEVICES {

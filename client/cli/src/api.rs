@@ -433,10 +433,12 @@ impl Server for Api {
             Some(name_change::Change::Put(put)) => put.segments.len() as u32,
             _ => 0,
         };
-        let patience = PATIENCE + READING_SEGMENT * changes.iter().map(segments).sum();
+        let segments: u32 = changes.iter().map(segments).sum();
+        let patience = PATIENCE + READING_SEGMENT * segments;
         let rest = take_rest(&mut changes);
         let commit = Commit { space: space.to_owned(), changes, more: !rest.is_empty() };
-        let mut stream = self.say(Asked::Commit(commit)).await?;
+        let asked = if segments == 0 { Asked::Commit(commit) } else { Asked::CommitStaged(commit) };
+        let mut stream = self.say(asked).await?;
         for (at, chunks) in &rest {
             for chunks in chunks.chunks(CHUNKS_IN_FRAME) {
                 let sent = stream.send(&CommitChunks { at: *at, chunks: chunks.to_vec() }).await;

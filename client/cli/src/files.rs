@@ -10,7 +10,7 @@ use holdfast_client_engine::{
     chunks,
     error::{Error, Result, at, plain},
     server::{Listed, Server, reference},
-    staging::{STAGED_BYTES, Staging, segments},
+    staging::{StagedFrom, Staging, segments},
 };
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{
@@ -317,7 +317,7 @@ struct Outgoing<'a> {
 impl Outgoing<'_> {
     /// Sends what `versions` do not hold of it. What a commit says of its bytes.
     async fn send(self, cut: &chunks::Cut, versions: &[NamedVersion]) -> Result<Put> {
-        if cut.bytes < STAGED_BYTES {
+        if !StagedFrom::default().has(cut.bytes, versions.is_empty()) {
             self.send_chunks((0, &cut.chunks), versions, 0).await?;
             return Ok(Put { chunks: cut.chunks.iter().map(reference).collect(), ..Put::default() });
         }
@@ -340,7 +340,7 @@ impl Outgoing<'_> {
     ) -> Result<()> {
         match self.send_missing(chunks, versions, coming).await {
             // What broke over TCP goes on over QUIC.
-            Err(error) if error.is_broken_link() => self.send_missing(chunks, versions, coming).await,
+            Err(error) if error.is_broken_link() => self.send_missing(chunks, versions, 0).await,
             done => done,
         }
     }

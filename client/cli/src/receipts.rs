@@ -19,14 +19,15 @@ impl Receipts {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Keeps those for chunks that were sent, in the same order.
-    pub fn keep(&self, sent: &[ChunkId], done: &Done) {
+    /// Keeps those for the first chunks that were `sent`, which it takes from there.
+    pub fn keep(&self, sent: &mut Vec<ChunkId>, done: &Done) {
         let mut kept = self.kept();
         // Gateways of the version before do not say it.
         let bytes = if done.receipt_bytes == 0 { 16 } else { done.receipt_bytes as usize };
-        for (id, receipt) in sent.iter().zip(done.receipts.chunks_exact(bytes)) {
+        let receipts = done.receipts.chunks_exact(bytes);
+        for (id, receipt) in sent.drain(..receipts.len().min(sent.len())).zip(receipts) {
             if kept.len() < KEPT_MAX {
-                kept.insert(*id, receipt.into());
+                kept.insert(id, receipt.into());
             }
         }
     }

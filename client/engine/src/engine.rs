@@ -9,7 +9,7 @@ use crate::{
     ignored::{Ignored, has_patterns},
     scan::{scan, scan_some},
     server::Server,
-    staging::STAGED_BYTES,
+    staging::StagedFrom,
     state::{Info, State, key_of, shown},
     store::{Left, Store},
     system::{Names, System, blocking},
@@ -75,8 +75,8 @@ pub struct Pace {
     pub large_bytes: u64,
     /// Files of so many bytes are read beside all others.
     pub slow_bytes: u64,
-    /// Files of so many bytes go segment by segment.
-    pub staged_bytes: u64,
+    /// Which files go segment by segment.
+    pub staged: StagedFrom,
 }
 
 impl Default for Pace {
@@ -88,7 +88,7 @@ impl Default for Pace {
             slice_ns: 500_000_000,
             large_bytes: 8 << 20,
             slow_bytes: 256 << 20,
-            staged_bytes: STAGED_BYTES,
+            staged: StagedFrom::default(),
         }
     }
 }

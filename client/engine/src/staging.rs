@@ -12,8 +12,28 @@ use std::collections::{HashSet, VecDeque};
 
 type Chunk = (ChunkId, u32);
 
-/// Files of so many bytes are staged. The chunks of a smaller one are named by a commit of about a megabyte.
-pub const STAGED_BYTES: u64 = 8 << 30;
+/// From how many bytes on files are staged.
+#[derive(Debug, Clone, Copy)]
+pub struct StagedFrom {
+    /// A file that builds on no version. All of it has to be sent, and only what is staged outlasts a night without a network.
+    pub new: u64,
+    /// One that does. A smaller one is told in runs, which costs an edit less than naming a segment's chunks.
+    pub edited: u64,
+}
+
+impl Default for StagedFrom {
+    fn default() -> Self {
+        // The chunks of 8 GiB are named by a commit of about a megabyte.
+        Self { new: 512 << 20, edited: 8 << 30 }
+    }
+}
+
+impl StagedFrom {
+    /// Whether a file of so many bytes is staged.
+    pub fn has(self, bytes: u64, is_new: bool) -> bool {
+        bytes >= if is_new { self.new } else { self.edited }
+    }
+}
 
 /// How far from its place a chunk is looked for in other versions.
 const NEAR: u64 = 4 << 30;

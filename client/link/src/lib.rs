@@ -14,18 +14,20 @@ pub use listener::{Arriving, Bound, Listener, Peer};
 pub use tls::{Fingerprint, Identity};
 
 use bytes::{BufMut, Bytes, BytesMut};
+use futures::{future::poll_fn, poll};
 use holdfast_proto::{
     Message,
     sync::{Failure, Reply, failure::Code, reply},
 };
 use std::{
     io,
+    pin::Pin,
     sync::atomic::{AtomicU64, Ordering},
     time::Duration,
 };
 use thiserror::Error;
 use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
+    io::{AsyncBufRead, AsyncReadExt, AsyncWriteExt, BufReader},
     time::{Instant, timeout, timeout_at},
 };
 use websocket::Duplex;
@@ -40,7 +42,7 @@ pub const PATIENCE: Duration = Duration::from_secs(60);
 const BYTES_A_SECOND: u64 = 1 << 10;
 
 /// How long a frame of so many bytes may take.
-fn patience_for(bytes: usize) -> Duration {
+pub fn patience_for(bytes: usize) -> Duration {
     PATIENCE + Duration::from_secs(bytes as u64 / BYTES_A_SECOND)
 }
 
@@ -81,7 +83,8 @@ impl LinkError {
 
 /// One call: frames that go and frames that come.
 pub struct Stream {
-    wire: Box<dyn Duplex>,
+    /// Its buffer holds a frame's length and no more: bodies go around it.
+    wire: BufReader<Box<dyn Duplex>>,
 }
 
 fn stalled() -> io::Error {
@@ -90,7 +93,7 @@ fn stalled() -> io::Error {
 
 impl Stream {
     fn new(wire: impl Duplex + 'static) -> Self {
-        Self { wire: Box::new(wire) }
+        Self { wire: BufReader::with_capacity(size_of::<u32>(), Box::new(wire)) }
     }
 
     /// Sends a frame.
@@ -125,6 +128,15 @@ impl Stream {
     /// Where the connection fails.
     pub async fn finish(&mut self) -> Result<(), LinkError> {
         Ok(timeout(PATIENCE, self.wire.shutdown()).await.map_err(|_| stalled())??)
+    }
+
+    /// Whether a frame has begun to come, or the other side has said all. It does not wait.
+    ///
+    /// # Errors
+    /// Where the connection has failed.
+    pub async fn has_news(&mut self) -> Result<bool, LinkError> {
+        let news = poll!(poll_fn(|context| Pin::new(&mut self.wire).poll_fill_buf(context).map_ok(drop)));
+        Ok(news?.is_ready())
     }
 
     /// The next frame; `None` where the other side has said all. It may take `patience` to begin.

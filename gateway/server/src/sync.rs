@@ -481,7 +481,7 @@ impl Session {
             Asked::Upload(upload) => self.upload(stream, upload).await,
             Asked::Stage(stage) => self.stage(stream, stage).await,
             Asked::KeepSegments(keep) => self.keep_segments(stream, keep).await,
-            Asked::Commit(commit) => self.commit(stream, commit).await,
+            Asked::Commit(commit) | Asked::CommitStaged(commit) => self.commit(stream, commit).await,
             Asked::ReadManifest(read) => self.read_manifest(stream, read).await,
             Asked::Fetch(fetch) => self.fetch(stream, fetch).await,
             Asked::ListVersions(list) => self.list_versions(stream, list).await,

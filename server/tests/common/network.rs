@@ -2,7 +2,7 @@
 
 use std::{
     collections::HashMap,
-    io::{self, Read},
+    io::{self, Read, Take},
     net::{Shutdown, SocketAddr, TcpListener, TcpStream, UdpSocket},
     sync::{
         Arc, Weak,
@@ -155,26 +155,43 @@ pub enum Fate {
     Stalls,
 }
 
+/// What went through a [`relay`].
+#[derive(Debug, Default)]
+pub struct Relayed {
+    /// Both ways, of connections that have met their fate or ended.
+    pub bytes: AtomicU64,
+    pub fates: AtomicU64,
+}
+
 /// Has each TCP connection to `address` go through until so many bytes of it have, one way.
-pub fn relay(address: &str, server: &str, bytes: u64, fate: Fate) {
+pub fn relay(address: &str, server: &str, bytes: u64, fate: Fate) -> Arc<Relayed> {
     let (near, server) = (TcpListener::bind(address).expect("it is free"), server.to_owned());
+    let relayed = Arc::new(Relayed::default());
+    let all = relayed.clone();
     thread::spawn(move || {
         for near in near.incoming().flatten() {
             let Ok(far) = TcpStream::connect(&server) else { continue };
             let pairs = [(near.try_clone(), far.try_clone()), (Ok(far), Ok(near))];
             for (from, into) in pairs {
-                let (from, mut into) = (from.expect("a socket"), into.expect("a socket"));
-                thread::spawn(move || {
-                    let _ended = io::copy(&mut (&from).take(bytes), &mut into);
-                    if fate == Fate::Stalls {
-                        // Until the test ends.
-                        loop {
-                            thread::park();
-                        }
-                    }
-                    let _gone = (from.shutdown(Shutdown::Both), into.shutdown(Shutdown::Both));
-                });
+                let (from, into, all) = (from.expect("a socket"), into.expect("a socket"), all.clone());
+                thread::spawn(move || pass_on(from.take(bytes), into, fate, &all));
             }
         }
     });
+    relayed
+}
+
+fn pass_on(mut from: Take<TcpStream>, mut into: TcpStream, fate: Fate, relayed: &Relayed) {
+    let most = from.limit();
+    let _ended = io::copy(&mut from, &mut into);
+    relayed.bytes.fetch_add(most - from.limit(), Ordering::Relaxed);
+    relayed.fates.fetch_add(u64::from(from.limit() == 0), Ordering::Relaxed);
+    if fate == Fate::Stalls {
+        // Until the test ends.
+        loop {
+            thread::park();
+        }
+    }
+    // All that was counted arrives: the other way ends when its receiver has seen this end.
+    let _gone = into.shutdown(Shutdown::Write);
 }

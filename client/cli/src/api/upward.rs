@@ -1,4 +1,4 @@
-//! Chunks on their way to the server: many go in parts, for each of which there are receipts.
+//! Chunks on their way to the server: many go in parts, and the server gives receipts as they become durable.
 //!
 //! Nothing that was sent is kept here. After a failure the caller asks what the server has, and sends the rest.
 
@@ -9,11 +9,11 @@ use super::{
 use async_trait::async_trait;
 use bytes::Bytes;
 use holdfast_client_engine::{
-    error::{Error, Result, plain},
+    error::{Error, Result},
     server::Sending,
 };
-use holdfast_client_link::{LinkError, PATIENCE, Stream};
-use holdfast_core::ids::ChunkId;
+use holdfast_client_link::{LinkError, PATIENCE, Stream, patience_for};
+use holdfast_core::{ids::ChunkId, limits::PACK_BYTES};
 use holdfast_proto::sync::{Chunk, Piece, Upload, call::Call as Asked, reply::Reply};
 use std::{
     io,
@@ -29,6 +29,7 @@ pub(super) struct Upward<'a> {
     bulk: Bulk,
     /// Bytes that are still to be sent.
     left: u64,
+    /// It is more than the server stores in one go.
     long: bool,
     part: Part<'a>,
     /// The part before, until it is durable.
@@ -38,8 +39,8 @@ pub(super) struct Upward<'a> {
 impl<'a> Upward<'a> {
     /// The first part goes as any call: over QUIC a refusal is heard at once, and it shows how fast the line is.
     pub async fn begin(api: &'a Api, space: &str, bytes: u64) -> Result<Self> {
-        let long = bytes > PART_BYTES;
-        let upload = Upload { space: space.to_owned(), bytes, receipts: long };
+        let long = bytes > PACK_BYTES as u64;
+        let upload = Upload { space: space.to_owned(), bytes, receipts: long, progress: true };
         let part = Part::new(api, api.say(Asked::Upload(upload)).await?, false);
         Ok(Self { space: space.to_owned(), bulk: Bulk::default(), left: bytes, long, part, before: None })
     }
@@ -50,13 +51,20 @@ impl<'a> Upward<'a> {
         }
         self.left = self.left.saturating_sub(data.len() as u64);
         self.part.chunks.extend(self.long.then_some(id));
-        self.part.send(Chunk { id: id.as_bytes().to_vec(), data, base }).await
+        let sent = self.part.send(Chunk { id: id.as_bytes().to_vec(), data, base }).await;
+        // After a failure, too: what has a receipt is not sent again.
+        let heard = match &mut self.before {
+            Some(before) => before.hear().await,
+            None => Ok(()),
+        };
+        sent.and(heard)
     }
 
     async fn begin_part(&mut self) -> Result<()> {
         self.part.finish().await?;
         let api = self.part.api;
-        let asked = Asked::Upload(Upload { space: self.space.clone(), bytes: self.left, receipts: true });
+        let upload = Upload { space: self.space.clone(), bytes: self.left, receipts: true, progress: true };
+        let asked = Asked::Upload(upload);
         let is_fast = self.part.began.elapsed() < TCP_PATIENCE;
         let next = if is_fast && let Some(stream) = self.bulk.say(api, &asked, self.left).await {
             Part::new(api, stream, true)
@@ -98,25 +106,31 @@ struct Part<'a> {
     is_bulk: bool,
     began: Instant,
     bytes: u64,
+    /// Bytes of its largest chunk.
+    largest: usize,
+    /// Those that were sent, and have no receipt yet.
     chunks: Vec<ChunkId>,
+    is_durable: bool,
 }
 
 impl<'a> Part<'a> {
     fn new(api: &'a Api, stream: Stream, is_bulk: bool) -> Self {
-        Self { api, stream, is_bulk, began: Instant::now(), bytes: 0, chunks: Vec::new() }
+        let began = Instant::now();
+        Self { api, stream, is_bulk, began, bytes: 0, largest: 0, chunks: Vec::new(), is_durable: false }
     }
 
     async fn send(&mut self, chunk: Chunk) -> Result<()> {
         self.api.limits.up(chunk.data.len()).await;
         self.bytes += chunk.data.len() as u64;
+        self.largest = self.largest.max(chunk.data.len());
         let patience = if self.is_bulk { TCP_PATIENCE } else { Duration::MAX };
         let error = match timeout(patience, self.stream.send(&chunk)).await {
-            Ok(Ok(())) => return Ok(()),
+            Ok(Ok(())) => return self.hear().await,
             Ok(Err(error)) => error,
             Err(late) => io::Error::from(late).into(),
         };
         // Whoever refuses says why.
-        let why = self.stream.reply(Duration::from_secs(1)).await.err();
+        let why = self.take_replies(Duration::from_secs(1)).await.err();
         Err(self.failed(why.unwrap_or(error)).await)
     }
 
@@ -127,16 +141,45 @@ impl<'a> Part<'a> {
         }
     }
 
-    /// Waits until it is durable.
-    async fn settle(mut self) -> Result<()> {
-        match self.stream.reply(PATIENCE).await {
-            Ok(Some(Reply::Done(done))) => {
-                self.api.receipts.keep(&self.chunks, &done);
-                Ok(())
+    /// Takes the replies that have come.
+    async fn hear(&mut self) -> Result<()> {
+        let heard = async {
+            while !self.is_durable && self.stream.has_news().await? {
+                self.take_reply(PATIENCE).await?;
             }
-            Ok(_) => plain("the server did not take what was sent"),
+            Ok(())
+        };
+        match heard.await {
+            Ok(()) => Ok(()),
             Err(error) => Err(self.failed(error).await),
         }
+    }
+
+    /// Waits until it is durable. Megabytes may still be in the connection's buffers, which takes minutes on a slow line: it is the
+    /// pause between two replies that is limited.
+    async fn settle(mut self) -> Result<()> {
+        let patience = if self.is_bulk { PATIENCE } else { patience_for(self.largest) };
+        match self.take_replies(patience).await {
+            Ok(()) => Ok(()),
+            Err(error) => Err(self.failed(error).await),
+        }
+    }
+
+    async fn take_replies(&mut self, patience: Duration) -> Result<(), LinkError> {
+        while !self.is_durable {
+            self.take_reply(patience).await?;
+        }
+        Ok(())
+    }
+
+    async fn take_reply(&mut self, patience: Duration) -> Result<(), LinkError> {
+        let reply = self.stream.reply(patience).await?;
+        let Some(Reply::Stored(done) | Reply::Done(done)) = &reply else {
+            return Err(io::Error::other("the server did not take what was sent").into());
+        };
+        self.api.receipts.keep(&mut self.chunks, done);
+        self.is_durable = matches!(reply, Some(Reply::Done(_)));
+        Ok(())
     }
 
     /// Has the next attempt take another connection, where this one is at fault.

@@ -201,7 +201,7 @@ impl Engine {
         }
         let is_known = ways.there.get(id).is_some();
         let size = self.state.infos.get(&id).map_or(0, |info| info.size);
-        let sizes = ways.there.sizes().chain([size]).map(|size| size.min(self.pace.staged_bytes));
+        let sizes = ways.there.sizes().chain([size]).map(|size| size.min(self.pace.staged.edited));
         let is_full = ways.there.is_full() || sizes.sum::<u64>() > UNDER_WAY_MAX;
         let goes = ways.there.goes(id) || !is_known && is_full;
         self.late.extend(goes.then_some(id));
@@ -286,9 +286,9 @@ impl Engine {
         let properties = Some(Properties { mtime_ns, executable, link });
         let mut put = Put { path, on, properties, ..Put::default() };
         let bytes = chunks::size(&cut);
-        match bytes < self.pace.staged_bytes {
-            true => put.chunks = cut.iter().map(reference).collect(),
-            false => put.segments = staging::segments(&cut),
+        match self.pace.staged.has(bytes, on.is_none()) {
+            true => put.segments = staging::segments(&cut),
+            false => put.chunks = cut.iter().map(reference).collect(),
         }
         Ok((put, bytes))
     }

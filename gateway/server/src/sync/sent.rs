@@ -26,7 +26,7 @@ use std::{
     },
     time::{Duration, Instant},
 };
-use tokio::sync::{RwLock, RwLockReadGuard};
+use tokio::sync::{RwLock, RwLockReadGuard, watch};
 
 /// Chunks that are remembered of one device, which bounds the files that it can commit without staging them; and of all of them.
 const REMEMBERED_MAX: usize = 1 << 20;
@@ -54,6 +54,8 @@ pub(super) struct SentBy {
     lease: tokio::sync::Mutex<Option<(LeaseKeeper, Instant)>>,
     /// Held by whoever writes what it sends, until that is known here.
     writing: RwLock<()>,
+    /// Its uploads that broke, and of which chunks are still being written.
+    settling: watch::Sender<usize>,
     total: Arc<AtomicUsize>,
 }
 
@@ -128,6 +130,7 @@ impl Sent {
                     staged: Staged::default(),
                     lease: tokio::sync::Mutex::default(),
                     writing: RwLock::default(),
+                    settling: watch::Sender::new(0),
                     total: self.total.clone(),
                 });
                 devices.insert(device.device.clone(), fresh.clone());
@@ -244,14 +247,13 @@ impl SentBy {
         }
     }
 
-    /// Gives up what was sent long ago and nothing leans on, as its owner has no room for more.
-    pub async fn make_room(&self, shared: &Shared) -> Result<(), EngineError> {
-        self.give_up(KEPT_WITHOUT_ROOM);
-        self.staged.make_room(shared, KEPT_WITHOUT_ROOM).await
-    }
-
-    fn give_up(&self, age: Duration) {
-        self.retain(|_, chunk| chunk.touched.elapsed() <= age);
+    /// Gives up what was sent long ago and nothing leans on, as there is no room for more: of one `owner`, or of all.
+    pub async fn make_room(&self, shared: &Shared, owner: Option<&str>) -> Result<(), EngineError> {
+        let is_meant = |whose: Option<&str>| owner.is_none() || whose == owner;
+        self.retain(|_, chunk| {
+            chunk.touched.elapsed() <= KEPT_WITHOUT_ROOM || !is_meant(chunk.uncommitted.as_deref())
+        });
+        self.staged.release(shared, self.staged.idle(owner, KEPT_WITHOUT_ROOM)).await
     }
 
     fn retain(&self, keep: impl Fn(&(Shelf, ChunkId), &Chunk) -> bool) {
@@ -264,6 +266,21 @@ impl SentBy {
     /// To be held while something is written that it sent, until that is known.
     pub async fn write(&self) -> RwLockReadGuard<'_, ()> {
         self.writing.read().await
+    }
+
+    /// Has the `writes` of an upload that broke come to their end.
+    pub fn settle(&self, writes: impl Future<Output = ()> + Send + 'static) {
+        let settling = self.settling.clone();
+        settling.send_modify(|count| *count += 1);
+        tokio::spawn(async move {
+            writes.await;
+            settling.send_modify(|count| *count -= 1);
+        });
+    }
+
+    /// Waits until all is known that came before its uploads broke: it asks at once what it has to send again.
+    pub async fn settled(&self) {
+        let _sender_is_here = self.settling.subscribe().wait_for(|count| *count == 0).await.map(drop);
     }
 
     /// Whether it has sent a chunk that nothing leans on yet.
@@ -360,7 +377,7 @@ impl SentBy {
         let _all_is_known = self.writing.write().await;
         let mut fresh = LeaseKeeper::start(shared).await?;
         fresh.hold(shared).await?;
-        self.give_up(KEPT);
+        self.retain(|_, chunk| chunk.touched.elapsed() <= KEPT);
         let mut waiting: BTreeMap<DomainId, Vec<ChunkRef>> = BTreeMap::new();
         for ((shelf, id), chunk) in &self.known().chunks {
             if chunk.uncommitted.is_some() || chunk.awaited {

@@ -40,17 +40,33 @@ const READ_AT_ONCE: usize = 8;
 
 /// The segments of one device that no commit names yet, as far as this gateway has heard of them: they count for quotas.
 #[derive(Default)]
-pub(super) struct Staged(Mutex<HashMap<SegmentId, Waiting>>);
+pub(super) struct Staged {
+    waiting: Mutex<HashMap<SegmentId, Waiting>>,
+    /// By owner: bytes of the file that they are to replace, where that is not kept as a version.
+    replaced: Mutex<HashMap<String, u64>>,
+}
 
 struct Waiting {
     owner: Arc<str>,
     bytes: u64,
+    /// When it was kept last.
     since: Instant,
+    /// When the device last staged anything for its owner: a file that goes on still needs its first segments.
+    active: Instant,
 }
 
 impl Staged {
     fn waiting(&self) -> MutexGuard<'_, HashMap<SegmentId, Waiting>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn replacing(&self) -> MutexGuard<'_, HashMap<String, u64>> {
+        self.replaced.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Bytes of an owner's that the commit will free, as the device says. The commit is held to the quota whatever it says.
+    pub fn replaced(&self, owner: &str) -> u64 {
+        self.replacing().get(owner).copied().unwrap_or_default()
     }
 
     /// Takes note of which `segments` the metadata says it has `kept`. The others are gone, or were committed elsewhere.
@@ -60,10 +76,21 @@ impl Staged {
         waiting.retain(|_, segment| since - segment.since < KEPT);
         for SegmentRef { id, bytes } in segments {
             match kept.contains(id) {
-                true => waiting.insert(*id, Waiting { owner: owner.clone(), bytes: *bytes, since }),
+                true => {
+                    waiting.insert(*id, Waiting { owner: owner.clone(), bytes: *bytes, since, active: since })
+                }
                 false => waiting.remove(id),
             };
         }
+    }
+
+    /// Takes note that a file of an owner's goes on.
+    fn goes_on(&self, owner: &str, now: Instant) {
+        let mut waiting = self.waiting();
+        waiting
+            .values_mut()
+            .filter(|segment| *segment.owner == *owner)
+            .for_each(|segment| segment.active = now);
     }
 
     pub fn is_empty(&self) -> bool {
@@ -74,6 +101,9 @@ impl Staged {
     pub fn forget(&self, mut ids: Vec<SegmentId>) -> Vec<SegmentId> {
         let mut waiting = self.waiting();
         ids.retain(|id| waiting.remove(id).is_some());
+        if !ids.is_empty() && waiting.is_empty() {
+            self.replacing().clear();
+        }
         ids
     }
 
@@ -82,14 +112,12 @@ impl Staged {
         self.waiting().values().filter(|segment| *segment.owner == *owner).map(|segment| segment.bytes).sum()
     }
 
-    /// Gives up those that nobody has asked about for so long.
-    ///
-    /// # Errors
-    /// Where the metadata does not answer.
-    pub async fn make_room(&self, shared: &Shared, idle: Duration) -> Result<(), EngineError> {
-        let old = |(id, segment): (&SegmentId, &Waiting)| (segment.since.elapsed() > idle).then_some(*id);
-        let old = self.waiting().iter().filter_map(old).collect();
-        self.release(shared, old).await
+    /// Those of one `owner`, or of all, whose files have not gone on for longer than `pause`.
+    pub fn idle(&self, owner: Option<&str>, pause: Duration) -> Vec<SegmentId> {
+        let is_idle = |segment: &Waiting| {
+            segment.active.elapsed() > pause && owner.is_none_or(|owner| *segment.owner == *owner)
+        };
+        self.waiting().iter().filter(|(_, segment)| is_idle(segment)).map(|(id, _)| *id).collect()
     }
 
     /// Has segments wait no longer: those that no commit has named are collected as any others.
@@ -124,7 +152,7 @@ impl Session {
         let sent = self.door.sent.by(&at.who);
         let is_full = || sent.staged.waiting().len() > 2 * SEGMENTS_MAX;
         if is_full() {
-            sent.make_room(&self.door.s3.engine.shared).await?;
+            sent.make_room(&self.door.s3.engine.shared, None).await?;
         }
         if is_full() {
             refuse(Code::Quota, "too much was staged that no commit leans on")?;
@@ -150,7 +178,9 @@ impl Session {
         let bytes = named.iter().map(|chunk| u64::from(chunk.plain.plain)).sum();
         let segment = self.staged(&at, shelf, &Segment { content, bytes });
         let kept = self.submit(&at, shelf, &[shelf.segment(segment.id, &named)], &keep(&[segment])).await?;
-        self.door.sent.by(&at.who).staged.add(&[segment], &kept, &at.bucket.config.owner);
+        let (sent, owner) = (self.door.sent.by(&at.who), &at.bucket.config.owner);
+        sent.staged.add(&[segment], &kept, owner);
+        sent.staged.goes_on(owner, Instant::now());
         say(stream, Reply::Done(Done::default())).await
     }
 
@@ -173,6 +203,7 @@ impl Session {
         let ids: Vec<SegmentId> = segments.iter().map(|segment| segment.id).collect();
         let kept = engine.run(keep(&segments)).await?;
         sent.staged.add(&segments, &kept, owner);
+        sent.staged.replacing().insert(owner.clone(), freed);
         // Only now it is known how much that is.
         if let Err(refused) = self.check_room(&at, &sent, 0).await {
             sent.staged.release(&engine.shared, ids).await?;
@@ -258,5 +289,25 @@ impl StagedFile {
     pub fn object(self, at: &At, shelf: Shelf, extra: &mut Extra) -> Option<NewObject> {
         extra.documents.insert(CONTENT.to_owned(), hex::encode(self.content));
         (self.place == (at.bucket.bucket.id, shelf)).then_some(self.object)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn room_is_made_at_the_cost_of_no_other_owner_and_of_no_file_that_goes_on() {
+        let (staged, pause) = (Staged::default(), Duration::from_secs(20));
+        let long_ago = Instant::now().checked_sub(2 * pause).expect("the machine has run for a minute");
+        let (hers, his) = (SegmentId([1; 16]), SegmentId([2; 16]));
+        for (id, owner) in [(hers, "alice"), (his, "bob")] {
+            staged.add(&[SegmentRef { id, bytes: 1 }], &Outcome::Kept(vec![id]), owner);
+            staged.goes_on(owner, long_ago);
+        }
+        assert_eq!(staged.idle(Some("bob"), pause), [his]);
+        assert_eq!(staged.idle(None, pause).len(), 2);
+        staged.goes_on("bob", Instant::now());
+        assert_eq!(staged.idle(None, pause), [hers]);
     }
 }

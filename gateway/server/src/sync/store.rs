@@ -12,6 +12,7 @@ use super::{
 };
 use crate::engine::{Engine, EngineError, MIB};
 use bytes::Bytes;
+use futures::{FutureExt, future::join_all};
 use holdfast_client_link::{LinkError, Stream};
 use holdfast_core::{
     ids::ChunkId,
@@ -24,11 +25,11 @@ use holdfast_meta_raft_machine::{
 };
 use holdfast_proto::sync::{Chunk, Done, Had, Have, Range, Upload, failure::Code, reply::Reply};
 use std::{
-    collections::HashSet,
+    collections::{HashSet, VecDeque},
     sync::Arc,
     time::{Duration, Instant},
 };
-use tokio::{runtime::Handle, sync::OwnedSemaphorePermit, task::JoinSet, time::timeout};
+use tokio::{runtime::Handle, sync::OwnedSemaphorePermit, task::JoinHandle, time::timeout};
 
 /// Chunks in one question.
 const ASKED_MAX: usize = 4096;
@@ -48,10 +49,13 @@ const UNCOMMITTED_MAX: u64 = 2 << 40;
 /// How long memory may be held by a device that sends too little to fill it, while others wait.
 const HELD_AFTER: Duration = Duration::from_secs(3);
 
+/// How long chunks are gathered at most: a device on a slow line waits to hear that they are durable.
+const GATHERED_FOR: Duration = Duration::from_secs(10);
+
 /// How long the next chunk may take: a device may be held to a thousand bytes in a second.
 const SLOWEST: Duration = Duration::from_secs(20 * 60);
 
-/// Receipts that one answer has.
+/// Bytes of the receipts of one upload.
 const RECEIPTS_BYTES_MAX: usize = 1 << 20;
 
 /// Packs of one upload that are written at once.
@@ -80,6 +84,7 @@ impl Session {
         let (shared, writing) = (&self.door.s3.engine.shared, self.writing(&at).await?);
         let shelf = writing.shelf;
         let sent = self.door.sent.by(&at.who);
+        sent.settled().await;
         sent.keep(shared).await?;
         let wanted = asked.chunks.iter().map(|id| chunk_id(id)).collect::<Result<Vec<_>, _>>()?;
         let mut unknown: HashSet<ChunkId> =
@@ -167,17 +172,18 @@ impl Session {
         let owner = &at.bucket.config.owner;
         let account = self.door.meta().ask(AccountOf { owner: owner.clone() }).await?;
         let is_over = |waiting: u64| {
-            let wanted = |used: u64| used.saturating_add(waiting).saturating_add(coming);
+            let stays = |used: u64| used.saturating_sub(sent.staged.replaced(owner));
+            let wanted = |used: u64| stays(used).saturating_add(waiting).saturating_add(coming);
             account.as_ref().is_some_and(|account| wanted(account.used) > account.quota)
         };
         if is_over(sent.uncommitted_bytes(owner)) {
-            sent.make_room(&self.door.s3.engine.shared).await?;
+            sent.make_room(&self.door.s3.engine.shared, Some(owner)).await?;
         }
         if is_over(sent.uncommitted_bytes(owner)) {
             return Err(Rejection::OverQuota.into());
         }
         if sent.is_full() {
-            sent.make_room(&self.door.s3.engine.shared).await?;
+            sent.make_room(&self.door.s3.engine.shared, None).await?;
         }
         match sent.all_uncommitted_bytes() > UNCOMMITTED_MAX || sent.is_full() {
             true => refuse(Code::Quota, "too much was sent that no commit leans on"),
@@ -197,7 +203,7 @@ impl Session {
         }
         arrived.batch = batch;
         if arrived.writing.len() >= WRITING_MAX {
-            stored(arrived.writing.join_next().await)?;
+            arrived.settle_oldest().await?;
         }
         arrived.write();
         Ok(at)
@@ -211,14 +217,16 @@ impl Session {
         let sent = self.door.sent.by(&at.who);
         self.check_room(&at, &sent, asked.bytes).await?;
         let writing = self.writing(&at).await?;
-        let (who, shelf, mut receipts) = (at.who.device.clone(), writing.shelf, Vec::new());
+        let (who, shelf, mut receipted) = (at.who.device.clone(), writing.shelf, 0);
+        let done = |receipts| Done { receipts, receipt_bytes: Receipts::bytes_of(shelf) };
         let mut arrived = Arrived {
             engine: self.door.s3.engine.clone(),
             how: writing,
             owner: at.bucket.config.owner.as_str().into(),
             sent,
             batch: Batch::default(),
-            writing: JoinSet::new(),
+            writing: VecDeque::new(),
+            untold: None,
         };
         loop {
             // While nothing comes, nothing is kept from others.
@@ -250,23 +258,28 @@ impl Session {
                 refuse(Code::Malformed, "a chunk is not what its id says")?;
             }
             let (named, data) = arrived.how.store(id, data);
-            if asked.receipts && receipts.len() < RECEIPTS_BYTES_MAX {
-                receipts.extend(self.door.receipts.of(&who, shelf, id, named.stored.id));
+            if asked.receipts && receipted < RECEIPTS_BYTES_MAX {
+                let receipt = self.door.receipts.of(&who, shelf, id, named.stored.id);
+                receipted += receipt.len();
+                arrived.batch.receipts.extend(receipt);
             }
             arrived.batch.bytes += data.len();
             arrived.batch.chunks.push((named, data));
-            let is_full = arrived.batch.bytes >= PACK_BYTES || arrived.batch.chunks.len() >= PACK_CHUNKS_MAX;
-            let is_slow = arrived.batch.since.elapsed() > HELD_AFTER;
-            if is_full || is_slow && arrived.engine.shared.is_short_of_room() {
+            if arrived.is_due() {
                 at = self.store(&asked.space, &mut arrived).await?;
+            }
+            while arrived.writing.front().is_some_and(JoinHandle::is_finished) {
+                arrived.settle_oldest().await?;
+            }
+            if let Some(receipts) = arrived.untold.take_if(|_| asked.progress) {
+                say(stream, Reply::Stored(done(receipts))).await?;
             }
         }
         arrived.write();
-        while let Some(written) = arrived.writing.join_next().await {
-            stored(Some(written))?;
+        while !arrived.writing.is_empty() {
+            arrived.settle_oldest().await?;
         }
-        let receipt_bytes = Receipts::bytes_of(shelf);
-        say(stream, Reply::Done(Done { receipts, receipt_bytes })).await
+        say(stream, Reply::Done(done(arrived.untold.take().unwrap_or_default()))).await
     }
 }
 
@@ -274,6 +287,8 @@ impl Session {
 struct Batch {
     chunks: Vec<(Named, Bytes)>,
     bytes: usize,
+    /// They are given when the chunks are durable.
+    receipts: Vec<u8>,
     memory: Option<OwnedSemaphorePermit>,
     /// When it was given that.
     since: Instant,
@@ -281,7 +296,7 @@ struct Batch {
 
 impl Default for Batch {
     fn default() -> Self {
-        Self { chunks: Vec::new(), bytes: 0, memory: None, since: Instant::now() }
+        Self { chunks: Vec::new(), bytes: 0, receipts: Vec::new(), memory: None, since: Instant::now() }
     }
 }
 
@@ -293,7 +308,10 @@ struct Arrived {
     owner: Arc<str>,
     sent: Arc<SentBy>,
     batch: Batch,
-    writing: JoinSet<Result<(), EngineError>>,
+    /// Batches in the order in which they came; each ends with its receipts.
+    writing: VecDeque<JoinHandle<Result<Vec<u8>, EngineError>>>,
+    /// The receipts of those that are durable, where the device has not heard of some.
+    untold: Option<Vec<u8>>,
 }
 
 impl Drop for Arrived {
@@ -301,21 +319,40 @@ impl Drop for Arrived {
     fn drop(&mut self) {
         if Handle::try_current().is_ok() {
             self.write();
+            if !self.writing.is_empty() {
+                self.sent.settle(join_all(std::mem::take(&mut self.writing)).map(drop));
+            }
         }
-        self.writing.detach_all();
     }
 }
 
 impl Arrived {
+    /// Whether the batch is to be written now.
+    fn is_due(&self) -> bool {
+        let (batch, age) = (&self.batch, self.batch.since.elapsed());
+        let is_full = batch.bytes >= PACK_BYTES || batch.chunks.len() >= PACK_CHUNKS_MAX;
+        is_full || age > GATHERED_FOR || age > HELD_AFTER && self.engine.shared.is_short_of_room()
+    }
+
+    /// Waits until the oldest batch that is being written is durable.
+    async fn settle_oldest(&mut self) -> Answer {
+        let Some(oldest) = self.writing.front_mut() else { return Ok(()) };
+        let written = oldest.await;
+        self.writing.pop_front();
+        let receipts = written.map_err(|_| LinkError::Io(std::io::Error::other("a task ended")))??;
+        self.untold.get_or_insert_default().extend(receipts);
+        Ok(())
+    }
+
     /// Has what has arrived be written, and begins anew.
     fn write(&mut self) {
-        let Batch { chunks, memory, .. } = std::mem::take(&mut self.batch);
+        let Batch { chunks, receipts, memory, .. } = std::mem::take(&mut self.batch);
         if chunks.is_empty() {
             return;
         }
         let (engine, how, sent) = (self.engine.clone(), self.how.clone(), self.sent.clone());
         let owner = self.owner.clone();
-        self.writing.spawn(async move {
+        self.writing.push_back(tokio::spawn(async move {
             let _memory = memory;
             sent.keep(&engine.shared).await?;
             let _until_known = sent.write().await;
@@ -328,17 +365,7 @@ impl Arrived {
                 engine.packer.store(how.shelf.domain, fresh).await.map_err(crate::upload::unshare)?;
             }
             sent.has_sent(how.shelf, named, &owner);
-            Ok(())
-        });
-    }
-}
-
-type Written = Option<Result<Result<(), EngineError>, tokio::task::JoinError>>;
-
-fn stored(written: Written) -> Result<(), super::Ended> {
-    match written {
-        Some(Ok(result)) => Ok(result?),
-        Some(Err(_)) => Err(LinkError::Io(std::io::Error::other("a task ended")).into()),
-        None => Ok(()),
+            Ok(receipts)
+        }));
     }
 }
