@@ -95,6 +95,24 @@ fn a_file_that_was_staged_when_it_was_new_is_edited_in_runs() {
 }
 
 #[test]
+fn a_staged_file_that_fits_its_quota_does_so_after_its_daemon_was_killed() {
+    let world = World::new();
+    let [mut a] = world.devices(["laptop"]);
+    world.operate(&["user", "quota", "alice", &(520 * MIB).to_string()]);
+    a.kill();
+    image(&a).write_all_at(&noise(1, 48 << 20), 0).expect("it is written");
+    image(&a).set_len(512 * MIB).expect("it has a hole");
+    a.run(&["sync", "limit", "--up", "8M"]);
+    a.start();
+    common::eventually("much of its first segment is sent", || a.traffic().0 > 24 * MIB);
+    a.kill();
+    a.run(&["sync", "limit", "--up", "none"]);
+    a.start();
+    a.wait();
+    assert_eq!(world.client().request("HEAD", "/docs/image", &[], b"").status, 200);
+}
+
+#[test]
 fn what_is_staged_is_sealed_where_a_space_encrypts() {
     check_image(&World::with(&["--encrypt"]), 20 << 30);
 }
@@ -211,6 +229,8 @@ async fn a_staged_file_needs_no_room_beside_one_that_it_replaces_for_good() {
     let (bytes, bytes_before) = (2 * SEGMENT, 2 * SEGMENT);
     let keep = KeepSegments { space: "docs".into(), segments: Vec::new(), bytes, bytes_before };
     call(&alice, Asked::KeepSegments(keep)).await.expect("it fits");
+    let another = KeepSegments { space: "docs".into(), bytes: 1, ..KeepSegments::default() };
+    call(&alice, Asked::KeepSegments(another)).await.expect("a new file fits beside it");
     call(&alice, upload(2 * SEGMENT)).await.expect("it fits");
     let segments = vec![stage(&alice, &noise(2, CHUNK)).await, stage(&alice, &noise(3, CHUNK)).await];
     let on = done.outcomes[0].version.map(|version| VersionOf { node: done.outcomes[0].node, version });

@@ -324,14 +324,14 @@ impl Outgoing<'_> {
         let mut staging = Staging::new(&cut.chunks, self.bytes_before);
         let now_ns = || UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos() as i64;
         while let Some(segment) = staging.next(self.api, self.space, now_ns()).await? {
-            self.send_chunks((segment.range.start, segment.chunks), &segment.near(versions), segment.left)
+            self.send_chunks((segment.range.start, segment.chunks), &segment.near(versions), segment.behind)
                 .await?;
             self.api.stage(self.space, segment.chunks).await?;
         }
         Ok(Put { segments: segments(&cut.chunks), ..Put::default() })
     }
 
-    /// The same of chunks that begin at an offset, unless there is no room for them or for `coming` bytes.
+    /// The same of chunks that begin at an offset, unless there is no room for them and `coming` further bytes.
     async fn send_chunks(
         &self,
         chunks: (u64, &[(ChunkId, u32)]),
@@ -340,7 +340,7 @@ impl Outgoing<'_> {
     ) -> Result<()> {
         match self.send_missing(chunks, versions, coming).await {
             // What broke over TCP goes on over QUIC.
-            Err(error) if error.is_broken_link() => self.send_missing(chunks, versions, 0).await,
+            Err(error) if error.is_broken_link() => self.send_missing(chunks, versions, coming).await,
             done => done,
         }
     }
@@ -358,8 +358,7 @@ impl Outgoing<'_> {
         if missing == 0 {
             return Ok(());
         }
-        let (mut sending, mut sent) =
-            (self.api.upload(self.space, missing.max(coming)).await?, HashSet::new());
+        let (mut sending, mut sent) = (self.api.upload(self.space, missing + coming).await?, HashSet::new());
         for (chunk, known) in chunks.iter().zip(known) {
             if !known && sent.insert(chunk.0) {
                 sending

@@ -66,8 +66,8 @@ pub struct Lacking<'a> {
     pub chunks: &'a [Chunk],
     /// Where in the file it is.
     pub range: Range,
-    /// Bytes of it and of all that the server lacks behind it.
-    pub left: u64,
+    /// Bytes of all that the server lacks behind it.
+    pub behind: u64,
 }
 
 impl Lacking<'_> {
@@ -102,8 +102,8 @@ impl<'a> Staging<'a> {
             self.ask(api, space).await?;
             self.asked_ns = Some(now_ns);
         }
-        let left = self.lacking.iter().map(|(_, range)| range.end - range.start).sum();
-        Ok(self.lacking.pop_front().map(|(chunks, range)| Lacking { chunks, range, left }))
+        let behind = self.lacking.iter().skip(1).map(|(_, range)| range.end - range.start).sum();
+        Ok(self.lacking.pop_front().map(|(chunks, range)| Lacking { chunks, range, behind }))
     }
 
     /// Finds out which segments the server lacks, each once, and has it keep the others.

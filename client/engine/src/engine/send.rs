@@ -281,7 +281,7 @@ impl Means {
             let missing = self.missing(wanted, &segment.near(alike)).await?;
             let base = alike.first().and_then(|old| Some(Base { path: old.path.clone(), of: old.of?, like }));
             let deltas = self.deltas(base.as_ref().as_slice(), &missing, &places).await?;
-            self.send(&missing, &places, deltas, segment.left).await?;
+            self.send(&missing, &places, deltas, segment.behind).await?;
             self.api.stage(&self.space, segment.chunks).await?;
         }
         Ok(())
@@ -320,7 +320,7 @@ impl Means {
         Ok(deltas)
     }
 
-    /// Sends chunks; when this returns, the server has them. It refuses at once where it has no room for them, or for `coming` bytes.
+    /// Sends chunks; when this returns, the server has them. It refuses at once where it has no room for them and `coming` further bytes.
     async fn send(
         &self,
         missing: &[ChunkId],
@@ -333,7 +333,7 @@ impl Means {
         // What broke over TCP goes on over QUIC: a pass that fails gives up all other transfers, too.
         if sent.as_ref().is_err_and(Error::is_broken_link) {
             let left = self.missing(missing.to_vec(), &[]).await?;
-            sent = self.upload(&left, places, deltas, 0).await;
+            sent = self.upload(&left, places, deltas, coming).await;
         }
         match sent {
             // What came out of a delta was something else: that can be, and is seen.
@@ -351,8 +351,7 @@ impl Means {
         mut deltas: Deltas,
         coming: u64,
     ) -> Result<()> {
-        let mut sending =
-            self.api.upload(&self.space, bytes_of(missing, places, &deltas).max(coming)).await?;
+        let mut sending = self.api.upload(&self.space, bytes_of(missing, places, &deltas) + coming).await?;
         for id in missing {
             match (deltas.remove(id), places.get(id)) {
                 (Some((delta, base)), _) => sending.delta(*id, delta, base).await?,

@@ -42,7 +42,7 @@ const READ_AT_ONCE: usize = 8;
 #[derive(Default)]
 pub(super) struct Staged {
     waiting: Mutex<HashMap<SegmentId, Waiting>>,
-    /// By owner: bytes of the file that they are to replace, where that is not kept as a version.
+    /// By owner: bytes of the largest file that they are to replace, where that is not kept as a version.
     replaced: Mutex<HashMap<String, u64>>,
 }
 
@@ -203,7 +203,11 @@ impl Session {
         let ids: Vec<SegmentId> = segments.iter().map(|segment| segment.id).collect();
         let kept = engine.run(keep(&segments)).await?;
         sent.staged.add(&segments, &kept, owner);
-        sent.staged.replacing().insert(owner.clone(), freed);
+        sent.staged
+            .replacing()
+            .entry(owner.clone())
+            .and_modify(|most| *most = freed.max(*most))
+            .or_insert(freed);
         // Only now it is known how much that is.
         if let Err(refused) = self.check_room(&at, &sent, 0).await {
             sent.staged.release(&engine.shared, ids).await?;
