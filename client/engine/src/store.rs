@@ -30,6 +30,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
+/// Bytes that the write-ahead log is cut to when it begins anew.
+const LOG_BYTES_KEPT: i64 = 64 << 20;
+
 /// KiB of the database that are kept in memory, and statements.
 const CACHE_KIB: i64 = 16 << 10;
 const STATEMENTS: usize = 64;
@@ -156,6 +159,8 @@ impl Store {
     pub fn open(path: &Path) -> Result<Self> {
         let connection = Connection::open(path)?;
         connection.pragma_update(None, "journal_mode", "WAL")?;
+        // The first look at ten million files is one transaction, whose log would keep its gigabyte.
+        connection.pragma_update(None, "journal_size_limit", LOG_BYTES_KEPT)?;
         // What a power cut takes of the end is as if it had not been known yet, which is never a reason to delete anything.
         connection.pragma_update(None, "synchronous", "NORMAL")?;
         connection.pragma_update(None, "cache_size", -CACHE_KIB)?;
