@@ -11,6 +11,7 @@ pub mod letters;
 pub mod mysteries;
 mod people;
 pub mod saves;
+pub mod upheavals;
 
 use crate::Rng;
 use cluster::{Cluster, Door};
@@ -28,6 +29,7 @@ use holdfast_client_engine::{
 use people::{People, Story};
 use std::{
     collections::BTreeSet,
+    io::ErrorKind,
     panic::{AssertUnwindSafe, catch_unwind, resume_unwind},
     path::PathBuf,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -45,6 +47,7 @@ const TURNS_MAX: usize = 20_000;
 const SET_BACK_NS: i64 = 7_777_777_777_777;
 
 const MARK: &str = "mark";
+const UNSELECTED: &str = ".holdfast/unselected";
 
 /// The names of a path.
 fn names(path: &str) -> Names {
@@ -76,6 +79,7 @@ pub struct Report {
     pub cuts: usize,
     /// How often a disk had no room.
     pub full: usize,
+    pub upheavals: usize,
     /// The first oracle that was violated.
     pub violation: Option<String>,
 }
@@ -91,6 +95,8 @@ struct Device {
     is_up: bool,
     /// Somebody has said that so much may be deleted.
     confirmed: bool,
+    /// Somebody says so whenever that is asked.
+    confirms: bool,
     pace: Pace,
     /// The database as it was some time ago, in files: it is not synced each time that something is written down.
     older: Vec<(PathBuf, Vec<u8>)>,
@@ -106,12 +112,15 @@ enum Turn {
 impl Device {
     /// Does some work.
     fn turn(&mut self) -> Turn {
-        let worked = catch_unwind(AssertUnwindSafe(|| self.work()));
-        match worked {
-            Ok(turn) => turn,
+        self.unless_killed(Self::work).unwrap_or(Turn::Killed)
+    }
+
+    fn unless_killed<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> Option<T> {
+        match catch_unwind(AssertUnwindSafe(|| work(self))) {
+            Ok(done) => Some(done),
             Err(payload) if payload.is::<Killed>() => {
                 self.kill();
-                Turn::Killed
+                None
             }
             Err(payload) => resume_unwind(payload),
         }
@@ -150,7 +159,7 @@ impl Device {
                 // After anything else an engine begins anew, as the daemon has it.
                 self.engine = passed.as_ref().err().is_none_or(Error::is_waited_for).then_some(engine);
                 match passed {
-                    Err(Error::Unconfirmed(_)) => {
+                    Err(Error::Unconfirmed(_)) if self.confirms => {
                         self.confirmed = true;
                         Turn::Goes
                     }
@@ -237,6 +246,8 @@ struct World {
     devices: Vec<Device>,
     /// Power is cut now and then.
     powerless: bool,
+    /// Devices may have times that the server did not take from them.
+    keeps_times: bool,
     story: Story,
     report: Report,
     _databases: tempfile::TempDir,
@@ -281,6 +292,7 @@ impl World {
                 pass: None,
                 is_up: true,
                 confirmed: false,
+                confirms: true,
                 pace,
                 older: Vec::new(),
             });
@@ -291,6 +303,7 @@ impl World {
             cluster,
             devices,
             powerless: false,
+            keeps_times: false,
             story,
             report: Report::default(),
             _databases: databases,
@@ -338,8 +351,12 @@ impl World {
                 self.report.kills += 1;
             }
             Turn::Passed(passed) => {
+                // Who cannot write down what is not selected says so, and begins anew when there is room.
+                let has_unselected = self.devices[at].files.state().look(&names(UNSELECTED)).is_some();
+                let is_full = |error: &Error| matches!(error, Error::File(_, why) if why.kind() == ErrorKind::StorageFull);
                 if let Err(error) = passed
                     && !error.is_passing()
+                    && !(has_unselected && is_full(&error))
                 {
                     self.violate(format!("{} stopped: {error}", DEVICES[at]));
                 }
@@ -390,13 +407,40 @@ impl World {
         }
     }
 
-    /// No more faults, nobody works: all engines look until nothing changes any more.
-    fn settle(&mut self) {
+    /// Mostly there are faults from now on, and people work between the steps of engines.
+    fn change_weather(&mut self) {
+        let stormy = self.rng.chance(80);
+        self.cluster().loss = if stormy { 2 } else { 0 };
+        let visits = if stormy { 2 + self.rng.below(20) } else { 0 };
+        self.devices.iter().for_each(|device| device.files.state().weather.visits = visits);
+    }
+
+    /// So much happens, unless something is violated.
+    fn have_events(&mut self, events: u64) {
+        for _ in 0..events {
+            let before = self.moved();
+            self.event();
+            if self.moved() != before {
+                self.check_safety();
+            }
+            if self.report.violation.is_some() {
+                return;
+            }
+        }
+    }
+
+    /// No more faults, and nobody works.
+    fn end_faults(&mut self) {
         self.cluster().loss = 0;
         for device in &mut self.devices {
             device.files.state().weather = files::Weather::default();
             device.is_up = true;
         }
+    }
+
+    /// From then on all engines look until nothing changes any more.
+    fn settle(&mut self) {
+        self.end_faults();
         for _ in 0..ROUNDS_MAX {
             let before = self.moved();
             for at in 0..self.devices.len() {
@@ -461,7 +505,7 @@ impl World {
                 let more: Vec<_> = tree.iter().filter(|line| !server.contains(line)).collect();
                 self.violate(format!("{name} lacks {lacks:?} and has {more:?}"));
             }
-            let times = self.cluster().times();
+            let times = if self.keeps_times { Vec::new() } else { self.cluster().times() };
             for (path, there) in times {
                 let here = self.devices[at].files.state().modified_ns(&names(&path)).unwrap_or(there);
                 if here != there {
@@ -555,19 +599,10 @@ pub fn run(seed: u64, planted: Planted) -> Report {
         world.devices.iter().for_each(|device| device.files.state().power_may_be_cut());
     }
     for _ in 0..3 {
-        let stormy = world.rng.chance(80);
-        world.cluster().loss = if stormy { 2 } else { 0 };
-        let visits = if stormy { 2 + world.rng.below(20) } else { 0 };
-        world.devices.iter().for_each(|device| device.files.state().weather.visits = visits);
-        for _ in 0..EVENTS / 3 {
-            let before = world.moved();
-            world.event();
-            if world.moved() != before {
-                world.check_safety();
-            }
-            if world.report.violation.is_some() {
-                return world.report();
-            }
+        world.change_weather();
+        world.have_events(EVENTS / 3);
+        if world.report.violation.is_some() {
+            break;
         }
         world.settle();
         if world.report.violation.is_none() {

@@ -87,12 +87,16 @@ fn remove(directory: &dyn Directory, name: &[u8]) -> io::Result<()> {
     }
 }
 
-/// Writes a small file anew, durably.
+/// Writes a small file anew, durably. Where there is no room, or whoever does it is stopped, the old one stays.
 fn write(directory: &dyn Directory, name: &[u8], text: &[u8]) -> io::Result<()> {
-    remove(directory, name)?;
-    let file = directory.create(name)?;
+    let next = [name, b".next"].concat();
+    remove(directory, &next)?;
+    let file = directory.create(&next)?;
     file.append(text)?;
     file.sync()?;
+    let how = if directory.stat(name).is_ok() { Rename::Exchange } else { Rename::Alone };
+    directory.rename(&next, directory, name, how)?;
+    remove(directory, &next)?;
     directory.sync()
 }
 

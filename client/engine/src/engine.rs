@@ -359,6 +359,7 @@ impl Engine {
         self.has_changed = false;
         if recognize(&self.means.disk, &self.store)? {
             self.dirty = Dirty::All;
+            bring_back(&self.means.disk, &self.store)?;
         }
         if let Err(error) = self.hear().await {
             // What happens here meanwhile is written down: there is less to do then.

@@ -278,6 +278,11 @@ impl Forest for Looked<'_> {
         }
         Ok(seen)
     }
+
+    fn is_reserved(&self, place: &Place) -> Result<bool> {
+        let here = self.store.local_at(place)?.map(|(id, _)| self.store.is_hidden(id)).transpose()?;
+        Ok(here == Some(true) || self.store.hidden_at(place)?.is_some())
+    }
 }
 
 /// What was read of a file or link.

@@ -2,6 +2,7 @@
 
 use crate::disk::INTERNAL;
 use crate::names::Rules;
+use crate::store::Agreed;
 use crate::system::{Class, Names, Stat};
 use holdfast_client_sync::{Content, Id, Kind, Node, Place, Tree, Trees};
 use holdfast_core::ids::{ChunkId, NodeId};
@@ -222,8 +223,8 @@ pub struct State {
     pub problems: BTreeMap<Id, String>,
     /// What was changed by somebody else meanwhile.
     pub tried: BTreeSet<Id>,
-    /// What was changed here, and may not be changed on the server.
-    pub denied: BTreeSet<Id>,
+    /// What of nodes was changed here, may not be changed on the server, and is given up. Their other changes stand.
+    pub denied: BTreeMap<Id, Vec<Agreed>>,
     /// Files whose times on both sides are as near as they can be: one side was just given the other's, or did not take it.
     pub timed: BTreeSet<Id>,
     /// Nodes of the server's that were made anew while the old ones stand here, and what they are here.
@@ -251,10 +252,11 @@ impl State {
         if let Some(why) = self.problems.remove(&old) {
             self.problems.insert(new, why);
         }
-        for some in [&mut self.tried, &mut self.denied] {
-            if some.remove(&old) {
-                some.insert(new);
-            }
+        if self.tried.remove(&old) {
+            self.tried.insert(new);
+        }
+        if let Some(what) = self.denied.remove(&old) {
+            self.denied.insert(new, what);
         }
     }
 }

@@ -20,6 +20,8 @@ pub struct Trees {
     pub local: Tree,
     /// What both had alike when they last agreed. Not always a tree: some steps are carried out before others.
     pub synced: BTreeMap<Id, Base>,
+    /// Places that something has which is in neither tree, as it is not selected: no conflicted copy is called so.
+    pub reserved: BTreeSet<Place>,
 }
 
 /// What both sides had alike of a node when they last agreed: each attribute by itself, as far as they ever did.
@@ -39,7 +41,7 @@ impl From<Node> for Base {
 impl Trees {
     /// Takes note of what both sides have alike by now, and forgets what neither has.
     pub fn agree(&mut self) {
-        let Self { remote, local, synced } = self;
+        let Self { remote, local, synced, .. } = self;
         synced.retain(|id, _| local.contains(*id) || remote.contains(*id));
         for (id, here) in local.iter() {
             let Some(there) = remote.get(id) else { continue };
@@ -237,7 +239,7 @@ impl Work<'_> {
             None => {
                 let place = self.place_here(id, node);
                 let unchanged = base.kind.as_ref() == Some(&node.kind) && base.place == Some(place);
-                let Trees { local, remote, synced } = &self.trees;
+                let Trees { local, remote, synced, .. } = &self.trees;
                 !unchanged || moved_with(local, remote, synced, id)
             }
         }
@@ -289,7 +291,7 @@ impl Work<'_> {
                 let base = self.base(id, remote);
                 let unchanged =
                     base.kind.as_ref() == Some(&remote.kind) && base.place.as_ref() == Some(&remote.place);
-                let Trees { local, remote: tree, synced } = &self.trees;
+                let Trees { local, remote: tree, synced, .. } = &self.trees;
                 (!unchanged || moved_with(tree, local, synced, id)).then(|| remote.clone())
             }
             (None, None) => None,
@@ -449,7 +451,7 @@ impl Work<'_> {
         loop {
             let name = conflicted(&place.name, is_directory, self.label.0, number);
             let free = Place { parent: place.parent, name };
-            if taken.get(&free).is_none_or(BTreeSet::is_empty) {
+            if taken.get(&free).is_none_or(BTreeSet::is_empty) && !self.trees.reserved.contains(&free) {
                 return free;
             }
             number += 1;

@@ -38,6 +38,9 @@ pub trait Forest {
 
     /// The nodes in a directory whose names begin so.
     fn inside(&self, side: Side, parent: Id, prefix: &[u8]) -> Result<Vec<Id>, Self::Error>;
+
+    /// Whether something has a place that is in neither tree.
+    fn is_reserved(&self, place: &Place) -> Result<bool, Self::Error>;
 }
 
 /// A part of the trees, merged.
@@ -61,8 +64,8 @@ pub fn merge_part<F: Forest>(
     label: Label<'_>,
     next_fresh: u64,
 ) -> Result<Part, F::Error> {
-    let mut gathered =
-        Gathered { forest, ids: BTreeSet::new(), nodes: BTreeMap::new(), synced: BTreeMap::new() };
+    let (ids, reserved) = (BTreeSet::new(), BTreeSet::new());
+    let mut gathered = Gathered { forest, ids, nodes: BTreeMap::new(), synced: BTreeMap::new(), reserved };
     gathered.take(seeds.into_iter().collect())?;
     // What is aside already is in nobody's way.
     gathered.take(forest.inside(Side::Local, Id::Root, b"\0")?)?;
@@ -70,7 +73,7 @@ pub fn merge_part<F: Forest>(
         let before = gathered.trees();
         let merged = merge(before.clone(), conflicts, label, next_fresh);
         let missing = gathered.missing(&before, &merged)?;
-        if missing.is_empty() {
+        if !gathered.reserve(&merged)? && missing.is_empty() {
             return Ok(Part { before, ids: gathered.ids, merged });
         }
         gathered.take(missing)?;
@@ -83,6 +86,7 @@ struct Gathered<'a, F> {
     ids: BTreeSet<Id>,
     nodes: BTreeMap<(Side, Id), Node>,
     synced: BTreeMap<Id, Base>,
+    reserved: BTreeSet<Place>,
 }
 
 impl<F: Forest> Gathered<'_, F> {
@@ -113,7 +117,20 @@ impl<F: Forest> Gathered<'_, F> {
             debug_assert!(left.is_empty(), "what is kept is a tree: {left:?}");
             tree
         };
-        Trees { remote: tree(Side::Remote), local: tree(Side::Local), synced: self.synced.clone() }
+        let (synced, reserved) = (self.synced.clone(), self.reserved.clone());
+        Trees { remote: tree(Side::Remote), local: tree(Side::Local), synced, reserved }
+    }
+
+    /// Takes note of reserved places that a merge has given to copies. Whether there were any.
+    fn reserve(&mut self, merged: &Merged) -> Result<bool, F::Error> {
+        let known = self.reserved.len();
+        let crowded: BTreeSet<Id> = merged.crowded.iter().map(|place| place.parent).collect();
+        for (_, node) in merged.tree.iter().filter(|(_, node)| crowded.contains(&node.place.parent)) {
+            if self.forest.is_reserved(&node.place)? {
+                self.reserved.insert(node.place.clone());
+            }
+        }
+        Ok(self.reserved.len() > known)
     }
 
     /// What has to be taken in, too, before the merge can be held to be that of the whole trees.
@@ -203,6 +220,10 @@ impl Forest for Trees {
     fn inside(&self, side: Side, parent: Id, prefix: &[u8]) -> Result<Vec<Id>, TreeError> {
         let inside = self.side(side).children(parent).filter(|(name, _)| name.starts_with(prefix));
         Ok(inside.map(|(_, id)| id).collect())
+    }
+
+    fn is_reserved(&self, place: &Place) -> Result<bool, TreeError> {
+        Ok(self.reserved.contains(place))
     }
 }
 

@@ -69,7 +69,7 @@ fn show(tree: &Tree) -> String {
 
 fn trees(synced: &str, local: &str, remote: &str) -> Trees {
     let synced = tree(synced).iter().map(|(id, node)| (id, Base::from(node.clone()))).collect();
-    Trees { remote: tree(remote), local: tree(local), synced }
+    Trees { remote: tree(remote), local: tree(local), synced, ..Trees::default() }
 }
 
 /// The merged tree, once both sides have got there by steps.
@@ -101,6 +101,14 @@ fn two_names_are_swapped() {
     assert_eq!(merged("1 a=x 2 b=y", "1 a=x 2 b=y", "1 b=x 2 a=y"), "a=y b=x");
     // Both swap, and it is swapped once.
     assert_eq!(merged("1 a=x 2 b=y", "1 b=x 2 a=y", "1 b=x 2 a=y"), "a=y b=x");
+}
+
+#[test]
+fn a_copy_is_not_called_like_a_directory_that_is_not_selected() {
+    let mut trees = trees("1 a=x", "1 a=y", "1 a=z");
+    trees.reserved.insert(Place { parent: Id::Root, name: "a (conflicted copy, L)".into() });
+    let part = merge_part(&trees, [Id::Known(NodeId(1))], Conflicts::Copy, Label("L"), 1000).expect("trees");
+    assert_eq!(arrived(&part.merged), "a (conflicted copy, L) 2=y a=z");
 }
 
 #[test]

@@ -83,7 +83,7 @@ fn random_tree(rng: &mut Rng, fresh: bool) -> Tree {
 /// Trees that may have nothing to do with each other.
 fn three_trees(rng: &mut Rng) -> Trees {
     let (remote, local) = (random_tree(rng, false), random_tree(rng, true));
-    Trees { remote, local, synced: map_of(&random_tree(rng, false)) }
+    Trees { remote, local, synced: map_of(&random_tree(rng, false)), ..Trees::default() }
 }
 
 /// Changes a tree as somebody would; what cannot be done is left.
@@ -216,7 +216,8 @@ fn check(trees: &Trees, conflicts: Conflicts) {
 /// What both sides have become is merged to itself, with nothing to do.
 fn settles(merged: &Merged, local: Tree, mut remote: Tree, conflicts: Conflicts) {
     let fresh: Vec<Id> = remote.iter().map(|(id, _)| id).filter(|id| matches!(id, Id::Fresh(_))).collect();
-    let mut again = Trees { remote: Tree::default(), local, synced: merged.trees.synced.clone() };
+    let mut again =
+        Trees { remote: Tree::default(), local, synced: merged.trees.synced.clone(), ..Trees::default() };
     for (at, id) in fresh.into_iter().enumerate() {
         let known = Id::Known(NodeId(5000 + at as u64));
         remote.renumber(id, known).expect("it is new");
@@ -339,7 +340,7 @@ fn what_two_sides_do_to_one_tree_is_merged() {
         for number in 0..there {
             let _not_made = remote.renumber(Id::Fresh(number), Id::Known(NodeId(100 + number)));
         }
-        let trees = Trees { remote, local, synced: map_of(&base) };
+        let trees = Trees { remote, local, synced: map_of(&base), ..Trees::default() };
         let kept = |trees: &Trees| contents(&merge(trees.clone(), Conflicts::Copy, LABEL, 1000).tree);
         assert_eq!(kept(&trees), kept(&swapped(&trees)), "whoever did what, the same is kept");
         check_against_reference(&base, &trees, &mut rng);
@@ -371,7 +372,7 @@ fn check_against_reference(base: &Tree, trees: &Trees, rng: &mut Rng) {
 
 /// What each did is the other's doing.
 fn swapped(trees: &Trees) -> Trees {
-    let Trees { mut remote, mut local, synced } = trees.clone();
+    let Trees { mut remote, mut local, synced, .. } = trees.clone();
     let fresh = |tree: &Tree| -> Vec<u64> {
         tree.iter()
             .filter_map(|(id, _)| if let Id::Fresh(number) = id { Some(number) } else { None })
@@ -385,7 +386,7 @@ fn swapped(trees: &Trees) -> Trees {
     for (number, id) in theirs.into_iter().enumerate() {
         remote.renumber(id, Id::Fresh(number as u64)).expect("it is new");
     }
-    Trees { remote: local, local: remote, synced }
+    Trees { remote: local, local: remote, synced, ..Trees::default() }
 }
 
 /// A server, and what was ever committed to it.

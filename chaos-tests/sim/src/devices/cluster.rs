@@ -1,6 +1,10 @@
 //! A simulated cluster: the production metadata machine behind a gateway in memory, and a network that loses questions and
 //! answers.
 
+mod backups;
+
+pub use backups::Backup;
+
 use super::{Planted, files::Files, people::Story};
 use crate::Rng;
 use async_trait::async_trait;
@@ -47,8 +51,14 @@ const PAGE: usize = 6;
 /// What is on the server.
 pub struct Cluster {
     store: MemStore,
-    index: u64,
+    log: Vec<Command>,
     starts: u64,
+    /// The starts that it remembers.
+    lives: Vec<String>,
+    /// Devices whose calls fail until they ask which life this is.
+    cut_off: BTreeSet<String>,
+    /// Devices whose commits are refused, and as what.
+    pub refused: BTreeMap<String, Code>,
     /// What devices have sent since the gateway was started.
     sent: HashMap<String, HashMap<ChunkId, Bytes>>,
     /// What they have staged, by device and name.
@@ -73,8 +83,11 @@ impl Cluster {
     pub fn new(rng: Rng, story: Story) -> Self {
         let mut cluster = Self {
             store: MemStore::default(),
-            index: 0,
+            log: Vec::new(),
             starts: 1,
+            lives: vec![1.to_string()],
+            cut_off: BTreeSet::new(),
+            refused: BTreeMap::new(),
             sent: HashMap::new(),
             staged: HashMap::new(),
             contents: BTreeSet::new(),
@@ -96,11 +109,12 @@ impl Cluster {
     }
 
     fn run(&mut self, command: Command) -> Outcome {
-        self.index += 1;
-        let id = RequestId::new(5_000_000, self.index);
+        self.log.push(command.clone());
+        let index = self.log.len() as u64;
+        let id = RequestId::new(5_000_000, index);
         let requests = vec![Request { id: Some(id), command }];
-        let entry = LogEntry { stamp_ms: 5_000_000 + self.index, elapsed_ms: 1, requests };
-        let mut applied = apply(&self.store, self.index, Some(entry)).expect("memory reads");
+        let entry = LogEntry { stamp_ms: 5_000_000 + index, elapsed_ms: 1, requests };
+        let mut applied = apply(&self.store, index, Some(entry)).expect("memory reads");
         self.store.write(&applied.batch, Durability::Synced).expect("memory writes");
         applied.outcomes.pop().expect("an outcome")
     }
@@ -108,6 +122,7 @@ impl Cluster {
     /// The gateway is killed, and started again.
     pub fn restart(&mut self) {
         self.starts += 1;
+        self.lives.push(self.starts.to_string());
         self.sent.clear();
         // It was away for days.
         if self.starts.is_multiple_of(3) {
@@ -205,6 +220,12 @@ impl Cluster {
     }
 
     fn commit(&mut self, device: &str, changes: Vec<NameChange>) -> Result<Vec<Told>> {
+        let brings = |change: &NameChange| matches!(change.change, Some(name_change::Change::Put(_)));
+        // A quota stops only what takes room.
+        let is_meant = |code: &&Code| **code != Code::Quota || changes.iter().any(brings);
+        if let Some(code) = self.refused.get(device).filter(is_meant) {
+            return Err(refused(*code, "this device may not do that for now"));
+        }
         let (mut planned, mut contents) = (Vec::new(), Vec::new());
         for change in changes {
             let guard =
@@ -404,7 +425,7 @@ impl Door {
         self.files.step();
         let mut cluster = self.cluster();
         let loss = cluster.loss;
-        if loss > 0 && cluster.rng.chance(loss) {
+        if cluster.cut_off.contains(&self.device) || loss > 0 && cluster.rng.chance(loss) {
             cluster.lost_answers += 1;
             return Err(LinkError::Io(io::ErrorKind::ConnectionReset.into()).into());
         }
@@ -419,11 +440,8 @@ impl Server for Door {
     }
 
     async fn life(&self) -> Result<Life> {
-        self.call(|cluster| {
-            let lives = (1..=cluster.starts).map(|start| start.to_string()).collect();
-            Ok(Life::new("epoch".to_owned(), lives, 0))
-        })
-        .await
+        self.cluster().cut_off.remove(&self.device);
+        self.call(|cluster| Ok(Life::new("epoch".to_owned(), cluster.lives.clone(), 0))).await
     }
 
     async fn names(&self, _space: &str, after: Vec<u8>) -> Result<Names> {

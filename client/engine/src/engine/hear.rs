@@ -1,6 +1,6 @@
 //! What the server's journal and its list of names say.
 
-use super::{Dirty, Engine, strategy};
+use super::{Dirty, Engine, left::bring_back, strategy};
 use crate::{
     error::{Error, Result},
     state::Remote,
@@ -99,7 +99,9 @@ impl Engine {
 
     pub(super) fn begin_anew(&mut self) -> Result<()> {
         self.dirty = Dirty::All;
-        self.store.forget()
+        self.store.forget()?;
+        // Nobody knows any more where it was to go.
+        bring_back(&self.means.disk, &self.store)
     }
 
     async fn read_all_names(&mut self) -> Result<()> {

@@ -169,8 +169,15 @@ impl Engine {
         // What has the place was to leave it, and did not, or went elsewhere by itself: that is found out first.
         let taken = place.and_then(|place| local.at(place));
         let is_nowhere = |place: &Place| goal.is_none() && self.state.problems.contains_key(&place.parent);
-        let done = if taken.is_some_and(|other| other != id) {
-            Err(Error::Changed(shown(&about)))
+        let stays = |other: &Id| self.state.problems.contains_key(other);
+        let done = if let Some(other) = taken.filter(|other| *other != id) {
+            if stays(&other) {
+                plain(format!("{}: {OCCUPIED}", shown(&about)))
+            } else {
+                Err(Error::Changed(shown(&about)))
+            }
+        } else if place.is_some_and(|place| self.is_left_behind(place)) {
+            plain(format!("{}: {OCCUPIED}", shown(&about)))
         } else if place.is_some_and(is_nowhere) {
             plain("its directory cannot be made here")
         } else {
@@ -205,6 +212,12 @@ impl Engine {
             Some(((_, Content(content)), cuts)) => self.store.put_cuts(content, &cuts),
             None => Ok(()),
         }
+    }
+
+    /// Whether a directory has a place that is not selected, and stays for what the server does not have of it.
+    fn is_left_behind(&self, place: &Place) -> bool {
+        let holder = self.store.local_at(place).ok().flatten();
+        holder.is_some_and(|(id, _)| self.store.is_hidden(id).unwrap_or(false))
     }
 
     /// Whether something is there that is not synced.
@@ -306,9 +319,12 @@ impl Engine {
                 }
                 let known = known(&here);
                 let moved = self.means.disk.relocate(&here, &goal).map_err(failed)?;
-                Ok(Some(
-                    moved.map_or(Info::gone(info), |moved| as_known(known, &moved, self.means.disk.now_ns())),
-                ))
+                let is_directory = self.state.trees.local.is_directory(id);
+                Ok(Some(match moved {
+                    Some(moved) if is_directory && moved.class == Class::Directory => Info::of(&moved),
+                    Some(moved) => as_known(known, &moved, self.means.disk.now_ns()),
+                    None => Info::gone(info),
+                }))
             }
             (Step::Edit { .. }, Some(here), _) => {
                 let temporary = ready.as_ref().ok_or_else(not_fetched)?;
@@ -359,11 +375,10 @@ fn as_written(written: &Stat, placed: &Stat, now_ns: i64) -> Info {
     if written.is_but_moved(placed) { Info::of_placed(placed, now_ns) } else { Info::unknown(placed) }
 }
 
-/// What something is that was moved or marked, where it was what is known just before. Somebody may have written to it since,
+/// What a file is that was moved or marked, where it was what is known just before. Somebody may have written to it since,
 /// or put another in its place: what is there then is not what is known.
 fn as_known(info: Option<Info>, now: &Stat, now_ns: i64) -> Info {
     match info {
-        _ if now.class == Class::Directory => Info::of(now),
         Some(info) if info.is_but_moved(now) => Info::of_placed(now, now_ns),
         Some(_) | None => Info::unknown(now),
     }
@@ -393,6 +408,7 @@ mod tests {
             Stat { size: 9, ..moved },
             Stat { mtime_ns: 9, ..moved },
             Stat { device: 9, ..moved },
+            Stat { class: Class::Directory, inode: 9, ..moved },
         ];
         for other in others {
             for info in

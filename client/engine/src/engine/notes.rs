@@ -4,9 +4,10 @@ use super::{Engine, times::Timing};
 use crate::{
     error::Result,
     state::{Local, State},
+    store::Agreed,
     system::Class,
 };
-use holdfast_client_sync::{Base, Id};
+use holdfast_client_sync::Id;
 use holdfast_core::ids::NodeId;
 use std::collections::BTreeSet;
 
@@ -63,8 +64,9 @@ impl Engine {
         for id in ids {
             let (here, there) = (trees.local.get(id), trees.remote.get(id));
             // As if the server had changed it: then it becomes here what it is there.
-            let given_up = denied.contains(&id).then(|| here.cloned().map(Base::from));
-            self.store.set_base(id, given_up.as_ref().map_or(trees.synced.get(&id), Option::as_ref))?;
+            let give_up = |base, what: &Agreed| here.map(|here| what.with(base, here));
+            let base = denied.get(&id).into_iter().flatten().fold(trees.synced.get(&id).cloned(), give_up);
+            self.store.set_base(id, base.as_ref())?;
             let seen = self.store.seen(id)?;
             let why = problems.get(&id).map(String::as_str).or(seen.as_ref().err().copied());
             // What was to be seen of the server may be another by what was just heard.

@@ -6,7 +6,8 @@ use crate::{
     error::{Error, Result, at},
     server::reference,
     staging,
-    state::{Chunks, Remote, RemoteFile, disk_names},
+    state::{Chunks, Remote, RemoteFile, disk_names, shown},
+    store::Agreed,
     system::{Names, blocking},
 };
 use holdfast_client_sync::{Base, Content, Id, Kind, Node, Place, Side, Step, Tree, is_copy_of, stem_of};
@@ -297,7 +298,7 @@ impl Engine {
     pub(super) fn cut(&self, id: Id, kind: &Kind) -> Result<Chunks> {
         let names = disk_names(&self.state.trees.local, id);
         let same = self.state.trees.local.get(id).is_some_and(|node| node.kind == *kind);
-        let changed = || Error::Changed(crate::state::shown(&names));
+        let changed = || Error::Changed(shown(&names));
         if !same {
             return Err(changed());
         }
@@ -311,19 +312,17 @@ impl Engine {
             // It was looked at by an earlier process.
             None => match kind {
                 Kind::Link { .. } => {
-                    let target =
-                        self.means.disk.read_link(&names).map_err(at(crate::state::shown(&names)))?;
+                    let target = self.means.disk.read_link(&names).map_err(at(shown(&names)))?;
                     vec![(ChunkId::of(&target), target.len() as u32)].into()
                 }
                 Kind::File { .. } | Kind::Directory => {
-                    let (file, stat) =
-                        self.means.disk.read(&names).map_err(at(crate::state::shown(&names)))?;
+                    let (file, stat) = self.means.disk.read(&names).map_err(at(shown(&names)))?;
                     // That takes long: it is read again beside all others.
                     if stat.size >= self.pace.slow_bytes {
                         return Err(changed());
                     }
                     let cut = blocking(|| chunks::cut(&*file, stat.size));
-                    cut.map_err(at(crate::state::shown(&names)))?.chunks.into()
+                    cut.map_err(at(shown(&names)))?.chunks.into()
                 }
             },
         };
@@ -400,15 +399,16 @@ impl Engine {
                 let (id, names) = (id_of(step), disk_names(&self.state.trees.local, id_of(step)));
                 let becomes_again = match error.code() {
                     Some(Code::Denied) => self.gives_way(step, &names),
-                    Some(Code::Overtaken) => matches!(step, Step::Remove { .. }) && self.has_unkept(id)?,
-                    _ => false,
+                    Some(Code::Overtaken) => Ok(matches!(step, Step::Remove { .. }) && self.has_unkept(id)?),
+                    _ => Ok(false),
                 };
                 match becomes_again {
-                    true => drop(self.state.denied.insert(id)),
-                    false => {
+                    Ok(true) => self.state.denied.entry(id).or_default().push(Agreed::by(step)),
+                    Ok(false) => {
                         self.give_up(Goes::There, step, &error);
                         self.note(id, &names, &error);
                     }
+                    Err(changed) => self.note(id, &names, &changed),
                 }
             }
             return Ok(true);
@@ -434,20 +434,27 @@ impl Engine {
 
     /// Whether what the server does not let this device change can be again what it is there. What was written here stays, as a
     /// copy beside it.
-    fn gives_way(&mut self, step: &Step, names: &[Vec<u8>]) -> bool {
+    fn gives_way(&mut self, step: &Step, names: &[Vec<u8>]) -> Result<bool> {
         match step {
             // The server has nothing that it could be.
-            Step::Create { .. } => false,
-            Step::Edit { .. } if self.has_many_copies(step) => false,
-            Step::Edit { .. } => match self.set_aside(names, Keep::Both) {
-                Ok(()) => true,
-                Err(error) => {
-                    tracing::warn!(%error, "what may not be changed cannot be copied, and stays as it is");
-                    false
-                }
-            },
-            Step::Move { .. } | Step::Mark { .. } | Step::Remove { .. } => true,
+            Step::Create { .. } => Ok(false),
+            Step::Edit { .. } if self.has_many_copies(step) => Ok(false),
+            Step::Edit { id, .. } => self.copy_beside(*id, names),
+            Step::Move { .. } | Step::Mark { .. } | Step::Remove { .. } => Ok(true),
         }
+    }
+
+    /// Whether a conflicted copy could be made of a file. [`Error::Changed`] where another may have had its name meanwhile.
+    fn copy_beside(&mut self, id: Id, names: &[Vec<u8>]) -> Result<bool> {
+        let (disk, inode) = (self.means.disk.clone(), self.state.infos.get(&id).map(|info| info.inode));
+        let look = || disk.stat(names).ok().flatten().filter(|stat| Some(stat.inode) == inode);
+        let changed = || Error::Changed(shown(names));
+        let before = look().ok_or_else(changed)?;
+        if let Err(error) = self.set_aside(names, Keep::Both) {
+            tracing::warn!(%error, "what may not be changed cannot be copied, and stays as it is");
+            return Ok(false);
+        }
+        if look() == Some(before) { Ok(true) } else { Err(changed()) }
     }
 
     /// Whether there are copies enough of a file: a program may write to it again and again.

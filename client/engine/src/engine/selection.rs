@@ -133,11 +133,14 @@ impl Engine {
         // What is deeper goes first.
         directories.sort_by_key(|(names, _)| std::cmp::Reverse(names.len()));
         for (names, id) in directories {
-            let goes = self.store.unselected_above(id)?.0 && self.store.local_inside(id)?.is_empty();
+            let is_empty = self.store.local_inside(id)?.is_empty();
+            let goes = is_empty && self.store.unselected_above(id)?.0;
             let removed = if goes { self.means.disk.remove_directory(&names) } else { Ok(()) };
             match removed {
                 Ok(()) if goes => self.withdrawn(id)?,
                 Err(error) if error.kind() == io::ErrorKind::NotFound => self.withdrawn(id)?,
+                // The server does not have it there, and nothing in it would bring it up again.
+                Ok(()) if is_empty => self.store.leave(id, self.store.life()?.pass, false, Some(UNSYNCED))?,
                 // It goes when what is in it has gone.
                 Ok(()) | Err(_) => self.store.close(id)?,
             }

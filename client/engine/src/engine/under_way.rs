@@ -23,13 +23,6 @@ impl Engine {
             if brought && !ready.contains_key(&id) || step.carry_out(&mut tree).is_err() {
                 continue;
             }
-            let agreed = match step {
-                Step::Create { .. } => Agreed::ALL,
-                Step::Move { .. } => Agreed { place: true, ..Agreed::default() },
-                Step::Edit { .. } => Agreed { kind: true, ..Agreed::default() },
-                Step::Mark { .. } => Agreed { executable: true, ..Agreed::default() },
-                Step::Remove { .. } => Agreed::default(),
-            };
             let node = tree.get(id).cloned();
             // What goes aside comes from there by itself.
             if node.as_ref().is_some_and(|node| node.place.is_aside()) {
@@ -37,7 +30,7 @@ impl Engine {
             }
             let file = ready.get(&id).filter(|_| brought).map(|file| Info::of(&file.stat));
             let Info { inode, .. } = file.or_else(|| self.state.infos.get(&id).copied()).unwrap_or_default();
-            doing.push(Doing { id, node, agreed, inode });
+            doing.push(Doing { id, node, agreed: Agreed::by(step), inode });
         }
         self.store.begin(&doing)
     }

@@ -3,7 +3,7 @@
 
 use super::{Store, id_of, kind_number, kind_of, number};
 use crate::error::{Error, Result};
-use holdfast_client_sync::{Base, Id, Node, Place};
+use holdfast_client_sync::{Base, Id, Node, Place, Step};
 use rusqlite::{Row, params};
 
 /// A step on the disk.
@@ -27,7 +27,16 @@ pub struct Agreed {
 }
 
 impl Agreed {
-    pub const ALL: Self = Self { place: true, kind: true, executable: true };
+    /// Those that a step sets.
+    pub fn by(step: &Step) -> Self {
+        match step {
+            Step::Create { .. } => Self { place: true, kind: true, executable: true },
+            Step::Move { .. } => Self { place: true, ..Self::default() },
+            Step::Edit { .. } => Self { kind: true, ..Self::default() },
+            Step::Mark { .. } => Self { executable: true, ..Self::default() },
+            Step::Remove { .. } => Self::default(),
+        }
+    }
 
     /// What both sides have alike of a node, where they had `before`.
     pub fn with(self, before: Option<Base>, node: &Node) -> Base {
