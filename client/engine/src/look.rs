@@ -280,8 +280,7 @@ impl Forest for Looked<'_> {
     }
 
     fn is_reserved(&self, place: &Place) -> Result<bool> {
-        let here = self.store.local_at(place)?.map(|(id, _)| self.store.is_hidden(id)).transpose()?;
-        Ok(here == Some(true) || self.store.hidden_at(place)?.is_some())
+        Ok(self.store.is_left_behind(place)? || self.store.hidden_at(place)?.is_some())
     }
 }
 

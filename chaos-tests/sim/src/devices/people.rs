@@ -42,7 +42,7 @@ pub fn is_whole(bytes: &[u8]) -> bool {
 }
 
 /// All that a person sees.
-fn seen(state: &State) -> Vec<(Names, Body)> {
+pub fn seen(state: &State) -> Vec<(Names, Body)> {
     let mut all = state.below(&[]);
     all.retain(|(names, _)| names[0] != INTERNAL);
     all

@@ -1,8 +1,8 @@
 //! What happens seldom, among people at work and all the usual faults: directories are unselected, the server refuses a device or
 //! is put back from a backup, a device's directory is emptied.
 
-use super::{DEVICES, Device, Report, Turn, World, cluster::Backup, files::Body};
-use holdfast_client_engine::{Dirty, disk::INTERNAL, error::Error, state::shown, system::Names};
+use super::{DEVICES, Device, Report, Turn, World, cluster::Backup, files::Body, people::seen};
+use holdfast_client_engine::{Dirty, error::Error, state::shown, system::Names};
 use holdfast_proto::sync::failure::Code;
 use std::collections::BTreeSet;
 
@@ -47,9 +47,7 @@ impl World {
 
     /// All that people see on a device.
     fn visible(&self, at: usize) -> Vec<(Names, Body)> {
-        let mut all = self.devices[at].files.state().below(&[]);
-        all.retain(|(names, _)| names[0] != INTERNAL);
-        all
+        seen(&self.devices[at].files.state())
     }
 
     /// Has one more directory be not selected, or all be selected again.

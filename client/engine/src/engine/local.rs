@@ -176,7 +176,7 @@ impl Engine {
             } else {
                 Err(Error::Changed(shown(&about)))
             }
-        } else if place.is_some_and(|place| self.is_left_behind(place)) {
+        } else if place.is_some_and(|place| self.store.is_left_behind(place).unwrap_or(false)) {
             plain(format!("{}: {OCCUPIED}", shown(&about)))
         } else if place.is_some_and(is_nowhere) {
             plain("its directory cannot be made here")
@@ -212,12 +212,6 @@ impl Engine {
             Some(((_, Content(content)), cuts)) => self.store.put_cuts(content, &cuts),
             None => Ok(()),
         }
-    }
-
-    /// Whether a directory has a place that is not selected, and stays for what the server does not have of it.
-    fn is_left_behind(&self, place: &Place) -> bool {
-        let holder = self.store.local_at(place).ok().flatten();
-        holder.is_some_and(|(id, _)| self.store.is_hidden(id).unwrap_or(false))
     }
 
     /// Whether something is there that is not synced.

@@ -69,6 +69,14 @@ impl Store {
         Ok(None)
     }
 
+    /// Whether a local node has a place that is not selected, and stays for what the server does not have of it.
+    pub fn is_left_behind(&self, place: &Place) -> Result<bool> {
+        if self.unselected.get() == 0 {
+            return Ok(false);
+        }
+        self.local_at(place)?.map_or(Ok(false), |(id, _)| self.is_hidden(id))
+    }
+
     /// The server's directory of a path.
     fn remote_directory(&self, names: &[Vec<u8>]) -> Result<Option<Id>> {
         let mut at = Id::Root;
