@@ -17,7 +17,7 @@ pub use upkeep::{Done, Upkeep};
 
 use crate::engine::{Engine, EngineError};
 use futures::future::join_all;
-use holdfast_core::ids::PackId;
+use holdfast_core::ids::{DeviceId, PackId};
 use holdfast_meta_raft_machine::ask::SettingsNow;
 use holdfast_meta_raft_server::MetaError;
 use std::{
@@ -57,12 +57,15 @@ pub struct Maintenance {
     later: Arc<Mutex<BTreeMap<PackId, Instant>>>,
     /// Since when devices are away that may come back.
     away_since: Arc<Mutex<Option<Instant>>>,
+    /// Why devices cannot be opened, as it was said last.
+    unopened: Arc<Mutex<BTreeMap<DeviceId, String>>>,
 }
 
 impl Maintenance {
     pub fn new(engine: Engine, config: MaintenanceConfig) -> Self {
         let upkeep = Upkeep::new(engine.foreground().clone());
-        Self { engine, config: Arc::new(config), upkeep, later: Arc::default(), away_since: Arc::default() }
+        let (later, away_since, unopened) = Default::default();
+        Self { engine, config: Arc::new(config), upkeep, later, away_since, unopened }
     }
 
     /// Runs all duties until the future is dropped.

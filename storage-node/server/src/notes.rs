@@ -12,6 +12,7 @@ pub type Version = (u64, u64);
 
 pub const ROOT: &str = "root";
 pub const SCRUB: &str = "scrub";
+pub const ALL: [&str; 2] = [ROOT, SCRUB];
 
 /// Where a device's scrub is.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -61,6 +62,22 @@ pub fn read(dir: &Path, name: &str) -> Option<(Version, Bytes)> {
     let (term, counter) = version.split_at(8);
     let number = |bytes: &[u8]| bytes.iter().fold(0, |sum, &byte| sum << 8 | u64::from(byte));
     Some(((number(term), number(counter)), bytes.slice(HEAD..)))
+}
+
+/// Whether a file is a note, or one that was being written.
+pub fn is_note(dir: &Path, name: &str) -> bool {
+    match name.strip_suffix(".new") {
+        Some(name) => ALL.contains(&name),
+        None => ALL.contains(&name) && read(dir, name).is_some(),
+    }
+}
+
+/// Removes those that there are; durable once the directory is synced.
+pub fn remove_all(dir: &Path) -> io::Result<()> {
+    ALL.into_iter().try_for_each(|name| match std::fs::remove_file(dir.join(name)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed,
+    })
 }
 
 #[cfg(test)]

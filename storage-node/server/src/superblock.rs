@@ -1,5 +1,6 @@
 //! What a device's directory says it is, twice: one damaged or deleted file does not cost a device.
 
+use crate::notes;
 use holdfast_core::ids::{DeviceId, Incarnation};
 use holdfast_kv::durable;
 use serde::{Deserialize, Serialize};
@@ -107,20 +108,10 @@ impl Superblock {
                 return Err(SuperblockError::Foreign { path, theirs: found.cluster, slot: found.slot.0 });
             }
             None => {
-                let mut strangers = std::fs::read_dir(dir).map_err(io)?.flatten();
-                // What an interrupted formatting leaves is nothing.
-                let nothing = |entry: &std::fs::DirEntry| {
-                    let name = entry.file_name();
-                    let empty =
-                        std::fs::read_dir(entry.path()).is_ok_and(|mut entries| entries.next().is_none());
-                    name == "lost+found"
-                        || name == "lock"
-                        || name == "device.toml.new"
-                        || (name == "segments" && empty)
-                };
-                if strangers.any(|entry| !nothing(&entry)) {
+                if std::fs::read_dir(dir).map_err(io)?.flatten().any(|entry| !is_nothing(dir, &entry)) {
                     return Err(SuperblockError::NotEmpty(dir.to_owned()));
                 }
+                notes::remove_all(dir).map_err(io)?;
                 Self { cluster: cluster.to_owned(), slot, incarnation: fresh }
             }
         };
@@ -139,6 +130,17 @@ impl Superblock {
             durable::replace(&dir.join(file), text.as_bytes(), 0o600).map_err(io)?;
         }
         Ok(superblock)
+    }
+}
+
+/// Whether something in a directory without a superblock is nobody's: what an interrupted formatting leaves, and notes that the
+/// device before wrote after it had been emptied, and before that was seen.
+fn is_nothing(dir: &Path, entry: &std::fs::DirEntry) -> bool {
+    let name = entry.file_name();
+    match name.to_str().unwrap_or_default() {
+        "lost+found" | "lock" | "device.toml.new" => true,
+        "segments" => std::fs::read_dir(entry.path()).is_ok_and(|mut entries| entries.next().is_none()),
+        name => notes::is_note(dir, name),
     }
 }
 
@@ -177,6 +179,22 @@ mod tests {
             std::fs::remove_file(dir.path().join(file)).expect("a removal");
         }
         std::fs::write(dir.path().join("precious"), b"x").expect("a write");
+        assert!(matches!(open(dir.path(), "c", 1, 2), Err(SuperblockError::NotEmpty(_))));
+    }
+
+    #[test]
+    fn notes_that_came_after_a_device_was_emptied_do_not_keep_it_out() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        for name in notes::ALL {
+            notes::write(dir.path(), name, (1, 1), b"of the disk before").expect("a write");
+        }
+        std::fs::write(dir.path().join("root.new"), b"half of o").expect("a write");
+        assert_eq!(open(dir.path(), "c", 1, 2).expect("formatted").incarnation, Incarnation([2; 16]));
+        assert_eq!(notes::read(dir.path(), notes::SCRUB), None);
+        // Whatever else is called so is somebody's.
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        std::fs::write(dir.path().join(notes::ROOT), b"of an oak, and more than a note's head")
+            .expect("a write");
         assert!(matches!(open(dir.path(), "c", 1, 2), Err(SuperblockError::NotEmpty(_))));
     }
 }

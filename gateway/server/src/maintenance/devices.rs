@@ -5,7 +5,7 @@ use crate::engine::EngineError;
 use holdfast_core::ids::DeviceId;
 use holdfast_meta_raft_machine::command::{Command, Request};
 use holdfast_storage_node_server::{Device, DeviceError};
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError};
 
 /// Opens the device of a slot.
 pub type OpenDevice = Arc<dyn Fn(DeviceId) -> Result<Device, DeviceError> + Send + Sync>;
@@ -39,6 +39,7 @@ impl Maintenance {
             tokio::task::spawn_blocking(move || open(slot)).await.map_err(|_| EngineError::ShuttingDown)?;
         match opened {
             Ok(device) => {
+                self.unopened.lock().unwrap_or_else(PoisonError::into_inner).remove(&slot);
                 if !self.admit(&device).await? {
                     return Ok(false);
                 }
@@ -48,7 +49,11 @@ impl Maintenance {
                 Ok(true)
             }
             Err(error) => {
-                tracing::debug!(device = %slot, %error, "the device cannot be opened yet");
+                // It is tried every second, and said once.
+                let mut unopened = self.unopened.lock().unwrap_or_else(PoisonError::into_inner);
+                if unopened.insert(slot, error.to_string()) != Some(error.to_string()) {
+                    tracing::warn!(device = %slot, %error, "the device cannot be opened yet");
+                }
                 Ok(false)
             }
         }
