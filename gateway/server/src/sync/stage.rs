@@ -42,8 +42,8 @@ const READ_AT_ONCE: usize = 8;
 #[derive(Default)]
 pub(super) struct Staged {
     waiting: Mutex<HashMap<SegmentId, Waiting>>,
-    /// By owner: bytes of the largest file that they are to replace, where that is not kept as a version.
-    replaced: Mutex<HashMap<String, u64>>,
+    /// By owner: bytes of the largest file that they are to replace, where that is not kept as a version, and when that was said.
+    replaced: Mutex<HashMap<String, (u64, Instant)>>,
 }
 
 struct Waiting {
@@ -60,13 +60,20 @@ impl Staged {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn replacing(&self) -> MutexGuard<'_, HashMap<String, u64>> {
+    fn replacing(&self) -> MutexGuard<'_, HashMap<String, (u64, Instant)>> {
         self.replaced.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Bytes of an owner's that the commit will free, as the device says. The commit is held to the quota whatever it says.
     pub fn replaced(&self, owner: &str) -> u64 {
-        self.replacing().get(owner).copied().unwrap_or_default()
+        self.replacing().get(owner).filter(|(_, said)| said.elapsed() < KEPT).map_or(0, |(bytes, _)| *bytes)
+    }
+
+    /// Takes note of a file that is to be replaced. A device that goes on with it says so every day.
+    fn replaces(&self, owner: &str, bytes: u64) {
+        if bytes >= self.replaced(owner) {
+            self.replacing().insert(owner.to_owned(), (bytes, Instant::now()));
+        }
     }
 
     /// Takes note of which `segments` the metadata says it has `kept`. The others are gone, or were committed elsewhere.
@@ -203,11 +210,7 @@ impl Session {
         let ids: Vec<SegmentId> = segments.iter().map(|segment| segment.id).collect();
         let kept = engine.run(keep(&segments)).await?;
         sent.staged.add(&segments, &kept, owner);
-        sent.staged
-            .replacing()
-            .entry(owner.clone())
-            .and_modify(|most| *most = freed.max(*most))
-            .or_insert(freed);
+        sent.staged.replaces(owner, freed);
         // Only now it is known how much that is.
         if let Err(refused) = self.check_room(&at, &sent, 0).await {
             sent.staged.release(&engine.shared, ids).await?;
