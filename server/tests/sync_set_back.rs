@@ -169,9 +169,19 @@ fn stored(world: &World) -> f64 {
 
 #[test]
 fn what_was_sent_before_a_server_was_started_again_is_not_sent_again() {
+    check_upload_goes_on(false);
+}
+
+#[test]
+fn what_was_sent_before_server_and_daemon_were_killed_is_not_sent_again() {
+    check_upload_goes_on(true);
+}
+
+/// The server is killed in the middle of an upload, and the daemon with it or not.
+fn check_upload_goes_on(with_daemon: bool) {
     const MIB: usize = 1 << 20;
     let mut world = World::new();
-    let [a, b] = world.devices(["laptop", "desk"]);
+    let [mut a, b] = world.devices(["laptop", "desk"]);
     a.write("small", "x");
     agree(&[&a, &b]);
     let data = noise(5, 260 * MIB);
@@ -179,6 +189,10 @@ fn what_was_sent_before_a_server_was_started_again_is_not_sent_again() {
     // Each byte is stored one and a half times. Of four packs at most the device has no receipts yet.
     eventually("most of it is there", || stored(&world) > (210 * MIB) as f64 * 1.5);
     world.server.take().expect("it runs").kill();
+    if with_daemon {
+        a.kill();
+        a.start();
+    }
     world.start();
     agree(&[&a, &b]);
     let again = stored(&world) / 1.5;

@@ -4,7 +4,7 @@ mod bulk;
 mod downward;
 mod upward;
 
-use crate::{home::Account, limits::Limits, receipts::Receipts};
+use crate::{database::Database, home::Account, limits::Limits, receipts::Receipts};
 use async_trait::async_trait;
 use bytes::Bytes;
 use downward::Downward;
@@ -141,6 +141,11 @@ impl Api {
             receipts: Arc::default(),
             tcp_failed: Arc::default(),
         }
+    }
+
+    /// The same with receipts that outlast the process.
+    pub fn lasting(account: Account, database: Database) -> Self {
+        Self { receipts: Arc::new(Receipts::lasting(database)), ..Self::new(account) }
     }
 
     /// How fast bytes of files go.

@@ -149,7 +149,7 @@ pub async fn run(home: &Home) -> Result<()> {
         return plain("another daemon runs already");
     }
     let account = home.account()?;
-    let (api, database) = (Api::new(account.clone()), Database::open(home)?);
+    let (api, database) = (Api::lasting(account.clone(), Database::open(home)?), Database::open(home)?);
     let mut daemon = Daemon { home: home.clone(), account, api, database, workers: HashMap::new() };
     // What is left of a daemon that was killed.
     let _none = std::fs::remove_file(home.socket());
@@ -209,7 +209,7 @@ impl Daemon {
         let (account, roots) = (self.home.account()?, self.database.roots()?);
         let is_same = account == self.account;
         if !is_same {
-            (self.api, self.account) = (Api::new(account.clone()), account);
+            (self.api, self.account) = (Api::lasting(account.clone(), Database::open(&self.home)?), account);
         }
         self.api.limits().set(&self.database.limits()?);
         let goes = |directory: &PathBuf, worker: &mut Worker| {

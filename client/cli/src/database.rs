@@ -1,4 +1,4 @@
-//! Which directories are synced.
+//! Which directories are synced, how fast, and what the server has given for uploads that are not committed yet.
 
 use crate::{
     home::Home,
@@ -8,8 +8,10 @@ use holdfast_client_engine::{
     error::{Result, plain},
     strategy,
 };
+use holdfast_core::ids::ChunkId;
 use rusqlite::{Connection, OptionalExtension, params};
 use std::{
+    collections::HashMap,
     os::unix::ffi::{OsStrExt, OsStringExt},
     path::{Path, PathBuf},
     time::Duration,
@@ -21,7 +23,13 @@ const SCHEMA: &str = "
         conflicts TEXT NOT NULL, paused INTEGER NOT NULL DEFAULT 0
     ) STRICT;
     CREATE TABLE IF NOT EXISTS limits (way TEXT PRIMARY KEY, bytes_per_second INTEGER NOT NULL) STRICT;
+    CREATE TABLE IF NOT EXISTS receipts (
+        chunk BLOB PRIMARY KEY, receipt BLOB NOT NULL, given INTEGER NOT NULL DEFAULT (unixepoch())
+    ) STRICT, WITHOUT ROWID;
 ";
+
+/// Seconds after which a receipt is of no use: no gateway keeps what it stands for so long.
+const RECEIPTS_KEPT: i64 = 8 * 24 * 3600;
 
 /// A directory that is synced with a space.
 #[derive(Debug, Clone)]
@@ -152,5 +160,37 @@ impl Database {
     pub fn pause(&self, paused: bool) -> Result<()> {
         self.connection.execute("UPDATE roots SET paused = ?", params![paused])?;
         Ok(())
+    }
+
+    /// The receipts that were written down, but for those that are too old. From now on this connection does not wait for the
+    /// disk: a receipt that is lost costs a chunk.
+    ///
+    /// # Errors
+    /// Where they cannot be read.
+    pub fn receipts(&self) -> Result<HashMap<ChunkId, Box<[u8]>>> {
+        self.connection.pragma_update(None, "synchronous", "NORMAL")?;
+        self.connection
+            .execute("DELETE FROM receipts WHERE abs(unixepoch() - given) > ?", [RECEIPTS_KEPT])?;
+        let mut statement = self.connection.prepare("SELECT chunk, receipt FROM receipts")?;
+        let rows =
+            statement.query_map([], |row| Ok((ChunkId(row.get(0)?), row.get::<_, Vec<u8>>(1)?.into())))?;
+        Ok(rows.collect::<rusqlite::Result<_>>()?)
+    }
+
+    /// Writes down the receipts of chunks, or that they have none any more.
+    ///
+    /// # Errors
+    /// Where they cannot be written.
+    pub fn keep_receipts(&mut self, changes: &[(ChunkId, Option<&[u8]>)]) -> Result<()> {
+        let all = self.connection.transaction()?;
+        for (chunk, receipt) in changes {
+            match receipt {
+                Some(receipt) => all
+                    .prepare_cached("INSERT OR REPLACE INTO receipts (chunk, receipt) VALUES (?, ?)")?
+                    .execute(params![chunk.0, receipt])?,
+                None => all.prepare_cached("DELETE FROM receipts WHERE chunk = ?")?.execute([chunk.0])?,
+            };
+        }
+        Ok(all.commit()?)
     }
 }

@@ -1,6 +1,7 @@
 //! What a server has given for chunks of large files. Whichever gateway is shown them, as after a restart, takes these chunks for
-//! sent.
+//! sent. A daemon writes them down, for whoever pulls the plug on both.
 
+use crate::database::Database;
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{Done, NameChange, name_change};
 use std::{
@@ -12,11 +13,30 @@ use std::{
 const KEPT_MAX: usize = 1 << 20;
 
 #[derive(Default)]
-pub struct Receipts(Mutex<HashMap<ChunkId, Box<[u8]>>>);
+pub struct Receipts {
+    kept: Mutex<HashMap<ChunkId, Box<[u8]>>>,
+    /// Where they outlast the process.
+    database: Option<Mutex<Database>>,
+}
 
 impl Receipts {
+    /// Those that are written down in a database, as all further ones will be.
+    pub fn lasting(database: Database) -> Self {
+        let kept = database.receipts().inspect_err(|error| tracing::warn!(%error, "receipts cannot be read"));
+        Self { kept: Mutex::new(kept.unwrap_or_default()), database: Some(Mutex::new(database)) }
+    }
+
+    /// Writes down what the receipts of chunks are now. Where that fails, they are sent again after a restart.
+    fn write_down(&self, changes: &[(ChunkId, Option<&[u8]>)]) {
+        if let Some(database) = self.database.as_ref().filter(|_| !changes.is_empty())
+            && let Err(error) = database.lock().unwrap_or_else(PoisonError::into_inner).keep_receipts(changes)
+        {
+            tracing::debug!(%error, "receipts are not written down");
+        }
+    }
+
     fn kept(&self) -> MutexGuard<'_, HashMap<ChunkId, Box<[u8]>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Keeps those for the first chunks that were `sent`, which it takes from there.
@@ -25,11 +45,10 @@ impl Receipts {
         // Gateways of the version before do not say it.
         let bytes = if done.receipt_bytes == 0 { 16 } else { done.receipt_bytes as usize };
         let receipts = done.receipts.chunks_exact(bytes);
-        for (id, receipt) in sent.drain(..receipts.len().min(sent.len())).zip(receipts) {
-            if kept.len() < KEPT_MAX {
-                kept.insert(id, receipt.into());
-            }
-        }
+        let room = KEPT_MAX.saturating_sub(kept.len());
+        let given: Vec<_> = sent.drain(..receipts.len().min(sent.len())).zip(receipts).take(room).collect();
+        kept.extend(given.iter().map(|(id, receipt)| (*id, (*receipt).into())));
+        self.write_down(&given.into_iter().map(|(id, receipt)| (id, Some(receipt))).collect::<Vec<_>>());
     }
 
     /// One for each chunk, empty where there is none; nothing where there is none at all.
@@ -57,9 +76,8 @@ impl Receipts {
     /// Drops those that nobody needs any more.
     pub fn forget(&self, committed: &[ChunkId]) {
         let mut kept = self.kept();
-        for id in committed {
-            kept.remove(id);
-        }
+        let gone: Vec<_> = committed.iter().filter_map(|id| kept.remove(id).map(|_| (*id, None))).collect();
+        self.write_down(&gone);
         if kept.is_empty() {
             kept.shrink_to_fit();
         }
