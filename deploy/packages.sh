@@ -9,8 +9,8 @@ want() { # package, command that shows it is there
 }
 # More programs to test with: where they cannot be had, their tests say that they were skipped.
 wished=()
-wish() { # package, which is the command too
-    command -v "$1" >/dev/null || wished+=("$1")
+wish() { # package, and its command where that is called otherwise
+    PATH="$PATH:/usr/sbin" command -v "${2:-$1}" >/dev/null || wished+=("$1")
 }
 case "${1:?build or test}" in
 build)
@@ -27,6 +27,8 @@ test)
     want nftables "command -v nft || test -x /usr/sbin/nft"
     want e2fsprogs "command -v mkfs.ext4 || test -x /usr/sbin/mkfs.ext4"
     wish bindfs
+    wish exfat-fuse mount.exfat-fuse
+    wish exfatprogs mkfs.exfat
     wish rclone
     wish s3cmd
     wish restic

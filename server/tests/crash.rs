@@ -2,10 +2,9 @@
 
 mod common;
 
-use common::{Client, Server, can, command, log_of, noise, succeeds};
+use common::{Client, Server, can, command, log_of, mounted::Image, noise, possible, succeeds};
 use std::{
     collections::BTreeMap,
-    path::Path,
     process::Command,
     sync::{
         Mutex,
@@ -94,57 +93,17 @@ fn kill_9_under_load_loses_nothing() {
     assert_eq!(server.metric("holdfast_collection_stopped"), 0.0, "{}", server.log());
 }
 
-/// A file system of its own on a loop device, unmounted when dropped.
-struct Disk<'a> {
-    mount: &'a Path,
-}
-
-impl<'a> Disk<'a> {
-    fn make(image: &Path, mount: &'a Path, bytes: u64) -> Option<Self> {
-        std::fs::create_dir_all(mount).ok()?;
-        std::fs::File::create(image).and_then(|file| file.set_len(bytes)).ok()?;
-        succeeds("mkfs.ext4", &["-q", "-F", image.to_str()?]).then_some(())?;
-        Self::mount(image, mount)
-    }
-
-    fn mount(image: &Path, mount: &'a Path) -> Option<Self> {
-        let (image, at) = (image.to_str()?, mount.to_str()?);
-        // Another test may take the loop device that was just found free.
-        let mut tries = 0..50;
-        let mounted = tries.any(|_| {
-            let mounted = succeeds("mount", &["-o", "loop", image, at]);
-            if !mounted {
-                std::thread::park_timeout(Duration::from_millis(50));
-            }
-            mounted
-        });
-        mounted.then_some(Self { mount })
-    }
-
-    /// Cuts the power: what was not written to the disk and its journal is gone.
-    fn cut(&self) -> bool {
-        // EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH.
-        let script = "import fcntl, os, struct, sys\n\
-            fcntl.ioctl(os.open(sys.argv[1], os.O_RDONLY), 0x8004587d, struct.pack('I', 2))";
-        succeeds("python3", &["-c", script, &self.mount.display().to_string()])
-    }
-}
-
-impl Drop for Disk<'_> {
-    fn drop(&mut self) {
-        succeeds("umount", &[&self.mount.display().to_string()]);
-    }
-}
-
 #[test]
 fn a_power_cut_loses_nothing_that_was_acknowledged() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let (image, mount) = (dir.path().join("image"), dir.path().join("mount"));
-    let mut disk = Disk::make(&image, &mount, 3 << 30);
+    let Some(image) = possible("making a disk", Image::ext4(dir.path().join("mount"), 3 << 10)) else {
+        return;
+    };
+    let mut disk = image.mount();
     if !can("a power cut by EXT4_IOC_SHUTDOWN on a loop device", || disk.is_some()) {
         return;
     }
-    let data = mount.join("data");
+    let data = image.path.join("data");
     let (next, acknowledged) = (AtomicU64::new(0), Acknowledged::default());
     for round in 0..rounds().div_ceil(2) {
         let server = Server::spawn(command(&data, &[]), &dir.path().join("server"));
@@ -162,12 +121,12 @@ fn a_power_cut_loses_nothing_that_was_acknowledged() {
                 });
             }
             std::thread::park_timeout(Duration::from_millis(700 + 211 * (round * 5 % 7)));
-            assert!(disk.as_ref().expect("a disk").cut(), "the power cannot be cut");
+            assert!(disk.as_ref().expect("a disk").cut_power(), "the power cannot be cut");
             stop.store(true, Ordering::Relaxed);
         });
         server.kill();
         drop(disk.take());
-        disk = Disk::mount(&image, &mount);
+        disk = image.mount();
         assert!(disk.is_some(), "the disk cannot be mounted again");
     }
     let server = Server::spawn(command(&data, &[]), &dir.path().join("server"));
@@ -221,8 +180,8 @@ fn after_a_failed_sync_the_process_stops_and_forgets_nothing() {
 #[test]
 fn a_full_disk_refuses_new_data_and_can_be_emptied_again() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let (image, mount) = (dir.path().join("image"), dir.path().join("mount"));
-    let disk = Disk::make(&image, &mount, 700 << 20);
+    let mount = dir.path().join("mount");
+    let disk = Image::ext4(mount.clone(), 700).and_then(|image| image.mount());
     if !can("a small disk on a loop device", || disk.is_some()) {
         return;
     }

@@ -23,6 +23,9 @@ use std::{
 const MIB: u64 = 1 << 20;
 const TIB: u64 = 1 << 40;
 
+/// What a daemon with a cache of 8 MiB takes at most, however many files there are.
+const MEMORY_MIB: u64 = 100;
+
 /// The smallest chunk, and a full segment of them.
 const CHUNK: usize = 128 << 10;
 const SEGMENT: u64 = 1024 * CHUNK as u64;
@@ -52,6 +55,10 @@ fn counted(device: &Device, file: &str, name: &str) -> u64 {
     number.and_then(|number| number.parse().ok()).expect("a number")
 }
 
+fn memory_mib(device: &Device) -> u64 {
+    counted(device, "status", "VmHWM:") >> 10
+}
+
 /// A disk image with some data and many holes is made, and edited on both sides.
 fn check_image(world: &World, bytes: u64) {
     let [a, b] = world.devices(["laptop", "desk"]);
@@ -75,7 +82,7 @@ fn check_image(world: &World, bytes: u64) {
         let found = image(device).metadata().expect("it is there");
         assert!(found.len() == bytes && found.blocks() * 512 < 32 * MIB, "{found:?}");
         assert!(islands.iter().all(|(offset, data)| holds(device, *offset, data)));
-        assert!(counted(device, "status", "VmHWM:") < 300 << 10);
+        assert!(memory_mib(device) < 300);
     }
     a.run(&["cp", &a.root.join("image").display().to_string(), "docs:copy"]);
     for (key, (offset, data)) in ["/docs/image", "/docs/copy"].into_iter().zip(&islands[1..]) {
@@ -297,7 +304,8 @@ async fn what_a_quota_refused_is_not_kept_by_asking_for_it() {
     stage(&alice, &noise(4, CHUNK)).await;
 }
 
-/// Has so many names be made in one directory, or as many as `HOLDFAST_SCALE` says, and saves a file among them.
+/// Has so many names be made in one directory, or as many as `HOLDFAST_SCALE` says, saves a file among them, and has
+/// them go again: from one device alone, and from all.
 fn check_crowd(usual: usize, make: fn(&std::path::Path) -> std::io::Result<()>) {
     let count = std::env::var("HOLDFAST_SCALE").map_or(usual, |count| count.parse().expect("a number"));
     let world = World::new();
@@ -319,10 +327,25 @@ fn check_crowd(usual: usize, make: fn(&std::path::Path) -> std::io::Result<()>) 
     }
     for ((device, before), after) in [&a, &b].into_iter().zip(before).zip(spent()) {
         let (of_name, of_save) = (before / count as u64, (after - before) / 20);
-        let memory_mib = counted(device, "status", "VmHWM:") >> 10;
-        println!("reads and writes: {of_name} a name, {of_save} a save; {memory_mib} MiB at most");
-        assert!(of_name < 100 && of_save < 1000 && memory_mib < 300);
+        println!("reads and writes: {of_name} a name, {of_save} a save; {} MiB at most", memory_mib(device));
+        assert!(of_name < 100 && of_save < 1000);
     }
+    b.run(&["sync", "unselect", &b.root.join("crowd").display().to_string()]);
+    settle(&[&b]);
+    assert!(!b.has("crowd"));
+    // Not the deletion alone is to be done.
+    a.run(&["sync", "pause"]);
+    fs::remove_dir_all(a.root.join("crowd")).expect("it is there");
+    a.write("after", "the crowd");
+    a.run(&["sync", "resume"]);
+    common::eventually("it asks", || a.run(&["sync", "status"]).contains("hf sync confirm"));
+    a.run(&["sync", "confirm"]);
+    settle(&[&a, &b]);
+    assert_eq!(world.client().list("docs", ""), ["after"]);
+    for device in [&a, &b] {
+        println!("{} MiB at most until all are gone", memory_mib(device));
+    }
+    assert!(memory_mib(&a) < MEMORY_MIB && memory_mib(&b) < 300);
 }
 
 #[test]

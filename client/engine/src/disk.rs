@@ -1,13 +1,12 @@
 //! What is done on the disk of a synced directory. Nothing outside is ever touched: every way down follows no link.
 
 use crate::{
-    state::Unselected,
-    system::{Class, Directory, File, Reading, Rename, Stat, System},
+    state::is_coarse,
+    system::{Class, Directory, File, Listing, Rename, Stat, System},
 };
-use holdfast_core::ids::NodeId;
 use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
 use std::{
-    io::{self, Read},
+    io,
     path::Path,
     sync::{
         Arc,
@@ -17,20 +16,14 @@ use std::{
 use time::{Date, OffsetDateTime};
 
 mod aside;
+mod marks;
 
 pub use aside::{Room, Temporary};
 
 /// What `hf` keeps in a synced directory for itself: no client syncs it.
 pub const INTERNAL: &[u8] = b".holdfast";
 
-/// By what the directory is known again, and where files are that nobody else is to see.
-const MARK: &[u8] = b"mark";
-
-/// A file that grows by a byte now and then, while the directory is synced.
-const AGE: &[u8] = b"age";
-
-/// Which directories are not selected: of each the server's node, or 0, a slash, its path and a zero.
-const UNSELECTED: &[u8] = b"unselected";
+/// Where files are that nobody else is to see.
 const TMP: &[u8] = b"tmp";
 const ASIDE: &[u8] = b"aside";
 const TRASH: &[u8] = b"trash";
@@ -48,6 +41,9 @@ pub struct Expected<'a> {
     pub before: &'a dyn Fn(&Stat) -> bool,
     pub moved: &'a dyn Fn(&Stat) -> bool,
 }
+
+/// A name in a directory and what has it, or why that cannot be said.
+pub type Entry = io::Result<(Vec<u8>, Stat)>;
 
 /// So many files are made durable one by one; more of them all at once, with all else that is on their file system.
 pub const ALONE: usize = 8;
@@ -79,25 +75,9 @@ fn ensure(directory: &dyn Directory, name: &[u8]) -> io::Result<()> {
     }
 }
 
-/// Removes a file that may be there.
-fn remove(directory: &dyn Directory, name: &[u8]) -> io::Result<()> {
-    match directory.remove_file(name) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-        Ok(()) | Err(_) => Ok(()),
-    }
-}
-
-/// Writes a small file anew, durably. Where there is no room, or whoever does it is stopped, the old one stays.
-fn write(directory: &dyn Directory, name: &[u8], text: &[u8]) -> io::Result<()> {
-    let next = [name, b".next"].concat();
-    remove(directory, &next)?;
-    let file = directory.create(&next)?;
-    file.append(text)?;
-    file.sync()?;
-    let how = if directory.stat(name).is_ok() { Rename::Exchange } else { Rename::Alone };
-    directory.rename(&next, directory, name, how)?;
-    remove(directory, &next)?;
-    directory.sync()
+/// Whether two spellings of a name may have led to one file: FUSE and SMB make up an inode for each.
+fn may_be_one(one: &Stat, other: &Stat) -> bool {
+    one.inode == other.inode || *one == Stat { inode: one.inode, ..*other }
 }
 
 /// Whether what was found by a name is called so. Some file systems, or directories of them, do not tell upper from lower case,
@@ -106,14 +86,16 @@ fn is_called(directory: &dyn Directory, name: &[u8], found: &Stat) -> io::Result
     let text = String::from_utf8_lossy(name);
     let case =
         Some(text.to_lowercase()).filter(|lower| *lower != text).unwrap_or_else(|| text.to_uppercase());
-    let is_found = |other: &str| {
-        directory.stat(other.as_bytes()).is_ok_and(|other| {
-            (other.inode, other.device, other.class) == (found.inode, found.device, found.class)
-        })
-    };
+    // Where times are coarse, what is said of another spelling may be from before a write. The listing decides.
+    let is_alike = |other: Stat| may_be_one(&other, found) || is_coarse(found) && other.class == found.class;
+    let is_found = |other: &str| directory.stat(other.as_bytes()).is_ok_and(is_alike);
     let folds =
         [Some(case), other_form(&text)].into_iter().flatten().any(|other| other != text && is_found(&other));
-    Ok(!folds || directory.list()?.iter().any(|called| called == name))
+    if !folds {
+        return Ok(true);
+    }
+    let same = directory.names()?.find(|called| !called.as_ref().is_ok_and(|called| called != name));
+    Ok(same.transpose()?.is_some())
 }
 
 /// The same letters in another of Unicode's forms, composed or decomposed.
@@ -149,137 +131,6 @@ impl Disk {
         let (heard_ns, modeless) = (AtomicI64::new(0), AtomicBool::new(false));
         let promised = system.promised();
         Self { system, next, promised, together, unsettled, heard_ns, modeless }
-    }
-
-    /// Finds out whether the file system keeps which files may be executed.
-    ///
-    /// # Errors
-    /// Where the directory's mark cannot be opened.
-    pub fn try_modes(&self) -> io::Result<()> {
-        // It is there though the disk be full.
-        let file = self.system.root().enter(INTERNAL)?.open(MARK)?;
-        let keeps = |executable| {
-            file.mark(executable).is_ok() && file.stat().is_ok_and(|stat| stat.executable == executable)
-        };
-        self.modeless.store(!(keeps(true) && keeps(false)), Ordering::Relaxed);
-        Ok(())
-    }
-
-    /// Whether a file may be executed: where the file system does not say so, what was `known` of it stands.
-    pub fn executable(&self, stat: &Stat, known: bool) -> bool {
-        if self.modeless.load(Ordering::Relaxed) { known } else { stat.executable }
-    }
-
-    /// Makes what `hf` keeps here for itself, with a mark by which the directory is known again.
-    ///
-    /// # Errors
-    /// Where it cannot be made.
-    pub fn prepare(&self, mark: &str) -> io::Result<()> {
-        let root = self.system.root();
-        ensure(&*root, INTERNAL)?;
-        let internal = root.enter(INTERNAL)?;
-        for name in [TMP, ASIDE, TRASH] {
-            ensure(&*internal, name)?;
-        }
-        remove(&*internal, UNSELECTED)?;
-        write(&*internal, MARK, mark.as_bytes())?;
-        root.sync()
-    }
-
-    /// The directories that are not selected, as they were written down here: a database that is put back from a backup may
-    /// not know them. `None` where nothing is written down.
-    ///
-    /// # Errors
-    /// Where that cannot be read.
-    pub fn unselected(&self) -> io::Result<Option<Unselected>> {
-        let file = match self.system.root().enter(INTERNAL)?.open(UNSELECTED) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-            file => file?,
-        };
-        let mut text = Vec::new();
-        Reading::new(&*file).read_to_end(&mut text)?;
-        let entry = |entry: &[u8]| {
-            let slash = entry.iter().position(|byte| *byte == b'/')?;
-            let node: u64 = std::str::from_utf8(&entry[..slash]).ok()?.parse().ok()?;
-            Some((entry[slash + 1..].to_vec(), (node != 0).then_some(NodeId(node))))
-        };
-        Ok(Some(text.split(|byte| *byte == 0).filter_map(entry).collect()))
-    }
-
-    /// Writes them down, durably.
-    ///
-    /// # Errors
-    /// Where that fails.
-    pub fn keep_unselected(&self, unselected: &Unselected) -> io::Result<()> {
-        // A full disk has no room for what it says already.
-        if self.unselected()?.unwrap_or_default() == *unselected {
-            return Ok(());
-        }
-        let mut text = Vec::new();
-        for (path, node) in unselected {
-            text.extend_from_slice(format!("{}/", node.map_or(0, |node| node.0)).as_bytes());
-            text.extend_from_slice(path);
-            text.push(0);
-        }
-        write(&*self.system.root().enter(INTERNAL)?, UNSELECTED, &text)
-    }
-
-    /// Whether it is the directory that was marked so, and still has its name.
-    pub fn is_marked(&self, mark: &str) -> bool {
-        let text = || {
-            let file = self.system.root().enter(INTERNAL)?.open(MARK)?;
-            io::read_to_string(Reading::new(&*file))
-        };
-        self.system.is_there() && text().is_ok_and(|text| text == mark)
-    }
-
-    /// When the directory with the mark was made, by which it is told from a copy: both have the same mark. 0 where nobody
-    /// knows.
-    ///
-    /// # Errors
-    /// Where it cannot be looked at.
-    pub fn born_ns(&self) -> io::Result<i64> {
-        Ok(self.own()?.mtime_ns)
-    }
-
-    /// How old the directory is, as far as `hf` has counted. One that was put back as it was, with all that its file system says
-    /// of it, is not as old as it had been.
-    ///
-    /// # Errors
-    /// Where it cannot be looked at.
-    pub fn age(&self) -> io::Result<u64> {
-        match self.system.root().enter(INTERNAL)?.stat(AGE) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(0),
-            stat => Ok(stat?.size),
-        }
-    }
-
-    /// Has it be older than before, durably. How old it is then.
-    ///
-    /// # Errors
-    /// Where that cannot be written.
-    pub fn grow(&self) -> io::Result<u64> {
-        let (internal, age) = (self.system.root().enter(INTERNAL)?, self.age()?);
-        let file = match internal.extend(AGE, age) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => internal.create(AGE)?,
-            file => file?,
-        };
-        file.append(b".")?;
-        file.sync()?;
-        internal.sync()?;
-        Ok(age + 1)
-    }
-
-    /// The number of the file system that it is on, which is another one after each start of some systems.
-    ///
-    /// # Errors
-    /// As [`Disk::born_ns`].
-    pub fn device(&self) -> io::Result<u64> {
-        Ok(self.own()?.device)
-    }
-
-    fn own(&self) -> io::Result<Stat> {
-        self.system.root().stat(INTERNAL)
     }
 
     /// Today. It is no earlier than the server said, whatever the clock says.
@@ -344,26 +195,31 @@ impl Disk {
         Ok((self.directory(above)?, name))
     }
 
-    /// What is in a directory, but for what is internal.
+    /// The names in a directory, but for what is internal; and what says of one what it is, unless it went meanwhile.
     ///
     /// # Errors
-    /// Where it cannot be read, in whole: what is not seen must not count as deleted.
-    pub fn list(&self, names: &[Vec<u8>]) -> io::Result<Vec<(Vec<u8>, Stat)>> {
-        let directory = self.directory(names)?;
-        let listed = directory.list()?;
-        let mut found = Vec::with_capacity(listed.len());
-        for name in listed {
-            if names.is_empty() && name == INTERNAL {
-                continue;
-            }
-            match directory.stat(&name) {
-                Ok(stat) => found.push((name, stat)),
-                // It went meanwhile.
-                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                Err(error) => return Err(error),
-            }
-        }
-        Ok(found)
+    /// Where it cannot be read.
+    pub fn names(
+        &self,
+        names: &[Vec<u8>],
+    ) -> io::Result<(Listing, impl Fn(Vec<u8>) -> Option<Entry> + use<>)> {
+        let (directory, is_root) = (self.directory(names)?, names.is_empty());
+        let is_internal = move |name: &Vec<u8>| is_root && name == INTERNAL;
+        let listing = directory.names()?.filter(move |name| !name.as_ref().is_ok_and(is_internal));
+        let look = move |name: Vec<u8>| match directory.stat(&name) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+            stat => Some(stat.map(|stat| (name, stat))),
+        };
+        Ok((Box::new(listing), look))
+    }
+
+    /// What is in a directory, as it is read.
+    ///
+    /// # Errors
+    /// Where it cannot be read.
+    pub fn entries(&self, names: &[Vec<u8>]) -> io::Result<impl Iterator<Item = Entry> + use<>> {
+        let (listing, look) = self.names(names)?;
+        Ok(listing.filter_map(move |name| name.map_or_else(|error| Some(Err(error)), &look)))
     }
 
     /// What is at a place.
@@ -389,14 +245,6 @@ impl Disk {
     /// is there is somebody else's.
     pub fn is_covered(&self, names: &[Vec<u8>]) -> bool {
         self.stat(names).is_err_and(|error| error.kind() == io::ErrorKind::CrossesDevices)
-    }
-
-    /// All names in the synced directory itself.
-    ///
-    /// # Errors
-    /// Where it cannot be read.
-    pub fn names(&self) -> io::Result<Vec<Vec<u8>>> {
-        self.system.root().list()
     }
 
     /// Whether nothing can come to a place: something is there, whatever it is called, or another file system is mounted on the
@@ -561,7 +409,7 @@ impl Disk {
 
     /// Renames where the file system finds what is renamed at its new place already, and takes that for another.
     fn respell(&self, from: (&dyn Directory, &[u8]), to: (&dyn Directory, &[u8])) -> io::Result<()> {
-        if from.0.stat(from.1)?.inode != to.0.stat(to.1)?.inode {
+        if !may_be_one(&from.0.stat(from.1)?, &to.0.stat(to.1)?) {
             return Err(io::ErrorKind::AlreadyExists.into());
         }
         let (aside, name) = (self.internal(ASIDE)?, self.unique(from.1));

@@ -27,6 +27,7 @@ use std::{
 };
 use tokio::sync::watch;
 
+mod age;
 mod answers;
 mod brake;
 mod conflicts;
@@ -47,6 +48,7 @@ mod transfers;
 mod under_way;
 mod vain;
 
+use age::recognize;
 pub use conflicts::Keep;
 pub use dirty::{Called, Dirty};
 use left::bring_back;
@@ -57,15 +59,12 @@ use under_way::take_up;
 /// Open nodes that are merged together.
 const PART: usize = 2000;
 
-/// How long a directory is synced before it counts as older.
-const GROWS_NS: u64 = 60 * 1_000_000_000;
-
 /// How much is done at a time.
 #[derive(Debug, Clone, Copy)]
 pub struct Pace {
     /// Changes of the directory that are prepared together: who is stopped before they have their places begins with them again.
     pub window: usize,
-    /// Where there are more deletions, and nothing else is to be done, they go some at a time.
+    /// Where there are more deletions, they go some at a time, after all else.
     pub deletions: u64,
     /// How long a pass goes on while there may be something new on either side.
     pub pass_ns: u64,
@@ -146,6 +145,8 @@ pub struct Engine {
     late: BTreeSet<Id>,
     /// This pass has changed something on either side.
     has_changed: bool,
+    /// And by that a name may have become free.
+    has_freed: bool,
     /// What files build on cannot be leant on: all is told of them.
     whole: bool,
     /// The space keeps what others took the place of, as it said last.
@@ -214,6 +215,7 @@ impl Engine {
             transfers: Arc::default(),
             late: BTreeSet::new(),
             has_changed: false,
+            has_freed: false,
             whole: false,
             versioned: false,
             conflicts: Conflicts::Copy,
@@ -268,7 +270,9 @@ impl Engine {
                 problems.insert(shown(&self.store.path(&place)?), why);
             }
             for (id, why) in self.store.left()? {
-                problems.insert(self.called(id)?, why);
+                let path = self.called(id)?;
+                let why = why.strip_prefix(&format!("{path}: ")).map_or(why.clone(), str::to_owned);
+                problems.insert(path, why);
             }
         }
         Ok((count, problems))
@@ -386,24 +390,11 @@ impl Engine {
         self.store.set_life(&life)?;
         self.left.send_replace(self.store.to_do()?);
         self.counted_ns = self.means.disk.now_ns().abs_diff(self.began_ns);
-        self.sweep(life.pass).await?;
-        // What is new here does not wait for all that is to come.
-        let mut first = self.store.due_here(life.pass, PART)?;
-        loop {
-            let is_first = !first.is_empty();
-            let due = if is_first { std::mem::take(&mut first) } else { self.store.due(life.pass, PART)? };
-            if due.is_empty() {
-                break;
-            }
-            let done = self.store.to_do_of(&due)?;
-            self.settle(&due, life.pass).await?;
-            // What is on its way is still to do.
-            let done = done.without(self.store.to_do_of(&due)?);
-            self.left.send_modify(|left| *left = left.without(done));
-            // What only the server has gets its turn, however long that took.
-            if !is_first && self.is_late() {
-                break;
-            }
+        if self.sweep(life.pass, there + here).await? {
+            self.merge_due(life.pass).await?;
+        }
+        if std::mem::take(&mut self.has_freed) {
+            self.store.retry_for(local::TWIN)?;
         }
         let is_awaited = |node| {
             let id = Id::Known(NodeId(node));
@@ -440,18 +431,30 @@ impl Engine {
         Ok(Passed::Done)
     }
 
-    /// Has the directory be older than any copy of it that somebody may put back.
-    fn grow(&mut self) -> Result<()> {
-        let now_ns = self.means.disk.now_ns();
-        self.is_young |= self.store.is_open()?;
-        if self.is_young && now_ns.abs_diff(self.grown_ns) >= GROWS_NS {
-            (self.grown_ns, self.is_young) = (now_ns, false);
-            match blocking(|| self.means.disk.grow()) {
-                Ok(age) => self.store.grow(age)?,
-                // It is as old as it was.
-                Err(error) => tracing::debug!(%error, "the directory's age is not written"),
+    /// Merges what is open, part by part, for as long as a pass lasts.
+    async fn merge_due(&mut self, pass: i64) -> Result<()> {
+        // What is new here does not wait for all that is to come.
+        self.merge_some(&self.store.due_here(pass, PART)?, pass).await?;
+        loop {
+            let due = self.store.due(pass, PART)?;
+            // What only the server has gets its turn, however long that took.
+            self.merge_some(&due, pass).await?;
+            if due.is_empty() || self.is_late() {
+                return Ok(());
             }
         }
+    }
+
+    /// Merges one part, and says how much less is left by that.
+    async fn merge_some(&mut self, due: &[Id], pass: i64) -> Result<()> {
+        if due.is_empty() {
+            return Ok(());
+        }
+        let done = self.store.to_do_of(due)?;
+        self.settle(due, pass).await?;
+        // What is on its way is still to do.
+        let done = done.without(self.store.to_do_of(due)?);
+        self.left.send_modify(|left| *left = left.without(done));
         Ok(())
     }
 
@@ -534,6 +537,7 @@ impl Engine {
         blocking(|| self.means.disk.settle()).map_err(at(self.means.disk.path()))?;
         let State { trees, .. } = &self.state;
         self.has_changed |= trees.remote != server || trees.local != before.local;
+        self.has_freed |= has_left(&server, &trees.remote) || has_left(&before.local, &trees.local);
         ids.extend(trees.local.iter().chain(trees.remote.iter()).map(|(id, _)| id));
         if done.is_ok() {
             ids.iter().try_for_each(|id| self.store.answered(*id))?;
@@ -580,14 +584,14 @@ impl Engine {
     /// synced is tried again: it may have waited for that.
     fn call_back(&self, ignored: &Ignored) -> Result<()> {
         self.store.retry()?;
-        for id in self.store.let_gone()? {
+        self.store.each_let_gone(|id| {
             let names = self.store.remote_names(id)?;
             let is_directory = self.store.remote(id)?.is_some_and(|remote| remote.file.is_none());
             if names.is_some_and(|names| !ignored.has(&names, is_directory)) && !self.store.is_hidden(id)? {
                 self.store.mark(id)?;
             }
-        }
-        Ok(())
+            Ok(())
+        })
     }
 
     /// Says what is wrong with a file, or has it looked at again where it was changed meanwhile.
@@ -603,6 +607,11 @@ impl Engine {
             self.state.problems.insert(id, error.to_string());
         }
     }
+}
+
+/// Whether anything has left its place between two states of a tree.
+fn has_left(before: &Tree, now: &Tree) -> bool {
+    before.iter().any(|(id, was)| now.get(id).is_none_or(|is| is.place != was.place))
 }
 
 /// A strategy by its name.
@@ -625,22 +634,6 @@ fn node_of(id: Id, made: &BTreeMap<Id, u64>) -> Option<u64> {
         Id::Fresh(_) => made.get(&id).copied(),
         Id::Root => Some(0),
     }
-}
-
-/// Finds out whether a directory is the one that is known, and not a copy that was put back in its place, of which nothing is
-/// known. Whether it is another one.
-fn recognize(disk: &Disk, store: &Store) -> Result<bool> {
-    let born_ns = disk.born_ns().map_err(at(disk.path()))?;
-    let age = disk.age().map_err(at(disk.path()))?;
-    let is_another = store.is_of_another(born_ns, age)?;
-    if is_another {
-        // What it lacks was not deleted, and what is old in it is not the newest.
-        tracing::warn!(path = %disk.path().display(), "the directory was put back from a copy: it is merged");
-        store.forget()?;
-        store.grow(age)?;
-    }
-    store.know(born_ns, disk.device().map_err(at(disk.path()))?)?;
-    Ok(is_another)
 }
 
 /// What a name is called between two moves of one commit; nobody ever sees it.

@@ -56,7 +56,11 @@ impl Ignored {
     pub fn read(disk: &Disk, known: Option<&Store>) -> Result<Self> {
         let mut files = match known {
             Some(store) => store.names_in_root(stem_of(IGNORE_FILE, false))?,
-            None => disk.names().map_err(at(disk.path()))?,
+            None => {
+                let (names, _) = disk.names(&[]).map_err(at(disk.path()))?;
+                let names = names.filter(|name| !name.as_ref().is_ok_and(|name| !has_patterns(name)));
+                names.collect::<io::Result<_>>().map_err(at(disk.path()))?
+            }
         };
         // What the file says itself comes last, and counts more than what its copies say.
         files.retain(|name| name != IGNORE_FILE && has_patterns(name));
@@ -103,14 +107,15 @@ impl Ignored {
     pub fn list(&self, disk: &Disk, top: Names) -> Result<Vec<(Names, &str)>> {
         let (mut open, mut found) = (vec![top], Vec::new());
         while let Some(directory) = open.pop() {
-            let entries = match disk.list(&directory) {
+            let entries = match disk.entries(&directory) {
                 // It went meanwhile, or is another disk's.
                 Err(error) if [ErrorKind::NotFound, ErrorKind::CrossesDevices].contains(&error.kind()) => {
                     continue;
                 }
                 entries => entries.map_err(at(shown(&directory)))?,
             };
-            for (name, stat) in entries {
+            for entry in entries {
+                let (name, stat) = entry.map_err(at(shown(&directory)))?;
                 let (path, is_directory) =
                     ([directory.as_slice(), &[name]].concat(), stat.class == Class::Directory);
                 match self.by(&path, is_directory) {

@@ -1,6 +1,6 @@
 //! Linux's file systems.
 
-use crate::system::{self, Class, Directory, Rename, Stat, System};
+use crate::system::{self, Class, Directory, Listing, Rename, Stat, System};
 use rustix::{
     fs::{
         Advice, AtFlags, Dir, FileType, Mode, OFlags, RenameFlags, ResolveFlags, Stat as RawStat,
@@ -197,16 +197,9 @@ impl Directory for Opened {
         Ok(Arc::new(Self(opened?)))
     }
 
-    fn list(&self) -> io::Result<Vec<Vec<u8>>> {
-        let mut names = Vec::new();
-        for entry in Dir::read_from(&self.0)? {
-            let entry = entry?;
-            let name = entry.file_name().to_bytes();
-            if name != b"." && name != b".." {
-                names.push(name.to_vec());
-            }
-        }
-        Ok(names)
+    fn names(&self) -> io::Result<Listing> {
+        let names = Dir::read_from(&self.0)?.map(|entry| Ok(entry?.file_name().to_bytes().to_vec()));
+        Ok(Box::new(names.filter(|name| !matches!(name.as_deref(), Ok(b"." | b"..")))))
     }
 
     fn stat(&self, name: &[u8]) -> io::Result<Stat> {

@@ -1,19 +1,19 @@
 //! Looking at what is on the disk: which local node each file is, and which have been made, moved, changed or deleted.
 //!
 //! A node is known by its place and its inode. What cannot be read is not deleted: it stays as it was known. Files are not
-//! read here, only looked at.
+//! read here, only looked at. What grows with the tree is not in memory, but in the store's [`Scratch`].
 
 use crate::{
     disk::{Disk, INTERNAL},
     error::{Error, Result},
     ignored::Ignored,
     state::{Info, Local, shown},
-    store::Store,
+    store::{Contested, Look, PAGE, Scratch, Store},
     system::{Class, Names, Stat},
 };
 use holdfast_client_sync::{Id, Place};
 use std::{
-    collections::{BTreeMap, BTreeSet, HashSet, VecDeque},
+    collections::{BTreeSet, VecDeque},
     io,
 };
 
@@ -29,33 +29,11 @@ const REPLACED_NS: u64 = 3_000_000_000;
 /// Why a directory is not looked into that another file system is mounted at.
 pub const MOUNTED: &str = "another disk is mounted here: what is on it is not synced";
 
-/// Known nodes of a directory that are in memory at once.
-const PAGE: usize = 1024;
-
-/// What has to be looked at.
-enum Look {
-    /// What has a name in a directory.
-    Name(Place),
-    /// All that is in a directory; where it is deep, in all directories below, too.
-    Directory { id: Id, deep: bool },
-}
-
-/// Something on the disk whose name another node had.
-struct Contested {
-    place: Place,
-    stat: Stat,
-}
-
 struct Scan<'a> {
     disk: &'a Disk,
     ignored: &'a Ignored,
     store: &'a Store,
-    queue: VecDeque<Look>,
-    listed: HashSet<(Id, bool)>,
-    looked: HashSet<Place>,
-    contested: Vec<Contested>,
-    /// Nodes that are not where they were.
-    missing: BTreeSet<Id>,
+    scratch: &'a Scratch<'a>,
     /// Nodes of which it will be known soon where they are, and what is to be looked at again for that.
     waited_for: BTreeSet<Id>,
     again: BTreeSet<Names>,
@@ -69,9 +47,9 @@ struct Scan<'a> {
 /// # Errors
 /// Where the root cannot be read, or the store.
 pub fn scan(disk: &Disk, ignored: &Ignored, store: &Store) -> Result<BTreeSet<Names>> {
-    let mut scan = Scan::new(disk, ignored, store);
-    scan.queue.push_back(Look::Directory { id: Id::Root, deep: true });
-    scan.run()
+    let scratch = store.scratch()?;
+    scratch.ask(Look::Directory { id: Id::Root, deep: true })?;
+    Scan::new(disk, ignored, store, &scratch).run()
 }
 
 /// Looks at what has these names, and at what is in `directories`.
@@ -85,31 +63,26 @@ pub fn scan_some(
     names: &BTreeSet<Names>,
     directories: &BTreeSet<Names>,
 ) -> Result<BTreeSet<Names>> {
-    let mut scan = Scan::new(disk, ignored, store);
+    let scratch = store.scratch()?;
+    let scan = Scan::new(disk, ignored, store, &scratch);
     for names in names {
-        let look = scan.nearest(names)?;
-        scan.queue.extend(look);
+        scan.nearest(names)?.map_or(Ok(()), |look| scratch.ask(look))?;
     }
     for names in directories {
-        let look = scan.directory(names)?;
-        scan.queue.push_back(look);
+        scratch.ask(scan.directory(names)?)?;
     }
     scan.run()
 }
 
 impl<'a> Scan<'a> {
-    fn new(disk: &'a Disk, ignored: &'a Ignored, store: &'a Store) -> Self {
+    fn new(disk: &'a Disk, ignored: &'a Ignored, store: &'a Store, scratch: &'a Scratch<'a>) -> Self {
         let own = disk.stat(&[INTERNAL.to_vec()]).ok().flatten();
         Self {
             disk,
             ignored,
             store,
             device: own.map(|stat| stat.device),
-            queue: VecDeque::new(),
-            listed: HashSet::new(),
-            looked: HashSet::new(),
-            contested: Vec::new(),
-            missing: BTreeSet::new(),
+            scratch,
             waited_for: BTreeSet::new(),
             again: BTreeSet::new(),
         }
@@ -142,20 +115,18 @@ impl<'a> Scan<'a> {
         // Nobody says when something changes that is aside, and somebody may have done something in it on its way there.
         for (id, local) in self.store.aside()? {
             if local.class == Class::Directory {
-                self.queue.push_back(Look::Directory { id, deep: true });
+                self.scratch.ask(Look::Directory { id, deep: true })?;
             }
-            self.queue.push_back(Look::Name(local.place));
+            self.scratch.ask(Look::Name(local.place))?;
         }
         loop {
-            while let Some(look) = self.queue.pop_front() {
+            while let Some(look) = self.scratch.take_look()? {
                 match look {
                     Look::Name(place) => self.name(place)?,
                     Look::Directory { id, deep } => self.list(id, deep)?,
                 }
             }
-            if !self.contested.is_empty() {
-                self.settle()?;
-            } else if !self.bury()? {
+            if !self.settle()? && !self.bury()? {
                 return Ok(self.again);
             }
         }
@@ -163,32 +134,28 @@ impl<'a> Scan<'a> {
 
     /// Looks at what has a name.
     fn name(&mut self, place: Place) -> Result<()> {
-        if !self.looked.insert(place.clone()) || (place.parent == Id::Root && place.name == INTERNAL) {
+        if place.parent == Id::Root && place.name == INTERNAL {
             return Ok(());
         }
         let path = self.store.path(&place)?;
         let above = self.disk.stat(&path[..path.len() - 1]).ok().flatten();
         if above.is_some_and(|above| self.is_elsewhere(&above)) || self.disk.is_covered(&path) {
             // Where something is mounted, it is said why.
-            self.queue.extend(self.store.local(place.parent)?.map(|local| Look::Name(local.place)));
-            return Ok(());
+            let above = self.store.local(place.parent)?;
+            return above.map_or(Ok(()), |local| self.scratch.ask(Look::Name(local.place)));
         }
         match self.disk.stat(&path) {
             // Of a directory that came, nobody was told what happened in it until it was watched.
             Ok(Some(stat)) => self.found(place, &path, stat, true),
             Ok(None) => {
                 self.store.unskip(&place)?;
-                self.missing.extend(self.store.local_at(&place)?.map(|(id, _)| id));
-                Ok(())
+                self.store.local_at(&place)?.map_or(Ok(()), |(id, _)| self.scratch.miss(id))
             }
             Err(error) => self.store.skip(&place, &format!("it cannot be looked at: {error}")),
         }
     }
 
     fn list(&mut self, directory: Id, deep: bool) -> Result<()> {
-        if !self.listed.insert((directory, deep)) {
-            return Ok(());
-        }
         let names = self.store.disk_names(directory)?;
         let place = self.store.local(directory)?.map(|local| local.place);
         if let Some(place) = &place
@@ -196,60 +163,66 @@ impl<'a> Scan<'a> {
         {
             return self.store.skip(place, MOUNTED);
         }
-        let mut entries = match (self.disk.list(&names), place) {
-            (Ok(entries), place) => {
-                place.map_or(Ok(()), |place| self.store.unskip(&place))?;
-                entries
-            }
-            (Err(error), None) => return Err(Error::File(self.disk.path().display().to_string(), error)),
-            (Err(error), Some(place)) => {
-                if [io::ErrorKind::NotFound, io::ErrorKind::NotADirectory].contains(&error.kind()) {
-                    // It is gone, or another.
-                    self.queue.push_back(Look::Name(place));
-                    return Ok(());
-                }
-                return self.store.skip(&place, &format!("it cannot be read: {error}"));
-            }
+        let Err(error) = self.compare(directory, &names, deep)? else {
+            return place.map_or(Ok(()), |place| self.store.unskip(&place));
         };
-        self.store.unskip_all(directory)?;
-        entries.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
-        let (mut entries, mut after) = (entries.into_iter().peekable(), Some(Vec::new()));
-        while let Some(begin) = after {
-            let known = self.store.local_behind(directory, &begin, PAGE)?;
-            after = known.keys().nth(PAGE - 1).cloned();
-            let is_of_page = |(name, _): &(Vec<u8>, Stat)| after.as_ref().is_none_or(|last| name <= last);
-            let found = std::iter::from_fn(|| entries.next_if(is_of_page));
-            self.compare((directory, &names), known, found, deep)?;
+        match place {
+            None => Err(Error::File(self.disk.path().display().to_string(), error)),
+            // It is gone, or another.
+            Some(place)
+                if [io::ErrorKind::NotFound, io::ErrorKind::NotADirectory].contains(&error.kind()) =>
+            {
+                self.scratch.ask(Look::Name(place))
+            }
+            Some(place) => self.store.skip(&place, &format!("it cannot be read: {error}")),
         }
-        Ok(())
     }
 
-    /// Holds what is in a directory between two names against what is known there.
-    fn compare(
+    /// Holds what is in a directory against what is known there, name by name. Where it cannot be read to its end, nothing is
+    /// missed behind the last name that was seen.
+    fn compare(&mut self, directory: Id, names: &Names, deep: bool) -> Result<io::Result<()>> {
+        let (listing, look) = match self.disk.names(names) {
+            Ok(opened) => opened,
+            Err(error) => return Ok(Err(error)),
+        };
+        let (scratch, mut known) = (self.scratch, None);
+        scratch.sort(listing, |page, is_last| {
+            let entries: Vec<(Vec<u8>, Stat)> = match page.into_iter().filter_map(&look).collect() {
+                Ok(entries) => entries,
+                Err(error) => return Ok(Err(error)),
+            };
+            if known.is_none() {
+                self.store.unskip_all(directory)?;
+            }
+            let known = known.get_or_insert_with(|| Known::new(self.store, scratch, directory));
+            for (name, stat) in entries {
+                let before = known.pass_to(Some(&name))?;
+                self.listed(Place { parent: directory, name }, names, (before, stat), deep)?;
+            }
+            if is_last {
+                known.pass_to(None)?;
+            }
+            Ok(Ok(()))
+        })
+    }
+
+    /// Takes note of what is listed at a place in the directory of these names, and of what was known there before.
+    fn listed(
         &mut self,
-        (directory, names): (Id, &Names),
-        mut known: BTreeMap<Vec<u8>, (Id, Local)>,
-        entries: impl Iterator<Item = (Vec<u8>, Stat)>,
+        place: Place,
+        names: &Names,
+        (before, stat): (Option<(Id, Local)>, Stat),
         deep: bool,
     ) -> Result<()> {
-        for (name, stat) in entries {
-            let before = known.remove(&name);
-            let place = Place { parent: directory, name };
-            let path = [names.as_slice(), std::slice::from_ref(&place.name)].concat();
-            match before {
-                // Most of them, for which this is all.
-                Some((id, local)) if self.is_as_known(&local, &stat) && !self.is_elsewhere(&stat) => {
-                    if deep && stat.class == Class::Directory && !self.ignored.has(&path, true) {
-                        self.queue.push_back(Look::Directory { id, deep });
-                    }
-                }
-                Some(_) | None => self.found(place, &path, stat, deep)?,
+        let path = || [names.as_slice(), std::slice::from_ref(&place.name)].concat();
+        match before {
+            // Most of them, for which this is all.
+            Some((id, local)) if self.is_as_known(&local, &stat) && !self.is_elsewhere(&stat) => {
+                let goes_on = deep && stat.class == Class::Directory && !self.ignored.has(&path(), true);
+                if goes_on { self.scratch.ask(Look::Directory { id, deep }) } else { Ok(()) }
             }
+            Some(_) | None => self.found(place.clone(), &path(), stat, deep),
         }
-        // What is aside is elsewhere on the disk, and looked at each time.
-        let gone = known.into_values().filter(|(_, local)| !local.place.is_aside());
-        self.missing.extend(gone.map(|(id, _)| id));
-        Ok(())
     }
 
     /// Gives another name to what was made where the server has a directory that is not selected here. Whether it was.
@@ -266,7 +239,7 @@ impl<'a> Scan<'a> {
             let goal: Names = path[..path.len() - 1].iter().cloned().chain([name.clone()]).collect();
             match self.disk.relocate(path, &goal) {
                 Ok(_) => {
-                    self.queue.push_back(Look::Name(Place { parent: place.parent, name }));
+                    self.scratch.ask(Look::Name(Place { parent: place.parent, name }))?;
                     return Ok(true);
                 }
                 Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
@@ -312,12 +285,11 @@ impl<'a> Scan<'a> {
             };
         };
         if !is_same(&local, &stat) {
-            self.contested.push(Contested { place, stat });
-            return Ok(());
+            return self.scratch.contest(&place, &stat);
         }
         if stat.class == Class::Directory {
             if deep {
-                self.queue.push_back(Look::Directory { id, deep });
+                self.scratch.ask(Look::Directory { id, deep })?;
             }
             return Ok(());
         }
@@ -338,9 +310,9 @@ impl<'a> Scan<'a> {
             return Ok(());
         }
         // Of a file with several names, the system may have told of one.
-        let others =
+        let mut others =
             self.store.by_inode(stat.inode, stat.device)?.into_iter().filter(|(other, _)| *other != id);
-        self.queue.extend(others.map(|(_, other)| Look::Name(other.place)));
+        others.try_for_each(|(_, other)| self.scratch.ask(Look::Name(other.place)))?;
         let unread = local.unread || !local.info.is(stat);
         let executable = self.disk.executable(stat, local.executable);
         let now = Local { info: Info::of(stat), executable, unread, ..local };
@@ -396,10 +368,13 @@ impl<'a> Scan<'a> {
 
     /// Whether anything in a directory is what was in a node.
     fn is_around(&self, id: Id, path: &[Vec<u8>]) -> Result<bool> {
-        let known = self.store.local_inside(id)?;
-        let is_known =
-            |(name, stat): &(Vec<u8>, Stat)| known.get(name).is_some_and(|(_, local)| is_same(local, stat));
-        Ok(self.disk.list(path).is_ok_and(|entries| entries.iter().any(is_known)))
+        for (name, stat) in self.disk.entries(path).into_iter().flatten().map_while(io::Result::ok) {
+            let known = self.store.local_at(&Place { parent: id, name })?;
+            if known.is_some_and(|(_, local)| is_same(&local, &stat)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     fn moved(&mut self, id: Id, local: Local, place: Place, stat: &Stat) -> Result<()> {
@@ -415,7 +390,7 @@ impl<'a> Scan<'a> {
         self.store.mark(id)?;
         if stat.class == Class::Directory {
             // Whatever happened in it while nobody knew where it was.
-            self.queue.push_back(Look::Directory { id, deep: true });
+            self.scratch.ask(Look::Directory { id, deep: true })?;
         }
         Ok(())
     }
@@ -426,87 +401,115 @@ impl<'a> Scan<'a> {
         self.store.put_local(id, &Local { executable, ..Local::found(place, stat) })?;
         self.store.mark(id)?;
         if stat.class == Class::Directory {
-            self.queue.push_back(Look::Directory { id, deep: true });
+            self.scratch.ask(Look::Directory { id, deep: true })?;
         }
         Ok(())
     }
 
     /// Says of what has the names of other nodes which nodes it is: first those that were moved there, so that names can be
-    /// exchanged; what is left was written anew.
-    fn settle(&mut self) -> Result<()> {
-        let mut rest = Vec::new();
-        let mut movers = Vec::new();
-        for Contested { place, stat } in std::mem::take(&mut self.contested) {
-            match self.owner(&stat, &self.store.path(&place)?)? {
-                Owner::Moved(id, local) => movers.push((id, local, place, stat)),
-                Owner::Nobody => rest.push((place, stat)),
-                Owner::Unsure => {}
+    /// exchanged; what is left was written anew. Whether there was any.
+    fn settle(&mut self) -> Result<bool> {
+        let (scratch, store) = (self.scratch, self.store);
+        scratch.each_contested(|one| match self.owner(&one.stat, &store.path(&one.place)?)? {
+            Owner::Moved(id, _) => scratch.award(&one, id),
+            Owner::Nobody => Ok(()),
+            Owner::Unsure => scratch.let_be(&one),
+        })?;
+        scratch.each_contested(|one| one.owner.map_or(Ok(()), |id| store.detach(id)))?;
+        scratch.each_contested(|Contested { place, stat, owner, .. }| {
+            let Some(id) = owner else { return Ok(()) };
+            if let Some((before, _)) = store.local_at(&place)? {
+                store.detach(before)?;
             }
-        }
-        let mut seen = HashSet::new();
-        movers.retain(|(id, ..)| seen.insert(*id));
-        for (id, ..) in &movers {
-            self.store.detach(*id)?;
-        }
-        for (id, local, place, stat) in movers {
-            if let Some((before, _)) = self.store.local_at(&place)? {
+            store.local(id)?.map_or(Ok(()), |local| self.moved(id, local, place, &stat))
+        })?;
+        scratch.each_contested(|one| match one.owner {
+            Some(_) => Ok(()),
+            None => self.written_anew(one.place, &one.stat),
+        })?;
+        scratch.end_contests()
+    }
+
+    /// Takes note of something that has a node's place, and is no node that was elsewhere.
+    fn written_anew(&mut self, place: Place, stat: &Stat) -> Result<()> {
+        match self.store.local_at(&place)? {
+            // Editors write another file in its place.
+            Some((id, local)) if local.class == stat.class => {
+                let unread = stat.class != Class::Directory;
+                let executable = self.disk.executable(stat, local.executable);
+                self.store.put_local(id, &Local { info: Info::of(stat), executable, unread, ..local })?;
+                self.store.mark(id)?;
+                if unread { Ok(()) } else { self.scratch.ask(Look::Directory { id, deep: true }) }
+            }
+            Some((before, _)) => {
                 self.store.detach(before)?;
+                self.made(place, stat)
             }
-            self.moved(id, local, place, &stat)?;
+            None => self.made(place, stat),
         }
-        for (place, stat) in rest {
-            match self.store.local_at(&place)? {
-                Some((id, local)) if local.class == stat.class => {
-                    // Editors write another file in its place.
-                    let unread = stat.class != Class::Directory;
-                    let executable = self.disk.executable(&stat, local.executable);
-                    let now = Local { info: Info::of(&stat), executable, unread, ..local };
-                    self.store.put_local(id, &now)?;
-                    self.store.mark(id)?;
-                    if stat.class == Class::Directory {
-                        self.queue.push_back(Look::Directory { id, deep: true });
-                    }
-                }
-                Some((before, _)) => {
-                    self.store.detach(before)?;
-                    self.made(place, &stat)?;
-                }
-                None => self.made(place, &stat)?,
-            }
-        }
-        Ok(())
     }
 
     /// Forgets what is gone, after one more look. Whether that look has found anything.
     fn bury(&mut self) -> Result<bool> {
-        let mut missing = std::mem::take(&mut self.missing);
-        missing.retain(|id| !self.waited_for.contains(id));
-        for id in missing {
-            let Some(local) = self.store.local(id)? else { continue };
+        self.scratch.take_missing(|id| {
+            let local = self.store.local(id)?.filter(|_| !self.waited_for.contains(&id));
+            let Some(local) = local else { return Ok(()) };
             let names = self.store.disk_names(id)?;
             match self.disk.stat(&names) {
                 // What is not synced is not missed, and comes back when somebody changes it.
                 Ok(None) if self.ignored.has(&names, local.class == Class::Directory) => {
-                    self.store.let_go(id)?;
+                    self.store.let_go(id)
                 }
                 Ok(None) => {
                     tracing::debug!(path = shown(&names), "gone");
-                    self.store.prune_local(id)?;
+                    self.store.prune_local(id)
                 }
                 // It is somewhere else by now, or came back.
-                Ok(Some(_)) => {
-                    self.looked.remove(&local.place);
-                    self.queue.push_back(Look::Name(local.place));
-                }
-                Err(error) => self.store.skip(&local.place, &format!("it cannot be looked at: {error}"))?,
+                Ok(Some(_)) => self.scratch.ask_again(local.place),
+                Err(error) => self.store.skip(&local.place, &format!("it cannot be looked at: {error}")),
+            }
+        })?;
+        if !self.scratch.has_looks() {
+            self.store.each_detached(|id| self.store.prune_local(id))?;
+        }
+        Ok(self.scratch.has_looks())
+    }
+}
+
+/// What is known in a directory, gone through by name beside what is listed there.
+struct Known<'a> {
+    store: &'a Store,
+    scratch: &'a Scratch<'a>,
+    directory: Id,
+    page: VecDeque<(Id, Local)>,
+    /// The last name that was read; `None` when there are no more.
+    after: Option<Vec<u8>>,
+}
+
+impl<'a> Known<'a> {
+    fn new(store: &'a Store, scratch: &'a Scratch<'a>, directory: Id) -> Self {
+        Self { store, scratch, directory, page: VecDeque::new(), after: Some(Vec::new()) }
+    }
+
+    /// Goes on to a name that is listed, or to the end, and misses all that is before it. What has that name.
+    fn pass_to(&mut self, name: Option<&Vec<u8>>) -> Result<Option<(Id, Local)>> {
+        loop {
+            if self.page.is_empty()
+                && let Some(after) = &self.after
+            {
+                self.page = self.store.local_behind(self.directory, after)?.into();
+                self.after = self.page.get(PAGE - 1).map(|(_, last)| last.place.name.clone());
+            }
+            let is_due = |(_, local): &mut (Id, Local)| name.is_none_or(|name| local.place.name <= *name);
+            let Some((id, local)) = self.page.pop_front_if(is_due) else { return Ok(None) };
+            if name == Some(&local.place.name) {
+                return Ok(Some((id, local)));
+            }
+            // What is aside is elsewhere on the disk, and looked at each time.
+            if !local.place.is_aside() {
+                self.scratch.miss(id)?;
             }
         }
-        if self.queue.is_empty() {
-            for id in self.store.detached()? {
-                self.store.prune_local(id)?;
-            }
-        }
-        Ok(!self.queue.is_empty())
     }
 }
 

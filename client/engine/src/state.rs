@@ -25,7 +25,7 @@ const SECOND_NS: i64 = 1_000_000_000;
 const COARSE_TICK_NS: u64 = 2 * SECOND_NS as u64 + TICK_NS;
 
 /// Whether times come in whole seconds, it seems.
-fn is_coarse(stat: &Stat) -> bool {
+pub(crate) fn is_coarse(stat: &Stat) -> bool {
     stat.ctime_ns % SECOND_NS == 0
 }
 

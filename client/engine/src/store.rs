@@ -7,12 +7,14 @@ mod doing;
 mod open;
 mod remote;
 mod schema;
+mod scratch;
 mod selection;
 mod sent;
 mod sweep;
 
 pub use doing::{Agreed, Doing};
 pub use open::Left;
+pub use scratch::{Contested, Look, Scratch};
 pub use sent::Unanswered;
 
 use crate::{
@@ -22,11 +24,10 @@ use crate::{
 };
 use holdfast_client_sync::{Base, Content, Id, Kind, Place, Side, Times, are_zones_apart, is_marked};
 use holdfast_core::ids::NodeId;
-use rusqlite::{Connection, OptionalExtension, Row, params};
+use rusqlite::{Connection, OptionalExtension, Params, Row, params};
 use schema::{CHANGES, SCHEMA};
 use std::{
     cell::Cell,
-    collections::BTreeMap,
     path::{Path, PathBuf},
 };
 
@@ -35,7 +36,10 @@ const LOG_BYTES_KEPT: i64 = 64 << 20;
 
 /// KiB of the database that are kept in memory, and statements.
 const CACHE_KIB: i64 = 16 << 10;
-const STATEMENTS: usize = 64;
+const STATEMENTS: usize = 128;
+
+/// Nodes, or names, of one directory that are in memory at once.
+pub const PAGE: usize = 1024;
 
 /// Files of which is known how the server cuts them.
 const CUTS_MAX: i64 = 100_000;
@@ -172,6 +176,7 @@ impl Store {
         };
         changes.iter().try_for_each(|change| connection.execute_batch(change))?;
         connection.execute_batch(SCHEMA)?;
+        connection.execute_batch(scratch::TABLES)?;
         let files = connection.query_row("SELECT count(*) FROM local", [], |row| row.get(0))?;
         let listing = connection.query_row("SELECT listing FROM life", [], |row| row.get(0))?;
         connection.execute_batch("BEGIN")?;
@@ -251,15 +256,21 @@ impl Store {
         Ok(())
     }
 
-    fn execute(&self, sql: &str, values: impl rusqlite::Params) -> Result<usize> {
+    fn execute(&self, sql: &str, values: impl Params) -> Result<usize> {
         let done = self.connection.prepare_cached(sql)?.execute(values);
         Ok(done.inspect_err(|error| tracing::error!(sql, %error, "the database refuses"))?)
     }
 
-    fn ids(&self, sql: &str, values: impl rusqlite::Params) -> Result<Vec<Id>> {
+    fn ids(&self, sql: &str, values: impl Params) -> Result<Vec<Id>> {
         let mut statement = self.connection.prepare_cached(sql)?;
         let rows = statement.query_map(values, |row| Ok(id_of(row.get(0)?)))?;
         rows.map(|row| row.map_err(Error::from)).collect()
+    }
+
+    /// Goes through nodes as they are read: `then` may change other tables, and the row that it is given.
+    fn each(&self, sql: &str, values: impl Params, mut then: impl FnMut(Id) -> Result<()>) -> Result<()> {
+        let mut statement = self.connection.prepare_cached(sql)?;
+        statement.query_map(values, |row| row.get(0))?.try_for_each(|id| then(id_of(id?)))
     }
 
     pub fn life(&self) -> Result<Life> {
@@ -323,22 +334,12 @@ impl Store {
         Ok(self.ids(sql, params![content])?.first().copied())
     }
 
-    /// What is in a local directory, by name.
-    pub fn local_inside(&self, parent: Id) -> Result<BTreeMap<Vec<u8>, (Id, Local)>> {
-        self.local_behind(parent, b"", usize::MAX)
-    }
-
-    /// The first of those behind a name.
-    pub fn local_behind(
-        &self,
-        parent: Id,
-        after: &[u8],
-        most: usize,
-    ) -> Result<BTreeMap<Vec<u8>, (Id, Local)>> {
+    /// A [`PAGE`] of the nodes of a local directory, behind a name and by name.
+    pub fn local_behind(&self, parent: Id, after: &[u8]) -> Result<Vec<(Id, Local)>> {
         let sql = select("parent = ? AND name > ? ORDER BY name");
         let mut statement = self.connection.prepare_cached(&sql)?;
-        let rows = statement.query_map(params![number(parent), after], local_of)?.take(most);
-        rows.map(|row| Ok(row.map(|(id, local)| (local.place.name.clone(), (id, local)))?)).collect()
+        let rows = statement.query_map(params![number(parent), after], local_of)?.take(PAGE);
+        rows.map(|row| row.map_err(Error::from)).collect()
     }
 
     /// The names in the root that begin so.
@@ -401,11 +402,10 @@ impl Store {
         let mut copies = Vec::new();
         for row in rows {
             let (id, name) = row?;
-            if is_marked(&name) {
+            if is_marked(&name) && copies.len() < LISTED_MAX as usize {
                 copies.push(id);
             }
         }
-        copies.truncate(LISTED_MAX as usize);
         Ok(copies)
     }
 
@@ -416,9 +416,9 @@ impl Store {
         self.execute(sql, params![NOWHERE, name, number(id)]).map(drop)
     }
 
-    /// What was detached and has no place again.
-    pub fn detached(&self) -> Result<Vec<Id>> {
-        self.ids("SELECT id FROM local WHERE parent = ?", params![NOWHERE])
+    /// Goes through what was detached and has no place again.
+    pub fn each_detached(&self, then: impl FnMut(Id) -> Result<()>) -> Result<()> {
+        self.each("SELECT id FROM local WHERE parent = ?", [NOWHERE], then)
     }
 
     pub fn remove_local(&self, id: Id) -> Result<()> {
@@ -430,10 +430,15 @@ impl Store {
     /// Forgets a local node and all that is in it; what becomes of each, `then` says.
     fn prune(&self, id: Id, then: impl Fn(Id) -> Result<()>) -> Result<()> {
         let mut open = vec![id];
-        while let Some(id) = open.pop() {
-            open.extend(self.ids("SELECT id FROM local WHERE parent = ?", params![number(id)])?);
-            self.remove_local(id)?;
-            then(id)?;
+        while let Some(&id) = open.last() {
+            let sql = "SELECT id FROM local WHERE parent = ? LIMIT ?";
+            let inside = self.ids(sql, params![number(id), PAGE])?;
+            if inside.is_empty() {
+                open.pop();
+                self.remove_local(id)?;
+                then(id)?;
+            }
+            open.extend(inside);
         }
         Ok(())
     }

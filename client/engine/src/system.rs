@@ -12,6 +12,9 @@ use tokio::task::JoinError;
 /// Names from the synced directory down.
 pub type Names = Vec<Vec<u8>>;
 
+/// The names in a directory, as they are read.
+pub type Listing = Box<dyn Iterator<Item = io::Result<Vec<u8>>>>;
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Class {
     Directory,
@@ -72,8 +75,13 @@ pub trait Directory: Any + Send + Sync {
     /// Fails with [`io::ErrorKind::CrossesDevices`] where another file system is mounted.
     fn enter(&self, name: &[u8]) -> io::Result<Arc<dyn Directory>>;
 
-    /// All names but `.` and `..`.
-    fn list(&self) -> io::Result<Vec<Vec<u8>>>;
+    /// All names but `.` and `..`, in any order.
+    fn names(&self) -> io::Result<Listing>;
+
+    /// The same at once, where they are few.
+    fn list(&self) -> io::Result<Vec<Vec<u8>>> {
+        self.names()?.collect()
+    }
 
     fn stat(&self, name: &[u8]) -> io::Result<Stat>;
 

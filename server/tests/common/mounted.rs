@@ -1,7 +1,10 @@
 //! Other file systems in directories of tests.
 
 use super::succeeds;
-use std::path::{Path, PathBuf};
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 /// Another file system in a directory, until this is dropped.
 pub struct Mounted(PathBuf);
@@ -29,10 +32,58 @@ impl Mounted {
         let [from, to] = [directory, &path].map(|path| path.display().to_string());
         succeeds("bindfs", &[&from, &to]).then_some(Self(path))
     }
+
+    /// Cuts the power of an ext4: what was not written to the disk and its journal is gone.
+    pub fn cut_power(&self) -> bool {
+        // EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH.
+        let script = "import fcntl, os, struct, sys\n\
+            fcntl.ioctl(os.open(sys.argv[1], os.O_RDONLY), 0x8004587d, struct.pack('I', 2))";
+        succeeds("python3", &["-c", script, &self.0.display().to_string()])
+    }
 }
 
 impl Drop for Mounted {
     fn drop(&mut self) {
-        let _gone = succeeds("umount", &["-l", &self.0.display().to_string()]);
+        let path = self.0.display().to_string();
+        let _gone = succeeds("umount", &[&path]) || succeeds("umount", &["-l", &path]);
+    }
+}
+
+/// A disk in a file, and where it is mounted.
+pub struct Image {
+    file: PathBuf,
+    /// Its file system, as `mount` calls it.
+    kind: &'static str,
+    pub path: PathBuf,
+}
+
+impl Image {
+    pub fn ext4(path: PathBuf, mib: u64) -> Option<Self> {
+        Self::make(path, mib, ("mkfs.ext4", "ext4"))
+    }
+
+    /// As memory cards have it: coarse times, no modes, no inodes, and one name for upper and lower case.
+    pub fn exfat(path: PathBuf, mib: u64) -> Option<Self> {
+        Self::make(path, mib, ("mkfs.exfat", "exfat-fuse"))
+    }
+
+    fn make(path: PathBuf, mib: u64, (maker, kind): (&str, &'static str)) -> Option<Self> {
+        let file = path.with_extension("image");
+        std::fs::create_dir_all(&path).ok()?;
+        std::fs::File::create(&file).and_then(|file| file.set_len(mib << 20)).ok()?;
+        succeeds(maker, &[file.to_str()?]).then_some(Self { file, kind, path })
+    }
+
+    pub fn mount(&self) -> Option<Mounted> {
+        let (file, path) = (self.file.to_str()?, self.path.to_str()?);
+        // Another test may take the loop device that was just found free.
+        let mounted = (0..50).any(|_| {
+            let mounted = succeeds("mount", &["-t", self.kind, "-o", "loop", file, path]);
+            if !mounted {
+                std::thread::park_timeout(Duration::from_millis(50));
+            }
+            mounted
+        });
+        mounted.then(|| Mounted(self.path.clone()))
     }
 }

@@ -5,7 +5,7 @@ mod state;
 
 use super::people::{People, Story};
 use crate::Rng;
-use holdfast_client_engine::system::{Directory, File, Rename, Stat, System};
+use holdfast_client_engine::system::{Directory, File, Listing, Rename, Stat, System};
 use state::ROOT;
 use std::{
     any::Any,
@@ -141,9 +141,10 @@ impl Directory for Opened {
         Ok(Arc::new(Self::new(self.files.clone(), number)))
     }
 
-    fn list(&self) -> io::Result<Vec<Vec<u8>>> {
+    fn names(&self) -> io::Result<Listing> {
         self.files.step();
-        Ok(self.files.state().entries(self.number)?.keys().cloned().collect())
+        let names: Vec<Vec<u8>> = self.files.state().entries(self.number)?.keys().cloned().collect();
+        Ok(Box::new(names.into_iter().map(Ok)))
     }
 
     fn stat(&self, name: &[u8]) -> io::Result<Stat> {

@@ -8,7 +8,7 @@ const RECOVERED_MAX: u32 = 1000;
 /// Brings back what somebody who was stopped left aside: to where it was, or else to where it is seen.
 pub fn bring_back(disk: &Disk, store: &Store) -> Result<()> {
     let aside = [crate::disk::INTERNAL.to_vec(), b"aside".to_vec()];
-    let left = match disk.list(&aside) {
+    let left = match disk.entries(&aside).and_then(Iterator::collect::<std::io::Result<Vec<_>>>) {
         Ok(left) => left,
         Err(error) => {
             tracing::warn!(%error, "what was left aside cannot be looked for");

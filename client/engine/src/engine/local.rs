@@ -6,6 +6,7 @@ use crate::{
     disk::{ALONE, Expected, Temporary},
     error::{Error, Result, plain},
     ignored::Ignored,
+    names::Rules,
     scan::MOUNTED,
     state::{Info, aside_names, disk_names, shown},
     system::{Class, Names, Stat, blocking},
@@ -14,8 +15,11 @@ use holdfast_client_sync::{Content, Id, Node, Place, Side, Step, Tree};
 use std::{collections::HashMap, io};
 
 /// Why something does not come that is called like another, but for upper and lower case.
-const TWIN: &str =
+pub(super) const TWIN: &str =
     "this disk does not tell its name from that of another file or directory: rename one of them";
+
+/// Why something does not come to a memory card.
+const UNNAMEABLE: &str = "this disk takes only names that Windows takes: rename it on another device";
 
 /// Why something does not come whose name something has that is not synced.
 const OCCUPIED: &str = "something that is not synced has its name here: rename one of them";
@@ -229,7 +233,8 @@ impl Engine {
         let below = |top: &Names, inside: &Names| [top.as_slice(), inside].concat();
         let mut open = vec![Names::new()];
         while let Some(inside) = open.pop() {
-            for (name, stat) in self.means.disk.list(&below(here, &inside)).unwrap_or_default() {
+            let entries = self.means.disk.entries(&below(here, &inside));
+            for (name, stat) in entries.into_iter().flatten().map_while(io::Result::ok) {
                 let (path, is_directory) = (below(&inside, &vec![name]), stat.class == Class::Directory);
                 match ignored.has(&below(here, &path), is_directory) {
                     true if !ignored.has(&below(goal, &path), is_directory) => return true,
@@ -245,13 +250,45 @@ impl Engine {
     fn has_unsynced_alone(&self, names: &Names) -> bool {
         let Ok(ignored) = Ignored::read(&self.means.disk, Some(&self.store)) else { return false };
         let device = self.means.disk.device().ok();
-        let is_unsynced = |(name, stat): &(Vec<u8>, Stat)| {
-            let path = [names.as_slice(), std::slice::from_ref(name)].concat();
+        let is_unsynced = |(name, stat): (Vec<u8>, Stat)| {
+            let path = [names.as_slice(), &[name]].concat();
             let is_directory = stat.class == Class::Directory;
             let is_mounted = is_directory && device.is_some_and(|device| device != stat.device);
             stat.class == Class::Other || is_mounted || ignored.has(&path, is_directory)
         };
-        self.means.disk.list(names).is_ok_and(|entries| entries.iter().all(is_unsynced))
+        self.means
+            .disk
+            .entries(names)
+            .is_ok_and(|mut entries| entries.all(|entry| entry.is_ok_and(is_unsynced)))
+    }
+
+    /// Says in people's words why a change of what is `about` to have a path has failed, which may have come `from` another.
+    fn explain(&self, error: io::Error, from: Option<&Names>, about: &Names) -> Error {
+        use io::ErrorKind::{AlreadyExists, CrossesDevices, DirectoryNotEmpty, InvalidInput, NotFound};
+        let disk = &self.means.disk;
+        let is_there = |names: &[Vec<u8>]| names.is_empty() || disk.stat(names).is_ok_and(|it| it.is_some());
+        // FAT and NTFS refuse such names, and do not say why.
+        let is_unnameable = || {
+            let Some((name, above)) = about.split_last() else { return false };
+            let is_new = from.is_none_or(|from| from != about && is_there(from));
+            Rules::Windows.refuse(name).is_some() && is_new && is_there(above)
+        };
+        // Somebody else may have been there meanwhile.
+        let is_overtaken = [AlreadyExists, NotFound, DirectoryNotEmpty].contains(&error.kind());
+        let why = if is_overtaken && disk.is_taken_by_twin(about) {
+            TWIN
+        } else if error.kind() == AlreadyExists && self.is_unsynced(about) {
+            OCCUPIED
+        } else if [NotFound, InvalidInput].contains(&error.kind()) && is_unnameable() {
+            UNNAMEABLE
+        } else if error.kind() == CrossesDevices {
+            MOUNTED
+        } else if is_overtaken {
+            return Error::Changed(shown(about));
+        } else {
+            return Error::File(shown(about), error);
+        };
+        Error::File(shown(about), io::Error::other(why))
     }
 
     /// Makes a change on the disk, and answers what the file is then; `None` where it is gone. What is `ready` is taken.
@@ -264,22 +301,8 @@ impl Engine {
         ready: &mut Option<Temporary>,
     ) -> Result<Option<Info>> {
         let about = goal.clone().or(here.clone()).unwrap_or_default();
-        // Somebody else was there meanwhile.
-        let overtaken =
-            [io::ErrorKind::AlreadyExists, io::ErrorKind::NotFound, io::ErrorKind::DirectoryNotEmpty];
-        let failed = |error: io::Error| match overtaken.contains(&error.kind()) {
-            true if self.means.disk.is_taken_by_twin(&about) => {
-                Error::File(shown(&about), io::Error::other(TWIN))
-            }
-            true if error.kind() == io::ErrorKind::AlreadyExists && self.is_unsynced(&about) => {
-                Error::File(shown(&about), io::Error::other(OCCUPIED))
-            }
-            true => Error::Changed(shown(&about)),
-            false if error.kind() == io::ErrorKind::CrossesDevices => {
-                Error::File(shown(&about), io::Error::other(MOUNTED))
-            }
-            false => Error::File(shown(&about), error),
-        };
+        let from = here.clone();
+        let failed = |error| self.explain(error, from.as_ref(), &about);
         let changed = || Error::Changed(shown(&about));
         let not_fetched = || match self.means.disk.is_covered(&about) {
             true => failed(io::ErrorKind::CrossesDevices.into()),

@@ -7,7 +7,7 @@ use crate::{
     store::Agreed,
     system::Class,
 };
-use holdfast_client_sync::Id;
+use holdfast_client_sync::{Id, Side};
 use holdfast_core::ids::NodeId;
 use std::collections::BTreeSet;
 
@@ -52,7 +52,7 @@ impl Engine {
         }
         // What could not be read in a directory that went is gone as well: only an empty one goes.
         for directory in emptied {
-            for (id, _) in self.store.local_inside(directory)?.into_values() {
+            for id in self.store.inside(Side::Local, directory, b"")? {
                 self.store.prune_local(id)?;
             }
         }

@@ -8,7 +8,7 @@ use crate::{
     store::Store,
     system::{Class, Names, Stat},
 };
-use holdfast_client_sync::Id;
+use holdfast_client_sync::{Id, Side};
 use holdfast_core::ids::NodeId;
 use std::io;
 
@@ -133,7 +133,7 @@ impl Engine {
         // What is deeper goes first.
         directories.sort_by_key(|(names, _)| std::cmp::Reverse(names.len()));
         for (names, id) in directories {
-            let is_empty = self.store.local_inside(id)?.is_empty();
+            let is_empty = !self.store.has_inside(Side::Local, id)?;
             let goes = is_empty && self.store.unselected_above(id)?.0;
             let removed = if goes { self.means.disk.remove_directory(&names) } else { Ok(()) };
             match removed {
@@ -165,7 +165,7 @@ impl Engine {
         self.store.set_base(id, None)?;
         self.store.answered(id)?;
         self.store.close(id)?;
-        for (inside, _) in self.store.local_inside(fresh)?.into_values() {
+        for inside in self.store.inside(Side::Local, fresh, b"")? {
             match self.store.unselected_above(inside)?.0 {
                 true => self.make_anew(inside)?,
                 // It came from elsewhere.
@@ -218,7 +218,7 @@ impl Engine {
         let above = self.store.local(id)?.map(|local| local.place.parent);
         self.forget(id)?;
         let Some(above) = above.filter(|above| *above != Id::Root) else { return Ok(()) };
-        let goes = self.store.unselected_above(above)?.0 && self.store.local_inside(above)?.is_empty();
+        let goes = self.store.unselected_above(above)?.0 && !self.store.has_inside(Side::Local, above)?;
         if goes && self.means.disk.remove_directory(&self.store.disk_names(above)?).is_ok() {
             return self.withdrawn(above);
         }

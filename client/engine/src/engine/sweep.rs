@@ -1,6 +1,6 @@
 //! Many deletions, some at a time: a merge takes in all that is in a directory that goes, and that may be a million files.
 //!
-//! Where nothing else is to be done, none of them depends on another: what one side has deleted, and the other has as both had
+//! All else is done first. Where nothing is left of that, none of them depends on another: what one side has deleted, and the other has as both had
 //! it, goes there too, from the innermost on. What is left in the end is merged.
 
 use super::{Engine, PART};
@@ -14,10 +14,21 @@ use holdfast_core::ids::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Engine {
-    pub(super) async fn sweep(&mut self, pass: i64) -> Result<()> {
-        let is_much = self.left.borrow().nodes > self.pace.deletions;
-        if !is_much || !self.store.has_deletions_alone()? {
-            return Ok(());
+    /// Carries out `deletions`, where they are many. Whether the pass has time left for merging.
+    pub(super) async fn sweep(&mut self, pass: i64, deletions: i64) -> Result<bool> {
+        if deletions.unsigned_abs() <= self.pace.deletions || self.store.has_unselected() {
+            return Ok(true);
+        }
+        let mut others = self.store.due_beside_deletions(pass, PART)?;
+        while !others.is_empty() {
+            self.merge_some(&others, pass).await?;
+            others = self.store.due_beside_deletions(pass, PART)?;
+            if !others.is_empty() && self.is_late() {
+                return Ok(false);
+            }
+        }
+        if !self.store.has_deletions_alone()? {
+            return Ok(true);
         }
         for side in [Side::Remote, Side::Local] {
             loop {
@@ -30,11 +41,11 @@ impl Engine {
                 self.remove(side, due, pass).await?;
                 self.left.send_modify(|left| *left = left.without(done));
                 if self.is_late() {
-                    return Ok(());
+                    return Ok(false);
                 }
             }
         }
-        Ok(())
+        Ok(true)
     }
 
     /// Removes nodes from a side in which nothing is.
@@ -46,7 +57,7 @@ impl Engine {
             Side::Local => self.change_disk(steps, &Tree::default()).await,
         };
         blocking(|| self.means.disk.settle()).map_err(at(self.means.disk.path()))?;
-        self.has_changed = true;
+        (self.has_changed, self.has_freed) = (true, true);
         if done.is_ok() {
             due.iter().try_for_each(|id| self.store.answered(*id))?;
         }

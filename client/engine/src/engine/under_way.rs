@@ -44,9 +44,7 @@ pub(super) fn take_up(disk: &Disk, store: &Store) -> Result<()> {
             None => bury(disk, store, doing.id)?,
         }
     }
-    for id in store.detached()? {
-        store.miss(id)?;
-    }
+    store.each_detached(|id| store.miss(id))?;
     store.end()?;
     store.keep()
 }

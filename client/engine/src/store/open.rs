@@ -76,13 +76,13 @@ impl Store {
         Ok(self.connection.prepare_cached(sql)?.query_row(params![number(id)], |row| row.get(0))?)
     }
 
-    /// What the server has and the directory had once: see [`Store::let_go`].
-    pub fn let_gone(&self) -> Result<Vec<Id>> {
+    /// Goes through what the server has and the directory had once: see [`Store::let_go`].
+    pub fn each_let_gone(&self, then: impl FnMut(Id) -> Result<()>) -> Result<()> {
         let sql = "SELECT id FROM remote WHERE id <> 0
             AND NOT EXISTS (SELECT 1 FROM local WHERE local.id = remote.id)
             AND NOT EXISTS (SELECT 1 FROM synced WHERE synced.id = remote.id)
             AND NOT EXISTS (SELECT 1 FROM open WHERE open.id = remote.id)";
-        self.ids(sql, [])
+        self.each(sql, [], then)
     }
 
     /// Some open nodes that were not looked at in this pass.
@@ -124,6 +124,11 @@ impl Store {
     /// Has what could not be synced be tried again.
     pub fn retry(&self) -> Result<()> {
         self.execute("UPDATE open SET pass = 0, tries = 0, why = NULL WHERE why IS NOT NULL", []).map(drop)
+    }
+
+    /// The same of what could not for one reason.
+    pub fn retry_for(&self, why: &str) -> Result<()> {
+        self.execute("UPDATE open SET pass = 0, why = NULL WHERE instr(why, ?)", [why]).map(drop)
     }
 
     /// Whether there are open nodes without a reason why.

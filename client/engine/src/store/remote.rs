@@ -76,7 +76,7 @@ impl Store {
         // What is in a directory is to be seen or not as the directory is.
         let held = |remote: Option<&Remote>| remote.is_some_and(|remote| remote.node().is_ok());
         if held(before.as_ref()) != held(now) || was_hidden != self.unselected_above(id)?.0 {
-            self.mark_inside(id)?;
+            self.mark_inside(Side::Remote, id)?;
         }
         Ok(())
     }
@@ -108,23 +108,30 @@ impl Store {
         }
         for other in others.into_iter().chain([id]) {
             self.mark(other)?;
-            self.mark_inside(other)?;
+            self.mark_inside(Side::Remote, other)?;
         }
         Ok(())
     }
 
-    pub(super) fn mark_inside(&self, id: Id) -> Result<()> {
-        let (mut open, mut marked) = (vec![id], BTreeSet::new());
-        while let Some(id) = open.pop() {
-            for inside in self.ids("SELECT id FROM remote WHERE parent = ?", params![number(id)])? {
-                // In the middle of what is heard directories may seem to be in each other.
-                if marked.insert(inside) {
-                    self.mark(inside)?;
-                    open.push(inside);
-                }
-            }
+    /// Marks all that a side has in a directory, however deep.
+    pub(super) fn mark_inside(&self, side: Side, id: Id) -> Result<()> {
+        if !self.has_inside(side, id)? {
+            return Ok(());
         }
-        Ok(())
+        // In the middle of what is heard directories may seem to be in each other: a union ends all the same.
+        let sql = format!(
+            "WITH RECURSIVE inside (id) AS (SELECT id FROM {0} WHERE parent = ?
+                UNION SELECT {0}.id FROM inside CROSS JOIN {0} ON {0}.parent = inside.id)
+            INSERT OR REPLACE INTO open SELECT id, 0, 0, NULL FROM inside",
+            table_of(side)
+        );
+        self.execute(&sql, [number(id)]).map(drop)
+    }
+
+    /// Whether a side has anything in a directory.
+    pub fn has_inside(&self, side: Side, id: Id) -> Result<bool> {
+        let sql = format!("SELECT EXISTS (SELECT 1 FROM {} WHERE parent = ?)", table_of(side));
+        Ok(self.connection.prepare_cached(&sql)?.query_row([number(id)], |row| row.get(0))?)
     }
 
     /// Begins a list of all names.
@@ -135,12 +142,10 @@ impl Store {
 
     /// Forgets what is not in the list that was begun.
     pub fn end_listing(&self) -> Result<()> {
-        for id in self.ids("SELECT id FROM remote WHERE listing <> ?", params![self.listing.get()])? {
-            if let Id::Known(NodeId(node)) = id {
-                self.hear(node, None)?;
-            }
-        }
-        Ok(())
+        self.each("SELECT id FROM remote WHERE listing <> ?", [self.listing.get()], |id| match id {
+            Id::Known(NodeId(node)) => self.hear(node, None),
+            Id::Root | Id::Fresh(_) => Ok(()),
+        })
     }
 
     pub(super) fn ids_at(&self, place: &Place) -> Result<Vec<Id>> {
@@ -193,10 +198,7 @@ impl Store {
 
     /// The nodes in a directory of a side whose names begin so.
     pub fn inside(&self, side: Side, parent: Id, prefix: &[u8]) -> Result<Vec<Id>> {
-        let table = match side {
-            Side::Local => "local",
-            Side::Remote => "remote",
-        };
+        let table = table_of(side);
         let sql = format!("SELECT id, name FROM {table} WHERE parent = ? AND name >= ? ORDER BY name, id");
         let mut statement = self.connection.prepare_cached(&sql)?;
         let rows = statement.query_map(params![number(parent), prefix], |row| {
@@ -206,5 +208,12 @@ impl Store {
         let begins =
             |row: &Result<(Id, Vec<u8>)>| row.as_ref().map_or(true, |(_, name)| name.starts_with(prefix));
         rows.take_while(begins).map(|row| row.map(|(id, _)| id)).collect()
+    }
+}
+
+fn table_of(side: Side) -> &'static str {
+    match side {
+        Side::Local => "local",
+        Side::Remote => "remote",
     }
 }

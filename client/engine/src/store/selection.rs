@@ -119,8 +119,8 @@ impl Store {
         };
         self.count_unselected()?;
         self.mark(id)?;
-        self.mark_inside(id)?;
-        self.mark_local_inside(id)?;
+        self.mark_inside(Side::Remote, id)?;
+        self.mark_inside(Side::Local, id)?;
         self.keep_durably()
     }
 
@@ -145,17 +145,6 @@ impl Store {
         self.execute("INSERT OR IGNORE INTO unselected VALUES (?, ?)", params![path, node])?;
         self.count_unselected()?;
         self.keep_durably()
-    }
-
-    fn mark_local_inside(&self, id: Id) -> Result<()> {
-        let mut open = vec![id];
-        while let Some(id) = open.pop() {
-            for inside in self.ids("SELECT id FROM local WHERE parent = ?", params![number(id)])? {
-                self.mark(inside)?;
-                open.push(inside);
-            }
-        }
-        Ok(())
     }
 
     /// What is not selected, as it is called now.
@@ -196,10 +185,14 @@ impl Store {
             let Some(id) = self.remote_directory(&names_in(&path))? else { continue };
             self.execute("UPDATE unselected SET id = ? WHERE path = ?", params![number(id), path])?;
             self.mark(id)?;
-            self.mark_inside(id)?;
+            self.mark_inside(Side::Remote, id)?;
         }
         // It is kept with the list, when that is known to be of one moment.
         Ok(())
+    }
+
+    pub fn has_unselected(&self) -> bool {
+        self.unselected.get() > 0
     }
 
     /// Open nodes about which nothing is to be done but to take them off the disk.
@@ -207,16 +200,12 @@ impl Store {
         if self.unselected.get() == 0 {
             return Ok(Vec::new());
         }
-        let mut hidden = self.ids("SELECT id FROM open WHERE why IS NULL", [])?;
-        let mut failed = None;
-        hidden.retain(|id| match self.is_hidden(*id) {
-            Ok(is) => is,
-            Err(error) => {
-                failed = Some(error);
-                false
-            }
-        });
-        failed.map_or(Ok(hidden), Err)
+        let mut hidden = Vec::new();
+        self.each("SELECT id FROM open WHERE why IS NULL", [], |id| {
+            hidden.extend(self.is_hidden(id)?.then_some(id));
+            Ok(())
+        })?;
+        Ok(hidden)
     }
 
     /// As [`Store::keep`], and no power cut takes it back.

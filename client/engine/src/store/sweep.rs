@@ -13,19 +13,25 @@ const HERE_AS_SYNCED: &str = "local.parent = synced.parent AND local.name = sync
     AND local.content IS synced.content AND local.executable = synced.executable
     AND local.class = synced.class AND local.unread = 0";
 
+/// The open nodes that are more than deleted on one side.
+fn beside_deletions() -> String {
+    format!(
+        "SELECT open.id FROM open LEFT JOIN local USING (id) LEFT JOIN remote USING (id)
+            LEFT JOIN synced USING (id) WHERE open.why IS NULL AND NOT coalesce(
+                local.id IS NULL AND (remote.id IS NULL OR {THERE_AS_SYNCED})
+                OR remote.id IS NULL AND {HERE_AS_SYNCED}, 0)"
+    )
+}
+
 impl Store {
     /// Whether nothing is open but what was deleted on one side, and is on the other as both had it.
     pub fn has_deletions_alone(&self) -> Result<bool> {
-        if self.unselected.get() > 0 {
-            return Ok(false);
-        }
-        let sql = format!(
-            "SELECT NOT EXISTS (SELECT 1 FROM open LEFT JOIN local USING (id) LEFT JOIN remote USING (id)
-                LEFT JOIN synced USING (id) WHERE open.why IS NULL AND NOT coalesce(
-                    local.id IS NULL AND (remote.id IS NULL OR {THERE_AS_SYNCED})
-                    OR remote.id IS NULL AND {HERE_AS_SYNCED}, 0))"
-        );
-        Ok(self.connection.prepare_cached(&sql)?.query_row([], |row| row.get(0))?)
+        Ok(self.ids(&format!("{} LIMIT 1", beside_deletions()), [])?.is_empty())
+    }
+
+    /// Some of the other open nodes, which were not looked at in this pass.
+    pub fn due_beside_deletions(&self, pass: i64, limit: usize) -> Result<Vec<Id>> {
+        self.ids(&format!("{} AND open.pass < ? LIMIT ?", beside_deletions()), params![pass, limit])
     }
 
     /// Some of those that a side still has, and in which it has nothing, which were not looked at in this pass.
@@ -97,6 +103,7 @@ mod tests {
         let name = Remote { parent: 0, name: b"new".to_vec(), file: None };
         store.hear(4, Some(&name)).expect("it is kept");
         assert!(!store.has_deletions_alone().expect("it reads"));
+        assert_eq!(store.due_beside_deletions(9, 10).expect("it reads"), [known(4)]);
     }
 
     #[test]

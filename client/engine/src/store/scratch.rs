@@ -1,0 +1,240 @@
+//! What a scan has to remember while it lasts, which grows with the tree: directories to be listed, names to be sorted, nodes
+//! that are missed. These are temporary tables, which SQLite moves to a file of its own when they outgrow a small cache.
+
+use super::{PAGE, Store, class_number, class_of, id_of, number};
+use crate::{error::Result, system::Stat};
+use holdfast_client_sync::{Id, Place};
+use rusqlite::{OptionalExtension, Row, params};
+use std::cell::Cell;
+
+pub(super) const TABLES: &str = "
+    CREATE TEMP TABLE looks (
+        turn INTEGER PRIMARY KEY, directory INTEGER NOT NULL, name BLOB NOT NULL, deep INTEGER NOT NULL,
+        UNIQUE (directory, name, deep)
+    ) STRICT;
+    CREATE TEMP TABLE unsorted (name BLOB NOT NULL) STRICT;
+    CREATE TEMP TABLE contested (
+        parent INTEGER NOT NULL, name BLOB NOT NULL, class INTEGER NOT NULL, inode INTEGER NOT NULL,
+        device INTEGER NOT NULL, size INTEGER NOT NULL, mtime INTEGER NOT NULL, ctime INTEGER NOT NULL,
+        executable INTEGER NOT NULL, owner INTEGER UNIQUE
+    ) STRICT;
+    CREATE TEMP TABLE missing (id INTEGER PRIMARY KEY) STRICT;
+";
+
+/// What has to be looked at.
+pub enum Look {
+    /// What has a name in a directory.
+    Name(Place),
+    /// All that is in a directory; where it is deep, in all directories below, too.
+    Directory { id: Id, deep: bool },
+}
+
+/// Something on the disk whose name another node had.
+pub struct Contested {
+    pub place: Place,
+    pub stat: Stat,
+    /// The node that was moved there, once that is known.
+    pub owner: Option<Id>,
+    row: i64,
+}
+
+fn contested_of(row: &Row<'_>) -> rusqlite::Result<Contested> {
+    let stat = Stat {
+        class: class_of(row.get(2)?),
+        inode: row.get::<_, i64>(3)? as u64,
+        device: row.get::<_, i64>(4)? as u64,
+        size: row.get::<_, i64>(5)? as u64,
+        mtime_ns: row.get(6)?,
+        ctime_ns: row.get(7)?,
+        executable: row.get(8)?,
+    };
+    let place = Place { parent: id_of(row.get(0)?), name: row.get(1)? };
+    Ok(Contested { place, stat, owner: row.get::<_, Option<i64>>(9)?.map(id_of), row: row.get(10)? })
+}
+
+/// The memory of one scan. All errors are the database's.
+pub struct Scratch<'a> {
+    store: &'a Store,
+    /// The turns of the last look that was asked for, and of the last one that was taken.
+    asked: Cell<i64>,
+    taken: Cell<i64>,
+}
+
+impl Store {
+    /// Begins a scan, and forgets the one before.
+    pub fn scratch(&self) -> Result<Scratch<'_>> {
+        for sql in ["DELETE FROM looks", "DELETE FROM contested", "DELETE FROM missing"] {
+            self.execute(sql, [])?;
+        }
+        Ok(Scratch { store: self, asked: Cell::new(0), taken: Cell::new(0) })
+    }
+}
+
+impl Scratch<'_> {
+    /// Has something be looked at behind all else, unless that was asked for before.
+    pub fn ask(&self, look: Look) -> Result<()> {
+        self.queue("INSERT OR IGNORE INTO looks VALUES (?, ?, ?, ?)", look)
+    }
+
+    /// The same of a name, though it was looked at.
+    pub fn ask_again(&self, place: Place) -> Result<()> {
+        self.queue("INSERT OR REPLACE INTO looks VALUES (?, ?, ?, ?)", Look::Name(place))
+    }
+
+    fn queue(&self, sql: &str, look: Look) -> Result<()> {
+        let (directory, name, deep) = match look {
+            Look::Name(Place { parent, name }) => (parent, name, false),
+            // Nothing has an empty name.
+            Look::Directory { id, deep } => (id, Vec::new(), deep),
+        };
+        let turn = self.asked.get() + 1;
+        if self.store.execute(sql, params![turn, number(directory), name, deep])? > 0 {
+            self.asked.set(turn);
+        }
+        Ok(())
+    }
+
+    pub fn has_looks(&self) -> bool {
+        self.taken.get() < self.asked.get()
+    }
+
+    /// What is to be looked at next.
+    pub fn take_look(&self) -> Result<Option<Look>> {
+        let sql = "SELECT turn, directory, name, deep FROM looks WHERE turn > ? ORDER BY turn LIMIT 1";
+        let read = |row: &Row<'_>| {
+            self.taken.set(row.get(0)?);
+            let (id, name): (Id, Vec<u8>) = (id_of(row.get(1)?), row.get(2)?);
+            Ok(match name.is_empty() {
+                true => Look::Directory { id, deep: row.get(3)? },
+                false => Look::Name(Place { parent: id, name }),
+            })
+        };
+        Ok(self.store.connection.prepare_cached(sql)?.query_row([self.taken.get()], read).optional()?)
+    }
+
+    /// Reads all `names`, and then gives them to `take` in order, some at a time. The last time it is told so, and may get none.
+    /// The first error of either ends it.
+    pub fn sort<E>(
+        &self,
+        mut names: impl Iterator<Item = std::result::Result<Vec<u8>, E>>,
+        mut take: impl FnMut(Vec<Vec<u8>>, bool) -> Result<std::result::Result<(), E>>,
+    ) -> Result<std::result::Result<(), E>> {
+        let mut page = match names.by_ref().take(PAGE).collect::<std::result::Result<Vec<_>, E>>() {
+            Ok(page) => page,
+            Err(error) => return Ok(Err(error)),
+        };
+        if page.len() < PAGE {
+            page.sort_unstable();
+            return take(page, true);
+        }
+        self.store.execute("DELETE FROM unsorted", [])?;
+        for name in page.drain(..).map(Ok).chain(names) {
+            match name {
+                Ok(name) => self.store.execute("INSERT INTO unsorted VALUES (?)", [name])?,
+                Err(error) => return Ok(Err(error)),
+            };
+        }
+        let mut statement =
+            self.store.connection.prepare_cached("SELECT name FROM unsorted ORDER BY name")?;
+        let mut sorted = statement.query_map([], |row| row.get(0))?;
+        loop {
+            let page: Vec<Vec<u8>> = sorted.by_ref().take(PAGE).collect::<rusqlite::Result<_>>()?;
+            let is_last = page.len() < PAGE;
+            let taken = take(page, is_last)?;
+            if is_last || taken.is_err() {
+                return Ok(taken);
+            }
+        }
+    }
+
+    /// Takes note of something whose name another node had.
+    pub fn contest(&self, place: &Place, stat: &Stat) -> Result<()> {
+        let values = params![
+            number(place.parent),
+            place.name,
+            class_number(stat.class),
+            stat.inode as i64,
+            stat.device as i64,
+            stat.size as i64,
+            stat.mtime_ns,
+            stat.ctime_ns,
+            stat.executable
+        ];
+        self.store.execute("INSERT INTO contested VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, NULL)", values).map(drop)
+    }
+
+    /// Goes through all that is contested, in the order in which it was found.
+    pub fn each_contested(&self, mut then: impl FnMut(Contested) -> Result<()>) -> Result<()> {
+        let sql = "SELECT *, rowid FROM contested WHERE rowid > ? ORDER BY rowid LIMIT 1";
+        let mut after = 0;
+        while let Some(next) =
+            self.store.connection.prepare_cached(sql)?.query_row([after], contested_of).optional()?
+        {
+            after = next.row;
+            then(next)?;
+        }
+        Ok(())
+    }
+
+    /// Says which node was moved to a contested place. Of several places of one node, all but the first are let be.
+    pub fn award(&self, contested: &Contested, owner: Id) -> Result<()> {
+        let sql = "UPDATE OR IGNORE contested SET owner = ? WHERE rowid = ?";
+        match self.store.execute(sql, params![number(owner), contested.row])? {
+            0 => self.let_be(contested),
+            _ => Ok(()),
+        }
+    }
+
+    /// Has nothing become of a contested place.
+    pub fn let_be(&self, contested: &Contested) -> Result<()> {
+        self.store.execute("DELETE FROM contested WHERE rowid = ?", [contested.row]).map(drop)
+    }
+
+    /// Forgets all that is contested. Whether anything was.
+    pub fn end_contests(&self) -> Result<bool> {
+        Ok(self.store.execute("DELETE FROM contested", [])? > 0)
+    }
+
+    /// Takes note of a node that is not where it was.
+    pub fn miss(&self, id: Id) -> Result<()> {
+        self.store.execute("INSERT OR IGNORE INTO missing VALUES (?)", [number(id)]).map(drop)
+    }
+
+    /// Goes through all that is missed, and forgets it.
+    pub fn take_missing(&self, then: impl FnMut(Id) -> Result<()>) -> Result<()> {
+        self.store.each("SELECT id FROM missing", [], then)?;
+        self.store.execute("DELETE FROM missing", []).map(drop)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_sorted_however_many_they_are() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let store = Store::open(&dir.path().join("trees")).expect("it is made");
+        let scratch = store.scratch().expect("it is made");
+        for count in [0, 1, PAGE - 1, PAGE, PAGE + 1, 3 * PAGE] {
+            let mut names: Vec<Vec<u8>> = (0..count as u32).map(|n| n.to_le_bytes().to_vec()).collect();
+            let (mut pages, mut ends) = (Vec::new(), Vec::new());
+            let take = |page, is_last| {
+                pages.push(page);
+                ends.push(is_last);
+                Ok(Ok(()))
+            };
+            assert_eq!(scratch.sort(names.iter().cloned().map(Ok::<_, ()>), take).expect("it reads"), Ok(()));
+            names.sort();
+            assert_eq!(pages.concat(), names);
+            assert!(pages.iter().all(|page| page.len() <= PAGE));
+            assert_eq!(ends.iter().position(|is_last| *is_last), Some(ends.len() - 1));
+            // Of a listing that breaks nothing is given: what is not in it would count as deleted.
+            let broken = names.into_iter().map(Ok).chain([Err("it broke")]);
+            assert_eq!(
+                scratch.sort(broken, |_, _| Ok(Err("it was given"))).expect("it reads"),
+                Err("it broke")
+            );
+        }
+    }
+}
