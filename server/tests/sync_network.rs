@@ -180,6 +180,21 @@ fn a_line_that_was_dark_is_found_again() {
 }
 
 #[test]
+fn what_was_told_in_the_dark_is_heard_of_without_being_asked_for() {
+    let world = World::new();
+    let (near, far, network) = beside_and_behind(&world);
+    let connected = connections(&far);
+    network.habits.dark.store(true, Ordering::Relaxed);
+    near.write("file", "nobody heard of it");
+    near.wait();
+    // The connection on which it was told is given up. Nothing is changed and nobody waits from here on.
+    eventually("it is seen that nobody answers", || far.run(&["sync", "status"]).contains("nobody answers"));
+    network.habits.dark.store(false, Ordering::Relaxed);
+    eventually("it comes all the same", || far.has("file"));
+    assert!(connections(&far) > connected, "{}", far.log());
+}
+
+#[test]
 fn over_half_a_megabit_it_takes_its_time() {
     // It fits into the connection's buffers at once, and takes longer from there than an answer may.
     const BYTES: u64 = 4_200_000;

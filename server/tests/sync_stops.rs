@@ -240,3 +240,48 @@ fn what_was_deleted_before_a_directory_was_unselected_stays_deleted() {
     agree(&[&a, &b]);
     assert_eq!(a.tree(), ["films/", "films/good=x"]);
 }
+
+/// What makes a directory's database one of the first version.
+const FIRST_VERSION: &str = "
+    DROP TABLE asked;
+    CREATE TABLE asked (id INTEGER PRIMARY KEY, parent INTEGER, name BLOB, class INTEGER, content BLOB, executable INTEGER);
+    CREATE TABLE marked AS SELECT one, born FROM root;
+    CREATE TABLE stands AS SELECT one, device FROM root;
+    DROP TABLE root;
+    ALTER TABLE life DROP COLUMN mark;
+    ALTER TABLE synced DROP COLUMN mtime_here;
+    ALTER TABLE synced DROP COLUMN mtime_there;
+    PRAGMA user_version = 1;
+";
+
+#[test]
+fn what_waited_in_a_database_of_the_first_version_is_sent_after_an_upgrade() {
+    let mut world = World::new();
+    let [mut a, b] = world.devices(["laptop", "desk"]);
+    for path in ["edited", "deleted", "moved", "theirs"] {
+        a.write(path, "first");
+    }
+    agree(&[&a, &b]);
+    a.kill();
+    world.server.take().expect("it runs").kill();
+    a.write("edited", "second");
+    a.write("made/offline", "new");
+    fs::remove_file(a.root.join("deleted")).expect("it is there");
+    fs::rename(a.root.join("moved"), a.root.join("made/moved")).expect("it is there");
+    a.start();
+    let mut files =
+        fs::read_dir(a.home.join("trees")).expect("it is there").map(|file| file.expect("it is read").path());
+    let path = files.find(|path| path.extension().is_some_and(|end| end == "db")).expect("a database");
+    let database = rusqlite::Connection::open(path).expect("it opens");
+    let waiting = || database.query_row("SELECT count(*) FROM open", [], |row| row.get::<_, i64>(0));
+    eventually("the changes wait in the database", || waiting().is_ok_and(|count| count >= 5));
+    a.kill();
+    database.execute_batch(FIRST_VERSION).expect("it is changed");
+    drop(database);
+    world.start();
+    b.write("theirs", "second");
+    a.start();
+    agree(&[&a, &b]);
+    assert_eq!(b.tree(), ["edited=second", "made/", "made/moved=first", "made/offline=new", "theirs=second"]);
+    assert_eq!(b.run(&["trash", "docs"]).lines().count(), 1, "what was moved is the same file");
+}

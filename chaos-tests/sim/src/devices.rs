@@ -318,6 +318,11 @@ impl World {
         self.people.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn let_power_be_cut(&mut self) {
+        self.powerless = true;
+        self.devices.iter().for_each(|device| device.files.state().power_may_be_cut());
+    }
+
     fn pick(&mut self) -> usize {
         self.rng.below(self.devices.len() as u64) as usize
     }
@@ -595,8 +600,7 @@ pub fn run(seed: u64, planted: Planted) -> Report {
         device.files.state().times_stand = planted == Planted::TimesThatStand;
     }
     if seed % 3 == 1 {
-        world.powerless = true;
-        world.devices.iter().for_each(|device| device.files.state().power_may_be_cut());
+        world.let_power_be_cut();
     }
     for _ in 0..3 {
         world.change_weather();

@@ -112,14 +112,16 @@ fn devices_come_to_agree_and_nothing_is_lost() {
 
 #[test]
 fn unselecting_refusals_backups_and_emptied_directories_lose_nothing() {
-    let mut upheavals = [0; 5];
+    let mut upheavals = [0; devices::upheavals::KINDS];
     for seed in seeds(60) {
         let report = devices::upheavals::run(seed);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
         assert_eq!(report, devices::upheavals::run(seed), "seed {seed} is not deterministic");
-        upheavals[seed as usize % 5] += report.upheavals;
+        upheavals[seed as usize % devices::upheavals::KINDS] += report.upheavals;
     }
-    println!("{upheavals:?} changes of selection, quota and rights, servers set back, directories emptied");
+    println!(
+        "{upheavals:?} changes of selection, quota and rights, servers set back, directories emptied, and of all"
+    );
     assert!(upheavals.iter().all(|count| *count > 5));
 }
 

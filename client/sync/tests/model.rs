@@ -9,9 +9,14 @@ use holdfast_client_sync::{
     merge_part, steps,
 };
 use holdfast_core::ids::NodeId;
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::atomic::{AtomicU64, Ordering::Relaxed},
+};
 
 const LABEL: Label<'static> = Label("laptop, 2026-11-23");
+
+const STRATEGIES: [Conflicts; 3] = [Conflicts::Copy, Conflicts::LastWriter, Conflicts::Manual];
 
 /// A small generator (xorshift64*; Marsaglia 2003, Vigna 2016): the same seed gives the same case on every machine.
 struct Rng(u64);
@@ -235,7 +240,7 @@ fn settles(merged: &Merged, local: Tree, mut remote: Tree, conflicts: Conflicts)
 fn any_three_trees_become_one() {
     each_seed(30_000, |seed| {
         let trees = three_trees(&mut Rng::new(seed));
-        for conflicts in [Conflicts::Copy, Conflicts::LastWriter, Conflicts::Manual] {
+        for conflicts in STRATEGIES {
             check(&trees, conflicts);
         }
     });
@@ -272,7 +277,17 @@ fn check_parts(mut trees: Trees, conflicts: Conflicts, rng: &mut Rng) -> Tree {
     for round in 0.. {
         assert!(round < 200, "it comes to an end");
         let held = |id: &Id| {
-            conflicts == Conflicts::Manual && trees.local.contains(*id) && trees.remote.contains(*id)
+            let (Some(here), Some(there)) = (trees.local.get(*id), trees.remote.get(*id)) else {
+                return false;
+            };
+            let base = trees.synced.get(id).and_then(|base| base.kind.as_ref());
+            let is_edited = |node: &Node| Some(&node.kind) != base;
+            let differ = here.kind != there.kind && here.kind.same_class(&there.kind);
+            conflicts == Conflicts::Manual
+                && here.place == there.place
+                && differ
+                && is_edited(here)
+                && is_edited(there)
         };
         let open = disagreed(&trees);
         if open.iter().all(held) {
@@ -313,7 +328,7 @@ fn any_three_trees_become_one_part_by_part() {
     each_seed(30_000, |seed| {
         let mut rng = Rng::new(seed);
         let trees = three_trees(&mut rng);
-        for conflicts in [Conflicts::Copy, Conflicts::LastWriter, Conflicts::Manual] {
+        for conflicts in STRATEGIES {
             check_parts(trees.clone(), conflicts, &mut rng);
         }
     });
@@ -343,31 +358,47 @@ fn what_two_sides_do_to_one_tree_is_merged() {
         let trees = Trees { remote, local, synced: map_of(&base), ..Trees::default() };
         let kept = |trees: &Trees| contents(&merge(trees.clone(), Conflicts::Copy, LABEL, 1000).tree);
         assert_eq!(kept(&trees), kept(&swapped(&trees)), "whoever did what, the same is kept");
-        check_against_reference(&base, &trees, &mut rng);
-        for conflicts in [Conflicts::Copy, Conflicts::LastWriter, Conflicts::Manual] {
+        for conflicts in STRATEGIES {
             check(&trees, conflicts);
-            check_parts(trees.clone(), conflicts, &mut rng);
+            for trees in [trees.clone(), swapped(&trees)] {
+                let whole = merge(trees.clone(), conflicts, LABEL, 1000).tree;
+                let by_parts = check_parts(trees.clone(), conflicts, &mut rng);
+                for (how, tree) in [("in whole", whole), ("part by part", by_parts)] {
+                    is_as_referred(&base, &trees, conflicts, (how, &tree));
+                    for new in contents(&tree).difference(&contents(&base)) {
+                        let holders = tree.iter().filter(|(_, node)| content_of(node) == Some(*new));
+                        assert_eq!(holders.count(), 1, "{how}: copies do not breed");
+                    }
+                }
+            }
         }
     });
 }
 
-/// The planner comes to what the reference model does: whoever did what, and in whichever order it is worked on.
-fn check_against_reference(base: &Tree, trees: &Trees, rng: &mut Rng) {
-    for trees in [trees.clone(), swapped(trees)] {
-        let whole = merge(trees.clone(), Conflicts::Copy, LABEL, 1000).tree;
-        let wanted = reference::merged(base, &trees.local, &trees.remote);
-        let by_parts = check_parts(trees.clone(), Conflicts::Copy, rng);
-        for (how, tree) in [("in whole", whole), ("part by part", by_parts)] {
-            if let Some(wanted) = &wanted {
-                let sides = || [base, &trees.local, &trees.remote].map(reference::shown);
-                assert_eq!(reference::shown(&tree), *wanted, "{how}: synced, local, remote: {:?}", sides());
-            }
-            for new in contents(&tree).difference(&contents(base)) {
-                let holders = tree.iter().filter(|(_, node)| content_of(node) == Some(*new));
-                assert_eq!(holders.count(), 1, "{how}: copies do not breed");
-            }
+/// The planner has come to what the reference model does. Whether that has anything to say of these trees.
+fn is_as_referred(base: &Tree, trees: &Trees, conflicts: Conflicts, (how, tree): (&str, &Tree)) -> bool {
+    let Some(wanted) = reference::merged(base, &trees.local, &trees.remote, conflicts) else { return false };
+    let sides = || [base, &trees.local, &trees.remote].map(reference::shown);
+    assert_eq!(reference::shown(tree), wanted, "{how}, {conflicts:?}: synced, local, remote: {:?}", sides());
+    true
+}
+
+#[test]
+fn trees_that_have_no_past_in_common_are_merged_as_the_reference_does() {
+    let (cases, compared) = (AtomicU64::new(0), AtomicU64::new(0));
+    each_seed(30_000, |seed| {
+        let mut rng = Rng::new(seed);
+        let [base, local, remote] = [false, true, false].map(|fresh| random_tree(&mut rng, fresh));
+        let trees = Trees { remote, local, synced: map_of(&base), ..Trees::default() };
+        for conflicts in STRATEGIES {
+            let whole = merge(trees.clone(), conflicts, LABEL, 1000).tree;
+            cases.fetch_add(1, Relaxed);
+            compared
+                .fetch_add(is_as_referred(&base, &trees, conflicts, ("in whole", &whole)).into(), Relaxed);
         }
-    }
+    });
+    let (cases, compared) = (cases.into_inner(), compared.into_inner());
+    assert!(cases < 1000 || compared > cases / 4, "{compared} of {cases} were compared");
 }
 
 /// What each did is the other's doing.

@@ -157,12 +157,21 @@ impl World {
     }
 }
 
+/// Kinds of runs: one of each upheaval, and one of all.
+pub const KINDS: usize = 6;
+
 /// Runs one seed.
 pub fn run(seed: u64) -> Report {
     use Upheaval::{Emptied, OverQuota, ReadOnly, SetBack, Unselected};
-    let upheaval = [Unselected, OverQuota, ReadOnly, SetBack, Emptied][(seed % 5) as usize];
-    let mut world = World::new(seed, "copy");
-    world.keeps_times = upheaval == ReadOnly;
+    let (all, kind) = ([Unselected, OverQuota, ReadOnly, SetBack, Emptied], seed as usize % KINDS);
+    // A directory is emptied when all is at rest.
+    let upheavals = all.get(kind..=kind).unwrap_or(&all[..4]);
+    // Each kind meets every pace, which a seed's last bits choose.
+    let mut world = World::new(seed / KINDS as u64 + ((kind as u64) << 32), "copy");
+    if seed / KINDS as u64 % 3 == 2 {
+        world.let_power_be_cut();
+    }
+    world.keeps_times = upheavals.contains(&ReadOnly);
     let mut backup = world.cluster().back_up();
     for _ in 0..3 {
         for _ in 0..IN_A_ROW {
@@ -172,15 +181,16 @@ pub fn run(seed: u64) -> Report {
             if world.report.violation.is_some() {
                 return world.report();
             }
+            let upheaval = upheavals[world.rng.below(upheavals.len() as u64) as usize];
             world.happen(upheaval, &mut backup);
         }
         world.calm_down();
-        if [ReadOnly, SetBack].contains(&upheaval) {
+        if upheavals.contains(&ReadOnly) || upheavals.contains(&SetBack) {
             // Both bring back what a file held before.
             world.cluster().again.clear();
         }
         world.check();
-        if upheaval != SetBack {
+        if !upheavals.contains(&SetBack) {
             world.check_nothing_is_deleted();
         }
     }

@@ -1,20 +1,26 @@
-//! What two sides' changes of one tree come to, said as plainly as it can be and with nothing of the planner.
+//! What three trees come to, said as plainly as it can be and with nothing of the planner.
 //!
 //! Names may be taken twice here: what a conflicted copy is called is left out on both sides of the comparison.
 
-use holdfast_client_sync::{Id, Node, Tree};
+use holdfast_client_sync::{Conflicts, Id, Node, Tree};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Paths, with the byte that a file or link of these tests is made of.
 pub type Paths = BTreeSet<(String, Option<u8>)>;
 
-/// What one side has changed is taken over; where both have, the server's stands.
-fn three_way<T: PartialEq + Clone>(base: &T, here: &T, there: &T) -> T {
-    if there == base { here } else { there }.clone()
+/// What one side has changed is taken over; where both have, or nobody knows who has, the server's stands.
+fn three_way<T: PartialEq + Clone>(base: Option<&T>, here: &T, there: &T) -> T {
+    if Some(there) == base { here } else { there }.clone()
 }
 
-/// What both sides become under the strategy of conflicted copies; `None` where directories were moved into each other.
-pub fn merged(base: &Tree, local: &Tree, remote: &Tree) -> Option<Paths> {
+/// What the server comes to have. `None` where directories were moved into each other, or one id is of two kinds of node.
+pub fn merged(base: &Tree, local: &Tree, remote: &Tree, conflicts: Conflicts) -> Option<Paths> {
+    let is_two_kinds = |(id, node): (Id, &Node)| {
+        [local, remote].iter().filter_map(|tree| tree.get(id)).any(|other| !other.kind.same_class(&node.kind))
+    };
+    if base.iter().chain(local.iter()).any(is_two_kinds) {
+        return None;
+    }
     let (mut nodes, mut kept) = (BTreeMap::new(), Vec::new());
     for (side, other) in [(local, remote), (remote, local)] {
         let is_changed = |id: Id| {
@@ -29,15 +35,24 @@ pub fn merged(base: &Tree, local: &Tree, remote: &Tree) -> Option<Paths> {
             }
         }
     }
-    for (id, was) in base.iter() {
-        let (Some(here), Some(there)) = (local.get(id), remote.get(id)) else { continue };
-        let place = three_way(&was.place, &here.place, &there.place);
-        let node = Node { place, kind: three_way(&was.kind, &here.kind, &there.kind), executable: false };
-        if ![&was.kind, &node.kind].contains(&&here.kind) {
-            // Both have edited it: these are two files, each where its side has it.
-            kept.extend([here.clone(), there.clone()]);
-            continue;
+    for (id, here) in local.iter() {
+        let (was, Some(there)) = (base.get(id), remote.get(id)) else { continue };
+        let place = three_way(was.map(|was| &was.place), &here.place, &there.place);
+        let mut kind = three_way(was.map(|was| &was.kind), &here.kind, &there.kind);
+        let both_have_edited = here.kind != kind && was.is_none_or(|was| was.kind != here.kind);
+        match conflicts {
+            _ if !both_have_edited => {}
+            // Until somebody decides, it stays.
+            Conflicts::Manual => {}
+            // Whoever merges commits last.
+            Conflicts::LastWriter if was.is_some() => kind = here.kind.clone(),
+            // These are two files, each where its side has it.
+            Conflicts::Copy | Conflicts::LastWriter => {
+                kept.extend([here.clone(), there.clone()]);
+                continue;
+            }
         }
+        let node = Node { place, kind, executable: false };
         kept.push(node.clone());
         nodes.insert(id, node);
     }
