@@ -57,7 +57,7 @@ pub enum Command {
         /// SPACE/PATH
         place: String,
     },
-    /// Copies a file from here to a space, as SPACE:PATH, or from there to here
+    /// Copies a file to a space, as SPACE:PATH, from there, or between two
     Cp {
         from: String,
         to: String,

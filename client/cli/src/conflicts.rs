@@ -3,6 +3,7 @@
 use crate::{
     args::ConflictsCommand,
     daemon::{Order, order},
+    database::Database,
     home::Home,
     saying::say,
     syncing::inside,
@@ -23,6 +24,9 @@ pub async fn run(home: &Home, command: Option<ConflictsCommand>) -> Result<()> {
 }
 
 async fn list(home: &Home) -> Result<()> {
+    if Database::open(home)?.roots()?.iter().any(|root| root.paused) {
+        return plain("conflicts are not known while syncing is paused: \"hf sync resume\"");
+    }
     let Some(shown) = order(home, &Order::Conflicts).await? else {
         return plain("no daemon runs: start it with \"hf daemon\"");
     };

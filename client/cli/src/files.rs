@@ -20,14 +20,14 @@ use holdfast_proto::sync::{
 use indicatif::ProgressBar;
 use std::{
     collections::HashSet,
-    ffi::OsStr,
+    ffi::{OsStr, OsString},
     fs::{self, File, Permissions},
     io::{self, Write},
     os::unix::{
         ffi::OsStrExt,
         fs::{MetadataExt, PermissionsExt},
     },
-    path::Path,
+    path::{Path, PathBuf},
     time::{Duration, UNIX_EPOCH},
 };
 
@@ -185,17 +185,41 @@ fn is_place(text: &str) -> bool {
     text.contains(':') && !text.starts_with(['.', '/']) && !Path::new(text).exists()
 }
 
+/// Whether one side of a copy is in a space, though it has no colon: it begins with a space's name, which nothing has here.
+async fn begins_with_space(api: &Api, text: &str) -> Result<bool> {
+    let first = text.split_once('/').map(|(first, _)| first);
+    let Some(first) = first.filter(|first| !first.is_empty() && !Path::new(first).exists()) else {
+        return Ok(false);
+    };
+    Ok(api.spaces().await?.spaces.iter().any(|space| space.name.split('/').next() == Some(first)))
+}
+
+/// Where there is room for large files: where /tmp is memory, there is little.
+fn room() -> OsString {
+    std::env::var_os("TMPDIR").unwrap_or_else(|| "/var/tmp".into())
+}
+
 /// Where something goes: into a directory, by its own name.
 fn named(to: &str, name: &str) -> String {
     if to.ends_with(['/', ':']) { format!("{to}{name}") } else { to.to_owned() }
 }
 
-/// Copies a file between here and a space; with `all`, a directory with all that is in it, too.
+/// Copies a file between here and a space, or between two spaces; with `all`, a directory with all that is in it, too.
 ///
 /// # Errors
 /// Where not both sides are what they are to be.
 pub async fn copy(api: &Api, from: &str, to: &str, all: bool) -> Result<()> {
-    match (is_place(from), is_place(to)) {
+    let is_in_space = async |text| Ok::<_, Error>(is_place(text) || begins_with_space(api, text).await?);
+    match (is_in_space(from).await?, is_in_space(to).await?) {
+        (true, true) => {
+            let here = tempfile::tempdir_in(room()).map_err(at("a temporary directory"))?;
+            let fetched = fetch(api, from, here.path(), all).await?;
+            let to = named(to, &fetched.file_name().unwrap_or_default().to_string_lossy());
+            match fetched.symlink_metadata().is_ok_and(|found| found.is_dir()) {
+                true => trees::send(api, &fetched, &Place::of(api, &to).await?).await,
+                false => upload(api, &fetched, &Place::of(api, &to).await?, false).await,
+            }
+        }
         (false, true) if all && Path::new(from).is_dir() => {
             let own = fs::canonicalize(from).map_err(at(from))?;
             let to = named(to, &own.file_name().unwrap_or_default().to_string_lossy());
@@ -205,9 +229,7 @@ pub async fn copy(api: &Api, from: &str, to: &str, all: bool) -> Result<()> {
             plain(format!("standard input has no name: write {to}NAME"))
         }
         (false, true) if from == STANDARD => {
-            // Where /tmp is memory, there is little room.
-            let dir = std::env::var_os("TMPDIR").unwrap_or_else(|| "/var/tmp".into());
-            let mut all = tempfile::NamedTempFile::new_in(dir).map_err(at("a temporary file"))?;
+            let mut all = tempfile::NamedTempFile::new_in(room()).map_err(at("a temporary file"))?;
             io::copy(&mut io::stdin().lock(), &mut all).map_err(at("standard input"))?;
             upload(api, all.path(), &Place::of(api, to).await?, true).await
         }
@@ -216,26 +238,34 @@ pub async fn copy(api: &Api, from: &str, to: &str, all: bool) -> Result<()> {
             upload(api, Path::new(from), &Place::of(api, &to).await?, true).await
         }
         (true, false) if to == STANDARD => cat(api, from).await,
-        (true, false) => {
-            let place = if all { Place::of_any(api, from).await? } else { Place::of(api, from).await? };
-            let is_directory = all && is_directory(api, &place).await?;
-            let whole = if place.path.is_empty() { &place.space } else { &place.path };
-            let (to, name) = (Path::new(to), whole.rsplit('/').next().unwrap_or_default());
-            let to = if to.is_dir() { to.join(name) } else { to.to_owned() };
-            let copied = async {
-                match is_directory {
-                    true => trees::fetch(api, &place, &to).await,
-                    false => download(api, &place, &to, true).await,
-                }
-            };
-            tokio::select! {
-                done = copied => done,
-                // What has come of it is removed.
-                _ = tokio::signal::ctrl_c() => plain("stopped"),
-            }
-        }
-        _ => plain("one side is in a space, as SPACE:PATH, and the other is a file here"),
+        (true, false) => fetch(api, from, Path::new(to), all).await.map(drop),
+        (false, false) => plain("one side is in a space: write it as SPACE:PATH"),
     }
+}
+
+/// Copies a file from a space; with `all`, a directory too. Where it has come to.
+async fn fetch(api: &Api, from: &str, to: &Path, all: bool) -> Result<PathBuf> {
+    let place = if all { Place::of_any(api, from).await? } else { Place::of(api, from).await? };
+    let is_whole = all && is_directory(api, &place).await?;
+    let whole = if place.path.is_empty() { &place.space } else { &place.path };
+    let to = if to.is_dir() { to.join(whole.rsplit('/').next().unwrap_or_default()) } else { to.to_owned() };
+    let copied = async {
+        if is_whole {
+            return trees::fetch(api, &place, &to).await;
+        }
+        match download(api, &place, &to, true).await {
+            Err(error) if error.code() == Some(Code::NotFound) && is_directory(api, &place).await? => {
+                plain(format!("{from} is a directory: \"hf cp -r\" copies all that is in it"))
+            }
+            done => done,
+        }
+    };
+    tokio::select! {
+        done = copied => done?,
+        // What has come of it is removed.
+        _ = tokio::signal::ctrl_c() => return plain("stopped"),
+    }
+    Ok(to)
 }
 
 async fn is_directory(api: &Api, place: &Place) -> Result<bool> {
@@ -407,16 +437,16 @@ pub async fn rename(api: &Api, from: &str, to: &str) -> Result<()> {
     let to = &named(to, old.path.rsplit('/').next().unwrap_or_default());
     let new = Place::of(api, to).await?;
     if old.space != new.space {
-        return plain(
-            "a file stays in its space: fetch it with \"hf cp\", send it there, and remove the old one",
-        );
+        return plain("a file stays in its space: copy it with \"hf cp\", and remove the old one");
     }
     let (node, version) = find(api, &old.space, &old.path).await?;
     let slash = if version.is_none() { "/" } else { "" };
     let key = |place: &Place| format!("{}{slash}", place.path).into_bytes();
     let overtaken = match version.is_none() && key(&new).starts_with(&key(&old)) {
         true => format!("{from} cannot be moved into itself"),
-        false => format!("there is a {to} already, or {from} was moved meanwhile"),
+        false => format!(
+            "there is a {to} already, or {from} was moved meanwhile: to put it into a directory, write {to}/"
+        ),
     };
     let change = Change::Move(Move { node, from: key(&old), to: key(&new) });
     commit(api, &old.space, vec![change], &overtaken).await

@@ -5,6 +5,7 @@ use crate::{
     args::SyncCommand,
     daemon::{Order, Shown, hold, order},
     database::Database,
+    files::whole,
     home::Home,
     limits::{Rate, Rates},
     progress,
@@ -39,7 +40,7 @@ pub async fn run(home: &Home, command: SyncCommand) -> Result<()> {
     match command {
         SyncCommand::Add { space, directory, conflicts, without } => {
             let api = Api::new(home.account()?);
-            let space = lasting(&api, space).await?;
+            let space = lasting(&api, whole(&space).to_owned()).await?;
             for folder in &without {
                 say_if_missing(&api, &space, folder).await;
             }
@@ -105,8 +106,13 @@ async fn lasting(api: &Api, space: String) -> Result<String> {
             // One of one's own is known by its path.
             let (whole, folder) = space.split_once('/').unwrap_or_default();
             let folder = folder.trim_matches('/');
-            if find(whole).is_none() || folder.is_empty() {
-                return plain(format!("{space} is not shared with you: see \"hf spaces\""));
+            if find(whole).is_none() {
+                return plain(
+                    match spaces.iter().find(|known| space.starts_with(&format!("{}/", known.name))) {
+                        Some(share) => format!("sync {}, and leave out the rest with --without", share.name),
+                        None => format!("{space} is not shared with you: see \"hf spaces\""),
+                    },
+                );
             }
             api.directory(whole, folder, Vec::new()).await?;
             Ok(format!("{whole}/{folder}"))
@@ -246,7 +252,13 @@ async fn shown(home: &Home) -> Result<Vec<Shown>> {
 }
 
 async fn status(home: &Home, json: bool) -> Result<()> {
-    let shown = shown(home).await?;
+    let mut shown = shown(home).await?;
+    for root in &mut shown {
+        // A share is followed by its number.
+        let is_number = |(name, number): &(&str, &str)| name.contains('/') && number.parse::<u64>().is_ok();
+        let end = root.space.rsplit_once('@').filter(is_number).map(|(name, _)| name.len());
+        root.space.truncate(end.unwrap_or(usize::MAX));
+    }
     if json {
         say!("{}", serde_json::to_string_pretty(&shown).or_else(|error| plain(error.to_string()))?);
         return Ok(());

@@ -11,10 +11,11 @@ use holdfast_client_sync::{is_copy_of, stem_of};
 use ignore::{Match, gitignore::Gitignore};
 use std::{
     collections::hash_map::DefaultHasher,
+    ffi::OsStr,
     hash::{Hash, Hasher},
     io::{self, ErrorKind, Read},
     os::unix::ffi::OsStrExt,
-    path::Path,
+    path::PathBuf,
 };
 
 /// What editors and systems leave lying about, and `hf` itself where it has synced a directory that is in this one.
@@ -90,14 +91,17 @@ impl Ignored {
         self.by(names, is_directory).is_some()
     }
 
-    /// The pattern by which something is ignored.
+    /// The pattern by which something is ignored. As git has it, no pattern brings back what is in a directory that is ignored:
+    /// nobody looks into that.
     fn by(&self, names: &[Vec<u8>], is_directory: bool) -> Option<&str> {
-        let path = names.join(&b'/');
-        let path = Path::new(std::ffi::OsStr::from_bytes(&path));
-        match self.patterns.matched_path_or_any_parents(Path::new("/").join(path), is_directory) {
-            Match::Ignore(pattern) => Some(pattern.original()),
-            Match::None | Match::Whitelist(_) => None,
-        }
+        let mut path = PathBuf::from("/");
+        names.iter().enumerate().find_map(|(at, name)| {
+            path.push(OsStr::from_bytes(name));
+            match self.patterns.matched(&path, is_directory || at + 1 < names.len()) {
+                Match::Ignore(pattern) => Some(pattern.original()),
+                Match::None | Match::Whitelist(_) => None,
+            }
+        })
     }
 
     /// What is ignored in a directory, each with its pattern: directories as such, without what is in them.

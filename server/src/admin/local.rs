@@ -27,6 +27,11 @@ pub fn router(meta: Meta) -> Router {
         .with_state(meta)
 }
 
+/// Whether a directory is the data directory of a system that has been started.
+pub fn is_in(data: &Path) -> bool {
+    data.join(NAME).exists()
+}
+
 /// A socket's path through an open directory: sockets have short names only.
 fn path_through(dir: &File) -> PathBuf {
     Path::new("/proc/self/fd").join(dir.as_raw_fd().to_string()).join(NAME)

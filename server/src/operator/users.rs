@@ -60,6 +60,10 @@ impl Reach {
                 BufferPool::new(0),
             )));
         }
+        // Where `holdfast dev` keeps its own, unless it is told otherwise.
+        if local::is_in(Path::new("data")) {
+            return Ok(Self::Local("data".into()));
+        }
         refuse("name the system: --data DIR of one on this host, --admin URL, or --operator DIR of a cluster")
     }
 
