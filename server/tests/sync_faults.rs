@@ -60,6 +60,31 @@ fn what_the_disk_cannot_read_is_listed_and_deletes_nothing() {
 }
 
 #[test]
+fn a_long_listing_that_breaks_at_its_end_deletes_nothing() {
+    if !can("failing calls with strace", || succeeds("strace", &["-qq", "true"])) {
+        return;
+    }
+    let world = World::new();
+    let [mut a, b] = world.devices(["laptop", "desk"]);
+    // More than are looked at at once.
+    (0..1100).for_each(|number| a.write(&format!("photos/{number}"), "text"));
+    agree(&[&a, &b]);
+    a.kill();
+    fs::rename(a.root.join("photos/0"), a.root.join("photos/last")).expect("it is there");
+    a.write("beside", "text");
+    let mut daemon = Command::new("strace");
+    daemon.args(["-D", "-f", "-qq", "-o", "/dev/null", "-P", "last", "-e", "inject=%%stat:error=EIO"]);
+    a.start_as(daemon.arg(hf()).arg("daemon"));
+    assert!(a.refused(&["sync", "wait", "--timeout", "60"]).contains("not synced"));
+    b.wait();
+    assert!(b.has("beside") && b.has("photos/0"), "{}", a.run(&["sync", "status"]));
+    a.kill();
+    a.start();
+    agree(&[&a, &b]);
+    assert!(b.has("photos/last"));
+}
+
+#[test]
 fn where_the_disk_keeps_no_modes_nobody_elses_are_changed() {
     if !can("answering for the kernel with strace", || {
         succeeds("strace", &["-qq", "-o", "/dev/null", "-e", "inject=getppid:retval=0", "true"])

@@ -136,14 +136,14 @@ fn names_that_a_memory_card_does_not_tell_apart_are_not_mixed_up() {
     assert_eq!(contents(card), ["Plan=third", "roll/", "roll/in=inside"]);
     assert_eq!((a.read("plan"), a.read("ROLL/in")), ("second".to_owned(), "of the other".to_owned()));
     // When one goes, the other has room.
-    fs::remove_dir_all(a.root.join("ROLL")).expect("it is there");
+    fs::remove_dir_all(a.root.join("roll")).expect("it is there");
     for path in ["Plan", "what?"] {
         fs::remove_file(a.root.join(path)).expect("it is there");
     }
     agree_but_in_modes(&a, card);
-    assert_eq!(a.tree(), ["plan=second", "roll/", "roll/in=inside"]);
+    assert_eq!(a.tree(), ["ROLL/", "ROLL/in=of the other", "plan=second"]);
     for (device, names) in
-        [(&a, [("plan", "PLAN"), ("roll", "Roll")]), (card, [("PLAN", "Plan"), ("Roll", "ROLL")])]
+        [(&a, [("plan", "PLAN"), ("ROLL", "Roll")]), (card, [("PLAN", "Plan"), ("Roll", "ROLL")])]
     {
         for (from, to) in names {
             fs::rename(device.root.join(from), device.root.join(to)).expect("it is there");
@@ -152,7 +152,7 @@ fn names_that_a_memory_card_does_not_tell_apart_are_not_mixed_up() {
         let [(_, file), (_, directory)] = names;
         assert_eq!(
             a.tree(),
-            [format!("{file}=second"), format!("{directory}/"), format!("{directory}/in=inside")]
+            [format!("{file}=second"), format!("{directory}/"), format!("{directory}/in=of the other")]
         );
     }
 }

@@ -333,10 +333,10 @@ fn check_crowd(usual: usize, make: fn(&std::path::Path) -> std::io::Result<()>) 
     b.run(&["sync", "unselect", &b.root.join("crowd").display().to_string()]);
     settle(&[&b]);
     assert!(!b.has("crowd"));
-    // Not the deletion alone is to be done.
+    // Not the deletion alone is to be done: a large file is on its way meanwhile.
     a.run(&["sync", "pause"]);
     fs::remove_dir_all(a.root.join("crowd")).expect("it is there");
-    a.write("after", "the crowd");
+    fs::write(a.root.join("after"), noise(1, 16 * MIB as usize)).expect("it is written");
     a.run(&["sync", "resume"]);
     common::eventually("it asks", || a.run(&["sync", "status"]).contains("hf sync confirm"));
     a.run(&["sync", "confirm"]);

@@ -405,6 +405,8 @@ impl World {
             }
             // By more than a run lasts: a change at the very time of an earlier one is beyond any engine.
             31 if self.rng.chance(20) => self.devices[at].files.state().sleep(-SET_BACK_NS),
+            // Somebody answers before it is asked.
+            32 if self.rng.chance(50) => self.devices[at].confirmed = true,
             22..=25 => self.devices[at].is_up = true,
             26..=30 => self.deliver(at),
             _ if self.devices[at].is_up => self.turn(at),

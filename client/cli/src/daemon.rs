@@ -150,6 +150,7 @@ pub async fn run(home: &Home) -> Result<()> {
     }
     let account = home.account()?;
     let (api, database) = (Api::lasting(account.clone(), Database::open(home)?), Database::open(home)?);
+    database.keep_temporary_files_at_home()?;
     let mut daemon = Daemon { home: home.clone(), account, api, database, workers: HashMap::new() };
     // What is left of a daemon that was killed.
     let _none = std::fs::remove_file(home.socket());

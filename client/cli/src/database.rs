@@ -58,6 +58,16 @@ impl Database {
         Ok(Self { connection, trees: home.trees()? })
     }
 
+    /// Has all databases of this process keep their temporary files beside them, and not in `/var/tmp`, which may be full or not
+    /// ours to write to. No other may be in use yet.
+    ///
+    /// # Errors
+    /// Where that directory cannot be written to.
+    pub fn keep_temporary_files_at_home(&self) -> Result<()> {
+        let Some(trees) = self.trees.to_str() else { return Ok(()) };
+        Ok(self.connection.pragma_update(None, "temp_store_directory", trees)?)
+    }
+
     /// All synced directories.
     ///
     /// # Errors

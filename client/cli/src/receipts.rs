@@ -2,6 +2,7 @@
 //! sent. A daemon writes them down, for whoever pulls the plug on both.
 
 use crate::database::Database;
+use holdfast_client_engine::system::blocking;
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{Done, NameChange, name_change};
 use std::{
@@ -29,7 +30,8 @@ impl Receipts {
     /// Writes down what the receipts of chunks are now. Where that fails, they are sent again after a restart.
     fn write_down(&self, changes: &[(ChunkId, Option<&[u8]>)]) {
         if let Some(database) = self.database.as_ref().filter(|_| !changes.is_empty())
-            && let Err(error) = database.lock().unwrap_or_else(PoisonError::into_inner).keep_receipts(changes)
+            && let Err(error) =
+                blocking(|| database.lock().unwrap_or_else(PoisonError::into_inner).keep_receipts(changes))
         {
             tracing::debug!(%error, "receipts are not written down");
         }
@@ -48,6 +50,7 @@ impl Receipts {
         let room = KEPT_MAX.saturating_sub(kept.len());
         let given: Vec<_> = sent.drain(..receipts.len().min(sent.len())).zip(receipts).take(room).collect();
         kept.extend(given.iter().map(|(id, receipt)| (*id, (*receipt).into())));
+        drop(kept);
         self.write_down(&given.into_iter().map(|(id, receipt)| (id, Some(receipt))).collect::<Vec<_>>());
     }
 
@@ -77,9 +80,10 @@ impl Receipts {
     pub fn forget(&self, committed: &[ChunkId]) {
         let mut kept = self.kept();
         let gone: Vec<_> = committed.iter().filter_map(|id| kept.remove(id).map(|_| (*id, None))).collect();
-        self.write_down(&gone);
         if kept.is_empty() {
             kept.shrink_to_fit();
         }
+        drop(kept);
+        self.write_down(&gone);
     }
 }

@@ -1,10 +1,6 @@
 //! What is done on the disk of a synced directory. Nothing outside is ever touched: every way down follows no link.
 
-use crate::{
-    state::is_coarse,
-    system::{Class, Directory, File, Listing, Rename, Stat, System},
-};
-use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
+use crate::system::{Class, Directory, File, Listing, Rename, Stat, System};
 use std::{
     io,
     path::Path,
@@ -17,8 +13,10 @@ use time::{Date, OffsetDateTime};
 
 mod aside;
 mod marks;
+mod spelling;
 
 pub use aside::{Room, Temporary};
+use spelling::{Spelling, may_be_one};
 
 /// What `hf` keeps in a synced directory for itself: no client syncs it.
 pub const INTERNAL: &[u8] = b".holdfast";
@@ -61,6 +59,7 @@ pub struct Disk {
     heard_ns: AtomicI64,
     /// The file system says of all files alike whether they may be executed, as exFAT does.
     modeless: AtomicBool,
+    spelling: Spelling,
 }
 
 fn date_of(ns: i64) -> Date {
@@ -72,41 +71,6 @@ fn ensure(directory: &dyn Directory, name: &[u8]) -> io::Result<()> {
     match directory.make_directory(name, true) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => Err(error),
         Ok(()) | Err(_) => Ok(()),
-    }
-}
-
-/// Whether two spellings of a name may have led to one file: FUSE and SMB make up an inode for each.
-fn may_be_one(one: &Stat, other: &Stat) -> bool {
-    one.inode == other.inode || *one == Stat { inode: one.inode, ..*other }
-}
-
-/// Whether what was found by a name is called so. Some file systems, or directories of them, do not tell upper from lower case,
-/// and some not an accented letter from a letter and its accent.
-fn is_called(directory: &dyn Directory, name: &[u8], found: &Stat) -> io::Result<bool> {
-    let text = String::from_utf8_lossy(name);
-    let case =
-        Some(text.to_lowercase()).filter(|lower| *lower != text).unwrap_or_else(|| text.to_uppercase());
-    // Where times are coarse, what is said of another spelling may be from before a write. The listing decides.
-    let is_alike = |other: Stat| may_be_one(&other, found) || is_coarse(found) && other.class == found.class;
-    let is_found = |other: &str| directory.stat(other.as_bytes()).is_ok_and(is_alike);
-    let folds =
-        [Some(case), other_form(&text)].into_iter().flatten().any(|other| other != text && is_found(&other));
-    if !folds {
-        return Ok(true);
-    }
-    let same = directory.names()?.find(|called| !called.as_ref().is_ok_and(|called| called != name));
-    Ok(same.transpose()?.is_some())
-}
-
-/// The same letters in another of Unicode's forms, composed or decomposed.
-fn other_form(text: &str) -> Option<String> {
-    if text.is_ascii() {
-        return None;
-    }
-    let composed = ComposingNormalizerBorrowed::new_nfc().normalize(text);
-    match composed == text {
-        true => Some(DecomposingNormalizerBorrowed::new_nfd().normalize(text).into_owned()),
-        false => Some(composed.into_owned()),
     }
 }
 
@@ -130,7 +94,16 @@ impl Disk {
         let (together, unsettled) = (AtomicBool::new(false), AtomicBool::new(false));
         let (heard_ns, modeless) = (AtomicI64::new(0), AtomicBool::new(false));
         let promised = system.promised();
-        Self { system, next, promised, together, unsettled, heard_ns, modeless }
+        Self {
+            system,
+            next,
+            promised,
+            together,
+            unsettled,
+            heard_ns,
+            modeless,
+            spelling: Spelling::default(),
+        }
     }
 
     /// Today. It is no earlier than the server said, whatever the clock says.
@@ -222,6 +195,11 @@ impl Disk {
         Ok(listing.filter_map(move |name| name.map_or_else(|error| Some(Err(error)), &look)))
     }
 
+    /// Has nothing be taken for known of what others may have changed: to be called before what they did is looked at.
+    pub fn look_anew(&self) {
+        self.spelling.forget(&[]);
+    }
+
     /// What is at a place.
     ///
     /// # Errors
@@ -230,7 +208,7 @@ impl Disk {
         let look = || {
             let (parent, name) = self.parent(names)?;
             let stat = parent.stat(name)?;
-            is_called(&*parent, name, &stat).map(|is_so| is_so.then_some(stat))
+            self.spelling.is_called(&*parent, names, &stat).map(|is_so| is_so.then_some(stat))
         };
         match look() {
             Ok(found) => Ok(found),
@@ -260,7 +238,7 @@ impl Disk {
     pub fn is_taken_by_twin(&self, names: &[Vec<u8>]) -> bool {
         let look = || {
             let (parent, name) = self.parent(names)?;
-            is_called(&*parent, name, &parent.stat(name)?)
+            self.spelling.is_called(&*parent, names, &parent.stat(name)?)
         };
         look().is_ok_and(|is_called| !is_called)
     }
@@ -392,12 +370,14 @@ impl Disk {
     /// [`io::ErrorKind::AlreadyExists`] where something is there by now. It was not moved, then.
     pub fn relocate(&self, from: &[Vec<u8>], to: &[Vec<u8>]) -> io::Result<Option<Stat>> {
         let ((source, old), (parent, name)) = (self.parent(from)?, self.parent(to)?);
-        match source.rename(old, &*parent, name, Rename::Alone) {
+        let moved = match source.rename(old, &*parent, name, Rename::Alone) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists && self.is_taken_by_twin(to) => {
-                self.respell((&*source, old), (&*parent, name))?;
+                self.respell((&*source, old), (&*parent, name))
             }
-            done => done?,
-        }
+            done => done,
+        };
+        self.spelling.forget(from);
+        moved?;
         self.keep_names(&*parent)?;
         self.keep_names(&*source)?;
         match parent.stat(name) {
@@ -432,6 +412,7 @@ impl Disk {
             return Ok(false);
         }
         parent.rename(name, &*today, &held, Rename::Alone)?;
+        self.spelling.forget(names);
         let stat = today.stat(&held)?;
         if !(expected.moved)(&stat) {
             today.rename(&held, &*parent, name, Rename::Alone)?;
@@ -482,6 +463,7 @@ impl Disk {
     pub fn remove_directory(&self, names: &[Vec<u8>]) -> io::Result<()> {
         let (parent, name) = self.parent(names)?;
         parent.remove_directory(name)?;
+        self.spelling.forget(names);
         self.keep_names(&*parent)
     }
 

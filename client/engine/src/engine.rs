@@ -64,7 +64,7 @@ const PART: usize = 2000;
 pub struct Pace {
     /// Changes of the directory that are prepared together: who is stopped before they have their places begins with them again.
     pub window: usize,
-    /// Where there are more deletions, they go some at a time, after all else.
+    /// Where there are more deletions, they go some at a time.
     pub deletions: u64,
     /// How long a pass goes on while there may be something new on either side.
     pub pass_ns: u64,
@@ -390,11 +390,10 @@ impl Engine {
         self.store.set_life(&life)?;
         self.left.send_replace(self.store.to_do()?);
         self.counted_ns = self.means.disk.now_ns().abs_diff(self.began_ns);
-        if self.sweep(life.pass, there + here).await? {
-            self.merge_due(life.pass).await?;
-        }
+        self.sweep(life.pass).await?;
+        self.merge_due(life.pass).await?;
         if std::mem::take(&mut self.has_freed) {
-            self.store.retry_for(local::TWIN)?;
+            [local::TWIN, local::UNMADE].into_iter().try_for_each(|why| self.store.retry_for(why))?;
         }
         let is_awaited = |node| {
             let id = Id::Known(NodeId(node));
@@ -549,6 +548,7 @@ impl Engine {
     fn look(&mut self) -> Result<()> {
         let dirty = std::mem::take(&mut self.dirty);
         let (disk, store) = (&self.means.disk, &self.store);
+        disk.look_anew();
         // What is ignored is another by now, perhaps.
         let is_of_patterns = |names: &Names| matches!(names.as_slice(), [name] if has_patterns(name));
         let none = BTreeSet::new();

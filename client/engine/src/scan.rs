@@ -127,7 +127,7 @@ impl<'a> Scan<'a> {
                 }
             }
             if !self.settle()? && !self.bury()? {
-                return Ok(self.again);
+                return self.scratch.clear().map(|()| self.again);
             }
         }
     }
@@ -149,7 +149,7 @@ impl<'a> Scan<'a> {
             Ok(Some(stat)) => self.found(place, &path, stat, true),
             Ok(None) => {
                 self.store.unskip(&place)?;
-                self.store.local_at(&place)?.map_or(Ok(()), |(id, _)| self.scratch.miss(id))
+                self.store.local_at(&place)?.map_or(Ok(()), |(id, _)| self.scratch.note_missing(id, None))
             }
             Err(error) => self.store.skip(&place, &format!("it cannot be looked at: {error}")),
         }
@@ -166,6 +166,7 @@ impl<'a> Scan<'a> {
         let Err(error) = self.compare(directory, &names, deep)? else {
             return place.map_or(Ok(()), |place| self.store.unskip(&place));
         };
+        self.scratch.distrust(directory)?;
         match place {
             None => Err(Error::File(self.disk.path().display().to_string(), error)),
             // It is gone, or another.
@@ -178,8 +179,7 @@ impl<'a> Scan<'a> {
         }
     }
 
-    /// Holds what is in a directory against what is known there, name by name. Where it cannot be read to its end, nothing is
-    /// missed behind the last name that was seen.
+    /// Holds what is in a directory against what is known there, name by name. In it: why it cannot be read.
     fn compare(&mut self, directory: Id, names: &Names, deep: bool) -> Result<io::Result<()>> {
         let (listing, look) = match self.disk.names(names) {
             Ok(opened) => opened,
@@ -507,7 +507,7 @@ impl<'a> Known<'a> {
             }
             // What is aside is elsewhere on the disk, and looked at each time.
             if !local.place.is_aside() {
-                self.scratch.miss(id)?;
+                self.scratch.note_missing(id, Some(self.directory))?;
             }
         }
     }

@@ -18,6 +18,9 @@ use std::{collections::HashMap, io};
 pub(super) const TWIN: &str =
     "this disk does not tell its name from that of another file or directory: rename one of them";
 
+/// Why nothing comes that is in a directory which does not.
+pub(super) const UNMADE: &str = "its directory cannot be made here";
+
 /// Why something does not come to a memory card.
 const UNNAMEABLE: &str = "this disk takes only names that Windows takes: rename it on another device";
 
@@ -183,7 +186,7 @@ impl Engine {
         } else if place.is_some_and(|place| self.store.is_left_behind(place).unwrap_or(false)) {
             plain(format!("{}: {OCCUPIED}", shown(&about)))
         } else if place.is_some_and(is_nowhere) {
-            plain("its directory cannot be made here")
+            plain(UNMADE)
         } else {
             self.on_disk(step, id, here, goal, &mut ready)
         };

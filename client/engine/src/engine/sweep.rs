@@ -1,7 +1,8 @@
 //! Many deletions, some at a time: a merge takes in all that is in a directory that goes, and that may be a million files.
 //!
-//! All else is done first. Where nothing is left of that, none of them depends on another: what one side has deleted, and the other has as both had
-//! it, goes there too, from the innermost on. What is left in the end is merged.
+//! Where nothing else is to be done, none of them depends on another: what one side has deleted, and the other has as both had
+//! it, goes there too, from the innermost on. What is left in the end is merged. So many that they would not fit into
+//! memory have been asked about: then all else is done first.
 
 use super::{Engine, PART};
 use crate::{
@@ -14,21 +15,10 @@ use holdfast_core::ids::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Engine {
-    /// Carries out `deletions`, where they are many. Whether the pass has time left for merging.
-    pub(super) async fn sweep(&mut self, pass: i64, deletions: i64) -> Result<bool> {
-        if deletions.unsigned_abs() <= self.pace.deletions || self.store.has_unselected() {
-            return Ok(true);
-        }
-        let mut others = self.store.due_beside_deletions(pass, PART)?;
-        while !others.is_empty() {
-            self.merge_some(&others, pass).await?;
-            others = self.store.due_beside_deletions(pass, PART)?;
-            if !others.is_empty() && self.is_late() {
-                return Ok(false);
-            }
-        }
-        if !self.store.has_deletions_alone()? {
-            return Ok(true);
+    pub(super) async fn sweep(&mut self, pass: i64) -> Result<()> {
+        let is_much = self.left.borrow().nodes > self.pace.deletions;
+        if !is_much || self.store.has_unselected() || !self.clear_the_way(pass).await? {
+            return Ok(());
         }
         for side in [Side::Remote, Side::Local] {
             loop {
@@ -41,11 +31,28 @@ impl Engine {
                 self.remove(side, due, pass).await?;
                 self.left.send_modify(|left| *left = left.without(done));
                 if self.is_late() {
-                    return Ok(false);
+                    return Ok(());
                 }
             }
         }
-        Ok(true)
+        Ok(())
+    }
+
+    /// Merges all else, where deletions are confirmed. Whether nothing is left that they depend on.
+    async fn clear_the_way(&mut self, pass: i64) -> Result<bool> {
+        if !self.confirmed {
+            return self.store.has_deletions_alone();
+        }
+        let mut after = Id::Root;
+        loop {
+            let others = self.store.due_beside_deletions(pass, after, PART)?;
+            let Some(last) = others.last() else { break };
+            after = *last;
+            self.merge_some(&others, pass).await?;
+        }
+        // Files that take long have been merged with what has their names. What is in a directory may have gone with it, and
+        // nobody knows yet what a file is that is being read.
+        Ok(!self.store.has_directories_beside_deletions()? && !self.transfers.ways().reads())
     }
 
     /// Removes nodes from a side in which nothing is.

@@ -8,6 +8,7 @@ use rusqlite::{OptionalExtension, Row, params};
 use std::cell::Cell;
 
 pub(super) const TABLES: &str = "
+    PRAGMA temp.auto_vacuum = FULL;
     CREATE TEMP TABLE looks (
         turn INTEGER PRIMARY KEY, directory INTEGER NOT NULL, name BLOB NOT NULL, deep INTEGER NOT NULL,
         UNIQUE (directory, name, deep)
@@ -18,7 +19,8 @@ pub(super) const TABLES: &str = "
         device INTEGER NOT NULL, size INTEGER NOT NULL, mtime INTEGER NOT NULL, ctime INTEGER NOT NULL,
         executable INTEGER NOT NULL, owner INTEGER UNIQUE
     ) STRICT;
-    CREATE TEMP TABLE missing (id INTEGER PRIMARY KEY) STRICT;
+    CREATE TEMP TABLE missing (id INTEGER PRIMARY KEY, listed_in INTEGER) STRICT;
+    CREATE INDEX temp.missing_listed ON missing (listed_in);
 ";
 
 /// What has to be looked at.
@@ -61,16 +63,21 @@ pub struct Scratch<'a> {
 }
 
 impl Store {
-    /// Begins a scan, and forgets the one before.
+    /// Begins a scan. One that has failed before is forgotten.
     pub fn scratch(&self) -> Result<Scratch<'_>> {
-        for sql in ["DELETE FROM looks", "DELETE FROM contested", "DELETE FROM missing"] {
-            self.execute(sql, [])?;
-        }
-        Ok(Scratch { store: self, asked: Cell::new(0), taken: Cell::new(0) })
+        let scratch = Scratch { store: self, asked: Cell::new(0), taken: Cell::new(0) };
+        scratch.clear().map(|()| scratch)
     }
 }
 
 impl Scratch<'_> {
+    /// Gives its room back.
+    pub fn clear(&self) -> Result<()> {
+        let all =
+            ["DELETE FROM looks", "DELETE FROM unsorted", "DELETE FROM contested", "DELETE FROM missing"];
+        all.into_iter().try_for_each(|sql| self.store.execute(sql, []).map(drop))
+    }
+
     /// Has something be looked at behind all else, unless that was asked for before.
     pub fn ask(&self, look: Look) -> Result<()> {
         self.queue("INSERT OR IGNORE INTO looks VALUES (?, ?, ?, ?)", look)
@@ -195,9 +202,15 @@ impl Scratch<'_> {
         Ok(self.store.execute("DELETE FROM contested", [])? > 0)
     }
 
-    /// Takes note of a node that is not where it was.
-    pub fn miss(&self, id: Id) -> Result<()> {
-        self.store.execute("INSERT OR IGNORE INTO missing VALUES (?)", [number(id)]).map(drop)
+    /// Takes note of a node that is not where it was: by its name, or in the listing of a directory.
+    pub fn note_missing(&self, id: Id, listed_in: Option<Id>) -> Result<()> {
+        let values = params![number(id), listed_in.map(number)];
+        self.store.execute("INSERT OR IGNORE INTO missing VALUES (?, ?)", values).map(drop)
+    }
+
+    /// Takes back what was missed in a listing that broke: it may be in the rest, by another name.
+    pub fn distrust(&self, listed_in: Id) -> Result<()> {
+        self.store.execute("DELETE FROM missing WHERE listed_in = ?", [number(listed_in)]).map(drop)
     }
 
     /// Goes through all that is missed, and forgets it.

@@ -1,6 +1,6 @@
 //! Open nodes that one side has deleted, and the other has as both had them.
 
-use super::Store;
+use super::{Store, number};
 use crate::error::Result;
 use holdfast_client_sync::{Id, Side};
 use rusqlite::params;
@@ -29,9 +29,18 @@ impl Store {
         Ok(self.ids(&format!("{} LIMIT 1", beside_deletions()), [])?.is_empty())
     }
 
-    /// Some of the other open nodes, which were not looked at in this pass.
-    pub fn due_beside_deletions(&self, pass: i64, limit: usize) -> Result<Vec<Id>> {
-        self.ids(&format!("{} AND open.pass < ? LIMIT ?", beside_deletions()), params![pass, limit])
+    /// Some of the other open nodes, in order and behind one, which were not looked at in this pass.
+    pub fn due_beside_deletions(&self, pass: i64, after: Id, limit: usize) -> Result<Vec<Id>> {
+        // The plus has SQLite go by ids: by passes it would sort all that is open each time.
+        let sql =
+            format!("{} AND +open.pass < ? AND open.id > ? ORDER BY open.id LIMIT ?", beside_deletions());
+        self.ids(&sql, params![pass, number(after), limit])
+    }
+
+    /// Whether any of the other open nodes is a directory.
+    pub fn has_directories_beside_deletions(&self) -> Result<bool> {
+        let is_directory = "(local.class = 0 OR remote.id IS NOT NULL AND remote.version IS NULL)";
+        Ok(!self.ids(&format!("{} AND {is_directory} LIMIT 1", beside_deletions()), [])?.is_empty())
     }
 
     /// Some of those that a side still has, and in which it has nothing, which were not looked at in this pass.
@@ -103,7 +112,9 @@ mod tests {
         let name = Remote { parent: 0, name: b"new".to_vec(), file: None };
         store.hear(4, Some(&name)).expect("it is kept");
         assert!(!store.has_deletions_alone().expect("it reads"));
-        assert_eq!(store.due_beside_deletions(9, 10).expect("it reads"), [known(4)]);
+        assert_eq!(store.due_beside_deletions(9, Id::Root, 10).expect("it reads"), [known(4)]);
+        assert_eq!(store.due_beside_deletions(9, known(4), 10).expect("it reads"), []);
+        assert!(store.has_directories_beside_deletions().expect("it reads"));
     }
 
     #[test]

@@ -1,0 +1,77 @@
+//! Some file systems, or directories of them, do not tell upper from lower case, and some not an accented letter from a letter and
+//! its accent. There only a listing says how something is called.
+
+use crate::{
+    state::is_coarse,
+    system::{Directory, Names, Stat},
+};
+use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
+use std::{
+    collections::HashSet,
+    io,
+    sync::{Mutex, MutexGuard, PoisonError},
+};
+
+/// A directory, and the names that were in it.
+type Listed = (Names, HashSet<Vec<u8>>);
+
+/// The directory that was listed last: to list it for each of its names would cost their square.
+#[derive(Default)]
+pub struct Spelling(Mutex<Listed>);
+
+impl Spelling {
+    fn listed(&self) -> MutexGuard<'_, Listed> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether what was `found` at a path, whose last name is in `directory`, is called so.
+    pub fn is_called(&self, directory: &dyn Directory, path: &[Vec<u8>], found: &Stat) -> io::Result<bool> {
+        let Some((name, above)) = path.split_last().filter(|(name, _)| may_fold(directory, name, found))
+        else {
+            return Ok(true);
+        };
+        let mut listed = self.listed();
+        if listed.0 != above || !listed.1.contains(name) {
+            *listed = (above.to_vec(), directory.names()?.collect::<io::Result<_>>()?);
+        }
+        Ok(listed.1.contains(name))
+    }
+
+    /// Forgets what had a path, with all that was in it.
+    pub fn forget(&self, path: &[Vec<u8>]) {
+        let mut listed = self.listed();
+        if listed.0.starts_with(path) {
+            *listed = Listed::default();
+        } else if let Some(name) = path.last() {
+            listed.1.remove(name);
+        }
+    }
+}
+
+/// Whether another spelling of a name seems to lead to what was found by it.
+fn may_fold(directory: &dyn Directory, name: &[u8], found: &Stat) -> bool {
+    let text = String::from_utf8_lossy(name);
+    let case =
+        Some(text.to_lowercase()).filter(|lower| *lower != text).unwrap_or_else(|| text.to_uppercase());
+    // What a memory card says of another spelling may be from before a write.
+    let is_alike = |other: Stat| may_be_one(&other, found) || is_coarse(found) && other.class == found.class;
+    let is_found = |other: &str| directory.stat(other.as_bytes()).is_ok_and(is_alike);
+    [Some(case), other_form(&text)].into_iter().flatten().any(|other| other != text && is_found(&other))
+}
+
+/// Whether two spellings of a name may have led to one file: FUSE and SMB make up an inode for each.
+pub fn may_be_one(one: &Stat, other: &Stat) -> bool {
+    one.inode == other.inode || *one == Stat { inode: one.inode, ..*other }
+}
+
+/// The same letters in another of Unicode's forms, composed or decomposed.
+fn other_form(text: &str) -> Option<String> {
+    if text.is_ascii() {
+        return None;
+    }
+    let composed = ComposingNormalizerBorrowed::new_nfc().normalize(text);
+    match composed == text {
+        true => Some(DecomposingNormalizerBorrowed::new_nfd().normalize(text).into_owned()),
+        false => Some(composed.into_owned()),
+    }
+}
