@@ -13,6 +13,10 @@ use holdfast_gateway_server::s3::{STANDARD, STORAGE_CLASSES};
 use holdfast_meta_raft_machine::records::Job;
 use std::{net::SocketAddr, path::PathBuf, time::Duration};
 
+/// Where a system in one process keeps everything, and an operator's identity is, unless somebody says otherwise.
+pub const DATA: &str = "./data";
+pub const OPERATOR: &str = "./operator";
+
 /// How long an admin token may be good: ten years.
 const TOKEN_LIFE_MAX: Duration = Duration::from_secs(10 * 366 * 24 * 60 * 60);
 
@@ -57,7 +61,7 @@ pub enum Command {
 #[derive(Debug, ClapArgs)]
 pub struct DevArgs {
     /// Where everything is kept
-    #[arg(long, value_name = "DIR", default_value = "./data")]
+    #[arg(long, value_name = "DIR", default_value = DATA)]
     pub data: PathBuf,
     /// Where S3 is served
     #[arg(long, value_name = "ADDR:PORT", default_value = "127.0.0.1:9000")]
@@ -152,7 +156,7 @@ pub struct RecoverArgs {
 #[derive(Debug, ClapArgs)]
 pub struct ResumeArgs {
     /// The system's data directory
-    #[arg(long, value_name = "DIR", default_value = "./data")]
+    #[arg(long, value_name = "DIR", default_value = DATA)]
     pub data: PathBuf,
 }
 
@@ -177,7 +181,7 @@ pub struct ServerArgs {
 #[derive(Debug, ClapArgs)]
 pub struct OperatorArgs {
     /// Where the operator's identity is, which "holdfast cluster init" made
-    #[arg(long, global = true, value_name = "DIR", env = "HOLDFAST_OPERATOR", default_value = "./operator")]
+    #[arg(long, global = true, value_name = "DIR", env = "HOLDFAST_OPERATOR", default_value = OPERATOR)]
     pub operator: PathBuf,
     /// Prints JSON instead of tables
     #[arg(long, global = true)]

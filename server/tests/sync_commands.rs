@@ -3,7 +3,7 @@
 mod common;
 
 use common::devices::{PASSWORD, World, agree, feed};
-use std::{fs, process::Command};
+use std::process::Command;
 
 #[test]
 fn what_is_in_an_ignored_directory_is_ignored_whatever_later_patterns_say() {
@@ -49,7 +49,7 @@ fn places_are_written_with_slashes_for_cp_too() {
             Err(String::from_utf8_lossy(&output.stderr).into_owned())
         }
     };
-    for args in [["one", "docs/letters/"], ["docs/letters/one", "back"], ["docs/letters/one", "other/two"]] {
+    for args in [["one", "docs/letters/"], ["docs/letters/one", "back"], ["docs:letters/one", "other:two"]] {
         assert_eq!(cp(&args), Ok(()), "{args:?}");
     }
     assert_eq!(cp(&["-r", "docs:letters", "other:"]), Ok(()));
@@ -58,7 +58,9 @@ fn places_are_written_with_slashes_for_cp_too() {
     assert!(cp(&["docs:letters", "."]).is_err_and(|why| why.contains("-r")));
     assert!(cp(&["one", "nowhere/two"]).is_err_and(|why| why.contains("SPACE:PATH")));
     // Nobody can tell whether a directory here is meant.
-    fs::create_dir(a.root.join("docs")).expect("it is made");
+    assert!(cp(&["-r", "docs/", "docs/"]).is_err_and(|why| why.contains("SPACE:PATH")));
+    assert_eq!(cp(&["-r", "docs:", "docs/"]), Ok(()));
+    assert_eq!((a.read("docs/letters/one").as_str(), world.client().list("docs", "").len()), ("text", 1));
     assert!(cp(&["one", "docs/two"]).is_err_and(|why| why.contains("SPACE:PATH")));
     assert!(a.refused(&["mv", "other/two", "other/letters"]).contains("other/letters/"));
 }
@@ -88,4 +90,10 @@ fn users_are_made_in_the_system_that_runs_in_this_directory() {
     let output = feed(create, PASSWORD);
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     world.device_of("bob", "desk");
+    // Who names another does not mean this one.
+    for other in [["--operator", "unmounted"], ["--token", "of a cluster"]] {
+        let mut list = Command::new(env!("CARGO_BIN_EXE_holdfast"));
+        let output = list.args(["user", "list"]).args(other).current_dir(world.dir.path()).output();
+        assert!(!output.expect("it ends").status.success(), "{other:?}");
+    }
 }

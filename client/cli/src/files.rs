@@ -188,7 +188,8 @@ fn is_place(text: &str) -> bool {
 /// Whether one side of a copy is in a space, though it has no colon: it begins with a space's name, which nothing has here.
 async fn begins_with_space(api: &Api, text: &str) -> Result<bool> {
     let first = text.split_once('/').map(|(first, _)| first);
-    let Some(first) = first.filter(|first| !first.is_empty() && !Path::new(first).exists()) else {
+    let Some(first) = first.filter(|first| !first.is_empty() && Path::new(first).symlink_metadata().is_err())
+    else {
         return Ok(false);
     };
     Ok(api.spaces().await?.spaces.iter().any(|space| space.name.split('/').next() == Some(first)))
@@ -209,17 +210,16 @@ fn named(to: &str, name: &str) -> String {
 /// # Errors
 /// Where not both sides are what they are to be.
 pub async fn copy(api: &Api, from: &str, to: &str, all: bool) -> Result<()> {
-    let is_in_space = async |text| Ok::<_, Error>(is_place(text) || begins_with_space(api, text).await?);
-    match (is_in_space(from).await?, is_in_space(to).await?) {
-        (true, true) => {
-            let here = tempfile::tempdir_in(room()).map_err(at("a temporary directory"))?;
-            let fetched = fetch(api, from, here.path(), all).await?;
-            let to = named(to, &fetched.file_name().unwrap_or_default().to_string_lossy());
-            match fetched.symlink_metadata().is_ok_and(|found| found.is_dir()) {
-                true => trees::send(api, &fetched, &Place::of(api, &to).await?).await,
-                false => upload(api, &fetched, &Place::of(api, &to).await?, false).await,
-            }
-        }
+    let sides = match (is_place(from), is_place(to)) {
+        (false, false) => match (begins_with_space(api, from).await?, begins_with_space(api, to).await?) {
+            // The second may be a directory that is to be made here.
+            (true, true) => (false, false),
+            guessed => guessed,
+        },
+        said => said,
+    };
+    match sides {
+        (true, true) => unless_stopped(relay(api, from, to, all)).await,
         (false, true) if all && Path::new(from).is_dir() => {
             let own = fs::canonicalize(from).map_err(at(from))?;
             let to = named(to, &own.file_name().unwrap_or_default().to_string_lossy());
@@ -238,8 +238,8 @@ pub async fn copy(api: &Api, from: &str, to: &str, all: bool) -> Result<()> {
             upload(api, Path::new(from), &Place::of(api, &to).await?, true).await
         }
         (true, false) if to == STANDARD => cat(api, from).await,
-        (true, false) => fetch(api, from, Path::new(to), all).await.map(drop),
-        (false, false) => plain("one side is in a space: write it as SPACE:PATH"),
+        (true, false) => unless_stopped(fetch(api, from, Path::new(to), all)).await.map(drop),
+        (false, false) => plain("write what is in a space as SPACE:PATH"),
     }
 }
 
@@ -249,23 +249,35 @@ async fn fetch(api: &Api, from: &str, to: &Path, all: bool) -> Result<PathBuf> {
     let is_whole = all && is_directory(api, &place).await?;
     let whole = if place.path.is_empty() { &place.space } else { &place.path };
     let to = if to.is_dir() { to.join(whole.rsplit('/').next().unwrap_or_default()) } else { to.to_owned() };
-    let copied = async {
-        if is_whole {
-            return trees::fetch(api, &place, &to).await;
-        }
-        match download(api, &place, &to, true).await {
-            Err(error) if error.code() == Some(Code::NotFound) && is_directory(api, &place).await? => {
-                plain(format!("{from} is a directory: \"hf cp -r\" copies all that is in it"))
-            }
-            done => done,
-        }
-    };
-    tokio::select! {
-        done = copied => done?,
-        // What has come of it is removed.
-        _ = tokio::signal::ctrl_c() => return plain("stopped"),
+    if is_whole {
+        return trees::fetch(api, &place, &to).await.map(|()| to);
     }
-    Ok(to)
+    match download(api, &place, &to, true).await {
+        Err(error) if error.code() == Some(Code::NotFound) && is_directory(api, &place).await? => {
+            plain(format!("{from} is a directory: \"hf cp -r\" copies all that is in it"))
+        }
+        done => done.map(|()| to),
+    }
+}
+
+/// Copies from one place in a space to another, by way of this device.
+async fn relay(api: &Api, from: &str, to: &str, all: bool) -> Result<()> {
+    let here = tempfile::Builder::new().permissions(Permissions::from_mode(0o700)).tempdir_in(room());
+    let here = here.map_err(at("a temporary directory"))?;
+    let fetched = fetch(api, from, here.path(), all).await?;
+    let to = Place::of(api, &named(to, &fetched.file_name().unwrap_or_default().to_string_lossy())).await?;
+    match fetched.symlink_metadata().is_ok_and(|found| found.is_dir()) {
+        true => trees::send(api, &fetched, &to).await,
+        false => upload(api, &fetched, &to, false).await,
+    }
+}
+
+/// Does what has temporary files, which are removed when somebody stops it.
+async fn unless_stopped<T>(work: impl Future<Output = Result<T>>) -> Result<T> {
+    tokio::select! {
+        done = work => done,
+        _ = tokio::signal::ctrl_c() => plain("stopped"),
+    }
 }
 
 async fn is_directory(api: &Api, place: &Place) -> Result<bool> {

@@ -8,7 +8,10 @@ use hyper_util::{rt::TokioIo, service::TowerToHyperService};
 use std::{
     fs::{File, Permissions},
     io,
-    os::{fd::AsRawFd, unix::fs::PermissionsExt},
+    os::{
+        fd::AsRawFd,
+        unix::fs::{MetadataExt, PermissionsExt},
+    },
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -27,9 +30,9 @@ pub fn router(meta: Meta) -> Router {
         .with_state(meta)
 }
 
-/// Whether a directory is the data directory of a system that has been started.
-pub fn is_in(data: &Path) -> bool {
-    data.join(NAME).exists()
+/// Whether a directory is that of a system which this user has started: nobody else's is given a password unasked.
+pub fn is_ours(data: &Path) -> bool {
+    data.join(NAME).symlink_metadata().is_ok_and(|socket| socket.uid() == rustix::process::geteuid().as_raw())
 }
 
 /// A socket's path through an open directory: sockets have short names only.

@@ -11,8 +11,8 @@ use crate::{
         users::{KeyOrder, UserChange, UserOrder},
     },
     args::{
-        At, KeyCommand, KmsCommand, KmsKeyCommand, PolicyCommand, RemoteCommand, UserCommand, UsersCommand,
-        Way, WebhookCommand,
+        self, At, KeyCommand, KmsCommand, KmsKeyCommand, PolicyCommand, RemoteCommand, UserCommand,
+        UsersCommand, Way, WebhookCommand,
     },
     cluster::identity::HostIdentity,
     system::{SystemError, io_at, refuse},
@@ -60,9 +60,10 @@ impl Reach {
                 BufferPool::new(0),
             )));
         }
-        // Where `holdfast dev` keeps its own, unless it is told otherwise.
-        if local::is_in(Path::new("data")) {
-            return Ok(Self::Local("data".into()));
+        let names_none = operator == Path::new(args::OPERATOR) && way.token.is_none() && way.ca.is_none();
+        if names_none && local::is_ours(Path::new(args::DATA)) {
+            eprintln!("this is about the system in {}", args::DATA);
+            return Ok(Self::Local(args::DATA.into()));
         }
         refuse("name the system: --data DIR of one on this host, --admin URL, or --operator DIR of a cluster")
     }
