@@ -113,7 +113,8 @@ fn devices_come_to_agree_and_nothing_is_lost() {
 #[test]
 fn unselecting_refusals_backups_and_emptied_directories_lose_nothing() {
     let mut upheavals = [0; devices::upheavals::KINDS];
-    for seed in seeds(60) {
+    // In the last, a move waited for ever for the reading of a file that had been given up.
+    for seed in seeds(60).chain([629]) {
         let report = devices::upheavals::run(seed);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
         assert_eq!(report, devices::upheavals::run(seed), "seed {seed} is not deterministic");

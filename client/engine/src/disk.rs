@@ -219,6 +219,11 @@ impl Disk {
         }
     }
 
+    /// The same however it is spelled, and whatever keeps it from being said.
+    pub fn glance(&self, names: &[Vec<u8>]) -> Option<Stat> {
+        self.parent(names).and_then(|(parent, name)| parent.stat(name)).ok()
+    }
+
     /// Whether a path leads through what another file system is mounted at: nothing that is known is to be seen there, and what
     /// is there is somebody else's.
     pub fn is_covered(&self, names: &[Vec<u8>]) -> bool {

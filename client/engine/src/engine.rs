@@ -346,6 +346,7 @@ impl Engine {
     /// Looks at everything anew, as an engine does that was just opened: what was under way has stopped anywhere.
     fn start_over(&mut self) -> Result<()> {
         self.means.disk.tidy();
+        self.means.disk.look_anew();
         take_up(&self.means.disk, &self.store)?;
         bring_back(&self.means.disk, &self.store)?;
         self.store.retry()?;

@@ -138,7 +138,7 @@ impl<'a> Scan<'a> {
             return Ok(());
         }
         let path = self.store.path(&place)?;
-        let above = self.disk.stat(&path[..path.len() - 1]).ok().flatten();
+        let above = self.disk.glance(&path[..path.len() - 1]);
         if above.is_some_and(|above| self.is_elsewhere(&above)) || self.disk.is_covered(&path) {
             // Where something is mounted, it is said why.
             let above = self.store.local(place.parent)?;
@@ -159,7 +159,7 @@ impl<'a> Scan<'a> {
         let names = self.store.disk_names(directory)?;
         let place = self.store.local(directory)?.map(|local| local.place);
         if let Some(place) = &place
-            && self.disk.stat(&names).ok().flatten().is_some_and(|stat| self.is_elsewhere(&stat))
+            && self.disk.glance(&names).is_some_and(|stat| self.is_elsewhere(&stat))
         {
             return self.store.skip(place, MOUNTED);
         }
@@ -181,6 +181,7 @@ impl<'a> Scan<'a> {
 
     /// Holds what is in a directory against what is known there, name by name. In it: why it cannot be read.
     fn compare(&mut self, directory: Id, names: &Names, deep: bool) -> Result<io::Result<()>> {
+        self.disk.look_anew();
         let (listing, look) = match self.disk.names(names) {
             Ok(opened) => opened,
             Err(error) => return Ok(Err(error)),

@@ -68,6 +68,12 @@ impl Engine {
         let mut state = State { cut: std::mem::take(cut), trees, ..State::default() };
         state.unread.extend(waited_for.into_inner());
         state.unread.extend(&coming);
+        for id in &coming {
+            // It may have been given up, and another waits for it: then its reading would be given up, too, each time.
+            if !self.store.is_marked(*id)? {
+                self.store.mark(*id)?;
+            }
+        }
         self.late.extend(coming);
         for (id, why) in unread.into_inner() {
             state.unread.insert(id);

@@ -2,11 +2,11 @@
 
 use super::{Dirty, Engine};
 use crate::{
-    disk::{Disk, Expected},
+    disk::{ALONE, Disk, Expected},
     error::{Error, Result, at, plain},
     state::{Local, Unselected, names_in, shown},
     store::Store,
-    system::{Class, Names, Stat},
+    system::{Class, Names, Stat, blocking},
 };
 use holdfast_client_sync::{Id, Side};
 use holdfast_core::ids::NodeId;
@@ -120,6 +120,15 @@ impl Engine {
             }
         }
         self.store.keep_durably()?;
+        self.means.disk.together(hidden.len() > ALONE);
+        let done = self.withdraw_all(hidden);
+        self.means.disk.together(false);
+        // What is written down as gone is so after a power cut, too.
+        blocking(|| self.means.disk.settle()).map_err(at(self.means.disk.path()))?;
+        done.and_then(|()| self.store.keep())
+    }
+
+    fn withdraw_all(&mut self, hidden: Vec<Id>) -> Result<()> {
         let mut directories = Vec::new();
         for id in hidden {
             match self.store.local(id)? {
@@ -145,7 +154,7 @@ impl Engine {
                 Ok(()) | Err(_) => self.store.close(id)?,
             }
         }
-        self.store.keep()
+        Ok(())
     }
 
     /// Whether somebody has moved something out of where nothing is selected, which the server does not know yet.
