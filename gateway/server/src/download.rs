@@ -3,6 +3,7 @@
 //! A version's segments are resolved one at a time, and their chunks to runs that lie together in packs. Runs are read
 //! ahead, within a budget of memory; every chunk is verified before a byte of it is sent.
 
+use crate::ahead::ahead;
 use crate::engine::{Engine, EngineError, MIB, Shared};
 use crate::pack_io::Located;
 use crate::seal::{SEAL_BYTES, Seal};
@@ -94,9 +95,9 @@ impl Engine {
         let shared = self.shared.clone();
         let resolve = shared.clone();
         let of_runs = opener.clone();
-        let runs = stream::iter(segments).then(move |(at, segment, wanted)| {
+        let runs = stream::iter(segments).enumerate().then(move |(nth, (at, segment, wanted))| {
             let (shared, opener) = (resolve.clone(), of_runs.clone());
-            async move {
+            ahead(nth, async move {
                 let origin = Origin { bucket, node, version, at };
                 let mut runs = runs_of(&shared, origin, segment, wanted.clone(), &opener).await;
                 if matches!(runs, Err(EngineError::Gone))
@@ -108,12 +109,18 @@ impl Engine {
                     Ok(runs) => stream::iter(runs.into_iter().map(Ok).collect::<Vec<_>>()),
                     Err(error) => stream::iter(vec![Err(error)]),
                 }
-            }
+            })
         });
         let runs = Box::pin(runs).flatten();
-        let read = runs.map(move |run| {
+        let read = runs.enumerate().map(move |(nth, run)| {
             let (shared, opener) = (shared.clone(), opener.clone());
-            async move { shared.read_run(run?, &opener).await }
+            async move {
+                let run = run?;
+                // Here, and so in order: a run that had memory before an earlier one could wait for that for ever.
+                let memory = shared.memory_for(&run).await?;
+                let pieces = ahead(nth, async move { shared.read_run(run, &opener).await });
+                Ok((pieces.await?, memory))
+            }
         });
         let mut pieces = read.buffered(READ_AHEAD).flat_map(|read| stream::iter(Pieces::new(read)));
         let first = pieces.next().await.transpose()?;
@@ -222,15 +229,14 @@ async fn runs_of(
 }
 
 impl Shared {
-    async fn read_run(
-        self: &Arc<Self>,
-        run: Run,
-        opener: &Opener,
-    ) -> Result<(Vec<Bytes>, OwnedSemaphorePermit), EngineError> {
+    async fn memory_for(&self, run: &Run) -> Result<OwnedSemaphorePermit, EngineError> {
         let plain: u64 = run.chunks.iter().map(|chunk| u64::from(chunk.plain)).sum();
         let permits = (plain as usize).div_ceil(MIB).max(1).min(self.config.download_budget_mib) as u32;
         let memory = self.download_memory.clone().acquire_many_owned(permits).await;
-        let memory = memory.map_err(|_| EngineError::ShuttingDown)?;
+        memory.map_err(|_| EngineError::ShuttingDown)
+    }
+
+    async fn read_run(self: &Arc<Self>, run: Run, opener: &Opener) -> Result<Vec<Bytes>, EngineError> {
         let mut chunks = self.read_wherever(run.domain, &run.chunks).await;
         // Read so slowly that the version was moved meanwhile, and what was there collected.
         if matches!(chunks, Err(EngineError::Gone | EngineError::Unreadable(_)))
@@ -241,7 +247,7 @@ impl Shared {
         }
         let chunks = chunks?;
         let opened = chunks.into_iter().map(|chunk| opener.open(chunk)).collect::<Result<_, _>>()?;
-        Ok((clip(opened, &run.wanted), memory))
+        Ok(clip(opened, &run.wanted))
     }
 
     /// The domain that a segment of a version is in by now.

@@ -5,6 +5,7 @@
 //! and watches over the devices.
 
 mod addressing;
+mod ahead;
 mod archive;
 mod aws_chunked;
 mod clock;
