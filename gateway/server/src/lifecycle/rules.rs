@@ -297,6 +297,12 @@ pub struct Keeping {
     pub followed: BTreeMap<Vec<u8>, usize>,
 }
 
+/// How many of a key's older versions no spacing takes: as many as rules keep by count.
+pub fn spared(rules: &[Rule]) -> usize {
+    let counts = rules.iter().filter_map(|rule| Some(rule.expire_noncurrent?.1));
+    counts.filter(|kept| *kept > 0).min().unwrap_or_default()
+}
+
 /// Which versions go whose place others have taken.
 fn outlived(
     rules: &[Rule],
@@ -308,7 +314,9 @@ fn outlived(
     // From when on it was not the current one any more.
     let is_aged = |at: usize, days| day.after(history[at - 1].modified_ms, days) <= now_ms;
     let crowded = keeping.spacing_ms.map(|spacing| thin::crowded(history, spacing, &keeping.pinned));
-    let crowded = crowded.unwrap_or_default();
+    // The eldest of them, and only where there are too many.
+    let surplus = history.len().saturating_sub(1 + spared(rules));
+    let crowded: BTreeSet<usize> = crowded.unwrap_or_default().into_iter().rev().take(surplus).collect();
     // What will go for that takes no other's place until it does.
     let older: Vec<usize> = (1..history.len()).filter(|at| !crowded.contains(at)).collect();
     let followed =
@@ -506,7 +514,7 @@ mod tests {
         let times = [9000, 5000, 2050, 2040, 2030, 2020, 2010, 2000, 1000];
         let history: Vec<_> =
             times.iter().enumerate().map(|(at, time)| shown(100 - at as u64, *time, false)).collect();
-        let rules = [Rule { expire_noncurrent: Some((1, 29)), ..rule() }];
+        let rules = [Rule { expire_noncurrent: Some((1, 5)), ..rule() }];
         let keeping = |pinned: &[u64]| Keeping {
             spacing_ms: Some(25),
             pinned: pinned.iter().map(|id| VersionId(*id)).collect(),
@@ -532,6 +540,11 @@ mod tests {
             .cloned()
             .collect();
         assert_eq!(actions(&rules, &keeping(&[]), &left, 99_000, DAY), []);
+        // No more go than are too many.
+        for (kept, count) in [(7, 1), (8, 0), (29, 0)] {
+            let rules = [Rule { expire_noncurrent: Some((1, kept)), ..rule() }];
+            assert_eq!(actions(&rules, &keeping(&[]), &history, 99_000, DAY), vec![id(94); count]);
+        }
     }
 
     #[test]
