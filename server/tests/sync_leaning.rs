@@ -301,3 +301,23 @@ async fn whoever_leans_on_whatever_learns_nothing_and_loses_nothing() {
     // What never happened was not tested.
     assert!(counts.len() == 5 && counts.values().all(|count| *count > 10));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_was_sent_waits_for_a_device_that_is_away_for_longer_than_garbage_is_kept() {
+    let door = Door::open_with(&USERS, &["--gc-grace", "2s"]);
+    door.server.client().create_bucket("litter");
+    let mut run = Run::new(&door, 1).await;
+    let (id, data) = (id_of(&1), bytes_of(1));
+    common::door::send(&run.users[0].connection, "alices", &[(&id, &data)]).await.expect("it is stored");
+    (0..3).for_each(|round| collect(&door, u64::MAX - round));
+    run.users[0].knows.insert(1);
+    run.commit(0, vec![1], true).await;
+    assert_eq!(run.counts, BTreeMap::from([("committed", 1)]));
+    run.read_all().await;
+    // And no longer than it is needed.
+    run.delete(0).await;
+    run.empty_trash(0).await;
+    let condemned = || door.server.metric("holdfast_chunks_condemned_total");
+    let before = condemned();
+    tokio::task::block_in_place(|| eventually("it is collected", || condemned() > before));
+}

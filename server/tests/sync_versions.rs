@@ -98,17 +98,22 @@ fn what_was_saved_so_often_that_nobody_knows_what_it_was_is_not_taken_away() {
 #[test]
 fn versions_that_crowd_each_other_are_thinned_and_named_ones_stay() {
     // An hour has two seconds.
-    let (_world, a) = a_space_in(World::with(&["--lifecycle-day", "48"]), &["--spacing", "3600"]);
-    save(&a, &["1", "2", "3", "4", "5"]);
-    let all = versions(&a);
-    assert_eq!(all.len(), 5);
-    a.run(&["versions", "docs/file", "--version", &all[2], "--name", "as sent to Bob"]);
+    let policy = ["--versions", "3", "--spacing", "3600"];
+    let (_world, a) = a_space_in(World::with(&["--lifecycle-day", "48"]), &policy);
+    save(&a, &["1", "2", "3"]);
+    let named = versions(&a).remove(1);
+    a.run(&["versions", "docs/file", "--version", &named, "--name", "as sent to Bob"]);
     assert!(a.run(&["versions", "docs/file"]).contains("\"as sent to Bob\""));
+    let all = versions(&a);
+    save(&a, &["4", "5"]);
+    let newest = versions(&a).remove(0);
     eventually("the first, the named and the newest are left", || versions(&a).len() == 3);
-    assert_eq!(versions(&a), [&all[0][..], &all[2], &all[4]]);
+    assert_eq!(versions(&a), [&newest[..], &named, &all[2]]);
     // As any other again.
-    a.run(&["versions", "docs/file", "--version", &all[2], "--name", ""]);
-    eventually("the first and the newest are left", || versions(&a).len() == 2);
+    a.run(&["versions", "docs/file", "--version", &named, "--name", ""]);
+    save(&a, &["6"]);
+    eventually("three are left", || versions(&a).len() == 3);
+    assert_eq!(versions(&a)[1..], [&newest[..], &all[2]]);
     assert!(a.refused(&["versions", "docs/file", "--version", &all[1], "--name", "x"]).contains("no such"));
 }
 
@@ -277,4 +282,46 @@ fn what_was_deleted_is_restored_to_where_its_directory_is_now() {
     a.run(&["restore", "docs/club/plan"]);
     agree(&[&a, &b]);
     assert_eq!(b.read("club/plan"), "the plan");
+}
+
+#[test]
+fn names_and_empty_directories_become_what_they_were() {
+    let world = World::new();
+    let [a, b] = world.devices(["laptop", "desk"]);
+    let mut files = ["one", "two", "team/plan", "team/deep/er", "gone/file"].map(str::to_owned).to_vec();
+    files.extend((0..600).map(|n| format!("many/{n}")));
+    files.iter().for_each(|name| a.write(name, name));
+    fs::create_dir_all(a.root.join("empty/inside")).expect("it is made");
+    agree(&[&a, &b]);
+    let then = a.tree();
+    tick();
+    let moment = now();
+    tick();
+    let rename = |from: &str, to: &str| fs::rename(a.root.join(from), a.root.join(to)).expect("it is there");
+    // As ransomware does.
+    files[5..].iter().for_each(|name| rename(name, &format!("{name}.locked")));
+    for (from, to) in [("one", "aside"), ("two", "one"), ("aside", "two"), ("team/plan", "team/deep/plan")] {
+        rename(from, to);
+    }
+    fs::remove_dir_all(a.root.join("empty")).expect("it is deleted");
+    a.wait();
+    rename("team", "club");
+    rename("gone", "going");
+    a.wait();
+    files[5..].iter().for_each(|name| a.write(&format!("{name}.locked"), "pay"));
+    a.write("team/usurper", "new");
+    fs::remove_dir_all(a.root.join("going")).expect("it is deleted");
+    agree(&[&a, &b]);
+    // What was deleted gives its name to another.
+    a.run(&["rm", "docs/two"]);
+    a.run(&["mv", "docs/one", "docs/two"]);
+    // A directory alone keeps its own name.
+    a.run(&["restore", "docs/club", "--at", &moment]);
+    agree(&[&a, &b]);
+    assert_eq!((b.read("club/plan"), b.read("two")), ("team/plan".into(), "two".into()));
+    for _twice in 0..2 {
+        let said = a.run(&["restore", "docs", "--at", &moment]);
+        agree(&[&a, &b]);
+        assert_eq!(b.tree(), then, "{said}");
+    }
 }

@@ -286,11 +286,24 @@ impl Api {
     }
 
     /// Makes some of what is below a path what it was at a moment: how many files, and where to go on.
-    pub async fn restore_to(&self, space: &str, path: &[u8], at_ms: u64, after: Vec<u8>) -> Result<Restored> {
-        let (space, path) = (space.to_owned(), path.to_vec());
-        let asked = Asked::RestoreTo(RestoreTo { space, path, at_ms, after });
+    pub async fn restore_to(&self, asked: RestoreTo) -> Result<Restored> {
+        let asked = Asked::RestoreTo(asked);
         let Reply::Restored(restored) = self.call(asked).await? else { return unexpected() };
         Ok(restored)
+    }
+
+    /// Has what was renamed since a moment be taken back; `heard` is told of it part by part.
+    ///
+    /// # Errors
+    /// The network's and the server's.
+    pub async fn restore_names(&self, asked: RestoreTo, mut heard: impl FnMut(Restored)) -> Result<()> {
+        let mut stream = self.say(Asked::RestoreTo(RestoreTo { names: true, ..asked })).await?;
+        stream.finish().await?;
+        while let Some(reply) = self.next(&mut stream, PATIENCE).await? {
+            let Reply::Restored(some) = reply else { return unexpected() };
+            heard(some);
+        }
+        Ok(())
     }
 
     /// A page of the names that are in a directory itself, and its node.

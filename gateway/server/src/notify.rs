@@ -148,7 +148,9 @@ fn name_of(
     is_new: bool,
 ) -> Option<&'static str> {
     Some(match (record.change, version) {
-        (Change::Make | Change::Vanish | Change::Describe | Change::Leave, _) => return None,
+        (Change::Make | Change::Vanish | Change::Describe | Change::Leave | Change::GiveWay, _) => {
+            return None;
+        }
         (Change::Remove, _) => "ObjectRemoved:Delete",
         (Change::Prune, _) => "LifecycleExpiration:Delete",
         (Change::Tag, _) => "ObjectTagging:Put",

@@ -9,10 +9,12 @@ mod delta;
 mod heads;
 mod link;
 mod names;
+mod parked;
 mod properties;
 mod read;
 mod receipts;
 mod restore;
+mod rewind;
 mod sent;
 mod share;
 mod shelf;
@@ -26,6 +28,7 @@ use crate::{
     s3::{BucketView, S3Door, Scene},
 };
 use arc_swap::ArcSwapOption;
+use futures::FutureExt;
 use heads::Heads;
 use holdfast_client_link::{
     FRAME_BYTES_MAX, Identity, LinkError, Listener, PATIENCE, Peer, Stream, decode, failure,
@@ -70,6 +73,9 @@ const EXPANDING: usize = 4;
 /// Staged files of one user that are committed at once: all their chunks are read.
 const STAGED_OF_USER: usize = 2;
 
+/// Restores of one user that take renames back at once: each holds them in memory.
+const REWINDS_OF_USER: usize = 1;
+
 /// Passwords that are checked at once: each takes memory, and guessing is to be slow. And how many wait for that.
 const PASSWORDS_AT_ONCE: usize = 2;
 const PASSWORDS_WAITING: usize = 64;
@@ -103,6 +109,7 @@ pub struct SyncDoor {
     of_user: Seats<String>,
     files: Seats<String>,
     staged: Seats<String>,
+    rewinds: Seats<String>,
     expanding: Arc<Semaphore>,
     large: Arc<Semaphore>,
     heads: Arc<Heads>,
@@ -369,6 +376,7 @@ impl SyncDoor {
             of_user: Seats::new(CONNECTIONS_OF_USER),
             files: Seats::new(FILES_OF_USER),
             staged: Seats::new(STAGED_OF_USER),
+            rewinds: Seats::new(REWINDS_OF_USER),
             expanding: Arc::new(Semaphore::new(EXPANDING)),
             large: Arc::new(Semaphore::new(LARGE_CALLS)),
             heads: Arc::new(Heads::new(s3.meta().clone())),
@@ -388,6 +396,8 @@ impl SyncDoor {
     pub async fn serve(self, listener: Listener, stop: impl Future<Output = ()>) {
         let mut connections = JoinSet::new();
         let mut stop = std::pin::pin!(stop);
+        let (parking, _until_it_stops) = self.clone().park_uploads().remote_handle();
+        tokio::spawn(parking);
         loop {
             while connections.try_join_next().is_some() {}
             tokio::select! {

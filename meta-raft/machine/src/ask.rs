@@ -13,6 +13,7 @@ use crate::{
         Keyring, Link, Pack, Part, Pg, PgBefore3, PlainChunks, Pool, STORAGE_CLASS, Segment, Settings,
         Shares, Token, Tombstone, Upload, Version, VersionName,
     },
+    renames::{self, RenamesPage},
 };
 use holdfast_core::{
     codec::{self, DecodeError},
@@ -498,6 +499,9 @@ questions! {
         };
         question.keys.iter().map(find).collect()
     };
+    /// See [`renames::renames`].
+    false RenamesSince { bucket: BucketId, since_ms: u64, before: Option<u64> } => RenamesPage:
+        |question, view| renames::renames(view, question.bucket, question.since_ms, question.before);
 }
 
 #[cfg(test)]

@@ -17,5 +17,6 @@ pub mod names;
 pub mod people;
 pub mod query;
 pub mod records;
+pub mod renames;
 
 pub use apply::{Applied, CLUSTER_VERSION, apply};

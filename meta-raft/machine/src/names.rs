@@ -336,7 +336,7 @@ pub fn changes<V: View + ?Sized>(
             }
             // Names and files are as they were.
             Change::Remove | Change::Prune | Change::Tag | Change::Untag => {}
-            Change::Grant | Change::Transition | Change::Uncopied | Change::Leave => {}
+            Change::Grant | Change::Transition | Change::Uncopied | Change::Leave | Change::GiveWay => {}
         }
     }
     Ok(ChangesPage { changes, next, head, lost: false, base: directory })

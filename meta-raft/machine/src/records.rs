@@ -334,6 +334,8 @@ pub enum Change {
     Uncopied,
     /// The name that a directory had until now: the next line says which one it has.
     Leave,
+    /// What was deleted has another name, for something else gets its own.
+    GiveWay,
 }
 
 impl Change {
@@ -341,7 +343,7 @@ impl Change {
     pub fn is_aside(self) -> bool {
         match self {
             Self::Remove | Self::Prune | Self::Tag | Self::Untag => true,
-            Self::Grant | Self::Transition | Self::Uncopied | Self::Leave => true,
+            Self::Grant | Self::Transition | Self::Uncopied | Self::Leave | Self::GiveWay => true,
             Self::Put | Self::Delete | Self::Move | Self::Make => false,
             Self::Vanish | Self::Describe | Self::Expire => false,
         }
@@ -395,13 +397,21 @@ impl Made {
     }
 }
 
-/// A line of a bucket's journal as it is stored: version 1 does not say in which directory the name is, and version 3 is of
-/// buckets that tell others of what is made.
+/// When a name changed without a version that would tell, in milliseconds since 1970; and what it was, if it was moved.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Dated {
+    pub at_ms: u64,
+    pub from: Option<Vec<u8>>,
+}
+
+/// A line of a bucket's journal as it is stored: version 1 does not say in which directory the name is, version 3 is of
+/// buckets that tell others of what is made, and version 4 of moves and directories.
 #[derive(Serialize, Deserialize)]
 enum StoredLine {
     V1(JournalRecord),
     V2(JournalRecord, NodeId),
     V3(JournalRecord, NodeId, Made),
+    V4(JournalRecord, NodeId, Dated),
 }
 
 /// A line with the directory that its name is in, wherever that is moved.
@@ -410,6 +420,9 @@ pub struct JournalLine {
     pub record: JournalRecord,
     pub parent: Option<NodeId>,
     pub made: Option<Made>,
+    /// No part of answers, whose shape is older; see [`crate::renames`].
+    #[serde(skip)]
+    pub dated: Option<Dated>,
 }
 
 impl Record for JournalLine {
@@ -417,19 +430,22 @@ impl Record for JournalLine {
 
     fn to_bytes(&self) -> Vec<u8> {
         let record = self.record.clone();
-        codec::encode(&match (self.parent, self.made.clone()) {
-            (Some(parent), Some(made)) => StoredLine::V3(record, parent, made),
-            (Some(parent), None) => StoredLine::V2(record, parent),
-            (None, _) => StoredLine::V1(record),
+        codec::encode(&match (self.parent, self.made.clone(), self.dated.clone()) {
+            (Some(parent), _, Some(dated)) => StoredLine::V4(record, parent, dated),
+            (Some(parent), Some(made), None) => StoredLine::V3(record, parent, made),
+            (Some(parent), None, None) => StoredLine::V2(record, parent),
+            (None, ..) => StoredLine::V1(record),
         })
     }
 
     fn from_bytes(bytes: &[u8]) -> Result<Self, KvError> {
-        Ok(match codec::decode(Self::WHAT, bytes)? {
-            StoredLine::V1(record) => Self { record, parent: None, made: None },
-            StoredLine::V2(record, parent) => Self { record, parent: Some(parent), made: None },
-            StoredLine::V3(record, parent, made) => Self { record, parent: Some(parent), made: Some(made) },
-        })
+        let (record, parent, made, dated) = match codec::decode(Self::WHAT, bytes)? {
+            StoredLine::V1(record) => (record, None, None, None),
+            StoredLine::V2(record, parent) => (record, Some(parent), None, None),
+            StoredLine::V3(record, parent, made) => (record, Some(parent), Some(made), None),
+            StoredLine::V4(record, parent, dated) => (record, Some(parent), None, Some(dated)),
+        };
+        Ok(Self { record, parent, made, dated })
     }
 }
 

@@ -238,6 +238,7 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::InlineBytes(_)
         | Ask::SegmentOf(_)
         | Ask::OwnersOf(_)
+        | Ask::RenamesSince(_)
         | Ask::PlainChunksOf(_)
         | Ask::UsedByOwners(_)
         | Ask::ChunksOf(_)

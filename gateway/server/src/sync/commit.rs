@@ -378,7 +378,7 @@ impl Session {
 
     /// Refuses to move what the caller may not take from where it is and write to where it goes: of a directory, all that
     /// is, or might be, in it.
-    async fn may_move(&self, at: &At, moved: &Move) -> Result<(), Refused> {
+    pub(super) async fn may_move(&self, at: &At, moved: &Move) -> Result<(), Refused> {
         at.demand_to_take(&moved.from)?;
         at.demand("s3:PutObject", Some(&moved.to))?;
         // It is read by another name, then.

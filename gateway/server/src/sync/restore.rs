@@ -7,7 +7,7 @@ use crate::{
     lifecycle::{
         KEPT_MAX, VERSION_NAME,
         aside::{MARK, numbered},
-        rules::{Day, Rule},
+        rules::{Day, Rule, spared},
         spacing_ms,
     },
     s3::{Origin, lifecycle_of, name_of, owners, replication},
@@ -96,7 +96,8 @@ impl Then {
         // What follows another soon, and is replaced soon, is not kept for long.
         let is_near = |wanted: &VersionShown| {
             let near = spacing_ms.is_some_and(|spacing| at_ms < wanted.modified_ms + 2 * spacing);
-            near && wanted.id != self.newest.id && self.until_ms + Day::REAL.hour_ms() <= unix_ms()
+            let is_thinned = near && self.older >= spared(rules);
+            is_thinned && wanted.id != self.newest.id && self.until_ms + Day::REAL.hour_ms() <= unix_ms()
         };
         if self.wanted.as_ref().is_some_and(is_near) {
             return true;
@@ -232,7 +233,7 @@ impl Session {
     }
 
     /// What a path has now, which may be a marker.
-    async fn newest(&self, at: &At, path: &[u8]) -> Result<Object, Refused> {
+    pub(super) async fn newest(&self, at: &At, path: &[u8]) -> Result<Object, Refused> {
         let name = &at.bucket.bucket.name;
         match self.door.s3.look(name, Some((path.to_vec(), None))).await?.1 {
             LookedUp::Found(newest) => Ok(*newest),
@@ -241,7 +242,11 @@ impl Session {
     }
 
     /// Makes all of the changes, or none.
-    async fn change_all(&self, at: &At, changes: Vec<TreeChange>) -> Result<Vec<sync::Outcome>, EngineError> {
+    pub(super) async fn change_all(
+        &self,
+        at: &At,
+        changes: Vec<TreeChange>,
+    ) -> Result<Vec<sync::Outcome>, EngineError> {
         let (bucket, owner) = (at.bucket.bucket.id, at.scene.writer());
         let changes = changes.into_iter().map(Guarded::from).collect();
         let command = Command::ChangeTree { bucket, owner, changes };
@@ -341,6 +346,9 @@ impl Session {
         }
         let path = at.full(&asked.path);
         let bare = path.strip_suffix(b"/").unwrap_or(&path).to_vec();
+        if asked.names {
+            return self.rewind(stream, at, &bare, &asked).await;
+        }
         let is_in = |key: &[u8]| {
             let rest = key.strip_prefix(bare.as_slice());
             bare.is_empty() || rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(b"/"))
@@ -391,7 +399,8 @@ impl Session {
         let taken = taken.iter().map(|path| at.short(path.clone())).collect();
         // What was begun of the next key is read again.
         let after = (!walk.ended).then_some(walk.finished);
-        say(stream, Reply::Restored(Restored { files, after, removed, unknown, earlier, taken })).await
+        let done = Restored { files, after, removed, unknown, earlier, taken, ..Restored::default() };
+        say(stream, Reply::Restored(done)).await
     }
 
     /// Brings files back: together, or one by one where something is in the way of one. The paths of those that stay as they are.

@@ -2,6 +2,7 @@
 
 use super::{
     Signed,
+    parked::Parked,
     shelf::{Named, Shelf},
     stage::Staged,
 };
@@ -10,7 +11,7 @@ use crate::{
     upload::LeaseKeeper,
 };
 use holdfast_core::{
-    ids::{ChunkId, DomainId},
+    ids::{ChunkId, DomainId, SegmentId},
     limits::SEGMENT_CHUNKS_MAX,
 };
 use holdfast_meta_raft_machine::{
@@ -33,7 +34,7 @@ const REMEMBERED_MAX: usize = 1 << 20;
 const REMEMBERED_BY_ALL: usize = 2 << 20;
 
 /// What was sent and not committed is given up after so long: the largest file takes less over the slowest line.
-const KEPT: Duration = Duration::from_secs(7 * 24 * 3600);
+const REMEMBERED_FOR: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// And after so long where its owner has no room for more.
 const KEPT_WITHOUT_ROOM: Duration = Duration::from_secs(3600);
@@ -52,6 +53,8 @@ pub(super) struct SentBy {
     pub staged: Staged,
     /// Keeps what it sent from being collected before it is committed.
     lease: tokio::sync::Mutex<Option<(LeaseKeeper, Instant)>>,
+    /// The same once it has stopped sending.
+    parked: tokio::sync::Mutex<Parked>,
     /// Held by whoever writes what it sends, until that is known here.
     writing: RwLock<()>,
     /// Its uploads that broke, and of which chunks are still being written.
@@ -67,6 +70,8 @@ struct Known {
     /// And how many bytes those are, by whose they will be.
     uncommitted_bytes: HashMap<Arc<str>, u64>,
     touched: Option<Instant>,
+    /// When it last went on with an upload.
+    went_on: Option<Instant>,
 }
 
 impl Known {
@@ -129,6 +134,7 @@ impl Sent {
                     known: Mutex::new(known),
                     staged: Staged::default(),
                     lease: tokio::sync::Mutex::default(),
+                    parked: tokio::sync::Mutex::default(),
                     writing: RwLock::default(),
                     settling: watch::Sender::new(0),
                     total: self.total.clone(),
@@ -141,6 +147,10 @@ impl Sent {
             make_room(&mut devices, &known);
         }
         known
+    }
+
+    pub fn all(&self) -> Vec<Arc<SentBy>> {
+        self.devices.lock().unwrap_or_else(PoisonError::into_inner).values().cloned().collect()
     }
 }
 
@@ -160,8 +170,8 @@ fn make_room(devices: &mut HashMap<String, Arc<SentBy>>, but: &Arc<SentBy>) {
         }
         all -= size;
         match devices.get(&name) {
-            // What it has staged counts on.
-            Some(by) if !by.staged.is_empty() => by.forget(),
+            // What it has staged counts on, and what is parked is still to be released.
+            Some(by) if !by.staged.is_empty() || by.is_parked() => by.forget(),
             Some(_) | None => drop(devices.remove(&name)),
         }
     }
@@ -250,9 +260,14 @@ impl SentBy {
     /// Gives up what was sent long ago and nothing leans on, as there is no room for more: of one `owner`, or of all.
     pub async fn make_room(&self, shared: &Shared, owner: Option<&str>) -> Result<(), EngineError> {
         let is_meant = |whose: Option<&str>| owner.is_none() || whose == owner;
+        let before = self.known().uncommitted;
         self.retain(|_, chunk| {
             chunk.touched.elapsed() <= KEPT_WITHOUT_ROOM || !is_meant(chunk.uncommitted.as_deref())
         });
+        if self.known().uncommitted < before {
+            // What is left is parked anew.
+            self.parked.lock().await.release(shared).await?;
+        }
         self.staged.release(shared, self.staged.idle(owner, KEPT_WITHOUT_ROOM)).await
     }
 
@@ -312,7 +327,7 @@ impl SentBy {
         let mut recalled = Vec::new();
         for chunks in there.collect::<Vec<_>>().chunks(SEGMENT_CHUNKS_MAX) {
             // From now on something refers to them: they are as good as others where they are as durable.
-            let chunks = self.refer(shared, domain, chunks.to_vec()).await?;
+            let (_, chunks) = self.refer(shared, domain, chunks.to_vec()).await?;
             let known = shared.know(domain, chunks.iter().map(|chunk| chunk.id).collect()).await?;
             let alive = chunks.into_iter().zip(known).filter(|(_, known)| *known).map(|(chunk, _)| chunk);
             let alive: Vec<ChunkRef> = alive.collect();
@@ -350,12 +365,14 @@ impl SentBy {
         if !open {
             let ended = self.lease.lock().await.take();
             release(ended, shared).await?;
+            self.parked.lock().await.release(shared).await?;
         }
         Ok(())
     }
 
     /// To be called as a device goes on: what it has sent is kept from being collected.
     pub async fn keep(&self, shared: &Arc<Shared>) -> Result<(), EngineError> {
+        self.known().went_on = Some(Instant::now());
         let mut lease = self.lease.lock().await;
         match lease.as_mut() {
             None => *lease = Some((LeaseKeeper::start(shared).await?, Instant::now())),
@@ -364,6 +381,27 @@ impl SentBy {
                 release(lease.replace((fresh, Instant::now())), shared).await?;
             }
             Some((keeper, _)) => keeper.keep(shared).await?,
+        }
+        self.parked.lock().await.release(shared).await
+    }
+
+    fn is_parked(&self) -> bool {
+        self.parked.try_lock().map_or(true, |parked| !parked.is_empty())
+    }
+
+    /// Has what nothing leans on wait for the device, where that has not gone on for a `pause`.
+    pub async fn park(&self, shared: &Arc<Shared>, pause: Duration) -> Result<(), EngineError> {
+        let mut parked = self.parked.lock().await;
+        let (uncommitted, went_on) = {
+            let known = self.known();
+            (known.uncommitted, known.went_on)
+        };
+        if uncommitted == 0 {
+            // It was forgotten, and counts for no quota any more.
+            parked.release(shared).await?;
+        } else if parked.is_empty() && went_on.is_some_and(|then| then.elapsed() >= pause) {
+            let segments = self.refer_to_all(shared, |chunk| chunk.uncommitted.is_some()).await?;
+            parked.keep(shared, segments).await?;
         }
         Ok(())
     }
@@ -377,28 +415,37 @@ impl SentBy {
         let _all_is_known = self.writing.write().await;
         let mut fresh = LeaseKeeper::start(shared).await?;
         fresh.hold(shared).await?;
-        self.retain(|_, chunk| chunk.touched.elapsed() <= KEPT);
-        let mut waiting: BTreeMap<DomainId, Vec<ChunkRef>> = BTreeMap::new();
-        for ((shelf, id), chunk) in &self.known().chunks {
-            if chunk.uncommitted.is_some() || chunk.awaited {
-                waiting.entry(shelf.domain).or_default().push(chunk.stored(*id));
-            }
-        }
-        for (domain, chunks) in waiting {
-            for chunks in chunks.chunks(SEGMENT_CHUNKS_MAX) {
-                self.refer(shared, domain, chunks.to_vec()).await?;
-            }
-        }
+        self.retain(|_, chunk| chunk.touched.elapsed() <= REMEMBERED_FOR);
+        self.refer_to_all(shared, |chunk| chunk.uncommitted.is_some() || chunk.awaited).await?;
         Ok(fresh)
     }
 
-    /// Has a segment refer to what is still there of `chunks`, and says what that is. The device is asked again for the others.
+    /// Has segments refer to some of the chunks that are remembered.
+    async fn refer_to_all(
+        &self,
+        shared: &Arc<Shared>,
+        is_meant: fn(&Chunk) -> bool,
+    ) -> Result<Vec<SegmentId>, EngineError> {
+        let mut waiting: BTreeMap<DomainId, Vec<ChunkRef>> = BTreeMap::new();
+        for ((shelf, id), chunk) in self.known().chunks.iter().filter(|(_, chunk)| is_meant(chunk)) {
+            waiting.entry(shelf.domain).or_default().push(chunk.stored(*id));
+        }
+        let mut segments = Vec::new();
+        for (domain, chunks) in waiting {
+            for chunks in chunks.chunks(SEGMENT_CHUNKS_MAX) {
+                segments.extend(self.refer(shared, domain, chunks.to_vec()).await?.0);
+            }
+        }
+        Ok(segments)
+    }
+
+    /// Has a segment refer to what is still there of `chunks`, and says which segment and what chunks. The device is asked again for the others.
     async fn refer(
         &self,
         shared: &Arc<Shared>,
         domain: DomainId,
         mut chunks: Vec<ChunkRef>,
-    ) -> Result<Vec<ChunkRef>, EngineError> {
+    ) -> Result<(Option<SegmentId>, Vec<ChunkRef>), EngineError> {
         loop {
             let ids: Vec<ChunkId> = chunks.iter().map(|chunk| chunk.id).collect();
             let found = shared.meta.ask(ChunksOf { domain, ids: ids.clone() }).await?;
@@ -411,13 +458,14 @@ impl SentBy {
                 });
             }
             if chunks.is_empty() {
-                return Ok(chunks);
+                return Ok((None, chunks));
             }
-            let register = Command::RegisterSegment { id: new_segment_id(), domain, chunks: chunks.clone() };
+            let id = new_segment_id();
+            let register = Command::RegisterSegment { id, domain, chunks: chunks.clone() };
             match shared.meta.request(Request::idempotent(register)).await?.accepted() {
                 // It went meanwhile.
                 Err(Rejection::ChunkGone(_)) => {}
-                other => return Ok(other.map(|_| chunks)?),
+                other => return Ok(other.map(|_| (Some(id), chunks))?),
             }
         }
     }

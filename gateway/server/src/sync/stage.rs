@@ -4,6 +4,7 @@
 use super::{
     Answer, At, Refused, Session,
     commit::{file_of, not_sent, puts_of},
+    parked::keep_for,
     refuse, say,
     shelf::Shelf,
 };
@@ -17,7 +18,7 @@ use holdfast_core::{
 };
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, SegmentOf},
-    command::{Command, NewObject, Outcome, Rejection, Request},
+    command::{Command, NewObject, Outcome, Rejection},
     records::{CONTENT, ChunkRef, Extra, SegmentRef, Versioning},
 };
 use holdfast_proto::sync::{
@@ -30,7 +31,7 @@ use std::{
 };
 
 /// How long a segment waits for its commit after it was asked about last: a laptop may sleep for a long weekend.
-const KEPT: Duration = Duration::from_secs(4 * 24 * 3600);
+pub(super) const KEPT: Duration = Duration::from_secs(4 * 24 * 3600);
 
 /// Segments that one commit names: they fit into a raft entry, and hold 5 TiB of chunks of the average size.
 pub(super) const SEGMENTS_MAX: usize = 40_000;
@@ -132,11 +133,7 @@ impl Staged {
     /// # Errors
     /// Where the metadata does not answer.
     pub async fn release(&self, shared: &Shared, ids: Vec<SegmentId>) -> Result<(), EngineError> {
-        for some in self.forget(ids).chunks(SEGMENTS_ASKED_MAX) {
-            let release = Command::KeepSegments { ids: some.to_vec(), for_ms: 0 };
-            shared.meta.request(Request::idempotent(release)).await?;
-        }
-        Ok(())
+        keep_for(shared, &self.forget(ids), Duration::ZERO).await
     }
 }
 

@@ -2,9 +2,9 @@
 
 use super::{Step, Tx};
 use crate::{
-    command::{FORGETS_SINCE, FORGOTTEN, Outcome, Rejection},
+    command::{Command, FORGETS_SINCE, FORGOTTEN, Outcome, Rejection},
     keys,
-    records::{BucketConfig, Change, JournalLine, JournalRecord, Made, READERS},
+    records::{BucketConfig, Change, Dated, JournalLine, JournalRecord, Made, READERS},
 };
 use holdfast_core::{
     ids::{BucketId, NodeId, VersionId},
@@ -73,14 +73,33 @@ impl<V: View + ?Sized> Tx<'_, V> {
         key: &[u8],
         made: Option<Made>,
     ) -> Step<()> {
+        let record = JournalRecord { change, node, version, key: key.to_vec(), index: self.index };
+        self.append(bucket, JournalLine { record, parent: Some(parent), made, dated: None })
+    }
+
+    /// The same of a name that changes without a version: it comes `from` another, or is a directory's that is made or removed.
+    pub(super) fn journal_rename(
+        &mut self,
+        bucket: BucketId,
+        change: Change,
+        (node, version): (NodeId, VersionId),
+        parent: NodeId,
+        (from, key): (Option<&[u8]>, &[u8]),
+    ) -> Step<()> {
+        let record = JournalRecord { change, node, version, key: key.to_vec(), index: self.index };
+        let dated = (self.header.cluster_version >= Command::DATES_RENAMES_SINCE)
+            .then(|| Dated { at_ms: self.wall_ms, from: from.map(<[u8]>::to_vec) });
+        self.append(bucket, JournalLine { record, parent: Some(parent), made: None, dated })
+    }
+
+    fn append(&mut self, bucket: BucketId, line: JournalLine) -> Step<()> {
         let mut usage = self.usage(bucket)?;
         let number = usage.journal_next;
         usage.journal_next += 1;
-        let record = JournalRecord { change, node, version, key: key.to_vec(), index: self.index };
         if self.header.cluster_version >= TELLS_OF_DIRECTORIES {
-            self.write(keys::journal(bucket, number), &JournalLine { record, parent: Some(parent), made });
+            self.write(keys::journal(bucket, number), &line);
         } else {
-            self.write(keys::journal(bucket, number), &record);
+            self.write(keys::journal(bucket, number), &line.record);
         }
         self.write(keys::bucket_usage(bucket), &usage);
         if self.header.cluster_version >= WAITS_FOR_READERS {

@@ -6,7 +6,7 @@ use super::{
     tree::{Walk, split},
 };
 use crate::{
-    command::{Changed, Condition, Guarded, Outcome, Precondition, Rejection, TreeChange, Within},
+    command::{Changed, Command, Condition, Guarded, Outcome, Precondition, Rejection, TreeChange, Within},
     keys::{self, Tree},
     query,
     records::{Change, DirEntry, Extra, FILE, NOTIFICATION, REPLICATION, Record, Versioning},
@@ -117,7 +117,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 let node = self.next_node();
                 let entry = DirEntry::Kept { node, children: 0 };
                 let parent = self.attach(bucket, Tree::Live, &path, &entry)?;
-                self.journal(bucket, Change::Make, (node, VersionId(0)), parent, &path)?;
+                self.journal_rename(bucket, Change::Make, (node, VersionId(0)), parent, (None, &path))?;
                 Ok(Changed { node, version: None })
             }
             TreeChange::Put { path, on, object, extra } => {
@@ -226,7 +226,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         };
         self.detach(bucket, Tree::Live, path, &name)?;
         self.move_readers(bucket, path, None)?;
-        self.journal(bucket, Change::Vanish, (node, VersionId(0)), NodeId::ROOT, path)
+        self.journal_rename(bucket, Change::Vanish, (node, VersionId(0)), NodeId::ROOT, (None, path))
     }
 
     /// Gives a name to what has another; `None` where it has not, or the name is taken.
@@ -272,7 +272,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             DirEntry::File { current, .. } => {
                 // Whoever looks at keys sees one go and another come.
                 self.journal(bucket, Change::Delete, (node, current.version), parent, from)?;
-                self.journal(bucket, Change::Move, (node, current.version), parent, to)?;
+                self.journal_rename(bucket, Change::Move, (node, current.version), parent, (Some(from), to))?;
                 self.move_links(bucket, from, Some(to))?;
                 Some(current.version)
             }
@@ -285,7 +285,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 {
                     self.journal(bucket, Change::Leave, (node, VersionId(0)), parent, from)?;
                 }
-                self.journal(bucket, Change::Move, (node, VersionId(0)), parent, to)?;
+                self.journal_rename(bucket, Change::Move, (node, VersionId(0)), parent, (Some(from), to))?;
                 None
             }
         };
@@ -421,6 +421,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         self.detach(bucket, Tree::Hidden, path, &name)?;
         self.attach(bucket, Tree::Hidden, &aside, &entry)?;
+        if self.header.cluster_version >= Command::DATES_RENAMES_SINCE {
+            let node = (entry.node(), VersionId(0));
+            self.journal_rename(bucket, Change::GiveWay, node, NodeId::ROOT, (Some(path), &aside))?;
+        }
         if follow { self.move_links(bucket, path, Some(&aside)) } else { Ok(()) }
     }
 }

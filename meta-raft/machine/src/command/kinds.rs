@@ -13,6 +13,9 @@ impl Command {
     /// The one that keeps segments for a commit that is still to come.
     pub const KEEP_SEGMENTS_SINCE: u32 = 17;
 
+    /// The first cluster version whose journals say when [`Command::ChangeTree`] renamed something, and from what.
+    pub const DATES_RENAMES_SINCE: u32 = 18;
+
     /// The first cluster version that knows the command, and what it holds.
     pub fn since_version(&self) -> u32 {
         self.kind_since().max(self.checksum().map_or(1, ChecksumAlgorithm::since_version))

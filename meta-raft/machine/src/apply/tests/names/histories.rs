@@ -112,3 +112,26 @@ fn no_directory_comes_to_a_name_under_which_deleted_ones_stay() {
     let moved = TreeChange::Move { node: made[0].node, from: b"e/".into(), to: b"d/".into() };
     assert_eq!(machine.change(moved), Outcome::Rejected(Rejection::BadKey));
 }
+
+#[test]
+fn renames_are_told_from_the_last_to_the_first_since_the_cluster_dates_them() {
+    use crate::renames::{Rename, renames};
+    let mut machine = Machine::new();
+    machine.run(0, Command::RaiseClusterVersion { version: Command::DATES_RENAMES_SINCE - 1 });
+    machine.change(make(b"undated/"));
+    machine.run(0, Command::RaiseClusterVersion { version: CLUSTER_VERSION });
+    let Outcome::Changed(made) = machine.change(make(b"d/")) else { panic!("it is made") };
+    let (node, from, to) = (made[0].node, b"d/".to_vec(), b"e/".to_vec());
+    machine.change(TreeChange::Move { node, from: from.clone(), to: to.clone() });
+    // More lines than a page reads.
+    (0..5000).for_each(|number| machine.happen(Event::Put { key: number as u8, chunks: vec![1] }));
+    machine.change(TreeChange::RemoveDirectory { node, path: to.clone() });
+    let since = |since_ms| {
+        let page = |before| renames(&machine.store, BUCKET, since_ms, before).expect("memory reads");
+        let pages = std::iter::successors(Some(page(None)), |last| Some(page(Some(last.before?))));
+        pages.flat_map(|page| page.renames).collect::<Vec<_>>()
+    };
+    let moved = Rename::Moved { node, from: from.clone(), to: to.clone() };
+    assert_eq!(since(0), [Rename::Removed(to), moved, Rename::Made(from)]);
+    assert_eq!(since(u64::MAX), []);
+}
