@@ -10,6 +10,7 @@ use std::{
     fs,
     io::{Seek, SeekFrom, Write},
     os::unix::fs::{FileExt, PermissionsExt},
+    sync::atomic::Ordering,
 };
 
 const MIB: usize = 1 << 20;
@@ -66,6 +67,49 @@ fn of_a_large_file_what_has_changed_is_sent() {
     assert!(copied.0 < 64 << 10 && copied.1 < 64 << 10, "{copied:?}");
     let renamed = cost(&a, &b, || fs::rename(large(&a), a.root.join("renamed")).expect("it is renamed"));
     assert!(renamed.0 < 16 << 10 && renamed.1 < 16 << 10, "{renamed:?}");
+}
+
+#[test]
+fn of_an_ordinary_file_what_has_changed_is_sent() {
+    let world = World::new();
+    let [a, b] = world.devices(["laptop", "desk"]);
+    for (seed, bytes) in [(1, 100 << 10), (2, 3 * MIB)] {
+        fs::write(large(&a), common::noise(seed, bytes)).expect("it is written");
+        let byte = cost(&a, &b, || at(&a, bytes / 2, b"other"));
+        assert!(byte.0 < 16 << 10, "{bytes}: {byte:?}");
+    }
+    // No chunk is as it was.
+    let all_over = cost(&a, &b, || (0..30).for_each(|n| at(&a, n * (100 << 10), b"other")));
+    assert!(all_over.0 < MIB as u64, "{all_over:?}");
+}
+
+#[test]
+fn a_copy_from_a_space_goes_on_where_it_was_killed_and_starts_from_the_file_that_it_replaces() {
+    let world = World::new();
+    let network = common::network::Network::to(&world.sync);
+    let (a, mut data) = (world.device("laptop"), common::noise(3, 24 * MIB));
+    a.login(&network.address, "alice", "laptop on the road");
+    a.run(&["spaces", "create", "docs"]);
+    a.write("beside", "");
+    world.client().put("/docs/large", &data);
+    let copy = || a.command(&["cp", "docs:large", &large(&a).display().to_string()]);
+    let carried = || network.habits.carried_bytes.load(Ordering::Relaxed) as usize;
+    let sizes =
+        || fs::read_dir(&a.root).expect("it is there").flatten().filter_map(|file| file.metadata().ok());
+    network.habits.bytes_per_second.store(4 * MIB as u64, Ordering::Relaxed);
+    let mut first = copy().spawn().expect("it starts");
+    common::eventually("a third has come", || sizes().any(|file| file.len() > 8 * MIB as u64));
+    first.kill().and_then(|()| first.wait()).expect("it ends");
+    network.habits.bytes_per_second.store(0, Ordering::Relaxed);
+    for most in [18 * MIB, 3 * MIB] {
+        let before = carried();
+        assert!(copy().status().expect("it ends").success());
+        assert!(carried() - before < most, "{} bytes", carried() - before);
+        assert!(fs::read(large(&a)).expect("it is there") == data);
+        assert_eq!(sizes().count(), 2, "nothing is left beside it");
+        data.insert(5 * MIB, b'!');
+        world.client().put("/docs/large", &data);
+    }
 }
 
 #[test]

@@ -357,3 +357,55 @@ fn a_folder_of_ones_own_is_synced_alone() {
 fn agree_on(device: &Device, name: &str, text: &str) {
     eventually("it comes", || device.has(name) && device.read(name) == text);
 }
+
+/// Two devices have made one name, each without knowing of the other: the desk comes second.
+fn both_make(world: &World, strategy: &str, is_linked: bool) -> [Device; 2] {
+    let (mut a, mut b) = (world.device("laptop"), world.device("desk"));
+    a.run(&["spaces", "create", "docs", "--conflicts", strategy]);
+    for device in [&a, &b] {
+        device.run(&["sync", "add", "docs", &device.root.display().to_string()]);
+    }
+    if is_linked {
+        b.start();
+        b.wait();
+        b.kill();
+    }
+    a.write("new/plan.txt", "from the laptop");
+    b.write("new/plan.txt", "from the desk");
+    if is_linked && strategy == "last-writer" {
+        // One that is sent beside all else takes more than one merge.
+        a.write("large", "small");
+        std::fs::write(b.root.join("large"), common::noise(1, 9 << 20)).expect("it is written");
+    }
+    a.start();
+    a.wait();
+    b.start();
+    [a, b]
+}
+
+#[test]
+fn of_two_who_make_one_name_the_last_is_right_unless_it_was_brought_along() {
+    let world = World::new();
+    let [a, b] = both_make(&world, "last-writer", true);
+    agree(&[&a, &b]);
+    assert_eq!(a.tree()[1..], ["new/", "new/plan.txt=from the desk"]);
+    assert_ne!(a.tree()[0], "large=small");
+    assert_eq!(a.run(&["versions", "docs/new/plan.txt"]).lines().count(), 2);
+    let world = World::new();
+    let [a, b] = both_make(&world, "last-writer", false);
+    agree(&[&a, &b]);
+    assert_eq!((a.tree().len(), a.read("new/plan.txt").as_str()), (3, "from the laptop"));
+}
+
+#[test]
+fn what_two_make_of_one_name_is_kept_apart_until_somebody_decides() {
+    let world = World::new();
+    let [a, b] = both_make(&world, "manual", true);
+    assert!(b.refused(&["sync", "wait", "--timeout", "60"]).contains("not synced"));
+    a.wait();
+    assert_eq!(a.tree(), ["new/", "new/plan.txt=from the laptop"]);
+    assert_eq!(b.tree(), ["new/", "new/plan.txt=from the desk"]);
+    b.run(&["conflicts", "resolve", &b.root.join("new/plan.txt").display().to_string(), "--keep", "both"]);
+    agree(&[&a, &b]);
+    assert_eq!(a.tree().len(), 3);
+}

@@ -95,6 +95,7 @@ fn what_others_write_to_a_shared_file_system_is_found_without_being_told() {
     a.start();
     a.write("through the mount", "heard");
     agree(&[&a, &b]);
+    eventually("it says so", || a.run(&["sync", "status"]).contains("synced: as of the last look"));
     fs::write(behind.join("by another host"), "unheard").expect("it is written");
     eventually("it is found", || b.has("by another host"));
 }

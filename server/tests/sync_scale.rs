@@ -316,7 +316,7 @@ fn check_crowd(usual: usize, make: fn(&std::path::Path) -> std::io::Result<()>) 
         make(&a.root.join(format!("crowd/{number}"))).expect("it is made");
     }
     let mut daemon = a.command(&["daemon"]);
-    a.start_as(daemon.env("HF_CACHE_MIB", "8"));
+    a.start_as(daemon.env("HF_MEMORY_MIB", "192"));
     settle(&[&a, &b, &a]);
     assert_eq!(fs::read_dir(b.root.join("crowd")).expect("it is there").count(), count + 1);
     let spent = || [&a, &b].map(|device| counted(device, "io", "syscr:") + counted(device, "io", "syscw:"));
@@ -356,6 +356,33 @@ fn a_hundred_thousand_files_that_are_alike_are_in_one_directory() {
 #[test]
 fn many_directories_cost_what_files_do() {
     check_crowd(20_000, |path| fs::create_dir(path));
+}
+
+#[test]
+fn a_merge_that_would_take_more_memory_than_it_may_waits_for_more() {
+    let count = std::env::var("HOLDFAST_SCALE").map_or(25_000, |count| count.parse().expect("a number"));
+    let world = World::new();
+    let [mut a, mut b] = world.devices(["laptop", "desk"]);
+    (0..count).for_each(|number| a.write(&format!("crowd/{number}"), "text"));
+    settle(&[&a, &b]);
+    b.kill();
+    // All of it comes back, in one merge.
+    fs::remove_dir_all(b.root.join("crowd")).expect("it is there");
+    fs::rename(a.root.join("crowd"), a.root.join("moved")).expect("it is there");
+    settle(&[&a]);
+    a.kill();
+    let mut confirm_with = |mib: &str| {
+        b.kill();
+        let mut daemon = b.command(&["daemon"]);
+        b.start_as(daemon.env("HF_MEMORY_MIB", mib));
+        common::eventually("it asks", || b.output(&["sync", "confirm"]).status.success());
+        String::from_utf8(b.output(&["sync", "wait", "--timeout", "600"]).stderr).expect("text")
+    };
+    let refused = confirm_with("192");
+    assert!(refused.contains("HF_MEMORY_MIB"), "{refused}");
+    assert_eq!(confirm_with("4096"), "");
+    println!("{} MiB at most", memory_mib(&b));
+    assert_eq!(fs::read_dir(b.root.join("moved")).expect("it is there").count(), count);
 }
 
 #[test]

@@ -52,6 +52,9 @@ const AGAIN_MAX: u32 = 8;
 /// How often a directory is looked at in whole, whatever was heard of it.
 const WHOLE: Duration = Duration::from_secs(10 * 60);
 
+/// MiB that one directory may take, unless `HF_MEMORY_MIB` says another number.
+const MEMORY_MIB: u32 = 1024;
+
 /// How long a worker may take to end.
 const ENDING: Duration = Duration::from_secs(5);
 
@@ -62,7 +65,7 @@ pub struct Shown {
     pub directory: String,
     /// synced, syncing, problems, paused, offline, stopped
     pub state: String,
-    /// Why it is not synced.
+    /// Why it is not synced, or may not be.
     pub reason: Option<String>,
     /// Somebody has to say whether so many files are to be deleted.
     #[serde(default)]
@@ -352,9 +355,8 @@ async fn keep_in_sync(
     let _held = hold(&root.directory)?;
     let linux = Linux::open(&root.directory).map_err(at(&root.directory))?;
     let mut engine = Engine::open(root.synced.clone(), Arc::new(linux), Arc::new(api.clone()))?;
-    if let Ok(mib) = std::env::var("HF_CACHE_MIB") {
-        engine.limit_cache(mib.parse().or_else(|_| plain("HF_CACHE_MIB is a number of MiB, such as 16"))?)?;
-    }
+    let mib = std::env::var("HF_MEMORY_MIB").map_or(Ok(MEMORY_MIB), |mib| mib.parse());
+    engine.limit_memory(mib.or_else(|_| plain("HF_MEMORY_MIB is a number of MiB, such as 1024"))?)?;
     let heard = hub.clone();
     let mut watching = Watching::new(engine.path(), move |what| match what {
         Heard::Changed(names) => heard.touch(names),
@@ -456,6 +458,10 @@ async fn keep_in_sync(
             }
             .to_owned();
             shown.reason = match (done, count) {
+                (true, 0) if !watching.is_whole() => Some(format!(
+                    "as of the last look: changes here are not all noticed, and looked for every {} s",
+                    between_looks(engine.files()).as_secs()
+                )),
                 (true, 1) => Some("1 file is not synced".to_owned()),
                 (true, 2..) => Some(format!("{count} files are not synced")),
                 _ => None,

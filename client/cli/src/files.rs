@@ -2,25 +2,26 @@
 
 use crate::{
     api::Api,
+    download::{cat, download},
     progress,
     saying::{name_of, say},
     trees,
 };
 use holdfast_client_engine::{
     chunks,
-    error::{Error, Result, at, plain},
-    server::{Listed, Server, reference},
+    error::{Result, at, plain},
+    server::{Server, reference},
     staging::{StagedFrom, Staging, segments},
 };
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{
-    Move, NameChange, NamedVersion, Properties, Put, Range, RemoveDirectory, RemoveFile, VersionOf,
-    failure::Code, name_change::Change,
+    Move, NameChange, NamedVersion, Properties, Put, RemoveDirectory, RemoveFile, RestoreTo, Restored,
+    VersionOf, failure::Code, name_change::Change,
 };
 use indicatif::ProgressBar;
 use std::{
     collections::HashSet,
-    ffi::{OsStr, OsString},
+    ffi::OsString,
     fs::{self, File, Permissions},
     io::{self, Write},
     os::unix::{
@@ -87,7 +88,7 @@ impl Place {
         Ok(Self { space: space.to_owned(), path: path.trim_end_matches('/').to_owned() })
     }
 
-    fn bytes(&self) -> &[u8] {
+    pub fn bytes(&self) -> &[u8] {
         self.path.as_bytes()
     }
 }
@@ -134,46 +135,6 @@ async fn list_file(api: &Api, text: &str, (space, path): (&str, &str)) -> Result
         }
         Err(error) if error.code() == Some(Code::NotFound) => plain(format!("there is no {text}")),
         Err(error) => Err(error),
-    }
-}
-
-async fn write_to(api: &Api, from: &Place, listed: Listed, sink: &mut impl Write, shown: bool) -> Result<()> {
-    let text = &from.path;
-    let bytes = chunks::size(&listed.chunks);
-    if bytes == 0 {
-        return Ok(());
-    }
-    let of = VersionOf { node: listed.node, version: listed.file.version };
-    let mut receiving =
-        api.fetch(&from.space, from.bytes(), of, vec![Range { start: 0, end: bytes }]).await?;
-    let bar = if shown { progress::bytes(bytes, text) } else { ProgressBar::hidden() };
-    let (mut chunks, mut held) = (listed.chunks.into_iter().peekable(), bytes::BytesMut::new());
-    while let Some(data) = receiving.next().await? {
-        held.extend_from_slice(&data);
-        while let Some((id, length)) =
-            chunks.peek().copied().filter(|(_, length)| held.len() >= *length as usize)
-        {
-            let chunk = held.split_to(length as usize);
-            if ChunkId::of(&chunk) != id {
-                return plain(format!("what was received of {text} is damaged"));
-            }
-            sink.write_all(&chunk).map_err(at(text))?;
-            bar.inc(chunk.len() as u64);
-            chunks.next();
-        }
-    }
-    if chunks.next().is_some() { plain(format!("{text} ended early")) } else { Ok(()) }
-}
-
-pub async fn cat(api: &Api, text: &str) -> Result<()> {
-    let from = Place::of(api, text).await?;
-    let listed = api.manifest(&from.space, from.bytes(), None).await?;
-    let mut out = std::io::stdout().lock();
-    let written = write_to(api, &from, listed, &mut out, false).await;
-    match written.and_then(|()| out.flush().map_err(at("standard output"))) {
-        // Whoever reads it has seen enough.
-        Err(Error::File(_, error)) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
-        done => done,
     }
 }
 
@@ -282,33 +243,6 @@ async fn unless_stopped<T>(work: impl Future<Output = Result<T>>) -> Result<T> {
 
 async fn is_directory(api: &Api, place: &Place) -> Result<bool> {
     Ok(place.path.is_empty() || find(api, &place.space, &place.path).await?.1.is_none())
-}
-
-/// Fetches a file, which takes the place of what is there; `shown`, it is said how far it is.
-pub async fn download(api: &Api, from: &Place, to: &Path, shown: bool) -> Result<()> {
-    let dir = to.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let listed = api.manifest(&from.space, from.bytes(), None).await?;
-    if listed.file.link {
-        let mut target = Vec::new();
-        write_to(api, from, listed, &mut target, shown).await?;
-        let link = tempfile::Builder::new()
-            .suffix(".part")
-            .make_in(dir, |path| std::os::unix::fs::symlink(OsStr::from_bytes(&target), path));
-        return link.map_err(at(dir))?.persist(to).map_err(|error| at(to)(error.error)).map(drop);
-    }
-    let mode = if listed.file.executable { 0o777 } else { 0o666 };
-    let modified = Duration::from_nanos(listed.file.mtime_ns.unwrap_or(0).try_into().unwrap_or(0));
-    // As any program makes a file: who may read it is up to the user's mask.
-    let mut builder = tempfile::Builder::new();
-    // No daemon takes a half for a file.
-    let builder = builder.suffix(".part").permissions(Permissions::from_mode(mode)).tempfile_in(dir);
-    let mut file = builder.map_err(at(dir))?;
-    write_to(api, from, listed, &mut file, shown).await?;
-    if !modified.is_zero() {
-        file.as_file().set_modified(UNIX_EPOCH + modified).map_err(at(to))?;
-    }
-    file.as_file().sync_all().map_err(at(to))?;
-    file.persist(to).map_err(|error| at(to)(error.error)).map(drop)
 }
 
 /// Sends a file. One that is `alone` is shown on its way, and may be behind a link; of a directory's, links are sent as they are.
@@ -524,24 +458,38 @@ fn moment_of(text: &str, now_ms: u64) -> Result<u64> {
 pub async fn restore_to(api: &Api, text: &str, at: &str) -> Result<()> {
     let place = Place::of_any(api, text).await?;
     let at_ms = moment_of(at, api.now_ms().await?)?;
-    let (mut after, mut files, mut removed, mut unknown, mut earlier) = (Vec::new(), 0, 0, 0, 0);
-    let (mut taken, so_far) = (Vec::new(), ProgressBar::new_spinner());
-    loop {
-        let done = api.restore_to(&place.space, place.bytes(), at_ms, after).await?;
-        (files, removed, unknown) = (files + done.files, removed + done.removed, unknown + done.unknown);
-        so_far.set_message(format!("{files} files so far"));
+    let mut asked =
+        RestoreTo { path: place.bytes().to_vec(), space: place.space, at_ms, ..RestoreTo::default() };
+    let (mut all, so_far) = (Restored::default(), ProgressBar::new_spinner());
+    let mut count = |done: Restored| {
+        (all.files, all.removed) = (all.files + done.files, all.removed + done.removed);
+        (all.unknown, all.earlier) = (all.unknown + done.unknown, all.earlier + done.earlier);
+        (all.names, all.is_cut) = (all.names + done.names, all.is_cut || done.is_cut);
+        all.taken.extend(done.taken);
+        so_far.set_message(format!("{} files and {} names so far", all.files, all.names));
         so_far.tick();
-        earlier += done.earlier;
-        taken.extend(done.taken);
-        match done.after {
-            Some(next) => after = next,
-            None => break,
-        }
+    };
+    loop {
+        let mut done = api.restore_to(asked.clone()).await?;
+        let after = done.after.take();
+        count(done);
+        let Some(after) = after else { break };
+        asked.after = after;
     }
+    api.restore_names(asked, count).await?;
+    let Restored { files, removed, unknown, earlier, names, taken, is_cut, .. } = all;
     so_far.finish_and_clear();
     say!("{files} files are as they were at {}", moment(at_ms));
     if removed > 0 {
         say!("{removed} of them were not there then: they are in the trash");
+    }
+    if names > 0 {
+        say!("{names} changes of names and directories are taken back");
+    }
+    if is_cut {
+        say!(
+            "the space has changed so often that renames of that time may be forgotten: such names stay as they are"
+        );
     }
     if earlier > 0 {
         say!("{earlier} of them are as they were some time before that: what came between is kept no more");

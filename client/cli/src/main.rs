@@ -6,6 +6,7 @@ mod asking;
 mod conflicts;
 mod daemon;
 mod database;
+mod download;
 mod files;
 mod home;
 mod hub;
@@ -99,7 +100,7 @@ async fn run(command: Command) -> Result<()> {
         Command::Sync(command) => syncing::run(&home, command).await,
         Command::Daemon => daemon::run(&home).await,
         Command::Ls { place } => files::list(&api()?, &place).await,
-        Command::Cat { place } => files::cat(&api()?, &place).await,
+        Command::Cat { place } => download::cat(&api()?, &place).await,
         Command::Cp { from, to, recursive } => files::copy(&api()?, &from, &to, recursive).await,
         Command::Mv { from, to } => files::rename(&api()?, &from, &to).await,
         Command::Rm { place, recursive } => files::remove(&api()?, &place, recursive).await,

@@ -2,6 +2,7 @@
 
 use crate::{
     api::Api,
+    download::download,
     files::{self, Place},
     saying::name_of,
 };
@@ -207,7 +208,7 @@ pub async fn fetch(api: &Api, from: &Place, to: &Path) -> Result<()> {
             }
         }
         let fetch = async |(there, path): (String, PathBuf)| {
-            files::download(api, &Place { space: from.space.clone(), path: there }, &path, false).await
+            download(api, &Place { space: from.space.clone(), path: there }, &path, false).await
         };
         done.all(files, fetch).await
     })

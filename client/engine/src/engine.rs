@@ -38,6 +38,7 @@ mod hear;
 mod heirs;
 mod left;
 mod local;
+mod memory;
 mod notes;
 mod remote;
 mod selection;
@@ -173,6 +174,8 @@ pub struct Engine {
     ignored: Cell<Option<u64>>,
     /// Directories that could not be made when that was tried last: nothing is fetched for them.
     unmade: BTreeSet<Id>,
+    /// Nodes that one merge may hold.
+    merged_max: usize,
     /// Changes are being made.
     is_under_way: bool,
 }
@@ -227,16 +230,9 @@ impl Engine {
             counted_ns: 0,
             ignored: Cell::new(None),
             unmade: BTreeSet::new(),
+            merged_max: usize::MAX,
             is_under_way: false,
         })
-    }
-
-    /// Has so many MiB of its trees be kept in memory, at most, however large they are.
-    ///
-    /// # Errors
-    /// Where the database fails.
-    pub fn limit_cache(&self, mib: u32) -> Result<()> {
-        self.store.limit_cache(mib)
     }
 
     pub fn path(&self) -> &Path {
@@ -379,6 +375,7 @@ impl Engine {
         self.heard.send_replace(self.store.life()?.cursor);
         self.find_answers().await?;
         self.store.forget_unheard()?;
+        self.store.link(awoke_ns)?;
         self.look()?;
         self.began_ns = self.means.disk.now_ns();
         self.looked_ns = self.began_ns.abs_diff(awoke_ns);
@@ -391,8 +388,9 @@ impl Engine {
         self.store.set_life(&life)?;
         self.left.send_replace(self.store.to_do()?);
         self.counted_ns = self.means.disk.now_ns().abs_diff(self.began_ns);
-        self.sweep(life.pass).await?;
-        self.merge_due(life.pass).await?;
+        if self.sweep(life.pass).await? {
+            self.merge_due(life.pass).await?;
+        }
         if std::mem::take(&mut self.has_freed) {
             [local::TWIN, local::UNMADE].into_iter().try_for_each(|why| self.store.retry_for(why))?;
         }
@@ -497,14 +495,7 @@ impl Engine {
 
     /// Has both sides agree about some nodes, as far as that goes.
     async fn settle(&mut self, due: &[Id], pass: i64) -> Result<()> {
-        let mut seeds = Vec::new();
-        for &id in due {
-            match self.store.is_hidden(id)? {
-                // Found while others were worked on: it is looked at in the next pass.
-                true => self.store.leave(id, pass, false, None)?,
-                false => seeds.push(id),
-            }
-        }
+        let seeds = self.without_hidden(due, pass)?;
         let Part { before, mut ids, merged } = self.decide(seeds).await?;
         let server = before.remote;
         let unread = |id: &Id| self.state.unread.contains(id);

@@ -7,6 +7,7 @@
 pub mod chunks;
 mod databases;
 pub mod disk;
+pub mod download;
 pub mod engine;
 pub mod error;
 pub mod ignored;

@@ -25,6 +25,9 @@ use std::{
 const QUIET_NS: u64 = 1_000_000_000;
 const PATIENCE_NS: u64 = 10_000_000_000;
 
+const TOO_MUCH: &str = "a very large directory was deleted on one side and changed on the other, and to merge that takes \
+    more memory than HF_MEMORY_MIB allows: start the daemon with more. Nothing is lost meanwhile";
+
 /// The trees of a directory, whose files are read as soon as somebody asks what they hold.
 pub struct Looked<'a> {
     pub store: &'a Store,
@@ -33,6 +36,8 @@ pub struct Looked<'a> {
     pub cut: RefCell<HashMap<Id, Chunks>>,
     /// How many files were read.
     read: Cell<usize>,
+    /// How many more nodes may be taken into memory.
+    pub room: Cell<usize>,
     /// What could not be read, and why.
     pub unread: RefCell<BTreeMap<Id, String>>,
     /// Where files of so many bytes are read beside all others.
@@ -66,6 +71,7 @@ impl<'a> Looked<'a> {
             disk,
             cut: RefCell::default(),
             read: Cell::default(),
+            room: Cell::new(usize::MAX),
             unread: RefCell::default(),
             transfers,
             slow_bytes,
@@ -255,6 +261,9 @@ impl Forest for Looked<'_> {
     }
 
     fn base(&self, id: Id) -> Result<Option<Base>> {
+        // It is asked once of each node of a part.
+        let too_much = || Error::Plain(TOO_MUCH.to_owned());
+        self.room.set(self.room.get().checked_sub(1).ok_or_else(too_much)?);
         if self.store.is_hidden(id)? { Ok(None) } else { self.store.base(id) }
     }
 
@@ -281,6 +290,10 @@ impl Forest for Looked<'_> {
 
     fn is_reserved(&self, place: &Place) -> Result<bool> {
         Ok(self.store.is_left_behind(place)? || self.store.hidden_at(place)?.is_some())
+    }
+
+    fn is_brought_along(&self, id: Id) -> Result<bool> {
+        self.store.is_brought_along(id)
     }
 }
 

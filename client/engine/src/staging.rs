@@ -15,7 +15,7 @@ type Chunk = (ChunkId, u32);
 /// From how many bytes on files are staged.
 #[derive(Debug, Clone, Copy)]
 pub struct StagedFrom {
-    /// A file that builds on no version. All of it has to be sent, and only what is staged outlasts a night without a network.
+    /// A file that builds on no version. All of it has to be sent, and what is staged outlasts its gateway.
     pub new: u64,
     /// One that does. A smaller one is told in runs, which costs an edit less than naming a segment's chunks.
     pub edited: u64,

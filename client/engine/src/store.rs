@@ -572,7 +572,7 @@ impl Store {
         self.unselect_by_path()?;
         self.connection.execute_batch(
             "DELETE FROM synced; DELETE FROM local; DELETE FROM remote; DELETE FROM open; DELETE FROM skipped;
-            DELETE FROM asked; DELETE FROM doing;",
+            DELETE FROM asked; DELETE FROM doing; DELETE FROM linked;",
         )?;
         self.files.set(0);
         let life = self.life()?;

@@ -22,6 +22,8 @@ pub struct Trees {
     pub synced: BTreeMap<Id, Base>,
     /// Places that something has which is in neither tree, as it is not selected: no conflicted copy is called so.
     pub reserved: BTreeSet<Place>,
+    /// Local files that the server has not heard of, and that were written before the two were linked.
+    pub brought_along: BTreeSet<Id>,
 }
 
 /// What both sides had alike of a node when they last agreed: each attribute by itself, as far as they ever did.
@@ -77,17 +79,15 @@ impl Trees {
     }
 }
 
-/// What becomes of a file that was edited on both sides.
+/// What becomes of a file that was edited on both sides, or made on both of one name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Conflicts {
     /// The local bytes become another file, called a conflicted copy.
     Copy,
     /// The local bytes are committed above the server's, which are a version then. Where nothing is known of what both
-    /// had before, who wrote last is not known either: then it is [`Conflicts::Copy`], as it is where two files were made
-    /// of one name.
+    /// had of a file before, or it was brought along, who wrote last is not known either: then it is [`Conflicts::Copy`].
     LastWriter,
-    /// Neither side changes until somebody decides. Two files that were made of one name are told apart as by
-    /// [`Conflicts::Copy`].
+    /// Neither side changes until somebody decides.
     Manual,
 }
 
@@ -125,6 +125,9 @@ pub fn merge(trees: Trees, conflicts: Conflicts, label: Label<'_>, next_fresh: u
         renumbered: Vec::new(),
         crowded: BTreeSet::new(),
     };
+    if conflicts != Conflicts::Copy {
+        work.find_made_twice();
+    }
     work.tell_apart();
     work.merge_nodes();
     loop {
@@ -190,6 +193,36 @@ impl Work<'_> {
     fn fresh(&mut self) -> Id {
         self.next_fresh += 1;
         Id::Fresh(self.next_fresh - 1)
+    }
+
+    /// Takes what both sides have made at one path, and of one class, for one node that both have written.
+    fn find_made_twice(&mut self) {
+        let mut open = vec![Id::Root];
+        while let Some(parent) = open.pop() {
+            let inside: Vec<Id> = self.trees.local.children(parent).map(|(_, id)| id).collect();
+            for mut id in inside {
+                if let Some(twin) = self.twin_of(id) {
+                    self.call(id, twin);
+                    if self.conflicts == Conflicts::LastWriter {
+                        // From now on it is an edit of the server's, however long it takes to send.
+                        let kind = self.trees.remote.get(twin).map(|node| node.kind.clone());
+                        self.trees.synced.insert(twin, Base { kind, ..Base::default() });
+                    }
+                    id = twin;
+                }
+                open.extend(self.trees.local.is_directory(id).then_some(id));
+            }
+        }
+    }
+
+    /// What is new on the server where a node is that is new here.
+    fn twin_of(&self, id: Id) -> Option<Id> {
+        let Trees { local, remote, synced, .. } = &self.trees;
+        let may_be_older = self.conflicts == Conflicts::LastWriter && self.trees.brought_along.contains(&id);
+        let here = local.get(id).filter(|_| matches!(id, Id::Fresh(_)) && !may_be_older)?;
+        let twin =
+            remote.at(&here.place).filter(|twin| !local.contains(*twin) && !synced.contains_key(twin))?;
+        remote.get(twin)?.kind.same_class(&here.kind).then_some(twin)
     }
 
     /// Gives local nodes names of their own that are not, or no longer, what the server has under theirs.

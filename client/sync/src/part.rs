@@ -41,6 +41,9 @@ pub trait Forest {
 
     /// Whether something has a place that is in neither tree.
     fn is_reserved(&self, place: &Place) -> Result<bool, Self::Error>;
+
+    /// Whether a local file was written before the two sides were linked.
+    fn is_brought_along(&self, id: Id) -> Result<bool, Self::Error>;
 }
 
 /// A part of the trees, merged.
@@ -64,8 +67,8 @@ pub fn merge_part<F: Forest>(
     label: Label<'_>,
     next_fresh: u64,
 ) -> Result<Part, F::Error> {
-    let (ids, reserved) = (BTreeSet::new(), BTreeSet::new());
-    let mut gathered = Gathered { forest, ids, nodes: BTreeMap::new(), synced: BTreeMap::new(), reserved };
+    let (ids, nodes, synced, reserved, brought_along) = Default::default();
+    let mut gathered = Gathered { forest, ids, nodes, synced, reserved, brought_along };
     gathered.take(seeds.into_iter().collect())?;
     // What is aside already is in nobody's way.
     gathered.take(forest.inside(Side::Local, Id::Root, b"\0")?)?;
@@ -87,6 +90,7 @@ struct Gathered<'a, F> {
     nodes: BTreeMap<(Side, Id), Node>,
     synced: BTreeMap<Id, Base>,
     reserved: BTreeSet<Place>,
+    brought_along: BTreeSet<Id>,
 }
 
 impl<F: Forest> Gathered<'_, F> {
@@ -101,6 +105,9 @@ impl<F: Forest> Gathered<'_, F> {
                     open.push(node.place.parent);
                     self.nodes.insert((side, id), node);
                 }
+            }
+            if matches!(id, Id::Fresh(_)) && self.forest.is_brought_along(id)? {
+                self.brought_along.insert(id);
             }
             if let Some(base) = self.forest.base(id)? {
                 open.extend(base.place.as_ref().map(|place| place.parent));
@@ -118,7 +125,13 @@ impl<F: Forest> Gathered<'_, F> {
             tree
         };
         let (synced, reserved) = (self.synced.clone(), self.reserved.clone());
-        Trees { remote: tree(Side::Remote), local: tree(Side::Local), synced, reserved }
+        Trees {
+            remote: tree(Side::Remote),
+            local: tree(Side::Local),
+            synced,
+            reserved,
+            brought_along: self.brought_along.clone(),
+        }
     }
 
     /// Takes note of reserved places that a merge has given to copies. Whether there were any.
@@ -224,6 +237,10 @@ impl Forest for Trees {
 
     fn is_reserved(&self, place: &Place) -> Result<bool, TreeError> {
         Ok(self.reserved.contains(place))
+    }
+
+    fn is_brought_along(&self, id: Id) -> Result<bool, TreeError> {
+        Ok(self.brought_along.contains(&id))
     }
 }
 

@@ -307,6 +307,17 @@ fn a_file_that_is_held_is_renamed_again_and_again() {
 }
 
 #[test]
+fn both_make_a_file_of_one_name() {
+    let by = |conflicts| merged_by(conflicts, "", "100 f=mine", "1 f=theirs");
+    assert_eq!(by(Conflicts::Copy), "f (conflicted copy, L)=mine f=theirs");
+    assert_eq!(by(Conflicts::LastWriter), "f=mine");
+    assert_eq!(by(Conflicts::Manual), "f=theirs held");
+    // What was moved there is another file.
+    let moved = merged_by(Conflicts::LastWriter, "1 g=x", "100 f=mine", "1 f=x");
+    assert_eq!(moved, "f (conflicted copy, L)=mine f=x");
+}
+
+#[test]
 fn who_wrote_last_is_not_known_without_a_base() {
     let by = |conflicts| merged_by(conflicts, "", "1 f=mine", "1 f=theirs");
     assert_eq!(by(Conflicts::LastWriter), "f (conflicted copy, L)=mine f=theirs");

@@ -193,10 +193,11 @@ fn check(trees: &Trees, conflicts: Conflicts) {
         of.filter(|(id, content)| trees.synced.get(id).and_then(base_content) != Some(*content)).collect()
     };
     for (id, content) in new(&trees.local) {
-        assert!(kept.contains(&content) || merged.held.contains(&id), "{id:?} was written here");
+        let is_held = |held: &Id| merged.trees.local.get(*held).and_then(content_of) == Some(content);
+        assert!(kept.contains(&content) || merged.held.iter().any(is_held), "{id:?} was written here");
     }
     for (id, content) in new(&trees.remote) {
-        let is_version = conflicts == Conflicts::LastWriter && trees.local.contains(id);
+        let is_version = conflicts == Conflicts::LastWriter && merged.trees.local.contains(id);
         assert!(kept.contains(&content) || is_version, "{id:?} was written there");
     }
     // And nothing comes back that one side deleted and the other left alone.
@@ -284,7 +285,7 @@ fn check_parts(mut trees: Trees, conflicts: Conflicts, rng: &mut Rng) -> Tree {
             let is_edited = |node: &Node| Some(&node.kind) != base;
             let differ = here.kind != there.kind && here.kind.same_class(&there.kind);
             conflicts == Conflicts::Manual
-                && here.place == there.place
+                && (&here.place, here.executable) == (&there.place, there.executable)
                 && differ
                 && is_edited(here)
                 && is_edited(there)
@@ -379,7 +380,16 @@ fn what_two_sides_do_to_one_tree_is_merged() {
 fn is_as_referred(base: &Tree, trees: &Trees, conflicts: Conflicts, (how, tree): (&str, &Tree)) -> bool {
     let Some(wanted) = reference::merged(base, &trees.local, &trees.remote, conflicts) else { return false };
     let sides = || [base, &trees.local, &trees.remote].map(reference::shown);
-    assert_eq!(reference::shown(tree), wanted, "{how}, {conflicts:?}: synced, local, remote: {:?}", sides());
+    let shown = reference::shown(tree);
+    // Two of the same bytes at one path become one, which may be run as either could.
+    let is_there = |(path, content, _): &(String, _, bool)| {
+        [false, true].into_iter().any(|runs| shown.contains(&(path.clone(), *content, runs)))
+    };
+    assert!(
+        shown.is_subset(&wanted) && wanted.iter().all(is_there),
+        "{how}, {conflicts:?}: {shown:?} is not {wanted:?}; synced, local, remote: {:?}",
+        sides()
+    );
     true
 }
 

@@ -39,6 +39,7 @@ impl Engine {
         let written = std::mem::take(&mut self.written);
         let beside = (&*self.transfers, self.pace.slow_bytes);
         let looked = Looked::new(&self.store, &self.means.disk, written, &self.others, beside);
+        looked.room.set(self.merged_max);
         let life = self.store.life()?;
         // Where there are no versions, whoever wrote before would be nowhere.
         let conflicts = self.root.conflicts.unwrap_or(self.conflicts);

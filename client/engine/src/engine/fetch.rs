@@ -1,22 +1,18 @@
-//! Versions of files, put together of chunks that are on the disk already and of others that come from the server. Every chunk
-//! is held against its name, and all of them against the file's.
-//!
-//! A file is written in order, as it comes. What there is of it stays on the disk when the connection breaks or the daemon is
-//! killed: the next attempt asks for the rest.
+//! The files that steps need, fetched side by side. What there is of one stays on the disk when the connection breaks or the
+//! daemon is killed: the next attempt asks for the rest.
 
 use super::{Engine, Means, remote::id_of, vain::Goes};
 use crate::{
     chunks::{self, ZEROS},
     databases::check_closed,
-    disk::{Room, Temporary},
+    disk::Temporary,
+    download::{Download, Found, write},
     error::{Error, Result, at, plain},
     partial,
     state::{RemoteFile, disk_names, key_of, names_in, names_of},
-    system::{File, Names, blocking, read_exact_at},
+    system::{Names, blocking, read_exact_at},
 };
-use bytes::Bytes;
 use futures::{FutureExt, StreamExt, future::BoxFuture, stream};
-use holdfast_client_link::LinkError;
 use holdfast_client_sync::{Content, Id, Kind, Side, Step, Tree};
 use holdfast_core::{
     chunker::ChunkerProfile,
@@ -24,20 +20,10 @@ use holdfast_core::{
     manifest::content_of,
 };
 use holdfast_proto::sync::{Range, VersionOf, failure::Code};
-use std::{
-    collections::{BTreeMap, HashMap},
-    io,
-};
-use tokio::task::yield_now;
+use std::{collections::BTreeMap, io};
 
 /// Files that are fetched at once.
 const FETCHED_AT_ONCE: usize = 16;
-
-/// Ranges that are asked for together.
-const RANGES: usize = 1024;
-
-/// Zeros that are left out of a file, at least.
-const HOLE: usize = 64 << 10;
 
 /// A file to be fetched.
 struct Wanted {
@@ -192,6 +178,10 @@ impl Engine {
 }
 
 impl Means {
+    fn download<'a>(&'a self, wanted: &'a Wanted) -> Download<'a> {
+        Download { api: &*self.api, space: &self.space, key: &wanted.key, of: wanted.of }
+    }
+
     /// Writes a version of a file aside.
     async fn fetch(&self, wanted: &Wanted) -> Result<Temporary> {
         let path = String::from_utf8_lossy(&wanted.key).into_owned();
@@ -244,7 +234,7 @@ impl Means {
                 data.extend_from_slice(piece);
                 Ok(())
             };
-            self.receive(wanted, &[Range { start: 0, end: bytes }], take).await?;
+            self.download(wanted).receive(&[Range { start: 0, end: bytes }], take).await?;
         }
         Ok(Some(data).filter(is_it))
     }
@@ -271,40 +261,13 @@ impl Means {
         let here = if chunks.is_empty() { Found::default() } else { blocking(|| self.found_here(wanted)) };
         // What is here already is written once more; a hole is not.
         let full = chunks.iter().filter(|chunk| **chunk != *ZEROS);
-        let room = self.disk.reserve(full.map(|(_, bytes)| u64::from(*bytes)).sum()).map_err(at(path))?;
-        let mut making = Making { path, out: &*out, chunks, here: &here, coming: Vec::new(), room };
-        blocking(|| making.take_what_is_here())?;
-        for some in here.lacks(start, chunks).chunks(RANGES) {
-            self.receive(wanted, some, |piece| making.take(piece)).await?;
-        }
+        let mut room = self.disk.reserve(full.map(|(_, bytes)| u64::from(*bytes)).sum()).map_err(at(path))?;
+        self.download(wanted).append(&*out, (start, chunks), &here, &mut |bytes| room.fill(bytes)).await?;
         let (name, file, alone) = (partial::name(wanted.of), wanted.file, wanted.goes_beside);
         let finish = || self.disk.finish(&name, &*out, file.mtime_ns, file.executable, alone);
         let mut temporary = blocking(finish).map_err(at(path))?;
         temporary.cuts = chunks::odd_lengths(&listed.chunks);
         Ok(temporary)
-    }
-
-    /// Has ranges of a version come: all of them, or an error.
-    async fn receive(
-        &self,
-        wanted: &Wanted,
-        ranges: &[Range],
-        mut take: impl FnMut(&[u8]) -> Result<()> + Send,
-    ) -> Result<()> {
-        let mut receiving = self.api.fetch(&self.space, &wanted.key, wanted.of, ranges.to_vec()).await?;
-        let mut left: u64 = ranges.iter().map(|range| range.end - range.start).sum();
-        while let Some(data) = receiving.next().await? {
-            let rest = left.checked_sub(data.len() as u64);
-            left = rest.ok_or(LinkError::Malformed("more bytes than were asked for"))?;
-            take(&data)?;
-            // What comes faster than it is written would keep all else from its turn.
-            yield_now().await;
-        }
-        match left {
-            0 => Ok(()),
-            // Who drops a stream ends it as if that were all: what is too short broke off.
-            _ => Err(LinkError::Io(io::ErrorKind::UnexpectedEof.into()).into()),
-        }
     }
 
     /// What is on the disk already: in files that are like it, and of what came of other versions before the connection broke.
@@ -320,117 +283,5 @@ impl Means {
             }
         }
         found
-    }
-}
-
-/// Files that others can be put together of, and where in them each chunk is.
-#[derive(Default)]
-struct Found {
-    files: Vec<Box<dyn File>>,
-    at: HashMap<ChunkId, (usize, u64)>,
-}
-
-impl Found {
-    fn add(&mut self, file: Box<dyn File>, chunks: &[(ChunkId, u32)]) {
-        let mut offset = 0;
-        for (id, bytes) in chunks {
-            self.at.entry(*id).or_insert((self.files.len(), offset));
-            offset += u64::from(*bytes);
-        }
-        self.files.push(file);
-    }
-
-    /// The ranges of a file that are nowhere here, of chunks that begin at `start`.
-    fn lacks(&self, mut start: u64, chunks: &[(ChunkId, u32)]) -> Vec<Range> {
-        let mut ranges = Vec::<Range>::new();
-        for (id, bytes) in chunks {
-            let end = start + u64::from(*bytes);
-            if (*id, *bytes) != *ZEROS && !self.at.contains_key(id) {
-                match ranges.last_mut() {
-                    Some(Range { end: last, .. }) if *last == start => *last = end,
-                    _ => ranges.push(Range { start, end }),
-                }
-            }
-            start = end;
-        }
-        ranges
-    }
-
-    /// A chunk, which is what its name says; `None` where it is nowhere.
-    fn read(&self, chunk: (ChunkId, u32)) -> Option<io::Result<Bytes>> {
-        let (file, offset) = self.at.get(&chunk.0)?;
-        Some(chunks::read(&*self.files[*file], *offset, chunk))
-    }
-}
-
-/// A file that is being put together, chunk by chunk.
-struct Making<'a> {
-    path: &'a str,
-    out: &'a dyn File,
-    /// What is still to be written.
-    chunks: &'a [(ChunkId, u32)],
-    here: &'a Found,
-    /// What has come of the first of them.
-    coming: Vec<u8>,
-    room: Room<'a>,
-}
-
-impl Making<'_> {
-    /// Writes the chunks that are here, up to the first that is not.
-    fn take_what_is_here(&mut self) -> Result<()> {
-        while let Some((chunk, rest)) = self.chunks.split_first() {
-            let zeros = self.chunks.iter().take_while(|chunk| **chunk == *ZEROS).count();
-            if zeros > 0 {
-                self.out.skip(zeros as u64 * u64::from(ZEROS.1)).map_err(at(self.path))?;
-                self.chunks = &self.chunks[zeros..];
-                continue;
-            }
-            let Some(data) = self.here.read(*chunk) else { break };
-            // Somebody writes to the file that it is taken from.
-            let data = data.map_err(|_| Error::Changed(self.path.to_owned()))?;
-            write(self.out, &data).map_err(at(self.path))?;
-            self.room.fill(data.len() as u64);
-            self.chunks = rest;
-        }
-        Ok(())
-    }
-
-    /// Takes the next bytes of the chunks that are not here.
-    fn take(&mut self, mut data: &[u8]) -> Result<()> {
-        while !data.is_empty() {
-            let (_, bytes) = self.chunks.first().ok_or_else(|| self.damaged())?;
-            let left = *bytes as usize - self.coming.len();
-            let (now, later) = data.split_at(left.min(data.len()));
-            self.coming.extend_from_slice(now);
-            data = later;
-            if now.len() == left {
-                blocking(|| self.take_what_came())?;
-            }
-        }
-        Ok(())
-    }
-
-    fn take_what_came(&mut self) -> Result<()> {
-        let Some(((id, _), rest)) = self.chunks.split_first() else { return Ok(()) };
-        if ChunkId::of(&self.coming) != *id {
-            return Err(self.damaged());
-        }
-        write(self.out, &self.coming).map_err(at(self.path))?;
-        self.room.fill(self.coming.len() as u64);
-        self.coming.clear();
-        self.chunks = rest;
-        self.take_what_is_here()
-    }
-
-    fn damaged(&self) -> Error {
-        Error::Damaged(format!("what was received of {}", self.path))
-    }
-}
-
-/// Writes a chunk. What is all zeros is a hole: so files with holes take no more room here than where they come from.
-fn write(out: &dyn File, data: &[u8]) -> io::Result<()> {
-    match data.len() >= HOLE && data.iter().all(|byte| *byte == 0) {
-        true => out.skip(data.len() as u64),
-        false => out.append(data),
     }
 }

@@ -12,7 +12,7 @@ use crate::{
 };
 use bytes::Bytes;
 use fast_rsync::{Signature, diff};
-use futures::FutureExt;
+use futures::{FutureExt, StreamExt, TryStreamExt, future::ready, stream};
 use holdfast_client_sync::{Content, Id, Kind, Node, Side, Step};
 use holdfast_core::ids::{ChunkId, NodeId};
 use holdfast_proto::sync::{
@@ -24,11 +24,20 @@ use std::{
 };
 use tokio::task::yield_now;
 
-/// Files of fewer chunks are told in whole: to ask what the server has would take longer.
+/// Smaller files are sent in whole: to ask what they differ in would take longer.
+const DELTA_FROM: u64 = 32 << 10;
+
+/// Of files of fewer chunks all are named: that is less work for the server than runs are.
 const LONG: usize = 32;
+
+/// Files of which the server is asked something at once.
+const ASKED_AT_ONCE: usize = 16;
 
 /// Signatures that are asked for at once. Of what changed in more places all is sent.
 const SIGNATURES_MAX: usize = 256;
+
+/// Where deltas save nothing of so many chunks, the file is taken to be written anew.
+const TRIED: usize = 4;
 
 /// Versions that are named at once.
 const VERSIONS_MAX: usize = 64;
@@ -36,7 +45,7 @@ const VERSIONS_MAX: usize = 64;
 /// A change as the server is told of it.
 pub(super) struct Told {
     pub change: NameChange,
-    /// The version whose chunks its runs are of.
+    /// The version that its runs and deltas build on.
     base: Option<Base>,
 }
 
@@ -64,66 +73,26 @@ struct Place {
 type Deltas = HashMap<ChunkId, (Bytes, Piece)>;
 
 impl Engine {
-    /// Tells of large files that were edited what the server does not know of them.
+    /// Tells of files that were edited what the server does not know of them.
     pub(super) async fn shorten(&mut self, steps: &[Step], changes: &[NameChange]) -> Result<Vec<Told>> {
-        let mut told = Vec::with_capacity(changes.len());
+        let (means, mut asked) = (&self.means, Vec::with_capacity(changes.len()));
         for (step, change) in steps.iter().zip(changes) {
-            let path = key(&self.state.trees.remote, id_of(step));
-            told.push(match &change.change {
-                // Where it is moved as well, the server knows it by its old path until then.
-                Some(Change::Put(put)) if put.chunks.len() >= LONG && put.path == path && !self.whole => {
-                    self.shortened(put).await?
+            let is_worth_it =
+                |put: &Put| put.chunks.len() >= LONG || !put.chunks.is_empty() && put.bytes() >= DELTA_FROM;
+            // Where it is moved as well, the server knows it by its old path until then.
+            let stays = |put: &Put| put.path == key(&self.state.trees.remote, id_of(step));
+            asked.push(match &change.change {
+                Some(Change::Put(put)) if is_worth_it(put) && stays(put) && !self.whole => {
+                    means.shortened(put).boxed()
                 }
-                _ => None,
+                _ => ready(Ok(None)).boxed(),
             });
         }
+        let told: Vec<Option<Told>> = stream::iter(asked).buffered(ASKED_AT_ONCE).try_collect().await?;
         let whole = |(told, change): (Option<Told>, &NameChange)| {
             told.unwrap_or_else(|| Told { change: change.clone(), base: None })
         };
         Ok(told.into_iter().zip(changes).map(whole).collect())
-    }
-
-    async fn shortened(&mut self, put: &Put) -> Result<Option<Told>> {
-        let Some(of) = put.on else { return Ok(None) };
-        let listed = match self.means.api.manifest(&self.means.space, &put.path, Some(of)).await {
-            Ok(listed) => listed,
-            // It is another by now: the commit will say so.
-            Err(error) if error.code().is_some() => return Ok(None),
-            Err(error) => return Err(error),
-        };
-        let old = listed.chunks;
-        let new: Vec<(ChunkId, u32)> = put
-            .chunks
-            .iter()
-            .filter_map(|chunk| Some((ChunkId::from_slice(&chunk.id)?, chunk.bytes)))
-            .collect();
-        let (found, like) = runs(&old, &new);
-        if found.iter().all(|run| run.first.is_none()) {
-            return Ok(None);
-        }
-        let (mut starts, mut start) = (Vec::with_capacity(old.len()), 0u64);
-        for (_, bytes) in &old {
-            starts.push(start);
-            start += u64::from(*bytes);
-        }
-        let range = |at: usize| Range { start: starts[at], end: starts[at] + u64::from(old[at].1) };
-        let like = like.into_iter().map(|(id, at)| (id, range(at))).collect();
-        let (mut fresh, mut at) = (Vec::new(), 0);
-        for run in &found {
-            if run.first.is_none() {
-                fresh.extend_from_slice(&put.chunks[at..at + run.count]);
-            }
-            at += run.count;
-        }
-        let runs = found
-            .iter()
-            .map(|run| Run { first: run.first.map(|first| first as u32), count: run.count as u32 });
-        let short = Put { chunks: fresh, runs: runs.collect(), ..put.clone() };
-        let base = Base { path: put.path.clone(), of, like };
-        Ok(Some(Told {
-            change: NameChange { change: Some(Change::Put(short)), within: None },
-            base: Some(base),
-        }))
     }
 
     fn source(&self, id: Id) -> Arc<Source> {
@@ -255,6 +224,47 @@ fn bytes_of(missing: &[ChunkId], places: &HashMap<ChunkId, Place>, deltas: &Delt
 }
 
 impl Means {
+    /// What is to be told of a file, given the version that it builds on.
+    async fn shortened(&self, put: &Put) -> Result<Option<Told>> {
+        let Some(of) = put.on else { return Ok(None) };
+        let listed = match self.api.manifest(&self.space, &put.path, Some(of)).await {
+            Ok(listed) => listed,
+            // It is another by now: the commit will say so.
+            Err(error) if error.code().is_some() => return Ok(None),
+            Err(error) => return Err(error),
+        };
+        let old = listed.chunks;
+        let new: Vec<(ChunkId, u32)> = put
+            .chunks
+            .iter()
+            .filter_map(|chunk| Some((ChunkId::from_slice(&chunk.id)?, chunk.bytes)))
+            .collect();
+        let (found, like) = runs(&old, &new);
+        let (mut starts, mut start) = (Vec::with_capacity(old.len()), 0u64);
+        for (_, bytes) in &old {
+            starts.push(start);
+            start += u64::from(*bytes);
+        }
+        let range = |at: usize| Range { start: starts[at], end: starts[at] + u64::from(old[at].1) };
+        let like = like.into_iter().map(|(id, at)| (id, range(at))).collect();
+        let base = Some(Base { path: put.path.clone(), of, like });
+        let told = |put| Told { change: NameChange { change: Some(Change::Put(put)), within: None }, base };
+        if new.len() < LONG || found.iter().all(|run| run.first.is_none()) {
+            return Ok(Some(told(put.clone())));
+        }
+        let (mut fresh, mut at) = (Vec::new(), 0);
+        for run in &found {
+            if run.first.is_none() {
+                fresh.extend_from_slice(&put.chunks[at..at + run.count]);
+            }
+            at += run.count;
+        }
+        let runs = found
+            .iter()
+            .map(|run| Run { first: run.first.map(|first| first as u32), count: run.count as u32 });
+        Ok(Some(told(Put { chunks: fresh, runs: runs.collect(), ..put.clone() })))
+    }
+
     /// Sends and stages the segments of a file that the server lacks. The version that it builds on has `before` bytes.
     async fn stage(
         &self,
@@ -294,28 +304,50 @@ impl Means {
         missing: &[ChunkId],
         places: &HashMap<ChunkId, Place>,
     ) -> Result<Deltas> {
-        let mut deltas = HashMap::new();
-        for base in bases {
-            let like = missing.iter().filter_map(|id| Some((*id, *base.like.get(id)?)));
-            let like: Vec<(ChunkId, Range)> = like.collect();
-            if like.is_empty() || like.len() > SIGNATURES_MAX {
-                continue;
-            }
-            let ranges = like.iter().map(|(_, range)| *range).collect();
-            let signatures = match self.api.signatures(&self.space, &base.path, base.of, ranges).await {
-                Ok(signatures) => signatures,
-                Err(error) if error.code().is_some() => continue,
-                Err(error) => return Err(error),
-            };
-            for ((id, range), signature) in like.into_iter().zip(signatures) {
-                let Some(place) = places.get(&id) else { continue };
-                let data = self.read_chunk(id, place)?;
-                let Some(delta) = blocking(|| delta_of(signature, &data)) else {
-                    continue;
-                };
-                let piece = Piece { path: base.path.clone(), of: Some(base.of), range: Some(range) };
-                deltas.insert(id, (delta, piece));
-            }
+        let each: Vec<_> = bases.iter().map(|base| self.deltas_from(base, missing, places).boxed()).collect();
+        stream::iter(each).buffered(ASKED_AT_ONCE).try_concat().await
+    }
+
+    async fn deltas_from(
+        &self,
+        base: &Base,
+        missing: &[ChunkId],
+        places: &HashMap<ChunkId, Place>,
+    ) -> Result<Deltas> {
+        let like = missing.iter().filter_map(|id| Some((*id, *base.like.get(id)?)));
+        let like: Vec<(ChunkId, Range)> = like.collect();
+        if like.len() > SIGNATURES_MAX {
+            return Ok(Deltas::new());
+        }
+        let (tried, rest) = like.split_at(like.len().min(TRIED));
+        let mut deltas = self.deltas_of(base, tried, places).await?;
+        if !deltas.is_empty() {
+            deltas.extend(self.deltas_of(base, rest, places).await?);
+        }
+        Ok(deltas)
+    }
+
+    async fn deltas_of(
+        &self,
+        base: &Base,
+        like: &[(ChunkId, Range)],
+        places: &HashMap<ChunkId, Place>,
+    ) -> Result<Deltas> {
+        let mut deltas = Deltas::new();
+        if like.is_empty() {
+            return Ok(deltas);
+        }
+        let ranges = like.iter().map(|(_, range)| *range).collect();
+        let signatures = match self.api.signatures(&self.space, &base.path, base.of, ranges).await {
+            Ok(signatures) => signatures,
+            Err(error) if error.code().is_some() => return Ok(deltas),
+            Err(error) => return Err(error),
+        };
+        for (&(id, range), signature) in like.iter().zip(signatures) {
+            let Some(place) = places.get(&id) else { continue };
+            let data = self.read_chunk(id, place)?;
+            let piece = Piece { path: base.path.clone(), of: Some(base.of), range: Some(range) };
+            deltas.extend(blocking(|| delta_of(signature, &data)).map(|delta| (id, (delta, piece))));
         }
         Ok(deltas)
     }
@@ -336,8 +368,8 @@ impl Means {
             sent = self.upload(&left, places, deltas, coming).await;
         }
         match sent {
-            // What came out of a delta was something else: that can be, and is seen.
-            Err(error) if with_deltas && error.code() == Some(Code::Malformed) => {
+            // What came out of a delta was something else: that can be, and is seen. Or what it builds on was moved.
+            Err(error) if with_deltas && matches!(error.code(), Some(Code::Malformed | Code::NotFound)) => {
                 self.upload(missing, places, Deltas::new(), coming).await
             }
             other => other,

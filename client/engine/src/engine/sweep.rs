@@ -15,10 +15,15 @@ use holdfast_core::ids::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Engine {
-    pub(super) async fn sweep(&mut self, pass: i64) -> Result<()> {
-        let is_much = self.left.borrow().nodes > self.pace.deletions;
-        if !is_much || self.store.has_unselected() || !self.clear_the_way(pass).await? {
-            return Ok(());
+    /// Whether what is left is to be merged in this pass.
+    pub(super) async fn sweep(&mut self, pass: i64) -> Result<bool> {
+        if self.left.borrow().nodes <= self.pace.deletions {
+            return Ok(true);
+        }
+        if !self.clear_the_way(pass).await? {
+            // What has no room in memory may be swept when the file has been read.
+            let is_too_much = self.left.borrow().nodes > self.merged_max as u64;
+            return Ok(!(self.confirmed && is_too_much && self.transfers.ways().reads()));
         }
         for side in [Side::Remote, Side::Local] {
             loop {
@@ -26,16 +31,29 @@ impl Engine {
                 if due.is_empty() {
                     break;
                 }
+                let due = self.without_hidden(&due, pass)?;
                 tracing::debug!(?side, count = due.len(), "deletions alone");
                 let done = self.store.to_do_of(&due)?;
                 self.remove(side, due, pass).await?;
                 self.left.send_modify(|left| *left = left.without(done));
                 if self.is_late() {
-                    return Ok(());
+                    return Ok(false);
                 }
             }
         }
-        Ok(())
+        Ok(true)
+    }
+
+    /// Leaves out what is not selected. It was found while others were worked on, and is looked at in the next pass.
+    pub(super) fn without_hidden(&self, due: &[Id], pass: i64) -> Result<Vec<Id>> {
+        let mut shown = Vec::new();
+        for &id in due {
+            match self.store.is_hidden(id)? {
+                true => self.store.leave(id, pass, false, None)?,
+                false => shown.push(id),
+            }
+        }
+        Ok(shown)
     }
 
     /// Merges all else, where deletions are confirmed. Whether nothing is left that they depend on.

@@ -137,6 +137,18 @@ impl Store {
         Ok(self.connection.prepare_cached(sql)?.query_row([], |row| row.get(0))?)
     }
 
+    /// Takes note of when both sides were linked, if that is not known since all was forgotten last.
+    pub fn link(&self, now_ns: i64) -> Result<()> {
+        self.execute("INSERT OR IGNORE INTO linked VALUES (1, ?)", params![now_ns]).map(drop)
+    }
+
+    /// Whether a local file has not changed since then.
+    pub fn is_brought_along(&self, id: Id) -> Result<bool> {
+        let sql = "SELECT EXISTS (SELECT 1 FROM local WHERE id = ? AND class != 0
+            AND NOT EXISTS (SELECT 1 FROM linked WHERE at < ctime))";
+        Ok(self.connection.prepare_cached(sql)?.query_row(params![number(id)], |row| row.get(0))?)
+    }
+
     /// How many nodes are open that one side has and the other has deleted: on the server, in the directory.
     pub fn deletions(&self) -> Result<(i64, i64)> {
         // Few are open, which SQLite does not know: a cross join is taken in the order that it has here.

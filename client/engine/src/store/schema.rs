@@ -52,6 +52,7 @@ pub const SCHEMA: &str = "
         age INTEGER NOT NULL DEFAULT 0
     ) STRICT;
     CREATE TABLE IF NOT EXISTS cuts (content BLOB PRIMARY KEY, lengths BLOB NOT NULL) STRICT;
+    CREATE TABLE IF NOT EXISTS linked (one INTEGER PRIMARY KEY CHECK (one = 1), at INTEGER NOT NULL) STRICT;
     PRAGMA user_version = 4;
 ";
 

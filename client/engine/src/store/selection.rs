@@ -191,10 +191,6 @@ impl Store {
         Ok(())
     }
 
-    pub fn has_unselected(&self) -> bool {
-        self.unselected.get() > 0
-    }
-
     /// Open nodes about which nothing is to be done but to take them off the disk.
     pub fn hidden(&self) -> Result<Vec<Id>> {
         if self.unselected.get() == 0 {

@@ -5,12 +5,28 @@
 use holdfast_client_sync::{Conflicts, Id, Node, Tree};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Paths, with the byte that a file or link of these tests is made of.
-pub type Paths = BTreeSet<(String, Option<u8>)>;
+/// Paths, with the byte that a file or link of these tests is made of, and whether it may be run.
+pub type Paths = BTreeSet<(String, Option<u8>, bool)>;
 
 /// What one side has changed is taken over; where both have, or nobody knows who has, the server's stands.
 fn three_way<T: PartialEq + Clone>(base: Option<&T>, here: &T, there: &T) -> T {
     if Some(there) == base { here } else { there }.clone()
+}
+
+/// The local tree, in which what both sides have made at one place has the server's name; and those names.
+fn with_twins(base: &Tree, local: &Tree, remote: &Tree) -> (Tree, BTreeSet<Id>) {
+    let (mut local, mut twins) = (local.clone(), BTreeSet::new());
+    loop {
+        let twin = |(id, node): (Id, &Node)| {
+            let twin =
+                remote.at(&node.place).filter(|twin| !base.contains(*twin) && !local.contains(*twin))?;
+            (matches!(id, Id::Fresh(_)) && remote.get(twin)?.kind.same_class(&node.kind))
+                .then_some((id, twin))
+        };
+        let Some((id, twin)) = local.iter().find_map(twin) else { return (local, twins) };
+        local.renumber(id, twin).expect("the name is free");
+        twins.insert(twin);
+    }
 }
 
 /// What the server comes to have. `None` where directories were moved into each other, or one id is of two kinds of node.
@@ -21,6 +37,10 @@ pub fn merged(base: &Tree, local: &Tree, remote: &Tree, conflicts: Conflicts) ->
     if base.iter().chain(local.iter()).any(is_two_kinds) {
         return None;
     }
+    let (local, twins) = &match conflicts {
+        Conflicts::Copy => (local.clone(), BTreeSet::new()),
+        Conflicts::LastWriter | Conflicts::Manual => with_twins(base, local, remote),
+    };
     let (mut nodes, mut kept) = (BTreeMap::new(), Vec::new());
     for (side, other) in [(local, remote), (remote, local)] {
         let is_changed = |id: Id| {
@@ -45,14 +65,15 @@ pub fn merged(base: &Tree, local: &Tree, remote: &Tree, conflicts: Conflicts) ->
             // Until somebody decides, it stays.
             Conflicts::Manual => {}
             // Whoever merges commits last.
-            Conflicts::LastWriter if was.is_some() => kind = here.kind.clone(),
+            Conflicts::LastWriter if was.is_some() || twins.contains(&id) => kind = here.kind.clone(),
             // These are two files, each where its side has it.
             Conflicts::Copy | Conflicts::LastWriter => {
                 kept.extend([here.clone(), there.clone()]);
                 continue;
             }
         }
-        let node = Node { place, kind, executable: false };
+        let executable = three_way(was.map(|was| &was.executable), &here.executable, &there.executable);
+        let node = Node { place, kind, executable };
         kept.push(node.clone());
         nodes.insert(id, node);
     }
@@ -78,7 +99,7 @@ fn paths<'a>(nodes: &'a BTreeMap<Id, Node>, kept: impl IntoIterator<Item = &'a N
         for node in way.into_iter().rev() {
             // The names of these tests are told apart by their first letters.
             path.extend(['/', char::from(node.place.name[0])]);
-            paths.insert((path.clone(), node.kind.content().map(|content| content.0[0])));
+            paths.insert((path.clone(), node.kind.content().map(|content| content.0[0]), node.executable));
         }
     }
     Some(paths)

@@ -1,0 +1,187 @@
+//! A version of a file, put together of chunks that are on the disk already and of others that come from the server. Every chunk
+//! is held against its name. It is written in order, as it comes, so that whoever is stopped can go on behind what is there.
+
+use crate::{
+    chunks::{self, ZEROS},
+    error::{Error, Result, at},
+    server::Server,
+    system::{File, blocking},
+};
+use bytes::Bytes;
+use holdfast_client_link::LinkError;
+use holdfast_core::ids::ChunkId;
+use holdfast_proto::sync::{Range, VersionOf};
+use std::{collections::HashMap, io};
+use tokio::task::yield_now;
+
+/// Ranges that are asked for together.
+const RANGES: usize = 1024;
+
+/// Zeros that are left out of a file, at least.
+const HOLE: usize = 64 << 10;
+
+/// A version on a server.
+#[derive(Clone, Copy)]
+pub struct Download<'a> {
+    pub api: &'a dyn Server,
+    pub space: &'a str,
+    pub key: &'a [u8],
+    pub of: VersionOf,
+}
+
+impl Download<'_> {
+    /// Appends its `chunks` to `out`, which begin at the offset `start`; `wrote` is told the bytes of each that is no hole.
+    ///
+    /// # Errors
+    /// The network's, the server's and the disk's; [`Error::Changed`] where a file that was found is written to.
+    pub async fn append(
+        self,
+        out: &dyn File,
+        (start, chunks): (u64, &[(ChunkId, u32)]),
+        here: &Found,
+        wrote: &mut (dyn FnMut(u64) + Send),
+    ) -> Result<()> {
+        let path = &String::from_utf8_lossy(self.key);
+        let mut making = Making { path, out, chunks, here, coming: Vec::new(), wrote };
+        blocking(|| making.take_what_is_here())?;
+        for some in here.lacks(start, chunks).chunks(RANGES) {
+            self.receive(some, |piece| making.take(piece)).await?;
+        }
+        Ok(())
+    }
+
+    /// Has ranges of a version come: all of them, or an error.
+    pub(crate) async fn receive(
+        self,
+        ranges: &[Range],
+        mut take: impl FnMut(&[u8]) -> Result<()> + Send,
+    ) -> Result<()> {
+        let mut receiving = self.api.fetch(self.space, self.key, self.of, ranges.to_vec()).await?;
+        let mut left: u64 = ranges.iter().map(|range| range.end - range.start).sum();
+        while let Some(data) = receiving.next().await? {
+            let rest = left.checked_sub(data.len() as u64);
+            left = rest.ok_or(LinkError::Malformed("more bytes than were asked for"))?;
+            take(&data)?;
+            // What comes faster than it is written would keep all else from its turn.
+            yield_now().await;
+        }
+        match left {
+            0 => Ok(()),
+            // Who drops a stream ends it as if that were all: what is too short broke off.
+            _ => Err(LinkError::Io(io::ErrorKind::UnexpectedEof.into()).into()),
+        }
+    }
+}
+
+/// Files that others can be put together of, and where in them each chunk is.
+#[derive(Default)]
+pub struct Found {
+    files: Vec<Box<dyn File>>,
+    at: HashMap<ChunkId, (usize, u64)>,
+}
+
+impl Found {
+    /// Takes a file that has these chunks.
+    pub fn add(&mut self, file: Box<dyn File>, chunks: &[(ChunkId, u32)]) {
+        let mut offset = 0;
+        for (id, bytes) in chunks {
+            self.at.entry(*id).or_insert((self.files.len(), offset));
+            offset += u64::from(*bytes);
+        }
+        self.files.push(file);
+    }
+
+    /// The ranges of a file that are nowhere here, of chunks that begin at `start`.
+    fn lacks(&self, mut start: u64, chunks: &[(ChunkId, u32)]) -> Vec<Range> {
+        let mut ranges = Vec::<Range>::new();
+        for (id, bytes) in chunks {
+            let end = start + u64::from(*bytes);
+            if (*id, *bytes) != *ZEROS && !self.at.contains_key(id) {
+                match ranges.last_mut() {
+                    Some(Range { end: last, .. }) if *last == start => *last = end,
+                    _ => ranges.push(Range { start, end }),
+                }
+            }
+            start = end;
+        }
+        ranges
+    }
+
+    /// A chunk, which is what its name says; `None` where it is nowhere.
+    fn read(&self, chunk: (ChunkId, u32)) -> Option<io::Result<Bytes>> {
+        let (file, offset) = self.at.get(&chunk.0)?;
+        Some(chunks::read(&*self.files[*file], *offset, chunk))
+    }
+}
+
+/// A file that is being put together, chunk by chunk.
+struct Making<'a> {
+    path: &'a str,
+    out: &'a dyn File,
+    /// What is still to be written.
+    chunks: &'a [(ChunkId, u32)],
+    here: &'a Found,
+    /// What has come of the first of them.
+    coming: Vec<u8>,
+    wrote: &'a mut (dyn FnMut(u64) + Send),
+}
+
+impl Making<'_> {
+    /// Writes the chunks that are here, up to the first that is not.
+    fn take_what_is_here(&mut self) -> Result<()> {
+        while let Some((chunk, rest)) = self.chunks.split_first() {
+            let zeros = self.chunks.iter().take_while(|chunk| **chunk == *ZEROS).count();
+            if zeros > 0 {
+                self.out.skip(zeros as u64 * u64::from(ZEROS.1)).map_err(at(self.path))?;
+                self.chunks = &self.chunks[zeros..];
+                continue;
+            }
+            let Some(data) = self.here.read(*chunk) else { break };
+            // Somebody writes to the file that it is taken from.
+            let data = data.map_err(|_| Error::Changed(self.path.to_owned()))?;
+            write(self.out, &data).map_err(at(self.path))?;
+            (self.wrote)(data.len() as u64);
+            self.chunks = rest;
+        }
+        Ok(())
+    }
+
+    /// Takes the next bytes of the chunks that are not here.
+    fn take(&mut self, mut data: &[u8]) -> Result<()> {
+        while !data.is_empty() {
+            let (_, bytes) = self.chunks.first().ok_or_else(|| self.damaged())?;
+            let left = *bytes as usize - self.coming.len();
+            let (now, later) = data.split_at(left.min(data.len()));
+            self.coming.extend_from_slice(now);
+            data = later;
+            if now.len() == left {
+                blocking(|| self.take_what_came())?;
+            }
+        }
+        Ok(())
+    }
+
+    fn take_what_came(&mut self) -> Result<()> {
+        let Some(((id, _), rest)) = self.chunks.split_first() else { return Ok(()) };
+        if ChunkId::of(&self.coming) != *id {
+            return Err(self.damaged());
+        }
+        write(self.out, &self.coming).map_err(at(self.path))?;
+        (self.wrote)(self.coming.len() as u64);
+        self.coming.clear();
+        self.chunks = rest;
+        self.take_what_is_here()
+    }
+
+    fn damaged(&self) -> Error {
+        Error::Damaged(format!("what was received of {}", self.path))
+    }
+}
+
+/// Writes a chunk. What is all zeros is a hole: so files with holes take no more room here than where they come from.
+pub(crate) fn write(out: &dyn File, data: &[u8]) -> io::Result<()> {
+    match data.len() >= HOLE && data.iter().all(|byte| *byte == 0) {
+        true => out.skip(data.len() as u64),
+        false => out.append(data),
+    }
+}

@@ -1,0 +1,30 @@
+//! How much memory an engine takes, however many files there are: a cache of its database, and one part of its trees.
+
+use super::Engine;
+use crate::error::{Result, plain};
+
+/// MiB that go to what is on its way, and to the program itself; and that are needed at least, to merge deletions
+/// that are too few to be asked about.
+const FIXED_MIB: u32 = 96;
+const LEAST_MIB: u32 = 192;
+
+/// The share that the database's cache gets.
+const CACHE_SHARE: u32 = 64;
+
+/// Bytes that a node takes while it is merged and its steps are carried out (docs/performance.md).
+const NODE_BYTES: usize = 4096;
+
+impl Engine {
+    /// Has it keep within so many MiB. What would take more is not begun: the pass fails, and says so.
+    ///
+    /// # Errors
+    /// Where that is too little, or the database fails.
+    pub fn limit_memory(&mut self, mib: u32) -> Result<()> {
+        if mib < LEAST_MIB {
+            return plain(format!("HF_MEMORY_MIB is {LEAST_MIB} at least"));
+        }
+        let cache_mib = mib / CACHE_SHARE;
+        self.merged_max = (mib - FIXED_MIB - cache_mib) as usize * ((1 << 20) / NODE_BYTES);
+        self.store.limit_cache(cache_mib)
+    }
+}
