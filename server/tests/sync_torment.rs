@@ -1,4 +1,4 @@
-//! Devices that are killed again and again while people work on all of them at once, and the server with them: whatever was
+//! Devices that are killed again and again while people work on all of them at once, and the server with them, and whose network is pulled: whatever was
 //! done in whatever order, all come to agree, with S3 too, and every content that anybody left is somewhere to be found.
 //!
 //! `HOLDFAST_TORMENT_SEEDS` says how many runs there are, and `HOLDFAST_TORMENT_START` the first seed. What a seed does is
@@ -8,12 +8,14 @@ mod common;
 
 use common::{
     devices::{Device, World, agree},
+    network::Network,
     random::{Rng, number},
 };
 use std::{
     collections::BTreeSet,
     fs,
     path::{Path, PathBuf},
+    sync::atomic::Ordering,
 };
 
 /// All that is in a directory, of what is the user's: directories, and files.
@@ -188,7 +190,13 @@ fn by_s3(world: &World) -> Vec<String> {
 
 fn run(seed: u64) {
     let mut world = World::new();
-    let mut devices = Vec::from(world.devices(["laptop", "desk", "phone"]));
+    let mut devices = Vec::from(world.devices(["laptop", "desk"]));
+    let network = Network::to(&world.sync);
+    let mut phone = world.device("phone");
+    phone.login(&network.address, "alice", "phone on the road");
+    phone.run(&["sync", "add", "docs", &phone.root.display().to_string()]);
+    phone.start();
+    devices.push(phone);
     let mut people = People::new(seed);
     for round in 0..6 {
         for _ in 0..25 {
@@ -211,6 +219,12 @@ fn run(seed: u64) {
                     drop(world.server.take());
                     world.start();
                 }
+                3 => {
+                    let was_dark = network.habits.dark.fetch_not(Ordering::Relaxed);
+                    people
+                        .story
+                        .push(format!("the phone's network is {}", if was_dark { "back" } else { "gone" }));
+                }
                 _ => {}
             }
         }
@@ -220,10 +234,12 @@ fn run(seed: u64) {
             }
         }
         if round % 2 == 1 {
+            network.habits.dark.store(false, Ordering::Relaxed);
             let all: Vec<&Device> = devices.iter().collect();
             settle(&all, seed);
         }
     }
+    assert!(network.habits.lost.load(Ordering::Relaxed) > 0, "seed {seed}: nothing was sent in the dark");
     let files: Vec<String> = devices[0].tree().into_iter().filter(|line| !line.ends_with('/')).collect();
     assert_eq!(by_s3(&world), files, "seed {seed}");
     let found = all_contents(&world, &devices);

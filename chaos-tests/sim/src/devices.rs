@@ -7,6 +7,7 @@
 
 mod cluster;
 mod files;
+mod hints;
 pub mod letters;
 pub mod mysteries;
 mod people;
@@ -17,9 +18,11 @@ use crate::Rng;
 use cluster::{Cluster, Door};
 use files::{Body, Files, Killed};
 use futures::{FutureExt, future::LocalBoxFuture, task::noop_waker};
+use hints::Hints;
 use holdfast_client_engine::{
     Dirty, Engine, Keep, Pace, Passed, Root,
     disk::{Disk, INTERNAL},
+    engine::Called,
     error::{Error, Result},
     staging::StagedFrom,
     state::shown,
@@ -80,6 +83,9 @@ pub struct Report {
     /// How often a disk had no room.
     pub full: usize,
     pub upheavals: usize,
+    /// Notifications of the server that were lost, and that came out of order or twice.
+    pub lost_hints: usize,
+    pub stale_hints: usize,
     /// The first oracle that was violated.
     pub violation: Option<String>,
 }
@@ -98,6 +104,10 @@ struct Device {
     /// Somebody says so whenever that is asked.
     confirms: bool,
     pace: Pace,
+    /// Without any, it asks the server all the time.
+    hints: Option<Hints>,
+    /// Tells the pass that is under way of a hint.
+    call: Box<dyn Fn()>,
     /// The database as it was some time ago, in files: it is not synced each time that something is written down.
     older: Vec<(PathBuf, Vec<u8>)>,
 }
@@ -141,6 +151,9 @@ impl Device {
             };
             engine.confirmed |= std::mem::take(&mut self.confirmed);
             engine.pace = self.pace;
+            let called = engine.called.clone();
+            called.send_replace(Called::No);
+            self.call = Box::new(move || called.send_modify(|called| *called = Called::ForSome));
             self.pass = Some(
                 async move {
                     let passed = engine.pass().await;
@@ -167,6 +180,15 @@ impl Device {
                 }
             }
         }
+    }
+
+    /// Hears what the server may have said, whose journal ends at `head`. Whether there is a reason to work.
+    fn listen(&mut self, head: u64) -> bool {
+        let Some(hints) = &mut self.hints else { return true };
+        if hints.tick(head) {
+            (self.call)();
+        }
+        !hints.is_asleep() || self.engine.as_ref().is_none_or(|engine| engine.dirty != Dirty::Nothing)
     }
 
     /// Tells the engine what was touched, where it is between two passes.
@@ -294,6 +316,8 @@ impl World {
                 confirmed: false,
                 confirms: true,
                 pace,
+                hints: None,
+                call: Box::new(|| {}),
                 older: Vec::new(),
             });
         }
@@ -349,8 +373,13 @@ impl World {
     }
 
     fn turn(&mut self, at: usize) {
+        let head = self.cluster().head();
+        if !self.devices[at].listen(head) {
+            return;
+        }
         match self.devices[at].turn() {
             Turn::Goes => {}
+            Turn::Passed(Ok(Passed::Done)) => self.devices[at].hints.iter_mut().for_each(Hints::fall_asleep),
             Turn::Killed => {
                 self.story.tell(DEVICES[at], "is killed");
                 self.report.kills += 1;
@@ -583,6 +612,10 @@ impl World {
         };
         let deeds = self.people().deeds;
         self.report = Report { commits, lost_answers, deeds, ..self.report };
+        for hints in self.devices.iter().filter_map(|device| device.hints.as_ref()) {
+            self.report.lost_hints += hints.lost;
+            self.report.stale_hints += hints.stale;
+        }
         self.report.trace = self.story.text();
         self.report.steps = self.devices.iter().map(|device| device.files.state().changes).sum();
         self.report
@@ -598,7 +631,8 @@ pub fn run(seed: u64, planted: Planted) -> Report {
     };
     let mut world = World::new(seed, conflicts);
     world.cluster().planted = planted;
-    for device in &world.devices {
+    for device in &mut world.devices {
+        device.hints = (seed % 7 < 4).then(|| Hints::new(world.rng.fork()));
         device.files.state().times_stand = planted == Planted::TimesThatStand;
     }
     if seed % 3 == 1 {

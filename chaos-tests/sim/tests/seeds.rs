@@ -83,7 +83,7 @@ fn devices_come_to_agree_and_nothing_is_lost() {
     if let Ok(level) = std::env::var("HOLDFAST_SIM_LOG") {
         tracing_subscriber::fmt().with_env_filter(level).with_writer(std::io::stderr).init();
     }
-    let mut sums = [0; 8];
+    let mut sums = [0; 10];
     for seed in seeds(60) {
         let report = devices::run(seed, devices::Planted::Nothing);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
@@ -98,13 +98,15 @@ fn devices_come_to_agree_and_nothing_is_lost() {
             report.lost_answers,
             report.cuts,
             report.full,
+            report.lost_hints,
+            report.stale_hints,
         ];
         sums.iter_mut().zip(counts).for_each(|(sum, count)| *sum += count);
     }
-    let [deeds, commits, steps, kills, restarts, lost, cuts, full] = sums;
+    let [deeds, commits, steps, kills, restarts, lost, cuts, full, unsaid, stale] = sums;
     println!(
         "{deeds} deeds, {commits} commits, {steps} steps on disks, {kills} engines killed, {restarts} gateways restarted, {lost} \
-         questions or answers lost, {cuts} power cuts, {full} times no room"
+         questions or answers lost, {cuts} power cuts, {full} times no room, {unsaid} hints lost, {stale} stale"
     );
     // What never happened was not tested.
     assert!(sums.iter().all(|sum| *sum > 100));
