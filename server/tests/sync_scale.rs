@@ -386,6 +386,31 @@ fn a_merge_that_would_take_more_memory_than_it_may_waits_for_more() {
 }
 
 #[test]
+fn a_directory_that_is_too_large_to_be_merged_is_deleted_beside_changes_in_it() {
+    let world = World::new();
+    let [mut a, mut b] = world.devices(["laptop", "desk"]);
+    (0..25_000).for_each(|number| a.write(&format!("crowd/{number}"), "text"));
+    a.write("elsewhere/file", "text");
+    settle(&[&a, &b]);
+    b.run(&["sync", "unselect", &b.root.join("elsewhere").display().to_string()]);
+    a.kill();
+    b.kill();
+    fs::rename(a.root.join("crowd/7"), a.root.join("rescued")).expect("it is there");
+    fs::remove_dir_all(a.root.join("crowd")).expect("it is there");
+    b.write("crowd/8", "edited");
+    b.write("crowd/added", "new");
+    for device in [&mut a, &mut b] {
+        let mut daemon = device.command(&["daemon"]);
+        device.start_as(daemon.env("HF_MEMORY_MIB", "192"));
+        common::eventually("it asks", || device.output(&["sync", "confirm"]).status.success());
+        settle(&[device]);
+        assert!(memory_mib(device) < 192);
+    }
+    assert_eq!(b.tree(), ["crowd/", "crowd/8=edited", "crowd/added=new", "rescued=text"]);
+    assert_eq!(world.client().list("docs", ""), ["crowd/8", "crowd/added", "elsewhere/file", "rescued"]);
+}
+
+#[test]
 fn a_second_run_reads_no_file() {
     let world = World::new();
     let [mut a] = world.devices(["laptop"]);

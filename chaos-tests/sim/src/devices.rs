@@ -289,8 +289,16 @@ impl World {
         // Some do little at a time.
         let from = |every: u64| if seed.is_multiple_of(every) { u64::MAX } else { 4 };
         let staged = StagedFrom { new: from(8), edited: from(4) };
-        let some =
-            Pace { window: 4, deletions: 1, pass_ns: 0, slice_ns: 0, large_bytes: 2, slow_bytes: 3, staged };
+        let some = Pace {
+            window: 4,
+            deletions: 1,
+            beside_deletions: 6,
+            pass_ns: 0,
+            slice_ns: 0,
+            large_bytes: 2,
+            slow_bytes: 3,
+            staged,
+        };
         let pace = if seed.is_multiple_of(2) { some } else { Pace::default() };
         let mut devices = Vec::new();
         for name in DEVICES {

@@ -52,9 +52,6 @@ const AGAIN_MAX: u32 = 8;
 /// How often a directory is looked at in whole, whatever was heard of it.
 const WHOLE: Duration = Duration::from_secs(10 * 60);
 
-/// MiB that one directory may take, unless `HF_MEMORY_MIB` says another number.
-const MEMORY_MIB: u32 = 1024;
-
 /// How long a worker may take to end.
 const ENDING: Duration = Duration::from_secs(5);
 
@@ -278,7 +275,7 @@ async fn put_down(root: &Root, turn: &Turn) {
 async fn work(root: Root, api: Api, hub: Arc<Hub>, mut tasks: Tasks, show: watch::Sender<Shown>) {
     let mut pause = PAUSE_MIN;
     loop {
-        let asked = hub.asked.load(Ordering::Acquire);
+        let mut asked = hub.asked.load(Ordering::Acquire);
         let ended = keep_in_sync(&root, &api, (&hub, &mut tasks), &show, &mut pause).await;
         let Err(error) = ended else { return };
         let mut goes_on = error.is_passing();
@@ -290,14 +287,21 @@ async fn work(root: Root, api: Api, hub: Arc<Hub>, mut tasks: Tasks, show: watch
             }
         }
         tell(&error, &root, &show);
-        if !goes_on {
-            // That is the answer, for whoever waits.
-            show.send_modify(|shown| shown.answered = shown.answered.max(asked));
+        loop {
+            if !goes_on {
+                // That is the answer, for whoever waits.
+                show.send_modify(|shown| shown.answered = shown.answered.max(asked));
+            }
+            while let Ok(task) = tasks.try_recv() {
+                let _gone = task.done.send(Err(error.to_string()));
+            }
+            rest(&hub, &mut pause).await;
+            // An engine that began anew would ask about the deletions again, and nobody would learn why.
+            if !matches!(error, Error::OutOfMemory) {
+                break;
+            }
+            asked = hub.asked.load(Ordering::Acquire);
         }
-        while let Ok(task) = tasks.try_recv() {
-            let _gone = task.done.send(Err(error.to_string()));
-        }
-        rest(&hub, &mut pause).await;
     }
 }
 
@@ -355,8 +359,7 @@ async fn keep_in_sync(
     let _held = hold(&root.directory)?;
     let linux = Linux::open(&root.directory).map_err(at(&root.directory))?;
     let mut engine = Engine::open(root.synced.clone(), Arc::new(linux), Arc::new(api.clone()))?;
-    let mib = std::env::var("HF_MEMORY_MIB").map_or(Ok(MEMORY_MIB), |mib| mib.parse());
-    engine.limit_memory(mib.or_else(|_| plain("HF_MEMORY_MIB is a number of MiB, such as 1024"))?)?;
+    engine.limit_memory(memory_mib()?)?;
     let heard = hub.clone();
     let mut watching = Watching::new(engine.path(), move |what| match what {
         Heard::Changed(names) => heard.touch(names),
@@ -486,6 +489,16 @@ async fn keep_in_sync(
             () = tokio::time::sleep_until((looked + look_every).min(Instant::now() + retry)) => {}
         }
     }
+}
+
+/// MiB that one directory may take: half of the machine's, unless somebody has said otherwise.
+fn memory_mib() -> Result<u32> {
+    let Ok(said) = std::env::var("HF_MEMORY_MIB") else {
+        let machine = rustix::system::sysinfo();
+        let mib = (machine.totalram as u64 * u64::from(machine.mem_unit)) >> 20;
+        return Ok(u32::try_from(mib / 2).unwrap_or(u32::MAX).max(engine::LEAST_MIB));
+    };
+    said.parse().or_else(|_| plain("HF_MEMORY_MIB is a number of MiB, such as 1024"))
 }
 
 /// How often a directory is looked at that is not watched: a large one not so often that one look follows the other.

@@ -53,6 +53,7 @@ use age::recognize;
 pub use conflicts::Keep;
 pub use dirty::{Called, Dirty};
 use left::bring_back;
+pub use memory::LEAST_MIB;
 pub(crate) use transfers::Transfers;
 pub use under_way::put_down;
 use under_way::take_up;
@@ -67,6 +68,8 @@ pub struct Pace {
     pub window: usize,
     /// Where there are more deletions, they go some at a time.
     pub deletions: u64,
+    /// What takes more nodes to be merged waits until they have gone.
+    pub beside_deletions: usize,
     /// How long a pass goes on while there may be something new on either side.
     pub pass_ns: u64,
     /// The same where it is known that there is, at least.
@@ -84,6 +87,7 @@ impl Default for Pace {
         Self {
             window: 512,
             deletions: 512,
+            beside_deletions: 8 * PART,
             pass_ns: 60 * 1_000_000_000,
             slice_ns: 500_000_000,
             large_bytes: 8 << 20,
@@ -432,24 +436,24 @@ impl Engine {
     /// Merges what is open, part by part, for as long as a pass lasts.
     async fn merge_due(&mut self, pass: i64) -> Result<()> {
         // What is new here does not wait for all that is to come.
-        self.merge_some(&self.store.due_here(pass, PART)?, pass).await?;
+        self.merge_some(&self.store.due_here(pass, PART)?, pass, self.merged_max).await?;
         loop {
             let due = self.store.due(pass, PART)?;
             // What only the server has gets its turn, however long that took.
-            self.merge_some(&due, pass).await?;
+            self.merge_some(&due, pass, self.merged_max).await?;
             if due.is_empty() || self.is_late() {
                 return Ok(());
             }
         }
     }
 
-    /// Merges one part, and says how much less is left by that.
-    async fn merge_some(&mut self, due: &[Id], pass: i64) -> Result<()> {
+    /// Merges one part of `most` nodes at most, and says how much less is left by that.
+    async fn merge_some(&mut self, due: &[Id], pass: i64, most: usize) -> Result<()> {
         if due.is_empty() {
             return Ok(());
         }
         let done = self.store.to_do_of(due)?;
-        self.settle(due, pass).await?;
+        self.settle(due, pass, most).await?;
         // What is on its way is still to do.
         let done = done.without(self.store.to_do_of(due)?);
         self.left.send_modify(|left| *left = left.without(done));
@@ -494,9 +498,9 @@ impl Engine {
     }
 
     /// Has both sides agree about some nodes, as far as that goes.
-    async fn settle(&mut self, due: &[Id], pass: i64) -> Result<()> {
+    async fn settle(&mut self, due: &[Id], pass: i64, most: usize) -> Result<()> {
         let seeds = self.without_hidden(due, pass)?;
-        let Part { before, mut ids, merged } = self.decide(seeds).await?;
+        let Part { before, mut ids, merged } = self.decide(seeds, most).await?;
         let server = before.remote;
         let unread = |id: &Id| self.state.unread.contains(id);
         let mut there = steps(&self.state.trees.remote, &merged.tree, &merged.held);

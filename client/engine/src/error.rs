@@ -25,6 +25,11 @@ pub enum Error {
     /// So much would be deleted that somebody has to say that it is meant.
     #[error("{0}")]
     Unconfirmed(String),
+    #[error(
+        "a very large directory was deleted on one side and moved on the other, and to merge that takes more memory than \
+         HF_MEMORY_MIB allows: start the daemon with more. Nothing is lost meanwhile"
+    )]
+    OutOfMemory,
 }
 
 impl Error {
@@ -55,7 +60,8 @@ impl Error {
             | Self::Damaged(_)
             | Self::Database(_)
             | Self::Changed(_)
-            | Self::Unconfirmed(_) => false,
+            | Self::Unconfirmed(_)
+            | Self::OutOfMemory => false,
         }
     }
 

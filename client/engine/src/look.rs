@@ -25,9 +25,6 @@ use std::{
 const QUIET_NS: u64 = 1_000_000_000;
 const PATIENCE_NS: u64 = 10_000_000_000;
 
-const TOO_MUCH: &str = "a very large directory was deleted on one side and changed on the other, and to merge that takes \
-    more memory than HF_MEMORY_MIB allows: start the daemon with more. Nothing is lost meanwhile";
-
 /// The trees of a directory, whose files are read as soon as somebody asks what they hold.
 pub struct Looked<'a> {
     pub store: &'a Store,
@@ -262,8 +259,7 @@ impl Forest for Looked<'_> {
 
     fn base(&self, id: Id) -> Result<Option<Base>> {
         // It is asked once of each node of a part.
-        let too_much = || Error::Plain(TOO_MUCH.to_owned());
-        self.room.set(self.room.get().checked_sub(1).ok_or_else(too_much)?);
+        self.room.set(self.room.get().checked_sub(1).ok_or(Error::OutOfMemory)?);
         if self.store.is_hidden(id)? { Ok(None) } else { self.store.base(id) }
     }
 

@@ -3,7 +3,7 @@
 use super::{Engine, remote::id_of};
 use crate::{
     chunks,
-    error::Result,
+    error::{Error, Result},
     look::Looked,
     state::{Chunks, State, key_of},
     store::Life,
@@ -19,34 +19,40 @@ enum Merged {
     All(Box<Part>),
     /// First it is to be known whether these are the same: a local file, and one of the server's.
     Doubted(Vec<(Id, Id)>),
+    TooLarge,
 }
 
 impl Engine {
-    /// Merges the part of the trees that some nodes belong to, and takes it up.
-    pub(super) async fn decide(&mut self, due: Vec<Id>) -> Result<Part> {
+    /// Merges the part of the trees that some nodes belong to, and takes it up; it may have `most` nodes.
+    pub(super) async fn decide(&mut self, due: Vec<Id>, most: usize) -> Result<Part> {
         let mut cut = HashMap::new();
         loop {
-            match self.merge(due.clone(), &mut cut)? {
+            match self.merge(due.clone(), most, &mut cut)? {
                 Merged::All(part) => return Ok(*part),
                 Merged::Doubted(pairs) => self.compare(pairs, &mut cut).await?,
+                Merged::TooLarge => return Err(Error::OutOfMemory),
             }
         }
     }
 
     /// The chunks of what is read for it are added to `cut`.
-    fn merge(&mut self, due: Vec<Id>, cut: &mut HashMap<Id, Chunks>) -> Result<Merged> {
+    fn merge(&mut self, due: Vec<Id>, most: usize, cut: &mut HashMap<Id, Chunks>) -> Result<Merged> {
         let label = format!("{}, {}", self.means.api.device_name(), self.means.disk.today());
         let written = std::mem::take(&mut self.written);
         let beside = (&*self.transfers, self.pace.slow_bytes);
         let looked = Looked::new(&self.store, &self.means.disk, written, &self.others, beside);
-        looked.room.set(self.merged_max);
+        looked.room.set(most);
         let life = self.store.life()?;
         // Where there are no versions, whoever wrote before would be nowhere.
         let conflicts = self.root.conflicts.unwrap_or(self.conflicts);
         let loses = conflicts == Conflicts::LastWriter && !self.versioned;
         let conflicts = if loses { Conflicts::Copy } else { conflicts };
-        let mut part = blocking(|| {
-            let part = merge_part(&looked, due, conflicts, Label(&label), life.next_fresh)?;
+        let part = blocking(|| {
+            // What was read for a part that is too large counts as read.
+            let part = match merge_part(&looked, due, conflicts, Label(&label), life.next_fresh) {
+                Err(Error::OutOfMemory) => None,
+                part => Some(part?),
+            };
             looked.settle().map(|()| part)
         })?;
         let Looked { cut: read, unread, outdated, written, waited_for, coming, doubted, .. } = looked;
@@ -65,6 +71,7 @@ impl Engine {
         if !doubted.is_empty() {
             return Ok(Merged::Doubted(doubted));
         }
+        let Some(mut part) = part else { return Ok(Merged::TooLarge) };
         let trees = std::mem::take(&mut part.merged.trees);
         let mut state = State { cut: std::mem::take(cut), trees, ..State::default() };
         state.unread.extend(waited_for.into_inner());

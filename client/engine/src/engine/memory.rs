@@ -3,19 +3,22 @@
 use super::Engine;
 use crate::error::{Result, plain};
 
-/// MiB that go to what is on its way, and to the program itself; and that are needed at least, to merge deletions
-/// that are too few to be asked about.
+/// MiB that go to what is on its way, and to the program itself.
 const FIXED_MIB: u32 = 96;
-const LEAST_MIB: u32 = 192;
 
-/// The share that the database's cache gets.
-const CACHE_SHARE: u32 = 64;
+/// MiB that an engine needs at least: deletions that are too few to be asked about are merged in whole.
+pub const LEAST_MIB: u32 = 192;
+
+/// The share that the database's cache gets, and the MiB beyond which it gains little.
+const CACHE_SHARE: u32 = 32;
+const CACHE_MIB: u32 = 16;
 
 /// Bytes that a node takes while it is merged and its steps are carried out (docs/performance.md).
-const NODE_BYTES: usize = 4096;
+const NODE_BYTES: usize = 5000;
 
 impl Engine {
-    /// Has it keep within so many MiB. What would take more is not begun: the pass fails, and says so.
+    /// Has it keep within so many MiB. What would take more is not begun: the pass fails with
+    /// [`OutOfMemory`](crate::error::Error::OutOfMemory).
     ///
     /// # Errors
     /// Where that is too little, or the database fails.
@@ -23,7 +26,7 @@ impl Engine {
         if mib < LEAST_MIB {
             return plain(format!("HF_MEMORY_MIB is {LEAST_MIB} at least"));
         }
-        let cache_mib = mib / CACHE_SHARE;
+        let cache_mib = CACHE_MIB.min(mib / CACHE_SHARE);
         self.merged_max = (mib - FIXED_MIB - cache_mib) as usize * ((1 << 20) / NODE_BYTES);
         self.store.limit_cache(cache_mib)
     }

@@ -2,11 +2,11 @@
 //!
 //! Where nothing else is to be done, none of them depends on another: what one side has deleted, and the other has as both had
 //! it, goes there too, from the innermost on. What is left in the end is merged. So many that they would not fit into
-//! memory have been asked about: then all else is done first.
+//! memory have been asked about: then all else is done first, but for what would take them into its merge.
 
 use super::{Engine, PART};
 use crate::{
-    error::{Result, at},
+    error::{Error, Result, at},
     state::State,
     system::blocking,
 };
@@ -66,11 +66,15 @@ impl Engine {
             let others = self.store.due_beside_deletions(pass, after, PART)?;
             let Some(last) = others.last() else { break };
             after = *last;
-            self.merge_some(&others, pass).await?;
+            match self.merge_some(&others, pass, self.pace.beside_deletions).await {
+                // One has left a directory that goes, or is in it, or has its name: it is merged when that is empty.
+                Err(Error::OutOfMemory) => {}
+                merged => merged?,
+            }
         }
-        // Files that take long have been merged with what has their names. What is in a directory may have gone with it, and
+        // Files that take long have been merged with what has their names. What is in a directory that was moved goes with it, and
         // nobody knows yet what a file is that is being read.
-        Ok(!self.store.has_directories_beside_deletions()? && !self.transfers.ways().reads())
+        Ok(!self.store.has_moved_what_was_deleted()? && !self.transfers.ways().reads())
     }
 
     /// Removes nodes from a side in which nothing is.

@@ -37,10 +37,15 @@ impl Store {
         self.ids(&sql, params![pass, number(after), limit])
     }
 
-    /// Whether any of the other open nodes is a directory.
-    pub fn has_directories_beside_deletions(&self) -> Result<bool> {
-        let is_directory = "(local.class = 0 OR remote.id IS NOT NULL AND remote.version IS NULL)";
-        Ok(!self.ids(&format!("{} AND {is_directory} LIMIT 1", beside_deletions()), [])?.is_empty())
+    /// Whether one side has moved a directory that the other has deleted.
+    pub fn has_moved_what_was_deleted(&self) -> Result<bool> {
+        let sql = "SELECT id FROM open CROSS JOIN synced USING (id)
+            LEFT JOIN local USING (id) LEFT JOIN remote USING (id)
+            WHERE remote.id IS NULL AND local.class = 0 AND (local.parent, local.name) != (synced.parent, synced.name)
+                OR local.id IS NULL AND remote.version IS NULL
+                    AND (remote.parent, remote.name) != (synced.parent, synced.name)
+            LIMIT 1";
+        Ok(!self.ids(sql, [])?.is_empty())
     }
 
     /// Some of those that a side still has, and in which it has nothing, which were not looked at in this pass.
@@ -114,7 +119,9 @@ mod tests {
         assert!(!store.has_deletions_alone().expect("it reads"));
         assert_eq!(store.due_beside_deletions(9, Id::Root, 10).expect("it reads"), [known(4)]);
         assert_eq!(store.due_beside_deletions(9, known(4), 10).expect("it reads"), []);
-        assert!(store.has_directories_beside_deletions().expect("it reads"));
+        assert!(!store.has_moved_what_was_deleted().expect("it reads"));
+        store.hear(1, Some(&Remote { name: b"moved".to_vec(), ..name })).expect("it is kept");
+        assert!(store.has_moved_what_was_deleted().expect("it reads"));
     }
 
     #[test]
