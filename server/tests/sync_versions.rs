@@ -325,3 +325,32 @@ fn names_and_empty_directories_become_what_they_were() {
         assert_eq!(b.tree(), then, "{said}");
     }
 }
+
+#[test]
+fn a_directory_alone_gets_back_what_changed_places_in_it_and_shares_none_of_it() {
+    let world = World::new();
+    world.operate(&["user", "create", "bob", "--password-stdin"]);
+    let [mut a] = world.devices(["laptop"]);
+    ["p/one", "p/two", "p/file", "p/private/plan"].iter().for_each(|name| a.write(name, name));
+    a.wait();
+    let then = a.tree();
+    tick();
+    let moment = now();
+    tick();
+    a.kill();
+    for (from, to) in [("one", "x"), ("two", "one"), ("x", "two"), ("private/plan", "plan")] {
+        fs::rename(a.root.join("p").join(from), a.root.join("p").join(to)).expect("it is there");
+    }
+    fs::remove_dir(a.root.join("p/private")).expect("it is empty");
+    fs::remove_file(a.root.join("p/file")).expect("it is there");
+    a.write("p/file/inside", "new");
+    a.start();
+    a.wait();
+    fs::create_dir(a.root.join("p/private")).expect("it is made");
+    a.wait();
+    a.run(&["share", "docs/p/private", "bob", "--role", "viewer"]);
+    let said = a.run(&["restore", "docs/p", "--at", &moment]);
+    a.wait();
+    assert_eq!(a.tree(), then, "{said}");
+    assert!(!a.run(&["shares", "docs"]).contains("bob"));
+}

@@ -15,7 +15,7 @@ use crate::{
     system::{Names, System, blocking},
 };
 use futures::future::select;
-use holdfast_client_sync::{Conflicts, Id, Part, Place, Step, Tree, steps};
+use holdfast_client_sync::{Conflicts, Id, Part, Place, Side, Step, Tree, steps};
 use holdfast_core::ids::NodeId;
 use holdfast_proto::sync::failure::Code;
 use std::{
@@ -503,8 +503,8 @@ impl Engine {
         let Part { before, mut ids, merged } = self.decide(seeds, most).await?;
         let server = before.remote;
         let unread = |id: &Id| self.state.unread.contains(id);
-        let mut there = steps(&self.state.trees.remote, &merged.tree, &merged.held);
-        let mut here = steps(&self.state.trees.local, &merged.tree, &merged.held);
+        let mut there = steps(Side::Remote, &self.state.trees.remote, &merged.tree, &merged.held);
+        let mut here = steps(Side::Local, &self.state.trees.local, &merged.tree, &merged.held);
         for some in [&mut there, &mut here] {
             some.retain(|step| !unread(&remote::id_of(step)));
         }
@@ -632,7 +632,7 @@ fn node_of(id: Id, made: &BTreeMap<Id, u64>) -> Option<u64> {
     }
 }
 
-/// What a name is called between two moves of one commit; nobody ever sees it.
+/// What a name is called between two moves of one commit. What is deleted for it has that name in the trash.
 const ASIDE: &str = ".holdfast-aside-";
 
 /// What the server calls the last name of a place, which may be aside.

@@ -1,6 +1,9 @@
 //! The way from one tree to another, step by step.
 
-use crate::tree::{Content, Id, Kind, Node, Place, Tree, TreeError};
+use crate::{
+    part::Side,
+    tree::{Content, Id, Kind, Node, Place, Tree, TreeError},
+};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A change that can be carried out when its turn comes: every step before it done, it leaves a tree.
@@ -57,8 +60,10 @@ impl Step {
 impl Place {
     /// A place outside all names, for what is in another's way until that other has moved too. It says what the name was:
     /// whoever is stopped in the middle finds it by that.
-    fn aside(number: usize, name: &[u8]) -> Self {
-        Self { parent: Id::Root, name: [format!("\0{number}\0").as_bytes(), name].concat() }
+    fn aside(&self, side: Side, number: usize) -> Self {
+        // On the server it stays in its directory, and so in that one's history; a disk has one place for all of it.
+        let parent = if side == Side::Remote { self.parent } else { Id::Root };
+        Self { parent, name: [format!("\0{number}\0").as_bytes(), &self.name].concat() }
     }
 
     /// The name that something had before it was put aside.
@@ -72,12 +77,13 @@ impl Place {
     }
 }
 
-/// The steps from one tree to another. What is `held` is not edited.
+/// The steps from the tree of one side to another. What is `held` is not edited.
 ///
 /// Nodes take their places from the root downwards, each as soon as its parent is there and its name free; what is removed
 /// goes last, deepest first: until then it is nowhere else, perhaps.
-pub fn steps(from: &Tree, to: &Tree, held: &BTreeSet<Id>) -> Vec<Step> {
+pub fn steps(side: Side, from: &Tree, to: &Tree, held: &BTreeSet<Id>) -> Vec<Step> {
     let mut way = Way {
+        side,
         now: from.clone(),
         to,
         steps: Vec::new(),
@@ -103,6 +109,7 @@ pub fn steps(from: &Tree, to: &Tree, held: &BTreeSet<Id>) -> Vec<Step> {
 }
 
 struct Way<'a> {
+    side: Side,
     now: Tree,
     to: &'a Tree,
     steps: Vec<Step>,
@@ -182,7 +189,7 @@ impl Way<'_> {
         let Some(before) = self.now.get(id).map(|node| node.place.clone()) else { return };
         let place = loop {
             self.aside += 1;
-            let place = Place::aside(self.aside, &before.name);
+            let place = before.aside(self.side, self.aside);
             // Whoever was stopped in the middle left something there.
             if self.now.at(&place).is_none() {
                 break place;

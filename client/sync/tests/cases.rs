@@ -2,8 +2,8 @@
 //! bytes `x`, `a=x*` one that may be run, `a>x` a link; before it stands the node's number, of the client's own from 100 on.
 
 use holdfast_client_sync::{
-    Base, Conflicts, Content, Id, Kind, Label, Merged, Node, Place, Step, Tree, Trees, merge, merge_part,
-    steps,
+    Base, Conflicts, Content, Id, Kind, Label, Merged, Node, Place, Side, Step, Tree, Trees, merge,
+    merge_part, steps,
 };
 use holdfast_core::ids::NodeId;
 
@@ -74,9 +74,9 @@ fn trees(synced: &str, local: &str, remote: &str) -> Trees {
 
 /// The merged tree, once both sides have got there by steps.
 fn arrived(merged: &Merged) -> String {
-    for from in [&merged.trees.local, &merged.trees.remote] {
+    for (side, from) in [(Side::Local, &merged.trees.local), (Side::Remote, &merged.trees.remote)] {
         let mut now = from.clone();
-        for step in steps(from, &merged.tree, &merged.held) {
+        for step in steps(side, from, &merged.tree, &merged.held) {
             assert_eq!(step.carry_out(&mut now), Ok(()), "{step:?}");
         }
         if merged.held.is_empty() {
@@ -355,7 +355,7 @@ fn what_leads_into_a_cycle_stays_where_it_was_moved() {
 fn nothing_goes_before_all_that_stays_has_its_place() {
     let from = tree("1 d/ 2 d/keep=x 3 d/go=y 4 e=z");
     let to = tree("4 d=z 2 keep=x");
-    let way = steps(&from, &to, &Default::default());
+    let way = steps(Side::Local, &from, &to, &Default::default());
     let first_removal = way.iter().position(|step| matches!(step, Step::Remove { .. })).expect("some go");
     assert!(way[first_removal..].iter().all(|step| matches!(step, Step::Remove { .. })), "{way:?}");
 }

@@ -5,8 +5,8 @@
 mod reference;
 
 use holdfast_client_sync::{
-    Base, Conflicts, Content, Id, Kind, Label, Merged, Node, Place, Step, Tree, TreeError, Trees, merge,
-    merge_part, steps,
+    Base, Conflicts, Content, Id, Kind, Label, Merged, Node, Place, Side, Step, Tree, TreeError, Trees,
+    merge, merge_part, steps,
 };
 use holdfast_core::ids::NodeId;
 use std::{
@@ -158,8 +158,8 @@ fn contents(tree: &Tree) -> BTreeSet<Content> {
 }
 
 /// What a tree is after all steps to the merged one; every one of them can be taken.
-fn arrive(mut tree: Tree, merged: &Merged) -> Tree {
-    for step in steps(&tree, &merged.tree, &merged.held) {
+fn arrive(side: Side, mut tree: Tree, merged: &Merged) -> Tree {
+    for step in steps(side, &tree, &merged.tree, &merged.held) {
         step.carry_out(&mut tree).unwrap_or_else(|error| panic!("{step:?}: {error}"));
     }
     tree
@@ -178,8 +178,8 @@ fn same_but_held(tree: &Tree, merged: &Merged) -> bool {
 /// Held against everything that must be true of any merge.
 fn check(trees: &Trees, conflicts: Conflicts) {
     let merged = merge(trees.clone(), conflicts, LABEL, 1000);
-    let arrive = |tree: &Tree| arrive(tree.clone(), &merged);
-    let (local, remote) = (arrive(&merged.trees.local), arrive(&trees.remote));
+    let arrive = |side, tree: &Tree| arrive(side, tree.clone(), &merged);
+    let (local, remote) = (arrive(Side::Local, &merged.trees.local), arrive(Side::Remote, &trees.remote));
     assert!(same_but_held(&local, &merged), "the disk becomes what was planned");
     assert!(same_but_held(&remote, &merged), "the server becomes what was planned");
     let asked = merge(trees.clone(), conflicts, LABEL, 1000);
@@ -233,8 +233,16 @@ fn settles(merged: &Merged, local: Tree, mut remote: Tree, conflicts: Conflicts)
     again.agree();
     let next = merge(again.clone(), conflicts, LABEL, 2000);
     assert_eq!(next.trees.local, again.local, "nothing is called otherwise");
-    assert_eq!(steps(&next.trees.local, &next.tree, &next.held), [], "nothing is left to be done here");
-    assert_eq!(steps(&again.remote, &next.tree, &next.held), [], "nothing is left to be done there");
+    assert_eq!(
+        steps(Side::Local, &next.trees.local, &next.tree, &next.held),
+        [],
+        "nothing is left to be done here"
+    );
+    assert_eq!(
+        steps(Side::Remote, &again.remote, &next.tree, &next.held),
+        [],
+        "nothing is left to be done there"
+    );
 }
 
 #[test]
@@ -300,10 +308,10 @@ fn check_parts(mut trees: Trees, conflicts: Conflicts, rng: &mut Rng) -> Tree {
         for (from, to) in &part.merged.renumbered {
             trees.renumber(*from, *to).expect("it is there, and the name is free");
         }
-        for step in steps(&part.merged.trees.local, &part.merged.tree, &part.merged.held) {
+        for step in steps(Side::Local, &part.merged.trees.local, &part.merged.tree, &part.merged.held) {
             step.carry_out(&mut trees.local).unwrap_or_else(|error| panic!("{step:?} here: {error}"));
         }
-        for step in steps(&part.before.remote, &part.merged.tree, &part.merged.held) {
+        for step in steps(Side::Remote, &part.before.remote, &part.merged.tree, &part.merged.held) {
             step.carry_out(&mut trees.remote).unwrap_or_else(|error| panic!("{step:?} there: {error}"));
         }
         let fresh: Vec<Id> = trees.remote.iter().map(|(id, _)| id).collect();
@@ -451,8 +459,8 @@ impl Client {
         let merged = merge(self.trees.clone(), Conflicts::Copy, LABEL, self.next_fresh);
         self.next_fresh = merged.next_fresh;
         self.trees = merged.trees.clone();
-        let here = steps(&self.trees.local, &merged.tree, &merged.held);
-        let there = steps(&server.tree, &merged.tree, &merged.held);
+        let here = steps(Side::Local, &self.trees.local, &merged.tree, &merged.held);
+        let there = steps(Side::Remote, &server.tree, &merged.tree, &merged.held);
         let some = |rng: &mut Rng, all: usize| if whole { all } else { rng.below(all + 1) };
         let (some_here, some_there) = (some(rng, here.len()), some(rng, there.len()));
         for step in &there[..some_there] {

@@ -14,6 +14,9 @@ use holdfast_client_sync::{Id, Node, Side, Step, Tree};
 use holdfast_core::ids::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// Times that a part is halved to find what makes it too large: each takes as long as a merge, and all of its nodes may.
+const HALVINGS: usize = 64;
+
 impl Engine {
     /// Whether what is left is to be merged in this pass.
     pub(super) async fn sweep(&mut self, pass: i64) -> Result<bool> {
@@ -61,15 +64,22 @@ impl Engine {
         if !self.confirmed {
             return self.store.has_deletions_alone();
         }
-        let mut after = Id::Root;
+        let (mut after, mut halvings) = (Id::Root, 0);
         loop {
             let others = self.store.due_beside_deletions(pass, after, PART)?;
             let Some(last) = others.last() else { break };
             after = *last;
-            match self.merge_some(&others, pass, self.pace.beside_deletions).await {
-                // One has left a directory that goes, or is in it, or has its name: it is merged when that is empty.
-                Err(Error::OutOfMemory) => {}
-                merged => merged?,
+            let mut open = vec![others.as_slice()];
+            while let Some(some) = open.pop() {
+                match self.merge_some(some, pass, self.pace.beside_deletions).await {
+                    // One has left a directory that goes, or is in it, or has its name: it is merged when that is empty.
+                    Err(Error::OutOfMemory) if some.len() == 1 || halvings == HALVINGS => {}
+                    Err(Error::OutOfMemory) => {
+                        open.extend(some.chunks(some.len().div_ceil(2)).rev());
+                        halvings += 1;
+                    }
+                    merged => merged?,
+                }
             }
         }
         // Files that take long have been merged with what has their names. What is in a directory that was moved goes with it, and

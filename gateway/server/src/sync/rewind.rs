@@ -93,7 +93,13 @@ impl Session {
         taken: &mut Vec<Vec<u8>>,
     ) -> Result<bool, Refused> {
         match rename {
-            Rename::Made(path) => self.remove_if_empty(at, path).await,
+            Rename::Made(path) => {
+                let is_gone = self.remove_if_empty(at, path.clone()).await?;
+                if !is_gone && self.directory_at(at, &path).await?.is_some() {
+                    astray.follow(&path, &path, false);
+                }
+                Ok(is_gone)
+            }
             Rename::Removed(path) => {
                 at.demand("s3:PutObject", Some(&path))?;
                 self.try_change(at, TreeChange::MakeDirectory { path }).await

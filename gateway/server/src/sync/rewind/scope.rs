@@ -26,9 +26,8 @@ fn is_inverse(later: &Rename, earlier: &Rename) -> bool {
         (Rename::Moved { node, from, to }, Rename::Moved { node: same, from: first, to: second }) => {
             (node, from, to) == (same, second, first)
         }
-        (Rename::Removed(one), Rename::Made(other)) | (Rename::Made(one), Rename::Removed(other)) => {
-            one == other
-        }
+        // Not the other way round: a directory that was made again is another, and may be shared with others.
+        (Rename::Removed(one), Rename::Made(other)) => one == other,
         _ => false,
     }
 }
