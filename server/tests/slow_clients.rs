@@ -2,12 +2,13 @@
 
 mod common;
 
-use common::{Client, Server, noise, possible};
+use common::{Client, Server, can, noise, possible, succeeds};
 use futures::future::join_all;
 use rustix::process::{Resource, getrlimit, setrlimit};
 use std::{
     io::{Read, Write},
     net::TcpStream,
+    process::Command,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -169,6 +170,41 @@ fn answers_that_nobody_takes_keep_no_others_from_theirs() {
             assert_eq!(client.get("/open/other").len(), 200_000);
         }
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_is_read_ahead_for_nobody_keeps_no_turn_at_a_slow_disk() {
+    if !can("slowing reads with strace", || succeeds("strace", &["-qq", "true"])) {
+        return;
+    }
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let data = dir.path().join("data");
+    let plain = common::command(&data, &["--ec", "2+1", "--devices", "3"]);
+    // With -D the server is the child, and ends with the test.
+    let mut slow = Command::new("strace");
+    slow.args(["-D", "-f", "-qq", "--seccomp-bpf", "-o", "/dev/null", "-e", "trace=pread64"]);
+    slow.args(["-e", "inject=pread64:delay_enter=100ms"]).arg(plain.get_program()).args(plain.get_args());
+    slow.envs(plain.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    let server = Server::spawn(slow, &data);
+    let (client, large) = (server.client(), noise(1, 8 << 20));
+    for (path, body) in [("/open", &[][..]), ("/open/large", &large)] {
+        assert_eq!(client.with_headers("PUT", path, &[("x-amz-acl", "public-read")], body).status, 200);
+    }
+    // Too few to be short of memory; but more reads than the disks have turns, which wait when the first have been answered.
+    let builder = h2::client::Builder::new().initial_window_size(0).clone();
+    let shaken = builder.handshake::<_, bytes::Bytes>(connect_from(1, &server).await).await;
+    let (sender, connection) = shaken.expect("HTTP/2");
+    tokio::spawn(connection);
+    let ask = async || {
+        let request = hyper::Request::get(format!("http://{}/open/large", server.s3));
+        let mut sender = sender.clone().ready().await.expect("a place");
+        let (answer, _) =
+            sender.send_request(request.body(()).expect("a request"), true).expect("it is sent");
+        answer.await.expect("an answer")
+    };
+    let untaken = join_all((0..50).map(|_| ask())).await;
+    assert!(untaken.iter().all(|answer| answer.status() == 200));
+    assert!(tokio::task::block_in_place(|| client.get("/open/large")) == large);
 }
 
 #[tokio::test]
