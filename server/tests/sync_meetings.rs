@@ -170,6 +170,8 @@ fn a_root_that_goes_during_a_download_or_a_pause_deletes_nothing() {
         let before = a.tree();
         if pauses {
             b.run(&["sync", "pause"]);
+            let lock = fs::File::open(b.root.join(".holdfast/lock")).expect("it is there");
+            assert!(lock.try_lock().is_ok(), "who is paused has let go of the directory");
         }
         shell(&b, going);
         b.run(&["sync", "limit", "--down", "none"]);

@@ -53,7 +53,7 @@ pub async fn run(home: &Home, command: SyncCommand) -> Result<()> {
             let directory = directory.map_err(at("the directory"))?;
             Database::open(home)?.remove(&directory)?;
             tell(home, &Order::Reload).await?;
-            clear(&directory).await;
+            clear(&directory);
             Ok(())
         }
         SyncCommand::Status { json } => status(home, json).await,
@@ -72,20 +72,12 @@ pub async fn run(home: &Home, command: SyncCommand) -> Result<()> {
 }
 
 /// Removes what had come of files, once nobody syncs a directory any more.
-async fn clear(directory: &Path) {
-    for _ in 0..25 {
-        // Our own worker ends in a moment; another hf goes on.
-        let Ok(held) = hold(directory) else {
-            sleep(ASK_EVERY).await;
-            continue;
-        };
-        if held.is_some() {
-            let left = std::fs::read_dir(directory.join(".holdfast/tmp"));
-            for file in left.into_iter().flatten().flatten() {
-                let _gone = std::fs::remove_file(file.path());
-            }
+fn clear(directory: &Path) {
+    // Another hf may go on with it.
+    if let Ok(Some(_held)) = hold(directory) {
+        for file in std::fs::read_dir(directory.join(".holdfast/tmp")).into_iter().flatten().flatten() {
+            let _gone = std::fs::remove_file(file.path());
         }
-        return;
     }
 }
 

@@ -1,0 +1,211 @@
+//! What commands ask of the daemon over its socket, and what it answers: a line of JSON each.
+
+use super::{Daemon, Worker};
+use crate::{
+    home::Home,
+    hub::{Found, Hub, Work},
+};
+use futures::future::join_all;
+use holdfast_client_engine::{
+    engine::Keep,
+    error::{Result, at, plain},
+    system::Names,
+};
+use holdfast_client_link::traffic;
+use serde::{Deserialize, Serialize};
+use std::{
+    collections::BTreeMap,
+    path::PathBuf,
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
+use tokio::{
+    io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
+    net::UnixStream,
+    time::timeout,
+};
+
+/// What a directory is doing.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Shown {
+    pub space: String,
+    pub directory: String,
+    /// synced, syncing, problems, paused, offline, stopped
+    pub state: String,
+    /// Why it is not synced, or may not be.
+    pub reason: Option<String>,
+    /// Somebody has to say whether so many files are to be deleted.
+    #[serde(default)]
+    pub asks: bool,
+    /// Files that are not synced, and why; of very many, some.
+    pub problems: BTreeMap<String, String>,
+    pub files: usize,
+    /// Files, directories and links that are not synced yet, and bytes that have to come or go for them, at most.
+    pub files_left: u64,
+    pub bytes_left: u64,
+    /// Bytes that the daemon has sent and received since it was started, for all directories.
+    pub sent: u64,
+    pub received: u64,
+    /// Directories of the space that are not kept here.
+    pub unselected: Vec<String>,
+    /// Where that was asked for: files that both sides changed and somebody decides about, and conflicted copies.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub conflicts: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub copies: Vec<String>,
+    /// How often somebody asked for a look, and up to which of these it is answered.
+    pub asked: u64,
+    pub answered: u64,
+}
+
+/// What is asked of a daemon.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Order {
+    Status,
+    /// Directories were added, removed, paused. It is answered when those are left alone that are not synced any more.
+    Reload,
+    /// Looks at everything now.
+    Look,
+    /// So much may be deleted; or nothing, and what is missing on one side comes back. Of the directory that asks, or one of
+    /// them.
+    Confirm {
+        directory: Option<PathBuf>,
+        undo: bool,
+    },
+    /// [`Shown`] with conflicts.
+    Conflicts,
+    /// Decides about a file that both sides changed.
+    Resolve {
+        directory: PathBuf,
+        path: Names,
+        keep: Keep,
+    },
+    /// Has a directory of the space be kept here, or not.
+    Select {
+        directory: PathBuf,
+        path: Names,
+        selected: bool,
+    },
+}
+
+/// What the daemon says to an order.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum Said {
+    Shown(Vec<Shown>),
+    Refused(String),
+}
+
+impl Daemon {
+    pub(super) async fn answer(&mut self, stream: UnixStream) -> Result<()> {
+        let mut stream = BufReader::new(stream);
+        let mut line = String::new();
+        let read = timeout(Duration::from_secs(1), stream.read_line(&mut line)).await;
+        if !matches!(read, Ok(Ok(_))) {
+            return plain("nothing was asked");
+        }
+        let order: Order = serde_json::from_str(&line).or_else(|_| plain("an order that is none"))?;
+        match order {
+            Order::Status => {}
+            Order::Reload => {
+                let ended = self.reload()?;
+                tokio::spawn(async move {
+                    ended.await;
+                    say(&mut stream, &Said::Shown(Vec::new())).await
+                });
+                return Ok(());
+            }
+            Order::Look => self.workers.values().for_each(|worker| worker.hub.ask()),
+            order @ (Order::Conflicts
+            | Order::Confirm { .. }
+            | Order::Resolve { .. }
+            | Order::Select { .. }) => {
+                // An engine may be busy with a pass for a while: meanwhile others are answered.
+                let hubs = self.hubs(&order);
+                tokio::spawn(async move { say(&mut stream, &have(hubs, &order).await).await });
+                return Ok(());
+            }
+        }
+        let show = |worker: &Worker| {
+            let asked = worker.hub.asked.load(Ordering::Acquire);
+            let (sent, received) = traffic();
+            let mut shown = Shown { asked, sent, received, ..worker.shown.borrow().clone() };
+            if shown.state == "synced" && worker.hub.is_dirty() {
+                shown.state = "syncing".to_owned();
+            }
+            shown
+        };
+        let mut shown: Vec<Shown> = self.workers.values().map(show).collect();
+        shown.sort_by(|a, b| a.directory.cmp(&b.directory));
+        say(&mut stream, &Said::Shown(shown)).await
+    }
+
+    /// Whom an order is for.
+    fn hubs(&self, order: &Order) -> Vec<(PathBuf, Arc<Hub>)> {
+        let is_meant = |directory: &PathBuf, worker: &Worker| match order {
+            Order::Conflicts => true,
+            Order::Confirm { directory: wanted, .. } => {
+                worker.shown.borrow().asks && wanted.as_ref().is_none_or(|wanted| wanted == directory)
+            }
+            Order::Resolve { directory: wanted, .. } | Order::Select { directory: wanted, .. } => {
+                wanted == directory
+            }
+            Order::Status | Order::Reload | Order::Look => false,
+        };
+        let meant =
+            self.workers.iter().filter(|(directory, worker)| !worker.paused && is_meant(directory, worker));
+        meant.map(|(directory, worker)| (directory.clone(), worker.hub.clone())).collect()
+    }
+}
+
+async fn say(stream: &mut BufReader<UnixStream>, said: &Said) -> Result<()> {
+    let text = serde_json::to_string(said).or_else(|error| plain(error.to_string()))?;
+    stream.write_all(format!("{text}\n").as_bytes()).await.map_err(at("the daemon's socket"))
+}
+
+/// Has engines do what was ordered.
+async fn have(hubs: Vec<(PathBuf, Arc<Hub>)>, order: &Order) -> Said {
+    let refused = match (order, hubs.len()) {
+        (Order::Confirm { .. }, 0) => Some("nothing is to be confirmed"),
+        (Order::Confirm { .. }, 2..) => Some("more than one directory asks: say which one is meant"),
+        (Order::Resolve { .. } | Order::Select { .. }, 0) => Some("the directory is not synced, or paused"),
+        _ => None,
+    };
+    if let Some(why) = refused {
+        return Said::Refused(why.to_owned());
+    }
+    let each = hubs.iter().map(async |(directory, hub)| {
+        let work = match order {
+            Order::Resolve { path, keep, .. } => Work::Resolve(path.clone(), *keep),
+            Order::Select { path, selected, .. } => Work::Select(path.clone(), *selected),
+            Order::Confirm { undo, .. } => Work::Confirm { undo: *undo },
+            Order::Conflicts | Order::Status | Order::Reload | Order::Look => Work::Conflicts,
+        };
+        let directory = directory.display().to_string();
+        match hub.have(work).await {
+            Ok(Found { conflicts, copies }) => Ok(Shown { directory, conflicts, copies, ..Shown::default() }),
+            Err(why) => Err(format!("{directory}: {why}")),
+        }
+    });
+    let done: std::result::Result<_, _> = join_all(each).await.into_iter().collect();
+    done.map_or_else(Said::Refused, Said::Shown)
+}
+
+/// Gives an order to the daemon; `None` where none runs.
+///
+/// # Errors
+/// Where it does not answer, or refuses.
+pub async fn order(home: &Home, order: &Order) -> Result<Option<Vec<Shown>>> {
+    let Ok(stream) = UnixStream::connect(&*home.reach_socket()?).await else { return Ok(None) };
+    let mut stream = BufReader::new(stream);
+    let text = serde_json::to_string(order).or_else(|error| plain(error.to_string()))?;
+    stream.write_all(format!("{text}\n").as_bytes()).await.map_err(at("the daemon's socket"))?;
+    let mut line = String::new();
+    stream.read_line(&mut line).await.map_err(at("the daemon's socket"))?;
+    match serde_json::from_str(&line) {
+        Ok(Said::Shown(shown)) => Ok(Some(shown)),
+        Ok(Said::Refused(why)) => plain(why),
+        Err(_) => plain("the daemon's answer is none"),
+    }
+}

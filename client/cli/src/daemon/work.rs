@@ -1,0 +1,325 @@
+//! What keeps one directory in sync: it watches and listens, has the engine work, and shows how that stands.
+
+use super::{Shown, hold};
+use crate::{
+    api::Api,
+    database::Root,
+    hub::{Hub, Tasks},
+    watching::{Heard, Watching},
+};
+use holdfast_client_engine::{
+    engine::{self, Called, Dirty, Engine, Passed},
+    error::{Error, Result, at, plain},
+    linux::Linux,
+    server::Server,
+    store::{Left, Store},
+};
+use std::{
+    pin::pin,
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
+use tokio::{
+    sync::watch,
+    task::JoinHandle,
+    time::{Instant, sleep, timeout},
+};
+
+/// How long a directory must be quiet before it is looked at, and how long it is waited for at most.
+const SETTLE: Duration = Duration::from_millis(40);
+const SETTLE_MAX: Duration = Duration::from_millis(400);
+
+/// How long the server is asked to wait for a change.
+const LISTEN: Duration = Duration::from_secs(25);
+
+/// Pauses after what failed.
+const PAUSE_MIN: Duration = Duration::from_millis(250);
+pub const PAUSE_MAX: Duration = Duration::from_secs(30);
+
+/// Passes without a pause that find that something changed meanwhile.
+const AGAIN_MAX: u32 = 8;
+
+/// How often a directory is looked at in whole, whatever was heard of it.
+const WHOLE: Duration = Duration::from_secs(10 * 60);
+
+/// Works until it is aborted, and begins anew after what failed.
+pub async fn work(root: Root, api: Api, hub: Arc<Hub>, mut tasks: Tasks, show: watch::Sender<Shown>) {
+    let mut pause = PAUSE_MIN;
+    loop {
+        let mut asked = hub.asked.load(Ordering::Acquire);
+        let ended = keep_in_sync(&root, &api, (&hub, &mut tasks), &show, &mut pause).await;
+        let Err(error) = ended else { return };
+        let mut goes_on = error.is_passing();
+        if error.is_of_damaged_database() {
+            tracing::error!(path = %root.synced.trees.display(), "the database is damaged: it is begun anew");
+            match Store::set_aside(&root.synced.trees) {
+                Ok(_) => goes_on = true,
+                Err(error) => tracing::error!(%error, "the damaged database is in the way"),
+            }
+        }
+        tell(&error, &root, &show);
+        loop {
+            if !goes_on {
+                // That is the answer, for whoever waits.
+                show.send_modify(|shown| shown.answered = shown.answered.max(asked));
+            }
+            while let Ok(task) = tasks.try_recv() {
+                let _gone = task.done.send(Err(error.to_string()));
+            }
+            rest(&hub, &mut pause).await;
+            // An engine that began anew would ask about the deletions again, and nobody would learn why.
+            if !matches!(error, Error::OutOfMemory) {
+                break;
+            }
+            asked = hub.asked.load(Ordering::Acquire);
+        }
+    }
+}
+
+/// Says why a directory is not synced for now.
+fn tell(error: &Error, root: &Root, show: &watch::Sender<Shown>) {
+    tracing::warn!(directory = %root.directory.display(), %error, "not synced for now");
+    show.send_modify(|shown| {
+        shown.state = if error.is_passing() { "offline" } else { "stopped" }.to_owned();
+        shown.reason = Some(error.to_string());
+        shown.asks = matches!(error, Error::Unconfirmed(_));
+    });
+}
+
+/// Waits after what failed, longer each time, and not as long where something happens.
+async fn rest(hub: &Hub, pause: &mut Duration) {
+    let asked = hub.asked.load(Ordering::Acquire);
+    if timeout(*pause, hub.wake.notified()).await.is_ok() {
+        settle(hub).await;
+    }
+    // Nor where somebody waits for it.
+    let is_waited_for = hub.asked.load(Ordering::Acquire) != asked;
+    *pause = if is_waited_for { PAUSE_MIN } else { (*pause * 2).min(PAUSE_MAX) };
+}
+
+/// Works until something fails that is no single file's matter.
+async fn keep_in_sync(
+    root: &Root,
+    api: &Api,
+    (hub, tasks): (&Arc<Hub>, &mut Tasks),
+    show: &watch::Sender<Shown>,
+    pause: &mut Duration,
+) -> Result<()> {
+    // For as long as it works here; the engine begins with tidying up.
+    let _held = hold(&root.directory)?;
+    let linux = Linux::open(&root.directory).map_err(at(&root.directory))?;
+    let mut engine = Engine::open(root.synced.clone(), Arc::new(linux), Arc::new(api.clone()))?;
+    engine.limit_memory(memory_mib()?)?;
+    let heard = hub.clone();
+    let mut watching = Watching::new(engine.path(), move |what| match what {
+        Heard::Changed(names) => heard.touch(names),
+        Heard::Anything => heard.all(),
+    });
+    engine.called = hub.called.clone();
+    let listening = listen(api.clone(), root.synced.space.clone(), engine.heard(), hub.clone());
+    let _listener = Aborted(tokio::spawn(listening));
+    let _teller = Aborted(tokio::spawn(tell_left(engine.left(), show.clone())));
+    let (mut looked, mut tried) = (Instant::now(), Instant::now());
+    let (mut again, mut answered, mut retried, mut is_offline) = (0, 0, 0, false);
+    let mut done = false;
+    loop {
+        let (dirty, asked) = hub.take();
+        if dirty != Dirty::Nothing {
+            watching.catch_up();
+        }
+        // Where a file system cannot be watched, or so much of it, it is looked at again and again.
+        let look_every = if watching.is_whole() { WHOLE } else { between_looks(engine.files()) };
+        engine.dirty.join(dirty);
+        // While large files are on their way, too; what was never tried has its turn before that.
+        let is_idle = done || engine.waits;
+        if is_idle && tried.elapsed() >= PAUSE_MAX {
+            engine.retry(false)?;
+            tried = Instant::now();
+        }
+        if is_idle && looked.elapsed() >= look_every {
+            engine.dirty = Dirty::All;
+            looked = Instant::now();
+            if !watching.is_whole() {
+                watching.start_over();
+            }
+        }
+        if asked > retried {
+            // Whoever asks wants to know how it is now.
+            engine.retry(true)?;
+            retried = asked;
+        }
+        let mut goes_on = !is_offline && !show.borrow().asks && engine.dirty != Dirty::Nothing;
+        while let Ok(task) = tasks.try_recv() {
+            goes_on |= task.run(&mut engine);
+        }
+        if is_offline {
+            let mut life = pin!(api.life());
+            let life = loop {
+                tokio::select! {
+                    life = &mut life => break life,
+                    // Whoever has something done here need not wait for the server.
+                    Some(task) = tasks.recv() => goes_on |= task.run(&mut engine),
+                }
+            };
+            match life {
+                Ok(_) => goes_on = true,
+                Err(error) if error.is_passing() && engine.dirty == Dirty::Nothing => {
+                    tell(&error, root, show);
+                    rest(hub, pause).await;
+                    continue;
+                }
+                // What has changed here is written down, and anything else is said.
+                Err(_) => {}
+            }
+        }
+        if goes_on {
+            show.send_modify(|shown| {
+                (shown.state, shown.reason, shown.asks) = ("syncing".to_owned(), None, false);
+            });
+        }
+        let began = Instant::now();
+        let passed = match engine.pass().await {
+            Ok(passed) => passed,
+            // What is known and what is watched stays good.
+            Err(error) if error.is_waited_for() => {
+                is_offline = error.is_passing();
+                tell(&error, root, show);
+                if !is_offline {
+                    // What is missing may have come back unheard. Whoever waits has this for an answer.
+                    (engine.dirty, answered) = (Dirty::All, asked);
+                    show.send_modify(|shown| shown.answered = asked);
+                }
+                rest(hub, pause).await;
+                continue;
+            }
+            Err(error) => return Err(error),
+        };
+        (*pause, is_offline) = (PAUSE_MIN, false);
+        let (count, problems) = engine.problems()?;
+        let unselected = engine.unselected()?;
+        done = passed == Passed::Done && engine.dirty == Dirty::Nothing;
+        show.send_modify(|shown| {
+            (shown.files, shown.asks) = (engine.files(), false);
+            shown.unselected = unselected.clone();
+            if done {
+                (shown.answered, answered) = (asked, asked);
+            }
+            shown.state = match (done, count) {
+                (true, 0) => "synced",
+                (true, _) => "problems",
+                (false, _) => "syncing",
+            }
+            .to_owned();
+            shown.reason = match (done, count) {
+                (true, 0) if !watching.is_whole() => Some(format!(
+                    "as of the last look: changes here are not all noticed, and looked for every {} s",
+                    between_looks(engine.files()).as_secs()
+                )),
+                (true, 1) => Some("1 file is not synced".to_owned()),
+                (true, 2..) => Some(format!("{count} files are not synced")),
+                _ => None,
+            };
+            shown.problems = problems.clone();
+        });
+        if !done {
+            // Who works does not run in a circle.
+            again = if began.elapsed() > PAUSE_MIN { 0 } else { again + 1 };
+            if again > AGAIN_MAX {
+                sleep(PAUSE_MIN).await;
+            }
+            continue;
+        }
+        again = 0;
+        // What is young is to be older soon than a copy that somebody may put back.
+        let retry = if count == 0 && !engine.is_young { look_every } else { PAUSE_MAX };
+        tokio::select! {
+            () = hub.wake.notified() => settle(hub).await,
+            // What has changed elsewhere may take long to come.
+            () = hub.hears.notified() => show.send_modify(|shown| shown.state = "syncing".to_owned()),
+            () = tokio::time::sleep_until((looked + look_every).min(Instant::now() + retry)) => {}
+        }
+    }
+}
+
+/// MiB that one directory may take: half of the machine's, unless somebody has said otherwise.
+fn memory_mib() -> Result<u32> {
+    let Ok(said) = std::env::var("HF_MEMORY_MIB") else {
+        let machine = rustix::system::sysinfo();
+        let mib = (machine.totalram as u64 * u64::from(machine.mem_unit)) >> 20;
+        return Ok(u32::try_from(mib / 2).unwrap_or(u32::MAX).max(engine::LEAST_MIB));
+    };
+    said.parse().or_else(|_| plain("HF_MEMORY_MIB is a number of MiB, such as 1024"))
+}
+
+/// How often a directory is looked at that is not watched: a large one not so often that one look follows the other.
+fn between_looks(files: usize) -> Duration {
+    const FILES_PER_PAUSE: usize = 200_000;
+    (PAUSE_MAX * (1 + files / FILES_PER_PAUSE) as u32).min(WHOLE)
+}
+
+/// Ends a task with whoever started it.
+struct Aborted(JoinHandle<()>);
+
+impl Drop for Aborted {
+    fn drop(&mut self) {
+        self.0.abort();
+    }
+}
+
+/// Waits until nothing more happens for a moment.
+async fn settle(hub: &Hub) {
+    let until = Instant::now() + SETTLE_MAX;
+    while Instant::now() < until && timeout(SETTLE, hub.wake.notified()).await.is_ok() {}
+}
+
+/// Shows how much is left to be synced.
+async fn tell_left(mut left: watch::Receiver<Left>, show: watch::Sender<Shown>) {
+    while left.changed().await.is_ok() {
+        let Left { nodes, bytes } = *left.borrow_and_update();
+        show.send_modify(|shown| (shown.files_left, shown.bytes_left) = (nodes, bytes));
+    }
+}
+
+/// Waits until a cursor is before `known`, or there is none: it is another journal's.
+async fn gone_back(cursor: &mut watch::Receiver<Option<u64>>, known: u64) {
+    if cursor.wait_for(|now| now.is_none_or(|now| now < known)).await.is_err() {
+        // Nobody moves it any more, and who listens is about to be ended.
+        std::future::pending().await
+    }
+}
+
+/// Says when the space has changed. It is a hint: what has changed is read by whoever hears it.
+async fn listen(api: Api, space: String, mut cursor: watch::Receiver<Option<u64>>, hub: Arc<Hub>) {
+    loop {
+        let Some(known) = *cursor.borrow_and_update() else {
+            if cursor.changed().await.is_err() {
+                return;
+            }
+            continue;
+        };
+        // Where the journal has moved, the server says so at once, whoever moved it: the call is never given up for that.
+        let heard = tokio::select! {
+            page = api.changes_within(&space, (known, 0), LISTEN) => page,
+            () = gone_back(&mut cursor, known) => continue,
+        };
+        match heard {
+            Ok(page) if cursor.borrow().is_some_and(|now| now > known && now >= page.head) => {}
+            // Whoever waits for large files alone looks whether anything else can be done by now.
+            Ok(page) if page.head == known => hub.call(Called::ForSome),
+            Ok(_) => {
+                hub.hear();
+                // The next question is from where that was read to.
+                if timeout(LISTEN, cursor.changed()).await.is_ok_and(|moved| moved.is_err()) {
+                    return;
+                }
+            }
+            Err(_) => {
+                hub.hear();
+                // Whoever hears it finds out when the server answers again.
+                if cursor.changed().await.is_err() {
+                    return;
+                }
+            }
+        }
+    }
+}
