@@ -189,6 +189,7 @@ fn whoever_reads_while_a_file_is_replaced_sees_one_of_the_two() {
     let world = World::new();
     let [a, b] = world.devices(["laptop", "desk"]);
     let text = |n: u8| vec![b'a' + n; 700_000];
+    let (file, next) = (a.root.join("file"), a.root.join("next"));
     fs::write(a.root.join("file"), text(0)).expect("it is written");
     agree(&[&a, &b]);
     let (path, reads) = (b.root.join("file"), Arc::new(AtomicBool::new(true)));
@@ -203,7 +204,22 @@ fn whoever_reads_while_a_file_is_replaced_sees_one_of_the_two() {
         seen
     });
     for n in 1..12 {
-        fs::write(a.root.join("file"), text(n)).expect("it is written");
+        match n % 3 {
+            0 => fs::write(&file, text(n)).expect("it is written"),
+            // Another one takes its name, which the reader's device has, or has not heard of.
+            way => {
+                b.run(&["sync", if way == 1 { "resume" } else { "pause" }]);
+                fs::write(&next, text(n)).expect("it is written");
+                if way == 1 {
+                    agree(&[&a, &b])
+                } else {
+                    a.wait()
+                }
+                fs::rename(&next, &file).expect("it is there");
+                a.wait();
+                b.run(&["sync", "resume"]);
+            }
+        }
         eventually("it comes", || fs::read(b.root.join("file")).is_ok_and(|found| found == text(n)));
     }
     reads.store(false, Ordering::Relaxed);

@@ -1,6 +1,9 @@
 //! What is done on the disk of a synced directory. Nothing outside is ever touched: every way down follows no link.
 
-use crate::system::{Class, Directory, File, Listing, Rename, Stat, System};
+use crate::{
+    state::Info,
+    system::{Class, Directory, File, Listing, Rename, Stat, System},
+};
 use std::{
     io,
     path::Path,
@@ -32,13 +35,6 @@ const PARTIAL_NS: u64 = 7 * 24 * 3600 * 1_000_000_000;
 
 /// Bytes that are copied at once.
 const COPIED: usize = 1 << 20;
-
-/// What a file must be that is taken away: as long as it has its place, and when it was moved, which changes when it was
-/// changed.
-pub struct Expected<'a> {
-    pub before: &'a dyn Fn(&Stat) -> bool,
-    pub moved: &'a dyn Fn(&Stat) -> bool,
-}
 
 /// A name in a directory and what has it, or why that cannot be said.
 pub type Entry = io::Result<(Vec<u8>, Stat)>;
@@ -315,7 +311,7 @@ impl Disk {
         &self,
         temporary: &Temporary,
         names: &[Vec<u8>],
-        expected: &Expected<'_>,
+        expected: &Info,
         is_kept: bool,
     ) -> io::Result<Option<Stat>> {
         let (tmp, (parent, name)) = (self.internal(TMP)?, self.parent(names)?);
@@ -325,14 +321,42 @@ impl Disk {
                 Ok(()) | Err(_) => {}
             }
         }
+        self.exchange((&*tmp, &temporary.name), (&*parent, name), expected, is_kept)
+    }
+
+    /// The same with a file that has a place, and leaves it. Who is stopped in the middle may find it in the local trash.
+    ///
+    /// # Errors
+    /// Where the file system fails.
+    pub fn move_over(
+        &self,
+        from: &[Vec<u8>],
+        to: &[Vec<u8>],
+        expected: &Info,
+        is_kept: bool,
+    ) -> io::Result<Option<Stat>> {
+        let ((source, old), (parent, name)) = (self.parent(from)?, self.parent(to)?);
+        let moved = self.exchange((&*source, old), (&*parent, name), expected, is_kept);
+        self.spelling.forget(from);
+        moved.and_then(|moved| self.keep_names(&*source).map(|()| moved))
+    }
+
+    fn exchange(
+        &self,
+        (source, old): (&dyn Directory, &[u8]),
+        (parent, name): (&dyn Directory, &[u8]),
+        expected: &Info,
+        is_kept: bool,
+    ) -> io::Result<Option<Stat>> {
         // What was there comes to where nobody clears it: who is stopped in between loses nothing.
         let (today, held) = (self.trash_of_today()?, self.unique(name));
-        tmp.rename(&temporary.name, &*today, &held, Rename::Alone)?;
-        let exchange = || today.rename(&held, &*parent, name, Rename::Exchange);
-        let back = || today.rename(&held, &*tmp, &temporary.name, Rename::Alone);
+        let comes = source.stat(old)?;
+        source.rename(old, &*today, &held, Rename::Alone)?;
+        let exchange = || today.rename(&held, parent, name, Rename::Exchange);
+        let back = || today.rename(&held, source, old, Rename::Alone);
         match parent
             .stat(name)
-            .and_then(|now| if (expected.before)(&now) { exchange().map(Some) } else { Ok(None) })
+            .and_then(|now| if expected.is(&now) { exchange().map(Some) } else { Ok(None) })
         {
             Ok(Some(())) => {}
             Ok(None) => return back().map(|()| None),
@@ -342,9 +366,9 @@ impl Disk {
             }
         }
         let checked = today.stat(&held)?;
-        if !(expected.moved)(&checked) {
+        if !expected.is_but_moved(&checked) {
             exchange()?;
-            if today.stat(&held)?.inode == temporary.stat.inode {
+            if today.stat(&held)?.inode == comes.inode {
                 back()?;
             } else {
                 // Somebody was there once more: that is what has the name now, and what it replaced stays in the trash.
@@ -410,16 +434,16 @@ impl Disk {
     ///
     /// # Errors
     /// Where the file system fails.
-    pub fn remove_file(&self, names: &[Vec<u8>], expected: &Expected<'_>, is_kept: bool) -> io::Result<bool> {
+    pub fn remove_file(&self, names: &[Vec<u8>], expected: &Info, is_kept: bool) -> io::Result<bool> {
         let (today, (parent, name)) = (self.trash_of_today()?, self.parent(names)?);
         let held = self.unique(name);
-        if !(expected.before)(&parent.stat(name)?) {
+        if !expected.is(&parent.stat(name)?) {
             return Ok(false);
         }
         parent.rename(name, &*today, &held, Rename::Alone)?;
         self.spelling.forget(names);
         let stat = today.stat(&held)?;
-        if !(expected.moved)(&stat) {
+        if !expected.is_but_moved(&stat) {
             today.rename(&held, &*parent, name, Rename::Alone)?;
             return Ok(false);
         }

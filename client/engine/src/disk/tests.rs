@@ -4,12 +4,11 @@ use crate::linux::Linux;
 #[test]
 fn who_begins_anew_meets_no_name_of_before() {
     let root = tempfile::tempdir().expect("a temporary directory");
-    let always = |_: &Stat| true;
-    let expected = Expected { before: &always, moved: &always };
     for _ in 0..2 {
         let disk = Disk::new(Arc::new(Linux::open(root.path()).expect("a directory")));
         disk.prepare("mark").expect("it is ours");
         std::fs::write(root.path().join("a"), "text").expect("it is written");
+        let expected = Info::of(&disk.glance(&[b"a".to_vec()]).expect("it is there"));
         assert!(disk.remove_file(&[b"a".to_vec()], &expected, false).expect("it goes to the trash"));
     }
     let days = std::fs::read_dir(root.path().join(".holdfast/trash")).expect("it is listed");

@@ -2,33 +2,45 @@
 
 use super::remote::id_of;
 use holdfast_client_sync::{Id, Place, Step, Tree};
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 /// Has what takes a file away from its name come right before the step that brings another one there: meanwhile the other is
-/// fetched. The steps, and of each file that leaves a name so, which one gets it.
+/// fetched. One that is to go is removed then, and not put aside first. The steps, and of each file that leaves a name so,
+/// which one gets it.
 pub fn close_up(steps: Vec<Step>, local: &Tree) -> (Vec<Step>, HashMap<Id, Id>) {
-    let comes = |(at, step): (usize, &Step)| {
-        let Step::Create { id, node } = step else { return None };
-        (!node.kind.is_directory()).then(|| (node.place.clone(), (at, *id)))
-    };
-    let comes: HashMap<Place, (usize, Id)> = steps.iter().enumerate().filter_map(comes).collect();
-    if comes.is_empty() {
-        return (steps, HashMap::new());
+    let file = |id: Id| local.get(id).filter(|node| !node.kind.is_directory());
+    let (mut made, mut moved, mut removed) = (HashMap::<&Place, _>::new(), HashMap::new(), HashSet::new());
+    for (at, step) in steps.iter().enumerate() {
+        match step {
+            Step::Create { id, node } if !node.kind.is_directory() => {
+                made.insert(&node.place, (at, *id));
+            }
+            Step::Move { id, to } if file(*id).is_some() => {
+                moved.insert(to, (at, *id));
+            }
+            Step::Remove { id } => drop(removed.insert(*id)),
+            Step::Create { .. } | Step::Move { .. } | Step::Edit { .. } | Step::Mark { .. } => {}
+        }
     }
+    // One that waits for an heir of its own does not come when its turn was.
+    moved.retain(|_, (_, id)| file(*id).is_some_and(|node| !made.contains_key(&node.place)));
     let mut heirs = HashMap::new();
     let mut ordered: Vec<((usize, bool), Step)> = Vec::with_capacity(steps.len());
-    for (at, step) in steps.into_iter().enumerate() {
-        let leaves = match &step {
-            Step::Remove { id } | Step::Move { id, .. } => local.get(*id),
-            Step::Create { .. } | Step::Edit { .. } | Step::Mark { .. } => None,
-        };
-        let heir = leaves.filter(|node| !node.kind.is_directory()).and_then(|node| comes.get(&node.place));
+    for (at, step) in steps.iter().enumerate() {
+        let (id, leaves) = (id_of(step), matches!(step, Step::Remove { .. } | Step::Move { .. }));
+        let goes = removed.contains(&id);
+        if goes && heirs.contains_key(&id) {
+            continue;
+        }
+        let heir = file(id)
+            .filter(|_| leaves)
+            .and_then(|node| made.get(&node.place).or_else(|| moved.get(&node.place).filter(|_| goes)));
         match heir.filter(|(comes_at, _)| *comes_at > at) {
             Some((comes_at, heir)) => {
-                heirs.insert(id_of(&step), *heir);
-                ordered.push(((*comes_at, false), step));
+                heirs.insert(id, *heir);
+                ordered.push(((*comes_at, false), if goes { Step::Remove { id } } else { step.clone() }));
             }
-            None => ordered.push(((at, true), step)),
+            None => ordered.push(((at, true), step.clone())),
         }
     }
     ordered.sort_by_key(|(order, _)| *order);
@@ -38,27 +50,51 @@ pub fn close_up(steps: Vec<Step>, local: &Tree) -> (Vec<Step>, HashMap<Id, Id>) 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use holdfast_client_sync::{Content, Kind, Node};
+    use holdfast_client_sync::{Content, Kind, Node, Side, steps};
+    use std::collections::BTreeSet;
+
+    fn place(name: &str) -> Place {
+        Place { parent: Id::Root, name: name.into() }
+    }
+
+    fn file(name: &str) -> Node {
+        Node { place: place(name), kind: Kind::File { content: Content([0; 32]) }, executable: false }
+    }
+
+    fn tree(files: &[(u64, &str)]) -> Tree {
+        Tree::grow(files.iter().map(|(number, name)| (Id::Fresh(*number), file(name))).collect()).0
+    }
+
+    /// The way between two trees; it leads there.
+    fn way(from: &[(u64, &str)], to: &[(u64, &str)]) -> (Vec<Step>, HashMap<Id, Id>) {
+        let (mut from, to) = (tree(from), tree(to));
+        let (steps, heirs) = close_up(steps(Side::Local, &from, &to, &BTreeSet::new()), &from);
+        steps.iter().for_each(|step| step.carry_out(&mut from).expect("it is its turn"));
+        assert_eq!(from, to);
+        (steps, heirs)
+    }
 
     #[test]
     fn a_name_is_left_right_before_it_is_taken() {
-        let place = |name: &str| Place { parent: Id::Root, name: name.into() };
-        let file = |name: &str| Node {
-            place: place(name),
-            kind: Kind::File { content: Content([0; 32]) },
-            executable: false,
-        };
-        let mut local = Tree::default();
-        for (number, name) in [(1, "conf"), (2, "other")] {
-            local.insert(Id::Fresh(number), file(name)).expect("the names are free");
-        }
-        let leaves = Step::Remove { id: Id::Fresh(1) };
-        let goes = Step::Remove { id: Id::Fresh(2) };
+        let (steps, heirs) = way(&[(1, "conf"), (2, "other")], &[(3, "between"), (4, "conf")]);
+        let [leaves, goes] = [1, 2].map(|number| Step::Remove { id: Id::Fresh(number) });
         let between = Step::Create { id: Id::Fresh(3), node: file("between") };
         let comes = Step::Create { id: Id::Fresh(4), node: file("conf") };
-        let (steps, heirs) =
-            close_up(vec![leaves.clone(), goes.clone(), between.clone(), comes.clone()], &local);
-        assert_eq!(steps, [goes, between, leaves, comes]);
+        assert_eq!(steps, [between, leaves, comes, goes]);
         assert_eq!(heirs, HashMap::from([(Id::Fresh(1), Id::Fresh(4))]));
+    }
+
+    #[test]
+    fn what_another_is_moved_over_goes_right_before() {
+        let (steps, heirs) = way(&[(1, "conf"), (2, "next")], &[(2, "conf")]);
+        let comes = Step::Move { id: Id::Fresh(2), to: place("conf") };
+        assert_eq!(steps, [Step::Remove { id: Id::Fresh(1) }, comes]);
+        assert_eq!(heirs, HashMap::from([(Id::Fresh(1), Id::Fresh(2))]));
+    }
+
+    #[test]
+    fn logs_are_rotated() {
+        way(&[(1, "log.2"), (2, "log.1"), (3, "log")], &[(2, "log.2"), (3, "log.1"), (4, "log")]);
+        way(&[(1, "log.1"), (2, "log")], &[(2, "log.1"), (3, "log")]);
     }
 }

@@ -3,7 +3,7 @@
 use super::{Engine, fetch::Fetched, heirs::close_up, remote::id_of, vain::Goes};
 use crate::{
     databases::check_closed,
-    disk::{ALONE, Expected, Temporary},
+    disk::{ALONE, Temporary},
     error::{Error, Result, plain},
     ignored::Ignored,
     names::Rules,
@@ -11,8 +11,11 @@ use crate::{
     state::{Info, aside_names, disk_names, shown},
     system::{Class, Names, Stat, blocking},
 };
-use holdfast_client_sync::{Content, Id, Node, Place, Side, Step, Tree};
-use std::{collections::HashMap, io};
+use holdfast_client_sync::{Content, Id, Node, Place, Side, Step, Tree, Trees};
+use std::{
+    collections::{BTreeMap, HashMap},
+    io,
+};
 
 /// Why something does not come that is called like another, but for upper and lower case.
 pub(super) const TWIN: &str =
@@ -39,11 +42,6 @@ pub(super) fn needs_file(step: &Step) -> bool {
     }
 }
 
-/// Whether a file comes by one of some steps.
-fn brings(steps: &[Step], file: Id) -> bool {
-    steps.iter().any(|step| matches!(step, Step::Create { id, .. } if *id == file))
-}
-
 impl Engine {
     /// `server` is the server's tree as its versions are fetched from.
     pub(super) async fn change_disk(&mut self, steps: Vec<Step>, server: &Tree) -> Result<()> {
@@ -57,9 +55,7 @@ impl Engine {
     /// How many of the next steps are prepared together: what leaves a name, with what gets it.
     fn window(&self, steps: &[Step], heirs: &HashMap<Id, Id>) -> usize {
         let mut size = self.window_at_least(steps);
-        while size < steps.len()
-            && heirs.get(&id_of(&steps[size - 1])).is_some_and(|heir| !brings(&steps[..size], *heir))
-        {
+        while size < steps.len() && heirs.get(&id_of(&steps[size - 1])) == Some(&id_of(&steps[size])) {
             size += 1;
         }
         size
@@ -84,37 +80,7 @@ impl Engine {
             steps = rest;
             let Fetched { mut ready, broken } = self.fetch_all(window, server).await;
             self.begin(window, &ready)?;
-            for step in window {
-                let id = id_of(step);
-                if let Some(heir) =
-                    heirs.get(&id).filter(|heir| !needs_file(step) && !ready.contains_key(heir))
-                {
-                    self.stay(id, *heir);
-                    continue;
-                }
-                let is_known = self.late.contains(&id) || self.state.problems.contains_key(&id);
-                // Why it was not fetched is known.
-                if is_known && needs_file(step) && !ready.contains_key(&id) {
-                    continue;
-                }
-                if let Step::Remove { .. } = step
-                    && let Some(place) = self.state.trees.local.get(id).map(|node| node.place.clone())
-                    && self.waits_for_database(Side::Remote, id, &place)?
-                {
-                    continue;
-                }
-                let makes = matches!(step, Step::Create { node, .. } if node.kind.is_directory());
-                match blocking(|| self.carry_out(step, id, ready.remove(&id))) {
-                    Ok(()) => drop(self.unmade.remove(&id)),
-                    Err((names, error)) => {
-                        self.give_up(Goes::Here, step, &error);
-                        self.note(id, &names, &error);
-                        if makes {
-                            self.unmade.insert(id);
-                        }
-                    }
-                }
-            }
+            self.change_some(window, heirs, &mut ready)?;
             for (_, left) in ready {
                 self.means.disk.leave(&left);
             }
@@ -127,6 +93,68 @@ impl Engine {
             }
         }
         Ok(())
+    }
+
+    /// Carries out steps, as far as their files are `ready`.
+    fn change_some(
+        &mut self,
+        window: &[Step],
+        heirs: &HashMap<Id, Id>,
+        ready: &mut BTreeMap<Id, Temporary>,
+    ) -> Result<()> {
+        let mut succeeded = None;
+        for step in window {
+            let (id, replaced) = (id_of(step), succeeded.take());
+            let heir = heirs.get(&id).copied().filter(|_| !needs_file(step));
+            let is_here = |heir: &Id| ready.contains_key(heir) || self.state.trees.local.contains(*heir);
+            if let Some(heir) = heir.filter(|heir| !is_here(heir)) {
+                self.stay(id, heir);
+                continue;
+            }
+            let is_known = self.late.contains(&id) || self.state.problems.contains_key(&id);
+            // Why it was not fetched is known.
+            if is_known && needs_file(step) && !ready.contains_key(&id) {
+                continue;
+            }
+            if let Step::Remove { .. } = step {
+                if let Some(place) = self.state.trees.local.get(id).map(|node| node.place.clone())
+                    && self.waits_for_database(Side::Remote, id, &place)?
+                {
+                    continue;
+                }
+                if heir.is_some_and(|heir| self.is_on_server(heir)) {
+                    // It goes by the next step, so that its name is never free.
+                    succeeded = Some(id);
+                    continue;
+                }
+            }
+            match blocking(|| self.carry_out(step, replaced, ready.remove(&id))) {
+                Ok(()) => drop(self.unmade.remove(&id)),
+                Err((names, error)) => {
+                    self.give_up(Goes::Here, step, &error);
+                    replaced.into_iter().chain([id]).for_each(|id| self.note(id, &names, &error));
+                    if matches!(step, Step::Create { node, .. } if node.kind.is_directory()) {
+                        self.unmade.insert(id);
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether a file is nothing here that it is not on the server, too.
+    fn is_on_server(&self, id: Id) -> bool {
+        let Trees { local, remote, .. } = &self.state.trees;
+        local.get(id).is_none_or(|here| {
+            let there = remote.get(id).map(|there| (&there.kind, there.executable));
+            there == Some((&here.kind, here.executable)) && self.known(id, &disk_names(local, id)).is_some()
+        })
+    }
+
+    /// What is known of a file, if it still is that. What is moved or marked is another by that: it is looked at just before.
+    fn known(&self, id: Id, names: &Names) -> Option<Info> {
+        let now = self.means.disk.stat(names).ok().flatten()?;
+        self.state.infos.get(&id).copied().filter(|info| info.is(&now))
     }
 
     /// Has a file keep its name until the one is here that gets it.
@@ -159,13 +187,14 @@ impl Engine {
         Some(names)
     }
 
+    /// Carries out a step, which may take the place of a file that is `replaced` by that.
     fn carry_out(
         &mut self,
         step: &Step,
-        id: Id,
+        replaced: Option<Id>,
         mut ready: Option<Temporary>,
     ) -> std::result::Result<(), (Names, Error)> {
-        let local = &self.state.trees.local;
+        let (id, local) = (id_of(step), &self.state.trees.local);
         let here = local.contains(id).then(|| disk_names(local, id));
         let place = match step {
             Step::Create { node: Node { place, .. }, .. } | Step::Move { to: place, .. } => Some(place),
@@ -177,7 +206,7 @@ impl Engine {
         let taken = place.and_then(|place| local.at(place));
         let is_nowhere = |place: &Place| goal.is_none() && self.state.problems.contains_key(&place.parent);
         let stays = |other: &Id| self.state.problems.contains_key(other);
-        let done = if let Some(other) = taken.filter(|other| *other != id) {
+        let done = if let Some(other) = taken.filter(|other| *other != id && Some(*other) != replaced) {
             if stays(&other) {
                 plain(format!("{}: {OCCUPIED}", shown(&about)))
             } else {
@@ -187,6 +216,8 @@ impl Engine {
             plain(format!("{}: {OCCUPIED}", shown(&about)))
         } else if place.is_some_and(is_nowhere) {
             plain(UNMADE)
+        } else if let Some(replaced) = replaced {
+            self.succeed(step, replaced, here, &about, &mut ready).map(Some)
         } else {
             self.on_disk(step, id, here, goal, &mut ready)
         };
@@ -196,6 +227,9 @@ impl Engine {
         }
         match done {
             Ok(Some(info)) => {
+                if let Some(replaced) = replaced.filter(|id| self.state.trees.local.remove(*id).is_ok()) {
+                    self.state.infos.remove(&replaced);
+                }
                 if step.carry_out(&mut self.state.trees.local).is_ok() {
                     self.state.infos.insert(id, info);
                     self.state.timed.extend((needs_file(step) && !info.is_unknown()).then_some(id));
@@ -294,6 +328,29 @@ impl Engine {
         Error::File(shown(about), io::Error::other(why))
     }
 
+    /// Has a file that is `ready`, or `here` already, take the place of another in one step. What it is then.
+    fn succeed(
+        &self,
+        step: &Step,
+        replaced: Id,
+        here: Option<Names>,
+        goal: &Names,
+        ready: &mut Option<Temporary>,
+    ) -> Result<Info> {
+        let (disk, changed) = (&self.means.disk, || Error::Changed(shown(goal)));
+        let failed = |error| self.explain(error, here.as_ref(), goal);
+        let expected = self.state.infos.get(&replaced).ok_or_else(changed)?;
+        if let Some(here) = &here {
+            let known = self.known(id_of(step), here);
+            let moved = disk.move_over(here, goal, expected, self.versioned).map_err(failed)?;
+            return Ok(as_known(known, &moved.ok_or_else(changed)?, disk.now_ns()));
+        }
+        let temporary = ready.as_ref().ok_or_else(changed)?;
+        let placed = disk.replace(temporary, goal, expected, self.versioned).map_err(failed)?;
+        let info = as_written(&temporary.stat, &placed.ok_or_else(changed)?, disk.now_ns());
+        self.remember_cuts(step, ready.take()).map(|()| info)
+    }
+
     /// Makes a change on the disk, and answers what the file is then; `None` where it is gone. What is `ready` is taken.
     fn on_disk(
         &self,
@@ -312,15 +369,7 @@ impl Engine {
             false => failed(io::ErrorKind::AlreadyExists.into()),
         };
         let info = self.state.infos.get(&id).copied();
-        let expected = Expected {
-            before: &|stat| info.is_some_and(|info| info.is(stat)),
-            moved: &|stat| info.is_some_and(|info| info.is_but_moved(stat)),
-        };
-        // What is moved or marked is another by that: it is looked at just before.
-        let known = |names: &Names| match self.means.disk.stat(names) {
-            Ok(Some(now)) => info.filter(|info| info.is(&now)),
-            Ok(None) | Err(_) => None,
-        };
+        let expected = || info.as_ref().ok_or_else(changed);
         match (step, here, goal) {
             (Step::Create { node, .. }, None, Some(goal)) if node.kind.is_directory() => {
                 self.means.disk.make_directory(&goal).map(|made| Some(Info::of(&made))).map_err(failed)
@@ -337,7 +386,7 @@ impl Engine {
                     let text = "has another name elsewhere, and holds what .hfignore leaves out by its path: add the new path there";
                     return plain(format!("{} {text}", shown(&here)));
                 }
-                let known = known(&here);
+                let known = self.known(id, &here);
                 let moved = self.means.disk.relocate(&here, &goal).map_err(failed)?;
                 let is_directory = self.state.trees.local.is_directory(id);
                 Ok(Some(match moved {
@@ -352,14 +401,14 @@ impl Engine {
                     check_closed(&self.means.disk, &here, &*file, true).map_err(failed)?;
                 }
                 let placed =
-                    self.means.disk.replace(temporary, &here, &expected, self.versioned).map_err(failed)?;
+                    self.means.disk.replace(temporary, &here, expected()?, self.versioned).map_err(failed)?;
                 let placed = placed.ok_or_else(changed)?;
                 let written = temporary.stat;
                 self.remember_cuts(step, ready.take())?;
                 Ok(Some(as_written(&written, &placed, self.means.disk.now_ns())))
             }
             (Step::Mark { executable, .. }, Some(here), _) => {
-                let known = known(&here);
+                let known = self.known(id, &here);
                 let marked = self.means.disk.mark(&here, *executable).map_err(failed)?;
                 Ok(Some(as_known(known, &marked, self.means.disk.now_ns())))
             }
@@ -378,7 +427,7 @@ impl Engine {
                         Err(error) => Err(failed(error)),
                     };
                 }
-                match self.means.disk.remove_file(&here, &expected, self.versioned).map_err(failed)? {
+                match self.means.disk.remove_file(&here, expected()?, self.versioned).map_err(failed)? {
                     true => Ok(None),
                     false => Err(changed()),
                 }

@@ -2,11 +2,11 @@
 
 use super::{Dirty, Engine};
 use crate::{
-    disk::{ALONE, Disk, Expected},
+    disk::{ALONE, Disk},
     error::{Error, Result, at, plain},
     state::{Local, Unselected, names_in, shown},
     store::Store,
-    system::{Class, Names, Stat, blocking},
+    system::{Class, Names, blocking},
 };
 use holdfast_client_sync::{Id, Side};
 use holdfast_core::ids::NodeId;
@@ -217,9 +217,7 @@ impl Engine {
         if disk.stat(names)?.is_none() {
             return Ok(true);
         }
-        let (before, moved) =
-            (|stat: &Stat| local.info.is(stat), |stat: &Stat| local.info.is_but_moved(stat));
-        disk.remove_file(names, &Expected { before: &before, moved: &moved }, true)
+        disk.remove_file(names, &local.info, true)
     }
 
     /// Takes note that something is off the disk, and of the directory above it, where that was all.

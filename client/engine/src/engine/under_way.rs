@@ -9,7 +9,7 @@ use crate::{
     store::{Agreed, Doing, Store},
     system::{Class, System},
 };
-use holdfast_client_sync::{Id, Kind, Node, Step};
+use holdfast_client_sync::{Id, Kind, Node, Place, Step, Tree};
 use std::{collections::BTreeMap, sync::Arc};
 
 impl Engine {
@@ -17,8 +17,10 @@ impl Engine {
     pub(super) fn begin(&self, window: &[Step], ready: &BTreeMap<Id, Temporary>) -> Result<()> {
         let mut tree = self.state.trees.local.clone();
         let mut doing = Vec::new();
+        let mut left = None;
         for step in window {
             let (id, brought) = (id_of(step), needs_file(step));
+            let was_left = std::mem::replace(&mut left, removed_from(step, &tree));
             // What has not come has no place yet.
             if brought && !ready.contains_key(&id) || step.carry_out(&mut tree).is_err() {
                 continue;
@@ -31,9 +33,19 @@ impl Engine {
             let file = ready.get(&id).filter(|_| brought).map(|file| Info::of(&file.stat));
             let Info { inode, .. } = file.or_else(|| self.state.infos.get(&id).copied()).unwrap_or_default();
             doing.push(Doing { id, node, agreed: Agreed::by(step), inode });
+            if matches!(step, Step::Move { to, .. } if was_left.as_ref() == Some(to)) {
+                // What is moved over another has neither name for a moment: who finds it so fetches it again.
+                doing.push(Doing { id, node: None, agreed: Agreed::default(), inode });
+            }
         }
         self.store.begin(&doing)
     }
+}
+
+/// The place that a step removes something from.
+fn removed_from(step: &Step, tree: &Tree) -> Option<Place> {
+    let Step::Remove { id } = step else { return None };
+    tree.get(*id).map(|node| node.place.clone())
 }
 
 /// Writes down what has come of what was under way when somebody was stopped.
