@@ -22,7 +22,7 @@ pub struct Trees {
     pub synced: BTreeMap<Id, Base>,
     /// Places that something has which is in neither tree, as it is not selected: no conflicted copy is called so.
     pub reserved: BTreeSet<Place>,
-    /// Local files that the server has not heard of, and that were written before the two were linked.
+    /// Local files that the server does not have, and that were written before the two were linked.
     pub brought_along: BTreeSet<Id>,
 }
 
@@ -66,6 +66,9 @@ impl Trees {
     /// As [`Tree::insert`].
     pub fn renumber(&mut self, from: Id, to: Id) -> Result<(), TreeError> {
         self.local.renumber(from, to)?;
+        if self.brought_along.remove(&from) {
+            self.brought_along.insert(to);
+        }
         if !self.local.is_directory(to) {
             return Ok(());
         }
@@ -122,12 +125,10 @@ pub fn merge(trees: Trees, conflicts: Conflicts, label: Label<'_>, next_fresh: u
         next_fresh,
         wanted: BTreeMap::new(),
         held: BTreeSet::new(),
+        told_apart: BTreeSet::new(),
         renumbered: Vec::new(),
         crowded: BTreeSet::new(),
     };
-    if conflicts != Conflicts::Copy {
-        work.find_made_twice();
-    }
     work.tell_apart();
     work.merge_nodes();
     loop {
@@ -151,6 +152,8 @@ struct Work<'a> {
     /// What is to be, perhaps not yet a tree.
     wanted: BTreeMap<Id, Node>,
     held: BTreeSet<Id>,
+    /// Nodes that look as if they were made at their places, and were not: one that became two, or was moved there.
+    told_apart: BTreeSet<Id>,
     renumbered: Vec<(Id, Id)>,
     crowded: BTreeSet<Place>,
 }
@@ -195,36 +198,6 @@ impl Work<'_> {
         Id::Fresh(self.next_fresh - 1)
     }
 
-    /// Takes what both sides have made at one path, and of one class, for one node that both have written.
-    fn find_made_twice(&mut self) {
-        let mut open = vec![Id::Root];
-        while let Some(parent) = open.pop() {
-            let inside: Vec<Id> = self.trees.local.children(parent).map(|(_, id)| id).collect();
-            for mut id in inside {
-                if let Some(twin) = self.twin_of(id) {
-                    self.call(id, twin);
-                    if self.conflicts == Conflicts::LastWriter {
-                        // From now on it is an edit of the server's, however long it takes to send.
-                        let kind = self.trees.remote.get(twin).map(|node| node.kind.clone());
-                        self.trees.synced.insert(twin, Base { kind, ..Base::default() });
-                    }
-                    id = twin;
-                }
-                open.extend(self.trees.local.is_directory(id).then_some(id));
-            }
-        }
-    }
-
-    /// What is new on the server where a node is that is new here.
-    fn twin_of(&self, id: Id) -> Option<Id> {
-        let Trees { local, remote, synced, .. } = &self.trees;
-        let may_be_older = self.conflicts == Conflicts::LastWriter && self.trees.brought_along.contains(&id);
-        let here = local.get(id).filter(|_| matches!(id, Id::Fresh(_)) && !may_be_older)?;
-        let twin =
-            remote.at(&here.place).filter(|twin| !local.contains(*twin) && !synced.contains_key(twin))?;
-        remote.get(twin)?.kind.same_class(&here.kind).then_some(twin)
-    }
-
     /// Gives local nodes names of their own that are not, or no longer, what the server has under theirs.
     fn tell_apart(&mut self) {
         let others: Vec<Id> = self
@@ -235,7 +208,11 @@ impl Work<'_> {
             .map(|(id, _)| id)
             .collect();
         for id in others {
-            self.renumber(id);
+            let was_moved = self.trees.local.get(id).is_some_and(|node| self.was_moved(id, node));
+            let fresh = self.renumber(id);
+            if was_moved || self.trees.remote.contains(id) {
+                self.told_apart.extend([id, fresh]);
+            }
         }
     }
 
@@ -412,6 +389,11 @@ impl Work<'_> {
                 if let Some(ids) = taken.get_mut(&place) {
                     ids.remove(&other);
                 }
+                if self.is_made_twice(keeper, other) {
+                    self.unite(keeper, other, &mut taken, &mut crowded);
+                    self.decide_between_makers(keeper);
+                    continue;
+                }
                 let same = Some(keeper).filter(|keeper| self.is_same(*keeper, other));
                 if let Some(keeper) = same.or_else(|| self.copy_that_is(other, &place, &taken)) {
                     self.unite(keeper, other, &mut taken, &mut crowded);
@@ -423,6 +405,42 @@ impl Work<'_> {
                     node.place = free;
                 }
             }
+        }
+    }
+
+    /// Whether two files of one name, of which each side has one, count as one file that both have written.
+    fn is_made_twice(&self, keeper: Id, other: Id) -> bool {
+        let Trees { local, remote, brought_along, .. } = &self.trees;
+        let (Some(here), Some(there)) = (local.get(other), remote.get(keeper)) else { return false };
+        let has_strategy = match self.conflicts {
+            Conflicts::Copy => false,
+            Conflicts::LastWriter => !brought_along.contains(&other),
+            Conflicts::Manual => true,
+        };
+        has_strategy
+            && matches!(other, Id::Fresh(_))
+            && !local.contains(keeper)
+            && !here.kind.is_directory()
+            && here.kind.same_class(&there.kind)
+            && !self.was_moved(keeper, there)
+            && [keeper, other].iter().all(|id| !self.told_apart.contains(id))
+    }
+
+    /// Whether a node has had another place.
+    fn was_moved(&self, id: Id, node: &Node) -> bool {
+        self.base(id, node).place.is_some_and(|place| place != node.place && !node.place.is_aside())
+    }
+
+    /// Says what a file holds that both sides have made.
+    fn decide_between_makers(&mut self, id: Id) {
+        let (Some(here), Some(node)) = (self.trees.local.get(id), self.wanted.get_mut(&id)) else { return };
+        if self.conflicts == Conflicts::LastWriter {
+            // From now on it is an edit of the server's, however long it takes to send.
+            let kind = Some(std::mem::replace(&mut node.kind, here.kind.clone()));
+            self.trees.synced.insert(id, Base { kind, ..Base::default() });
+        } else if here.kind != node.kind {
+            self.trees.synced.remove(&id);
+            self.held.insert(id);
         }
     }
 

@@ -68,7 +68,7 @@ pub fn merge_part<F: Forest>(
     next_fresh: u64,
 ) -> Result<Part, F::Error> {
     let (ids, nodes, synced, reserved, brought_along) = Default::default();
-    let mut gathered = Gathered { forest, ids, nodes, synced, reserved, brought_along };
+    let mut gathered = Gathered { forest, conflicts, ids, nodes, synced, reserved, brought_along };
     gathered.take(seeds.into_iter().collect())?;
     // What is aside already is in nobody's way.
     gathered.take(forest.inside(Side::Local, Id::Root, b"\0")?)?;
@@ -86,6 +86,7 @@ pub fn merge_part<F: Forest>(
 /// What was taken in so far.
 struct Gathered<'a, F> {
     forest: &'a F,
+    conflicts: Conflicts,
     ids: BTreeSet<Id>,
     nodes: BTreeMap<(Side, Id), Node>,
     synced: BTreeMap<Id, Base>,
@@ -106,7 +107,9 @@ impl<F: Forest> Gathered<'_, F> {
                     self.nodes.insert((side, id), node);
                 }
             }
-            if matches!(id, Id::Fresh(_)) && self.forest.is_brought_along(id)? {
+            let may_win =
+                self.conflicts == Conflicts::LastWriter && !self.nodes.contains_key(&(Side::Remote, id));
+            if may_win && self.forest.is_brought_along(id)? {
                 self.brought_along.insert(id);
             }
             if let Some(base) = self.forest.base(id)? {

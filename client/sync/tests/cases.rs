@@ -318,6 +318,16 @@ fn both_make_a_file_of_one_name() {
 }
 
 #[test]
+fn both_make_a_file_of_one_name_in_a_directory_that_one_has_made_again() {
+    for (local, remote) in
+        [("100 d/ 101 d/f=mine", "1 d/ 2 d/f=theirs"), ("1 d/ 101 d/f=mine", "3 d/ 2 d/f=theirs")]
+    {
+        assert_eq!(merged_by(Conflicts::LastWriter, "1 d/", local, remote), "d/ d/f=mine");
+        assert_eq!(merged_by(Conflicts::Manual, "1 d/", local, remote), "d/ d/f=theirs held");
+    }
+}
+
+#[test]
 fn who_wrote_last_is_not_known_without_a_base() {
     let by = |conflicts| merged_by(conflicts, "", "1 f=mine", "1 f=theirs");
     assert_eq!(by(Conflicts::LastWriter), "f (conflicted copy, L)=mine f=theirs");

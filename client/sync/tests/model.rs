@@ -308,6 +308,10 @@ fn check_parts(mut trees: Trees, conflicts: Conflicts, rng: &mut Rng) -> Tree {
         for (from, to) in &part.merged.renumbered {
             trees.renumber(*from, *to).expect("it is there, and the name is free");
         }
+        for (_, to) in &part.merged.renumbered {
+            trees.synced.remove(to);
+            trees.synced.extend(part.merged.trees.synced.get(to).map(|base| (*to, base.clone())));
+        }
         for step in steps(Side::Local, &part.merged.trees.local, &part.merged.tree, &part.merged.held) {
             step.carry_out(&mut trees.local).unwrap_or_else(|error| panic!("{step:?} here: {error}"));
         }
@@ -373,11 +377,7 @@ fn what_two_sides_do_to_one_tree_is_merged() {
                 let whole = merge(trees.clone(), conflicts, LABEL, 1000).tree;
                 let by_parts = check_parts(trees.clone(), conflicts, &mut rng);
                 for (how, tree) in [("in whole", whole), ("part by part", by_parts)] {
-                    // What is made again is new from one part on: there a copy or the strategy may decide, and both keep all.
-                    let is_open = conflicts != Conflicts::Copy && is_made_again(&base, &trees);
-                    if how == "in whole" || !is_open {
-                        is_as_referred(&base, &trees, conflicts, (how, &tree));
-                    }
+                    is_as_referred(&base, &trees, conflicts, (how, &tree));
                     for new in contents(&tree).difference(&contents(&base)) {
                         let holders = tree.iter().filter(|(_, node)| content_of(node) == Some(*new));
                         assert_eq!(holders.count(), 1, "{how}: copies do not breed");
@@ -386,14 +386,6 @@ fn what_two_sides_do_to_one_tree_is_merged() {
             }
         }
     });
-}
-
-/// Whether one side has deleted something, and made another where the other side still has it.
-fn is_made_again(base: &Tree, Trees { local, remote, .. }: &Trees) -> bool {
-    [(local, remote), (remote, local)].into_iter().any(|(has, lacks)| {
-        let mut deleted = has.iter().filter(|(id, _)| base.contains(*id) && !lacks.contains(*id));
-        deleted.any(|(_, node)| lacks.at(&node.place).is_some_and(|other| !base.contains(other)))
-    })
 }
 
 /// The planner has come to what the reference model does. Whether that has anything to say of these trees.

@@ -76,12 +76,7 @@ impl Engine {
         let mut state = State { cut: std::mem::take(cut), trees, ..State::default() };
         state.unread.extend(waited_for.into_inner());
         state.unread.extend(&coming);
-        for id in &coming {
-            // It may have been given up, and another waits for it: then its reading would be given up, too, each time.
-            if !self.store.is_marked(*id)? {
-                self.store.mark(*id)?;
-            }
-        }
+        coming.iter().try_for_each(|id| self.store.call_for(*id))?;
         self.late.extend(coming);
         for (id, why) in unread.into_inner() {
             state.unread.insert(id);
@@ -100,6 +95,10 @@ impl Engine {
             self.store.call(*from, *to)?;
             state.call(*from, *to);
             self.transfers.ways().call(*from, *to);
+        }
+        // Of a file that both have made, nothing counts that was agreed before.
+        for (_, to) in part.merged.renumbered.iter().filter(|(_, to)| matches!(to, Id::Known(_))) {
+            self.store.set_base(*to, state.trees.synced.get(to))?;
         }
         self.state = state;
         Ok(Merged::All(Box::new(part)))

@@ -108,7 +108,7 @@ impl Engine {
             let heir = heirs.get(&id).copied().filter(|_| !needs_file(step));
             let is_here = |heir: &Id| ready.contains_key(heir) || self.state.trees.local.contains(*heir);
             if let Some(heir) = heir.filter(|heir| !is_here(heir)) {
-                self.stay(id, heir);
+                self.stay(id, heir)?;
                 continue;
             }
             let is_known = self.late.contains(&id) || self.state.problems.contains_key(&id);
@@ -158,13 +158,15 @@ impl Engine {
     }
 
     /// Has a file keep its name until the one is here that gets it.
-    fn stay(&mut self, id: Id, heir: Id) {
+    fn stay(&mut self, id: Id, heir: Id) -> Result<()> {
         if self.late.contains(&heir) {
             self.late.insert(id);
+            self.store.call_for(heir)?;
         } else if let Some(why) = self.state.problems.get(&heir) {
             let why = format!("it was replaced elsewhere, and stays until the other comes: {why}");
             self.state.problems.insert(id, why);
         }
+        Ok(())
     }
 
     /// Whether something has a place that nobody knows of: nothing is fetched for it, until it is known what that is.

@@ -70,6 +70,11 @@ impl Store {
         Ok(self.connection.prepare_cached(sql)?.query_row(params![number(id)], |row| row.get(0))?)
     }
 
+    /// Has a node be worked on that another waits for, though it was given up: its transfer would be given up, too, each time.
+    pub fn call_for(&self, id: Id) -> Result<()> {
+        if self.is_marked(id)? { Ok(()) } else { self.mark(id) }
+    }
+
     /// Whether it is open, whatever may be wrong with it.
     pub fn is_unsettled(&self, id: Id) -> Result<bool> {
         let sql = "SELECT EXISTS (SELECT 1 FROM open WHERE id = ?)";
