@@ -112,10 +112,11 @@ fn times_may_be_odd() {
     set("before", SystemTime::UNIX_EPOCH - 3600 * second - Duration::from_nanos(7));
     set("after", SystemTime::UNIX_EPOCH + Duration::from_secs(4_500_000_000));
     set("nanos", SystemTime::UNIX_EPOCH + 1_000_000_000 * second + Duration::from_nanos(123_456_789));
+    std::os::unix::fs::symlink("zero", a.root.join("link")).expect("it is made");
     agree(&[&a, &b]);
-    for name in ["zero", "before", "after", "nanos"] {
+    for name in ["zero", "before", "after", "nanos", "link"] {
         let at = |device: &Device| {
-            let found = fs::metadata(device.root.join(name)).expect("it is there");
+            let found = fs::symlink_metadata(device.root.join(name)).expect("it is there");
             (found.mtime(), found.mtime_nsec())
         };
         assert_eq!(at(&a), at(&b), "{name}");

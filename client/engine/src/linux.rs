@@ -6,7 +6,7 @@ use rustix::{
         Advice, AtFlags, Dir, FileType, Mode, OFlags, RenameFlags, ResolveFlags, Stat as RawStat,
         StatxAttributes, StatxFlags, Timespec, Timestamps, fadvise, fchmod, fchown, fsync, futimens, linkat,
         mkdirat, openat, openat2, readlinkat, renameat, renameat_with, statat, statx, symlinkat, syncfs,
-        unlinkat,
+        unlinkat, utimensat,
     },
     io::Errno,
     process::Gid,
@@ -187,6 +187,11 @@ impl Opened {
     }
 }
 
+fn times_at(ns: i64) -> Timestamps {
+    let time = Timespec { tv_sec: ns.div_euclid(1_000_000_000), tv_nsec: ns.rem_euclid(1_000_000_000) as _ };
+    Timestamps { last_access: time, last_modification: time }
+}
+
 impl Directory for Opened {
     fn enter(&self, name: &[u8]) -> io::Result<Arc<dyn Directory>> {
         let opened = match openat2(&self.0, name, DIRECTORY, Mode::empty(), ResolveFlags::NO_XDEV) {
@@ -237,8 +242,10 @@ impl Directory for Opened {
         Ok(readlinkat(&self.0, name, Vec::new())?.into_bytes())
     }
 
-    fn make_link(&self, target: &[u8], name: &[u8]) -> io::Result<()> {
-        Ok(symlinkat(target, &self.0, name)?)
+    fn make_link(&self, target: &[u8], name: &[u8], mtime_ns: i64) -> io::Result<()> {
+        symlinkat(target, &self.0, name)?;
+        let _keeps_none = utimensat(&self.0, name, &times_at(mtime_ns), AtFlags::SYMLINK_NOFOLLOW);
+        Ok(())
     }
 
     fn make_directory(&self, name: &[u8], private: bool) -> io::Result<()> {
@@ -327,11 +334,7 @@ impl system::File for File {
     }
 
     fn set_modified(&self, mtime_ns: i64) -> io::Result<()> {
-        let time = Timespec {
-            tv_sec: mtime_ns.div_euclid(1_000_000_000),
-            tv_nsec: mtime_ns.rem_euclid(1_000_000_000) as _,
-        };
-        Ok(futimens(self, &Timestamps { last_access: time, last_modification: time })?)
+        Ok(futimens(self, &times_at(mtime_ns))?)
     }
 
     fn mark(&self, executable: bool) -> io::Result<()> {

@@ -96,7 +96,8 @@ pub trait Directory: Any + Send + Sync {
 
     fn read_link(&self, name: &[u8]) -> io::Result<Vec<u8>>;
 
-    fn make_link(&self, target: &[u8], name: &[u8]) -> io::Result<()>;
+    /// Makes a link that was modified at that time, as far as the file system keeps one.
+    fn make_link(&self, target: &[u8], name: &[u8], mtime_ns: i64) -> io::Result<()>;
 
     /// Makes a directory, which nobody else may enter if it is `private`.
     fn make_directory(&self, name: &[u8], private: bool) -> io::Result<()>;

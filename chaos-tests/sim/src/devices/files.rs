@@ -197,9 +197,13 @@ impl Directory for Opened {
         }
     }
 
-    fn make_link(&self, target: &[u8], name: &[u8]) -> io::Result<()> {
+    fn make_link(&self, target: &[u8], name: &[u8], mtime_ns: i64) -> io::Result<()> {
         let what = format!("link {} {}", self.number, text(name));
-        self.files.change(&what, |state| state.add(self.number, name, Body::Link(target.to_vec())).map(drop))
+        self.files.change(&what, |state| {
+            let (number, tick) = (state.add(self.number, name, Body::Link(target.to_vec()))?, state.tick_ns);
+            state.inode(number)?.mtime_ns = mtime_ns - mtime_ns.rem_euclid(tick);
+            Ok(())
+        })
     }
 
     fn make_directory(&self, name: &[u8], _private: bool) -> io::Result<()> {

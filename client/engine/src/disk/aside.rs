@@ -132,9 +132,9 @@ impl Disk {
     ///
     /// # Errors
     /// Where that fails.
-    pub fn link_aside(&self, target: &[u8]) -> io::Result<Temporary> {
+    pub fn link_aside(&self, target: &[u8], mtime_ns: i64) -> io::Result<Temporary> {
         let (tmp, name) = (self.internal(TMP)?, self.unique(b"link"));
-        tmp.make_link(target, &name)?;
+        tmp.make_link(target, &name, mtime_ns)?;
         let stat = tmp.stat(&name)?;
         Ok(Temporary { name, stat, cuts: None })
     }
@@ -154,8 +154,8 @@ impl Disk {
     }
 
     pub(super) fn copy_aside(&self, from: &[Vec<u8>]) -> io::Result<Temporary> {
-        if self.stat(from)?.is_some_and(|stat| stat.class == Class::Link) {
-            return self.link_aside(&self.read_link(from)?);
+        if let Some(link) = self.stat(from)?.filter(|stat| stat.class == Class::Link) {
+            return self.link_aside(&self.read_link(from)?, link.mtime_ns);
         }
         let (file, stat) = self.read(from)?;
         let copy = |out: &dyn File| {

@@ -241,7 +241,7 @@ impl Means {
 
     fn write_single(&self, file: RemoteFile, data: &[u8]) -> io::Result<Temporary> {
         match file.link {
-            true => self.disk.link_aside(data),
+            true => self.disk.link_aside(data, file.mtime_ns),
             false => self.disk.write_aside(|out| write(out, data), file.mtime_ns, file.executable, false),
         }
     }
