@@ -358,31 +358,73 @@ fn many_directories_cost_what_files_do() {
     check_crowd(20_000, |path| fs::create_dir(path));
 }
 
+/// Two devices that agree about a directory `crowd` of very many files, and have been stopped; how many these are.
+fn with_crowd(world: &World) -> ([Device; 2], usize) {
+    let count = std::env::var("HOLDFAST_SCALE").map_or(25_000, |count| count.parse().expect("a number"));
+    let mut both = world.devices(["laptop", "desk"]);
+    (0..count).for_each(|number| both[0].write(&format!("crowd/{number}"), "text"));
+    settle(&both.each_ref());
+    both.iter_mut().for_each(Device::kill);
+    (both, count)
+}
+
+fn start_within(device: &mut Device, mib: &str) {
+    let mut daemon = device.command(&["daemon"]);
+    device.start_as(daemon.env("HF_MEMORY_MIB", mib));
+}
+
+fn confirm(device: &Device) {
+    common::eventually("it asks", || device.output(&["sync", "confirm"]).status.success());
+}
+
+#[test]
+fn a_very_large_directory_that_one_moves_and_the_other_deletes_comes_back_in_parts() {
+    let world = World::new();
+    let ([mut a, mut b], count) = with_crowd(&world);
+    // First the server hears of the move, then of the deletion.
+    for (from, to, moves_first) in [("crowd", "moved", true), ("moved", "again", false)] {
+        fs::rename(a.root.join(from), a.root.join(to)).expect("it is there");
+        fs::remove_dir_all(b.root.join(from)).expect("it is there");
+        let order =
+            if moves_first { [(&mut a, false), (&mut b, true)] } else { [(&mut b, true), (&mut a, true)] };
+        for (device, asks) in order {
+            start_within(device, "192");
+            if asks {
+                confirm(device);
+            }
+            settle(&[device]);
+        }
+        settle(&[&b]);
+        for device in [&mut a, &mut b] {
+            println!("{} MiB at most", memory_mib(device));
+            assert!(memory_mib(device) < 192);
+            assert_eq!(fs::read_dir(device.root.join(to)).expect("it is there").count(), count);
+            device.kill();
+        }
+    }
+}
+
 #[test]
 fn a_merge_that_would_take_more_memory_than_it_may_waits_for_more() {
-    let count = std::env::var("HOLDFAST_SCALE").map_or(25_000, |count| count.parse().expect("a number"));
     let world = World::new();
     let [mut a, mut b] = world.devices(["laptop", "desk"]);
-    (0..count).for_each(|number| a.write(&format!("crowd/{number}"), "text"));
+    a.write("small/file", "text");
     settle(&[&a, &b]);
     b.kill();
-    // All of it comes back, in one merge.
-    fs::remove_dir_all(b.root.join("crowd")).expect("it is there");
-    fs::rename(a.root.join("crowd"), a.root.join("moved")).expect("it is there");
+    // Two directories become one, in one merge.
+    (0..25_000).for_each(|number| b.write(&format!("crowd/{number}"), "text"));
+    fs::rename(a.root.join("small"), a.root.join("crowd")).expect("it is there");
     settle(&[&a]);
     a.kill();
-    let mut confirm_with = |mib: &str| {
+    let mut sync_with = |mib: &str| {
         b.kill();
-        let mut daemon = b.command(&["daemon"]);
-        b.start_as(daemon.env("HF_MEMORY_MIB", mib));
-        common::eventually("it asks", || b.output(&["sync", "confirm"]).status.success());
+        start_within(&mut b, mib);
         String::from_utf8(b.output(&["sync", "wait", "--timeout", "600"]).stderr).expect("text")
     };
-    let refused = confirm_with("192");
+    let refused = sync_with("192");
     assert!(refused.contains("HF_MEMORY_MIB"), "{refused}");
-    assert_eq!(confirm_with("4096"), "");
-    println!("{} MiB at most", memory_mib(&b));
-    assert_eq!(fs::read_dir(b.root.join("moved")).expect("it is there").count(), count);
+    assert_eq!(sync_with("4096"), "");
+    assert_eq!(fs::read_dir(b.root.join("crowd")).expect("it is there").count(), 25_001);
 }
 
 #[test]
@@ -400,9 +442,8 @@ fn a_directory_that_is_too_large_to_be_merged_is_deleted_beside_changes_in_it() 
     b.write("crowd/8", "edited");
     b.write("crowd/added", "new");
     for device in [&mut a, &mut b] {
-        let mut daemon = device.command(&["daemon"]);
-        device.start_as(daemon.env("HF_MEMORY_MIB", "192"));
-        common::eventually("it asks", || device.output(&["sync", "confirm"]).status.success());
+        start_within(device, "192");
+        confirm(device);
         settle(&[device]);
         assert!(memory_mib(device) < 192);
     }

@@ -386,6 +386,9 @@ impl Engine {
         self.withdraw()?;
         let (there, here) = self.brake()?;
         self.grow()?;
+        if there + here > 0 {
+            self.spare_moved()?;
+        }
         self.is_under_way = true;
         let mut life = self.store.life()?;
         life.pass += 1;

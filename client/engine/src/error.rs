@@ -26,7 +26,7 @@ pub enum Error {
     #[error("{0}")]
     Unconfirmed(String),
     #[error(
-        "a very large directory was deleted on one side and moved on the other, and to merge that takes more memory than \
+        "a very large directory is to become one with another of its name, and to merge them takes more memory than \
          HF_MEMORY_MIB allows: start the daemon with more. Nothing is lost meanwhile"
     )]
     OutOfMemory,

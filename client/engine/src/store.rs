@@ -34,8 +34,8 @@ use std::{
 /// Bytes that the write-ahead log is cut to when it begins anew.
 const LOG_BYTES_KEPT: i64 = 64 << 20;
 
-/// KiB of the database that are kept in memory, and statements.
-const CACHE_KIB: i64 = 16 << 10;
+/// MiB of the database that are kept in memory, beyond which it gains little; and statements.
+pub const CACHE_MIB: u32 = 16;
 const STATEMENTS: usize = 128;
 
 /// Nodes, or names, of one directory that are in memory at once.
@@ -167,7 +167,6 @@ impl Store {
         connection.pragma_update(None, "journal_size_limit", LOG_BYTES_KEPT)?;
         // What a power cut takes of the end is as if it had not been known yet, which is never a reason to delete anything.
         connection.pragma_update(None, "synchronous", "NORMAL")?;
-        connection.pragma_update(None, "cache_size", -CACHE_KIB)?;
         connection.set_prepared_statement_cache_capacity(STATEMENTS);
         let version: usize = connection.pragma_query_value(None, "user_version", |row| row.get(0))?;
         // 0 is a new one.
@@ -183,6 +182,7 @@ impl Store {
         let (files, listing) = (Cell::new(files), Cell::new(listing));
         let (unselected, kept) = (Cell::default(), Cell::default());
         let store = Self { connection, files, listing, unselected, kept };
+        store.limit_cache(CACHE_MIB)?;
         store.count_unselected()?;
         store.keep()?;
         Ok(store)

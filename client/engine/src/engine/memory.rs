@@ -1,7 +1,10 @@
 //! How much memory an engine takes, however many files there are: a cache of its database, and one part of its trees.
 
 use super::Engine;
-use crate::error::{Result, plain};
+use crate::{
+    error::{Result, plain},
+    store::CACHE_MIB,
+};
 
 /// MiB that go to what is on its way, and to the program itself.
 const FIXED_MIB: u32 = 96;
@@ -9,9 +12,8 @@ const FIXED_MIB: u32 = 96;
 /// MiB that an engine needs at least: deletions that are too few to be asked about are merged in whole.
 pub const LEAST_MIB: u32 = 192;
 
-/// The share that the database's cache gets, and the MiB beyond which it gains little.
+/// The share that the database's cache gets at most.
 const CACHE_SHARE: u32 = 32;
-const CACHE_MIB: u32 = 16;
 
 /// Bytes that a node takes while it is merged and its steps are carried out (docs/performance.md).
 const NODE_BYTES: usize = 5000;

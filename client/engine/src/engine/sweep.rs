@@ -18,6 +18,32 @@ use std::collections::{BTreeMap, BTreeSet};
 const HALVINGS: usize = 64;
 
 impl Engine {
+    /// Takes back the deletion of directories that the other side has moved, and of what they hold, as a merge would: it is all
+    /// new on the side that has it, and goes to the other some at a time.
+    pub(super) fn spare_moved(&self) -> Result<()> {
+        for side in [Side::Remote, Side::Local] {
+            let mut after = Id::Root;
+            while let Some(directory) = self.store.moved_and_deleted(side, after)? {
+                self.store.each_lacking(side, directory, |id| self.make_new(side, id))?;
+                after = directory;
+            }
+        }
+        Ok(())
+    }
+
+    fn make_new(&self, side: Side, id: Id) -> Result<()> {
+        if matches!(id, Id::Fresh(_)) || self.store.is_hidden(id)? {
+            return Ok(());
+        }
+        if side == Side::Local {
+            let fresh = self.store.fresh()?;
+            self.store.call(id, fresh)?;
+            self.transfers.ways().call(id, fresh);
+        }
+        self.store.set_base(id, None)?;
+        self.store.mark(id)
+    }
+
     /// Whether what is left is to be merged in this pass.
     pub(super) async fn sweep(&mut self, pass: i64) -> Result<bool> {
         if self.left.borrow().nodes <= self.pace.deletions {
@@ -82,9 +108,8 @@ impl Engine {
                 }
             }
         }
-        // Files that take long have been merged with what has their names. What is in a directory that was moved goes with it, and
-        // nobody knows yet what a file is that is being read.
-        Ok(!self.store.has_moved_what_was_deleted()? && !self.transfers.ways().reads())
+        // Files that take long have been merged with what has their names. Nobody knows yet what a file is that is being read.
+        Ok(!self.transfers.ways().reads())
     }
 
     /// Removes nodes from a side in which nothing is.

@@ -13,6 +13,14 @@ const HERE_AS_SYNCED: &str = "local.parent = synced.parent AND local.name = sync
     AND local.content IS synced.content AND local.executable = synced.executable
     AND local.class = synced.class AND local.unread = 0";
 
+/// The table of a side, that of the other, and whether the first has a node as both had it.
+fn tables_of(side: Side) -> (&'static str, &'static str, &'static str) {
+    match side {
+        Side::Remote => ("remote", "local", THERE_AS_SYNCED),
+        Side::Local => ("local", "remote", HERE_AS_SYNCED),
+    }
+}
+
 /// The open nodes that are more than deleted on one side.
 fn beside_deletions() -> String {
     format!(
@@ -37,23 +45,35 @@ impl Store {
         self.ids(&sql, params![pass, number(after), limit])
     }
 
-    /// Whether one side has moved a directory that the other has deleted.
-    pub fn has_moved_what_was_deleted(&self) -> Result<bool> {
-        let sql = "SELECT id FROM open CROSS JOIN synced USING (id)
-            LEFT JOIN local USING (id) LEFT JOIN remote USING (id)
-            WHERE remote.id IS NULL AND local.class = 0 AND (local.parent, local.name) != (synced.parent, synced.name)
-                OR local.id IS NULL AND remote.version IS NULL
-                    AND (remote.parent, remote.name) != (synced.parent, synced.name)
-            LIMIT 1";
-        Ok(!self.ids(sql, [])?.is_empty())
+    /// The first directory behind one that a side has moved, and the other has deleted.
+    pub fn moved_and_deleted(&self, moved: Side, after: Id) -> Result<Option<Id>> {
+        let (has, lacks, _) = tables_of(moved);
+        let sql = format!(
+            "SELECT id FROM open CROSS JOIN synced USING (id) CROSS JOIN {has} USING (id)
+            WHERE open.id > ? AND synced.class = 0 AND {has}.name >= x'01'
+                AND ({has}.parent, {has}.name) != (synced.parent, synced.name)
+                AND NOT EXISTS (SELECT 1 FROM {lacks} WHERE {lacks}.id = open.id)
+            ORDER BY open.id LIMIT 1"
+        );
+        Ok(self.ids(&sql, [number(after)])?.first().copied())
+    }
+
+    /// Goes through a directory and all that is in it on a side, as far as the other side lacks it. `then` may change anything.
+    pub fn each_lacking(&self, side: Side, directory: Id, then: impl FnMut(Id) -> Result<()>) -> Result<()> {
+        let (has, lacks, _) = tables_of(side);
+        // To be sorted, all are read before the first is given.
+        let sql = format!(
+            "WITH RECURSIVE inside (id) AS (SELECT ? UNION
+                SELECT {has}.id FROM inside CROSS JOIN {has} ON {has}.parent = inside.id
+                WHERE NOT EXISTS (SELECT 1 FROM {lacks} WHERE {lacks}.id = {has}.id))
+            SELECT id FROM inside ORDER BY id"
+        );
+        self.each(&sql, [number(directory)], then)
     }
 
     /// Some of those that a side still has, and in which it has nothing, which were not looked at in this pass.
     pub fn deleted_beyond(&self, side: Side, pass: i64, limit: usize) -> Result<Vec<Id>> {
-        let (has, lacks, as_synced) = match side {
-            Side::Remote => ("remote", "local", THERE_AS_SYNCED),
-            Side::Local => ("local", "remote", HERE_AS_SYNCED),
-        };
+        let (has, lacks, as_synced) = tables_of(side);
         let sql = format!(
             "SELECT id FROM open CROSS JOIN {has} USING (id) CROSS JOIN synced USING (id)
             WHERE open.why IS NULL AND open.pass < ? AND {as_synced}
@@ -119,9 +139,11 @@ mod tests {
         assert!(!store.has_deletions_alone().expect("it reads"));
         assert_eq!(store.due_beside_deletions(9, Id::Root, 10).expect("it reads"), [known(4)]);
         assert_eq!(store.due_beside_deletions(9, known(4), 10).expect("it reads"), []);
-        assert!(!store.has_moved_what_was_deleted().expect("it reads"));
+        let moved = |side, after| store.moved_and_deleted(side, after).expect("it reads");
+        assert_eq!(moved(Side::Remote, Id::Root), None);
         store.hear(1, Some(&Remote { name: b"moved".to_vec(), ..name })).expect("it is kept");
-        assert!(store.has_moved_what_was_deleted().expect("it reads"));
+        assert_eq!(moved(Side::Remote, Id::Root), Some(known(1)));
+        assert_eq!((moved(Side::Remote, known(1)), moved(Side::Local, Id::Root)), (None, None));
     }
 
     #[test]
