@@ -83,9 +83,12 @@ fn a_database_that_is_written_to_arrives_whole_when_it_is_quiet() {
     let [a, b] = world.devices(["laptop", "desk"]);
     let path = a.root.join("book.db");
     fs::create_dir_all(&a.root).expect("it is there");
+    // Until SQLite has written its head it is an empty file like any other.
+    a.run(&["sync", "pause"]);
     let book = rusqlite::Connection::open(&path).expect("it opens");
     book.pragma_update(None, "journal_mode", "WAL").expect("it is set");
     book.execute_batch("CREATE TABLE lines (text TEXT NOT NULL) STRICT").expect("it is made");
+    a.run(&["sync", "resume"]);
     for n in 0..300 {
         let text = format!("line {n} {}", "x".repeat(500));
         book.execute("INSERT INTO lines VALUES (?)", [text]).expect("it is written");
@@ -204,22 +207,22 @@ fn whoever_reads_while_a_file_is_replaced_sees_one_of_the_two() {
         seen
     });
     for n in 1..12 {
-        match n % 3 {
-            0 => fs::write(&file, text(n)).expect("it is written"),
-            // Another one takes its name, which the reader's device has, or has not heard of.
-            way => {
-                b.run(&["sync", if way == 1 { "resume" } else { "pause" }]);
-                fs::write(&next, text(n)).expect("it is written");
-                if way == 1 {
-                    agree(&[&a, &b])
-                } else {
-                    a.wait()
-                }
-                fs::rename(&next, &file).expect("it is there");
-                a.wait();
-                b.run(&["sync", "resume"]);
-            }
+        // It is edited; or another takes its name, which the reader's device has, has of before, or has not heard of.
+        let way = n % 4;
+        if way == 1 || way == 2 {
+            fs::write(&next, if way == 1 { text(n) } else { b"a draft".to_vec() }).expect("it is written");
+            agree(&[&a, &b]);
         }
+        b.run(&["sync", "pause"]);
+        if way != 1 {
+            fs::write(if way == 0 { &file } else { &next }, text(n)).expect("it is written");
+            a.wait();
+        }
+        if way != 0 {
+            fs::rename(&next, &file).expect("it is there");
+            a.wait();
+        }
+        b.run(&["sync", "resume"]);
         eventually("it comes", || fs::read(b.root.join("file")).is_ok_and(|found| found == text(n)));
     }
     reads.store(false, Ordering::Relaxed);

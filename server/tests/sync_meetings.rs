@@ -226,3 +226,27 @@ fn what_moves_to_a_share_on_another_disk_counts_for_its_owner() {
     assert_eq!(shown(&b), "stays=x");
     assert!(bob.output(&["cat", "team/moves"]).stdout == fs::read(other.join("moves")).expect("it is read"));
 }
+
+#[test]
+fn a_file_that_takes_the_name_of_a_link_is_not_for_all_to_write() {
+    let world = World::new();
+    let [a, mut b] = two_with(&world, "w plain x; ln -s plain conf");
+    b.kill();
+    shell(&a, "rm conf; w conf y");
+    a.wait();
+    b.start();
+    agree(&[&a, &b]);
+    let mode = |name: &str| fs::metadata(b.root.join(name)).expect("it is there").permissions();
+    assert_eq!(mode("conf"), mode("plain"));
+}
+
+#[test]
+fn a_file_is_moved_over_another_name_of_itself() {
+    let world = World::new();
+    let [a, b] = world.devices(["laptop", "desk"]);
+    shell(&b, "w one x; ln one two");
+    agree(&[&b, &a]);
+    shell(&a, "mv one two");
+    agree(&[&a, &b]);
+    assert_eq!(shown(&b), "two=x");
+}

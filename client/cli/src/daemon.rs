@@ -161,6 +161,8 @@ fn start(root: Root, api: Api, turn: Turn) -> Worker {
         true => {
             let turn = turn.clone();
             tokio::spawn(async move {
+                // However long it takes until the one before has ended.
+                drop(turn.lock().await);
                 put_down(&root, &turn).await;
                 drop(show);
                 // One that has ended would be begun anew.

@@ -351,20 +351,14 @@ impl Disk {
         // What was there comes to where nobody clears it: who is stopped in between loses nothing.
         let (today, held) = (self.trash_of_today()?, self.unique(name));
         let comes = source.stat(old)?;
+        // Before the other is moved: they may be two names of one file, whose time changes by that.
+        if !expected.is(&parent.stat(name)?) {
+            return Ok(None);
+        }
         source.rename(old, &*today, &held, Rename::Alone)?;
         let exchange = || today.rename(&held, parent, name, Rename::Exchange);
         let back = || today.rename(&held, source, old, Rename::Alone);
-        match parent
-            .stat(name)
-            .and_then(|now| if expected.is(&now) { exchange().map(Some) } else { Ok(None) })
-        {
-            Ok(Some(())) => {}
-            Ok(None) => return back().map(|()| None),
-            Err(error) => {
-                back()?;
-                return Err(error);
-            }
-        }
+        exchange().or_else(|error| back().and(Err(error)))?;
         let checked = today.stat(&held)?;
         if !expected.is_but_moved(&checked) {
             exchange()?;

@@ -178,6 +178,9 @@ pub struct Engine {
     ignored: Cell<Option<u64>>,
     /// Directories that could not be made when that was tried last: nothing is fetched for them.
     unmade: BTreeSet<Id>,
+    /// Files that the disk did not let another take the place of. They are removed first: to move the other to and fro would
+    /// call for another pass each time.
+    unreplaced: BTreeSet<Id>,
     /// Nodes that one merge may hold.
     merged_max: usize,
     /// Changes are being made.
@@ -234,6 +237,7 @@ impl Engine {
             counted_ns: 0,
             ignored: Cell::new(None),
             unmade: BTreeSet::new(),
+            unreplaced: BTreeSet::new(),
             merged_max: usize::MAX,
             is_under_way: false,
         })
@@ -354,6 +358,7 @@ impl Engine {
         self.listed_to = 0;
         self.written.clear();
         self.unmade.clear();
+        self.unreplaced.clear();
         self.store.keep()
     }
 

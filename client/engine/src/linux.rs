@@ -274,6 +274,10 @@ impl Directory for Opened {
     fn admit_as(&self, name: &[u8], of: &dyn Directory, other: &[u8]) -> io::Result<()> {
         let of = (of as &dyn Any).downcast_ref::<Self>().ok_or(Errno::XDEV)?;
         let old = statat(&of.0, other, AtFlags::SYMLINK_NOFOLLOW)?;
+        // A link admits everybody.
+        if FileType::from_raw_mode(old.st_mode) != FileType::RegularFile {
+            return Ok(());
+        }
         let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
         let file = openat(&self.0, name, flags, Mode::empty())?;
         let same_group = fchown(&file, None, Some(Gid::from_raw(old.st_gid))).is_ok();

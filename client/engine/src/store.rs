@@ -34,8 +34,10 @@ use std::{
 /// Bytes that the write-ahead log is cut to when it begins anew.
 const LOG_BYTES_KEPT: i64 = 64 << 20;
 
-/// MiB of the database that are kept in memory, beyond which it gains little; and statements.
+/// MiB of the database that are kept in memory, beyond which it gains little.
 pub const CACHE_MIB: u32 = 16;
+
+/// Prepared statements that are kept.
 const STATEMENTS: usize = 128;
 
 /// Nodes, or names, of one directory that are in memory at once.

@@ -96,7 +96,7 @@ impl Engine {
             state.call(*from, *to);
             self.transfers.ways().call(*from, *to);
         }
-        // Of a file that both have made, nothing counts that was agreed before.
+        // What takes the name of one of the server's gets its base with it: who is stopped must not find the old one there.
         for (_, to) in part.merged.renumbered.iter().filter(|(_, to)| matches!(to, Id::Known(_))) {
             self.store.set_base(*to, state.trees.synced.get(to))?;
         }

@@ -4,6 +4,15 @@ use super::remote::id_of;
 use holdfast_client_sync::{Id, Place, Step, Tree};
 use std::collections::{HashMap, HashSet};
 
+/// What happens at the turn of one step, in this order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Turn {
+    /// An heir becomes what it is to be.
+    GetsReady,
+    Leaves,
+    Own,
+}
+
 /// Has what takes a file away from its name come right before the step that brings another one there: meanwhile the other is
 /// fetched. One that is to go is removed then, and not put aside first. The steps, and of each file that leaves a name so,
 /// which one gets it.
@@ -22,10 +31,11 @@ pub fn close_up(steps: Vec<Step>, local: &Tree) -> (Vec<Step>, HashMap<Id, Id>) 
             Step::Create { .. } | Step::Move { .. } | Step::Edit { .. } | Step::Mark { .. } => {}
         }
     }
-    // One that waits for an heir of its own does not come when its turn was.
+    // One that has an heir of its own is none: its move is postponed.
     moved.retain(|_, (_, id)| file(*id).is_some_and(|node| !made.contains_key(&node.place)));
-    let mut heirs = HashMap::new();
-    let mut ordered: Vec<((usize, bool), Step)> = Vec::with_capacity(steps.len());
+    // Of each file that leaves a name, which one gets it; and at which step each of those does.
+    let (mut heirs, mut turns) = (HashMap::new(), HashMap::new());
+    let mut ordered: Vec<((usize, Turn), Step)> = Vec::with_capacity(steps.len());
     for (at, step) in steps.iter().enumerate() {
         let (id, leaves) = (id_of(step), matches!(step, Step::Remove { .. } | Step::Move { .. }));
         let goes = removed.contains(&id);
@@ -35,12 +45,14 @@ pub fn close_up(steps: Vec<Step>, local: &Tree) -> (Vec<Step>, HashMap<Id, Id>) 
         let heir = file(id)
             .filter(|_| leaves)
             .and_then(|node| made.get(&node.place).or_else(|| moved.get(&node.place).filter(|_| goes)));
-        match heir.filter(|(comes_at, _)| *comes_at > at) {
-            Some((comes_at, heir)) => {
-                heirs.insert(id, *heir);
-                ordered.push(((*comes_at, false), if goes { Step::Remove { id } } else { step.clone() }));
-            }
-            None => ordered.push(((at, true), step.clone())),
+        if let Some(&(comes_at, heir)) = heir.filter(|(comes_at, _)| *comes_at > at) {
+            heirs.insert(id, heir);
+            turns.insert(heir, comes_at);
+            ordered.push(((comes_at, Turn::Leaves), if goes { Step::Remove { id } } else { step.clone() }));
+        } else if let (Step::Edit { .. } | Step::Mark { .. }, Some(comes_at)) = (step, turns.get(&id)) {
+            ordered.push(((*comes_at, Turn::GetsReady), step.clone()));
+        } else {
+            ordered.push(((at, Turn::Own), step.clone()));
         }
     }
     ordered.sort_by_key(|(order, _)| *order);

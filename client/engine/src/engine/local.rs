@@ -102,9 +102,9 @@ impl Engine {
         heirs: &HashMap<Id, Id>,
         ready: &mut BTreeMap<Id, Temporary>,
     ) -> Result<()> {
-        let mut succeeded = None;
+        let mut replaced_next = None;
         for step in window {
-            let (id, replaced) = (id_of(step), succeeded.take());
+            let (id, replaced) = (id_of(step), replaced_next.take());
             let heir = heirs.get(&id).copied().filter(|_| !needs_file(step));
             let is_here = |heir: &Id| ready.contains_key(heir) || self.state.trees.local.contains(*heir);
             if let Some(heir) = heir.filter(|heir| !is_here(heir)) {
@@ -122,9 +122,9 @@ impl Engine {
                 {
                     continue;
                 }
-                if heir.is_some_and(|heir| self.is_on_server(heir)) {
+                if !self.unreplaced.contains(&id) && heir.is_some_and(|heir| self.is_on_server(heir)) {
                     // It goes by the next step, so that its name is never free.
-                    succeeded = Some(id);
+                    replaced_next = Some(id);
                     continue;
                 }
             }
@@ -132,6 +132,7 @@ impl Engine {
                 Ok(()) => drop(self.unmade.remove(&id)),
                 Err((names, error)) => {
                     self.give_up(Goes::Here, step, &error);
+                    self.unreplaced.extend(replaced.filter(|_| matches!(error, Error::File(..))));
                     replaced.into_iter().chain([id]).for_each(|id| self.note(id, &names, &error));
                     if matches!(step, Step::Create { node, .. } if node.kind.is_directory()) {
                         self.unmade.insert(id);
@@ -219,7 +220,7 @@ impl Engine {
         } else if place.is_some_and(is_nowhere) {
             plain(UNMADE)
         } else if let Some(replaced) = replaced {
-            self.succeed(step, replaced, here, &about, &mut ready).map(Some)
+            self.replace(step, replaced, here, &about, &mut ready).map(Some)
         } else {
             self.on_disk(step, id, here, goal, &mut ready)
         };
@@ -331,7 +332,7 @@ impl Engine {
     }
 
     /// Has a file that is `ready`, or `here` already, take the place of another in one step. What it is then.
-    fn succeed(
+    fn replace(
         &self,
         step: &Step,
         replaced: Id,

@@ -24,14 +24,14 @@ impl Engine {
         for side in [Side::Remote, Side::Local] {
             let mut after = Id::Root;
             while let Some(directory) = self.store.moved_and_deleted(side, after)? {
-                self.store.each_lacking(side, directory, |id| self.make_new(side, id))?;
+                self.store.each_lacking(side, directory, |id| self.count_as_new(side, id))?;
                 after = directory;
             }
         }
         Ok(())
     }
 
-    fn make_new(&self, side: Side, id: Id) -> Result<()> {
+    fn count_as_new(&self, side: Side, id: Id) -> Result<()> {
         if matches!(id, Id::Fresh(_)) || self.store.is_hidden(id)? {
             return Ok(());
         }

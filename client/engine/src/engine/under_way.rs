@@ -20,6 +20,7 @@ impl Engine {
         let mut left = None;
         for step in window {
             let (id, brought) = (id_of(step), needs_file(step));
+            let is_aside = tree.get(id).is_some_and(|node| node.place.is_aside());
             let was_left = std::mem::replace(&mut left, removed_from(step, &tree));
             // What has not come has no place yet.
             if brought && !ready.contains_key(&id) || step.carry_out(&mut tree).is_err() {
@@ -33,7 +34,7 @@ impl Engine {
             let file = ready.get(&id).filter(|_| brought).map(|file| Info::of(&file.stat));
             let Info { inode, .. } = file.or_else(|| self.state.infos.get(&id).copied()).unwrap_or_default();
             doing.push(Doing { id, node, agreed: Agreed::by(step), inode });
-            if matches!(step, Step::Move { to, .. } if was_left.as_ref() == Some(to)) {
+            if !is_aside && matches!(step, Step::Move { to, .. } if was_left.as_ref() == Some(to)) {
                 // What is moved over another has neither name for a moment: who finds it so fetches it again.
                 doing.push(Doing { id, node: None, agreed: Agreed::default(), inode });
             }

@@ -61,7 +61,7 @@ impl Store {
     /// Goes through a directory and all that is in it on a side, as far as the other side lacks it. `then` may change anything.
     pub fn each_lacking(&self, side: Side, directory: Id, then: impl FnMut(Id) -> Result<()>) -> Result<()> {
         let (has, lacks, _) = tables_of(side);
-        // To be sorted, all are read before the first is given.
+        // It is the sorting that has all be read before the first is given.
         let sql = format!(
             "WITH RECURSIVE inside (id) AS (SELECT ? UNION
                 SELECT {has}.id FROM inside CROSS JOIN {has} ON {has}.parent = inside.id
