@@ -171,12 +171,12 @@ fn a_download_that_broke_goes_on_from_there() {
     world.server = None;
     world.start();
     comes(48 << 20);
-    let (_, there) = on_the_way(&b);
     let received = b.traffic().1;
+    let (_, there) = on_the_way(&b);
     assert!(received < there + 2 * WINDOW, "{received} were received for {there}");
     // The device is killed, and its disk flips a bit.
-    b.run(&["sync", "limit", "--down", "none"]);
     b.kill();
+    b.run(&["sync", "limit", "--down", "none"]);
     let (paths, there) = on_the_way(&b);
     assert_eq!(paths.len(), 1, "what came before the server died is gone on with");
     let mut file = fs::OpenOptions::new().write(true).open(&paths[0]).expect("it is there");

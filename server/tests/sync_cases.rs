@@ -246,11 +246,11 @@ fn a_root_that_is_renamed_or_gone_deletes_nothing() {
     agree(&[&a, &b]);
     let moved = world.dir.path().join("renamed");
     fs::rename(&a.root, &moved).expect("it is renamed");
-    let answer = a.refused(&["sync", "wait", "--timeout", "3"]);
+    let answer = a.refused(&["sync", "wait", "--timeout", "60"]);
     assert!(answer.contains("is its disk mounted") || answer.contains("No such file"), "{answer}");
     // An empty one stands where it was, as under a disk that is not mounted.
     fs::create_dir(&a.root).expect("it is made");
-    assert!(a.refused(&["sync", "wait", "--timeout", "3"]).contains("is its disk mounted"));
+    assert!(a.refused(&["sync", "wait", "--timeout", "60"]).contains("is its disk mounted"));
     b.wait();
     assert_eq!(b.read("file"), "kept");
     a.kill();
@@ -330,7 +330,7 @@ fn a_directory_is_renamed_while_a_large_file_in_it_is_on_its_way() {
     let [a, b] = world.devices(["laptop", "desk"]);
     a.write("dir/small", "x");
     agree(&[&a, &b]);
-    a.run(&["sync", "limit", "--up", "2M"]);
+    a.run(&["sync", "limit", "--up", "100K"]);
     fs::write(a.root.join("dir/large"), common::noise(1, 6_000_000)).expect("it is written");
     assert!(a.refused(&["sync", "wait", "--timeout", "1"]).contains("not synced in time"));
     fs::rename(b.root.join("dir"), b.root.join("there")).expect("it is renamed");

@@ -64,10 +64,10 @@ fn whichever_host_dies_in_the_middle_of_an_upload_all_of_it_arrives() {
         device.run(&["sync", "add", "docs", &device.root.display().to_string()]);
         device.start();
     }
-    // So that there is a middle.
-    laptop.run(&["sync", "limit", "--up", "8MiB"]);
     let leader = cluster.leader();
     for (number, node) in [leader.as_str(), "storage-1", "gateway-1"].into_iter().enumerate() {
+        // So that there is a middle.
+        laptop.run(&["sync", "limit", "--up", "2MiB"]);
         let before = sent(&laptop);
         fs::write(laptop.root.join(format!("large-{number}")), noise(number as u64, 24 << 20))
             .expect("it is written");
@@ -77,6 +77,7 @@ fn whichever_host_dies_in_the_middle_of_an_upload_all_of_it_arrives() {
         eventually("a part is sent", || sent(&laptop) > before + (4 << 20));
         cluster.script("kill", &[node]);
         assert!(sent(&laptop) < before + (22 << 20), "{node} died too late");
+        laptop.run(&["sync", "limit", "--up", "none"]);
         if node == "gateway-1" {
             // Nobody else is where the device looks for it.
             cluster.script("start", &[node]);

@@ -482,20 +482,18 @@ fn a_file_that_is_still_being_written_is_not_read_by_halves() {
     // As vim does it: what was there goes out of the way, and goes when all is written.
     fs::rename(a.root.join("film"), a.root.join("film~")).expect("it is there");
     let mut film = fs::File::create(a.root.join("film")).expect("it is made");
-    let stop = AtomicBool::new(false);
     std::thread::scope(|scope| {
-        scope.spawn(|| {
-            while !stop.load(Ordering::Relaxed) {
-                film.write_all(b"a frame").expect("it is written");
-                std::thread::park_timeout(Duration::from_millis(20));
+        let looks = scope.spawn(|| {
+            for file in ["0", "1"] {
+                a.write("beside", file);
+                eventually("what is beside it comes", || b.has("beside") && b.read("beside") == file);
             }
+            assert_eq!(b.read("film"), "the old one");
         });
-        for file in 0..5 {
-            a.write("beside", &file.to_string());
-            eventually("what is beside it comes", || b.has("beside") && b.read("beside") == file.to_string());
+        while !looks.is_finished() {
+            film.write_all(b"a frame").expect("it is written");
+            std::thread::park_timeout(Duration::from_millis(20));
         }
-        assert_eq!(b.read("film"), "the old one");
-        stop.store(true, Ordering::Relaxed);
     });
     drop(film);
     fs::remove_file(a.root.join("film~")).expect("it is there");

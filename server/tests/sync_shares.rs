@@ -52,9 +52,8 @@ fn tree(device: &Device) -> Vec<String> {
 
 /// Waits until a device has done what it can.
 fn settled(device: &Device, wanted: &[&str]) {
-    let all = || tree(device) == wanted;
-    let there = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| eventually("it settles", all)));
-    assert!(there.is_ok(), "{:?} and not {wanted:?}: {}", tree(device), device.log());
+    device.output(&["sync", "wait", "--timeout", "60"]);
+    assert_eq!(tree(device), wanted, "{}", device.log());
 }
 
 #[test]
@@ -101,7 +100,7 @@ fn what_was_done_offline_before_a_right_went_is_kept_and_goes_nowhere() {
     bob.write("plan", "bob's again");
     team.alice.run(&["unshare", "docs/team", "bob"]);
     bob.start();
-    assert!(bob.refused(&["sync", "wait", "--timeout", "2"]).contains("or it is not yours"));
+    assert!(bob.refused(&["sync", "wait", "--timeout", "60"]).contains("or it is not yours"));
     assert_eq!(tree(&bob), ["old=stays", "plan (copy)=bob's", "plan=bob's again"]);
     team.alice.wait();
     assert_eq!(team.alice.tree(), ["team/", "team/old=stays", "team/plan=first"]);

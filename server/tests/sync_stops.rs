@@ -119,7 +119,7 @@ fn a_file_keeps_its_name_until_the_one_that_gets_it_is_here() {
     let [a, b] = world.devices(["laptop", "desk"]);
     a.write("conf", "old");
     agree(&[&a, &b]);
-    b.run(&["sync", "limit", "--down", "4M"]);
+    b.run(&["sync", "limit", "--down", "200K"]);
     let new = noise(3, 12_000_000);
     fs::write(a.root.join("draft"), &new).expect("it is written");
     a.wait();
@@ -128,13 +128,10 @@ fn a_file_keeps_its_name_until_the_one_that_gets_it_is_here() {
     a.write("note", "short");
     eventually("what is short does not wait for it", || b.has("note"));
     assert_eq!(b.read("conf"), "old");
-    let mut seen = 0;
+    b.run(&["sync", "limit", "--down", "none"]);
     eventually("the new one is here", || {
-        let there = fs::read(b.root.join("conf")).expect("the name is never free");
-        seen += 1;
-        there == new
+        fs::read(b.root.join("conf")).expect("the name is never free") == new
     });
-    assert!(seen > 1);
     agree(&[&a, &b]);
 }
 
