@@ -294,6 +294,16 @@ async fn what_may_not_be_read_is_not_moved_to_where_it_may() {
     // What no policy tells apart is his to move.
     let open = moved(node(b"open"), b"open/", b"opened/");
     call(&bob, commit("docs", open)).await.expect("it is moved");
+    // What was deleted gives way to what gets its name, and would be out of the policy's reach by that.
+    for key in ["/docs/secret", "/docs/team/secret/file"] {
+        assert_eq!(s3.request("DELETE", key, &[], b"").status, 204);
+    }
+    let made = |path: &[u8]| Change::MakeDirectory(MakeDirectory { path: path.into() });
+    let onto = |path: &[u8]| moved(nodes[2].node, b"opened/file", path);
+    for change in [made(b"team/"), made(b"secret/"), onto(b"secret"), onto(b"team")] {
+        assert_eq!(code(&bob, commit("docs", change.clone())).await, Some(Code::Invalid), "{change:?}");
+    }
+    call(&bob, commit("docs", made(b"secrets/"))).await.expect("nothing had that name");
 }
 
 const PUBLIC: &[u8] = b"<PublicAccessBlockConfiguration><BlockPublicAcls>false</BlockPublicAcls>\

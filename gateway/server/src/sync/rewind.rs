@@ -101,7 +101,10 @@ impl Session {
                 Ok(is_gone)
             }
             Rename::Removed(path) => {
-                at.demand("s3:PutObject", Some(&path))?;
+                match self.may_name(at, &path).await {
+                    Err(Refused(failure)) if failure.code() == Code::Invalid => return Ok(false),
+                    judged => judged?,
+                }
                 self.try_change(at, TreeChange::MakeDirectory { path }).await
             }
             Rename::Moved { node, from, to } => {
