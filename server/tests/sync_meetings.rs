@@ -250,3 +250,12 @@ fn a_file_is_moved_over_another_name_of_itself() {
     agree(&[&a, &b]);
     assert_eq!(shown(&b), "two=x");
 }
+
+#[test]
+fn a_link_that_a_program_overwrites_is_gone() {
+    let world = World::new();
+    let [a, b] = two_with(&world, "ln -s elsewhere page");
+    assert_eq!(world.client().request("PUT", "/docs/page", &[], b"text").status, 200);
+    agree(&[&a, &b]);
+    assert_eq!(shown(&a), "page=text");
+}

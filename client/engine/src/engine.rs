@@ -640,14 +640,12 @@ fn node_of(id: Id, made: &BTreeMap<Id, u64>) -> Option<u64> {
     }
 }
 
-/// What a name is called between two moves of one commit. What is deleted for it has that name in the trash.
-const ASIDE: &str = ".holdfast-aside-";
-
-/// What the server calls the last name of a place, which may be aside.
+/// What the server calls the last name of a place. One that is aside is seen by nobody, unless it is deleted there: then it is
+/// what it is called in the trash.
 fn server_name(place: &Place) -> Vec<u8> {
-    match place.is_aside() {
-        true => format!("{ASIDE}{}", String::from_utf8_lossy(&place.name).replace('\0', "-")).into_bytes(),
-        false => place.name.clone(),
+    match place.as_aside() {
+        Some((number, name)) => [name, b" (replaced ", number, b")"].concat(),
+        None => place.name.clone(),
     }
 }
 

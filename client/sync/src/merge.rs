@@ -126,6 +126,7 @@ pub fn merge(trees: Trees, conflicts: Conflicts, label: Label<'_>, next_fresh: u
         wanted: BTreeMap::new(),
         held: BTreeSet::new(),
         told_apart: BTreeSet::new(),
+        outdated: BTreeSet::new(),
         renumbered: Vec::new(),
         crowded: BTreeSet::new(),
     };
@@ -154,6 +155,8 @@ struct Work<'a> {
     held: BTreeSet<Id>,
     /// Nodes that look as if they were made at their places, and were not: one that became two, or was moved there.
     told_apart: BTreeSet<Id>,
+    /// Local files that nobody has changed, and that are links on the server by now; or the other way round.
+    outdated: BTreeSet<Id>,
     renumbered: Vec<(Id, Id)>,
     crowded: BTreeSet<Place>,
 }
@@ -186,9 +189,9 @@ impl Work<'_> {
         let exists = |place: &Place| {
             self.trees.local.is_directory(place.parent) || self.trees.remote.is_directory(place.parent)
         };
-        let name = match node.place.before_aside() {
-            b"" => b"recovered".to_vec(),
-            name => name.to_vec(),
+        let name = match node.place.as_aside() {
+            Some((_, b"")) | None => b"recovered".to_vec(),
+            Some((_, name)) => name.to_vec(),
         };
         known.filter(exists).unwrap_or(Place { parent: Id::Root, name })
     }
@@ -208,11 +211,14 @@ impl Work<'_> {
             .map(|(id, _)| id)
             .collect();
         for id in others {
-            let was_moved = self.trees.local.get(id).is_some_and(|node| self.was_moved(id, node));
+            let Some(node) = self.trees.local.get(id) else { continue };
+            let (was_moved, is_there) = (self.was_moved(id, node), self.trees.remote.contains(id));
+            let is_unchanged = !node.kind.is_directory() && self.base(id, node) == Base::from(node.clone());
             let fresh = self.renumber(id);
-            if was_moved || self.trees.remote.contains(id) {
+            if was_moved || is_there {
                 self.told_apart.extend([id, fresh]);
             }
+            self.outdated.extend((is_there && is_unchanged).then_some(fresh));
         }
     }
 
@@ -295,7 +301,7 @@ impl Work<'_> {
                 }
                 Some(Node { place, kind: kind.clone(), executable })
             }
-            (Some(local), None) => matches!(id, Id::Fresh(_))
+            (Some(local), None) => (matches!(id, Id::Fresh(_)) && !self.outdated.contains(&id))
                 .then(|| Node { place: self.place_here(id, local), ..local.clone() }),
             (None, Some(remote)) => {
                 let base = self.base(id, remote);

@@ -60,15 +60,18 @@ impl Step {
 impl Place {
     /// A place outside all names, for what is in another's way until that other has moved too. It says what the name was:
     /// whoever is stopped in the middle finds it by that.
-    fn aside(&self, side: Side, number: usize) -> Self {
+    #[must_use]
+    pub fn aside(&self, side: Side, number: usize) -> Self {
         // On the server it stays in its directory, and so in that one's history; a disk has one place for all of it.
         let parent = if side == Side::Remote { self.parent } else { Id::Root };
-        Self { parent, name: [format!("\0{number}\0").as_bytes(), &self.name].concat() }
+        let name = self.as_aside().map_or(self.name.as_slice(), |(_, name)| name);
+        Self { parent, name: [format!("\0{number}\0").as_bytes(), name].concat() }
     }
 
-    /// The name that something had before it was put aside.
-    pub(crate) fn before_aside(&self) -> &[u8] {
-        self.name.splitn(3, |byte| *byte == 0).nth(2).unwrap_or_default()
+    /// Of a place aside: the digits of its number, and the name that it is instead of.
+    pub fn as_aside(&self) -> Option<(&[u8], &[u8])> {
+        let mut parts = self.name.strip_prefix(b"\0")?.splitn(2, |byte| *byte == 0);
+        Some((parts.next()?, parts.next().unwrap_or_default()))
     }
 
     /// Whether it is no place of the space's: what is there goes on to another.

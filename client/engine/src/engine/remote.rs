@@ -94,7 +94,14 @@ impl Becoming {
 
 impl Engine {
     /// What nodes are called that got the server's names.
-    pub(super) async fn change_server(&mut self, steps: Vec<Step>) -> Result<BTreeMap<Id, Id>> {
+    pub(super) async fn change_server(&mut self, mut steps: Vec<Step>) -> Result<BTreeMap<Id, Id>> {
+        for step in &mut steps {
+            if let Step::Move { to, .. } = step
+                && to.is_aside()
+            {
+                *to = self.free_aside(to)?;
+            }
+        }
         let mut becoming = Becoming::new(self.state.trees.remote.clone(), &steps);
         let done = self.commit_all(steps, &mut becoming).await;
         // Also where not all went well.
@@ -117,6 +124,19 @@ impl Engine {
             self.store.call(*fresh, *known)?;
         }
         done.map(|()| made)
+    }
+
+    /// The first place aside whose name nothing has on the server, or here: somebody may have restored what was deleted by it.
+    fn free_aside(&self, place: &Place) -> Result<Place> {
+        let mut number = 1;
+        loop {
+            let aside = place.aside(Side::Remote, number);
+            let named = Place { parent: aside.parent, name: server_name(&aside) };
+            if self.store.remote_at(&named)?.is_none() && self.store.local_at(&named)?.is_none() {
+                return Ok(aside);
+            }
+            number += 1;
+        }
     }
 
     async fn commit_all(&mut self, steps: Vec<Step>, becoming: &mut Becoming) -> Result<()> {

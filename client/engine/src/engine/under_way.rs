@@ -17,7 +17,8 @@ impl Engine {
     pub(super) fn begin(&self, window: &[Step], ready: &BTreeMap<Id, Temporary>) -> Result<()> {
         let mut tree = self.state.trees.local.clone();
         let mut doing = Vec::new();
-        let mut left = None;
+        // The place that the step before has removed something from; and the files that have come so far.
+        let (mut left, mut inodes) = (None, BTreeMap::new());
         for step in window {
             let (id, brought) = (id_of(step), needs_file(step));
             let is_aside = tree.get(id).is_some_and(|node| node.place.is_aside());
@@ -31,8 +32,11 @@ impl Engine {
             if node.as_ref().is_some_and(|node| node.place.is_aside()) {
                 continue;
             }
-            let file = ready.get(&id).filter(|_| brought).map(|file| Info::of(&file.stat));
-            let Info { inode, .. } = file.or_else(|| self.state.infos.get(&id).copied()).unwrap_or_default();
+            if let Some(file) = ready.get(&id).filter(|_| brought) {
+                inodes.insert(id, file.stat.inode);
+            }
+            let known = || self.state.infos.get(&id).map(|info| info.inode);
+            let inode = inodes.get(&id).copied().or_else(known).unwrap_or_default();
             doing.push(Doing { id, node, agreed: Agreed::by(step), inode });
             if !is_aside && matches!(step, Step::Move { to, .. } if was_left.as_ref() == Some(to)) {
                 // What is moved over another has neither name for a moment: who finds it so fetches it again.
