@@ -9,6 +9,7 @@ use common::{
 };
 use std::{
     fs,
+    path::Path,
     time::{SystemTime, UNIX_EPOCH},
 };
 
@@ -140,7 +141,7 @@ fn what_was_deleted_comes_back_where_there_is_no_room_for_more() {
 
 #[test]
 fn a_name_that_something_else_has_keeps_no_others_from_coming_back() {
-    let (_world, a) = a_space_in(World::new(), &[]);
+    let (world, a) = a_space_in(World::new(), &[]);
     a.write("notes", "a file");
     a.write("other", "as it was");
     a.wait();
@@ -149,7 +150,8 @@ fn a_name_that_something_else_has_keeps_no_others_from_coming_back() {
     tick();
     fs::remove_file(a.root.join("notes")).expect("it is there");
     a.wait();
-    a.write("notes/new", "in a directory");
+    // For a directory that S3's keys imply, nothing gives way.
+    assert_eq!(world.client().request("PUT", "/docs/notes/new", &[], b"in a directory").status, 200);
     a.write("other", "as it is");
     a.wait();
     let said = a.run(&["restore", "docs", "--at", &moment]);
@@ -257,7 +259,7 @@ fn a_directory_and_a_space_become_what_they_were() {
     a.write("team/of-late", "new");
     agree(&[&a, &b]);
     let said = a.refused(&["restore", "docs/team", "--at", &moment]);
-    let (_, other) = said.split_once("is in \"").expect("it says where");
+    let (_, other) = said.split_once("restore \"").expect("it says where");
     let other = format!("docs/{}", other.split('"').next().unwrap_or_default());
     a.run(&["restore", &other, "--at", &moment]);
     agree(&[&a, &b]);
@@ -353,4 +355,102 @@ fn a_directory_alone_gets_back_what_changed_places_in_it_and_shares_none_of_it()
     a.wait();
     assert_eq!(a.tree(), then, "{said}");
     assert!(!a.run(&["shares", "docs"]).contains("bob"));
+}
+
+#[test]
+fn what_another_takes_the_place_of_is_found_by_its_name() {
+    let world = World::new();
+    let [a, b] = world.devices(["laptop", "desk"]);
+    for name in ["conf", "next", "dir/file", "page"] {
+        a.write(name, name);
+    }
+    agree(&[&a, &b]);
+    a.run(&["sync", "pause"]);
+    fs::rename(a.root.join("next"), a.root.join("conf")).expect("it is there");
+    fs::remove_dir_all(a.root.join("dir")).expect("it is there");
+    a.write("dir", "a file now");
+    fs::remove_file(a.root.join("page")).expect("it is there");
+    std::os::unix::fs::symlink("conf", a.root.join("page")).expect("it is made");
+    a.run(&["sync", "resume"]);
+    agree(&[&a, &b]);
+    let trash = a.run(&["trash", "docs"]);
+    for name in ["conf (replaced 1)", "dir (replaced 1)/file", "page (replaced 1)"] {
+        assert!(trash.contains(name), "{trash}");
+    }
+    assert_eq!(b.tree(), ["conf=next", "dir=a file now", "page>conf"]);
+    // What was restored by that name is in nobody's way.
+    let old =
+        trash.lines().find_map(|line| line.split_once("  ").filter(|(_, name)| name.starts_with("conf")));
+    let old = old.expect("it is listed").1;
+    a.run(&["restore", &format!("docs/{old}")]);
+    a.write("next", "again");
+    agree(&[&a, &b]);
+    fs::rename(a.root.join("next"), a.root.join("conf")).expect("it is there");
+    agree(&[&a, &b]);
+    assert_eq!((b.read("conf"), b.read(old)), ("again".to_owned(), "conf".to_owned()));
+}
+
+/// Files and directories of a few names are made, edited, deleted and moved over each other, some at a time.
+#[test]
+fn whatever_was_done_since_a_space_becomes_what_it_was() {
+    let number = |name: &str| std::env::var(name).ok().and_then(|value| value.parse::<u64>().ok());
+    let start = number("HOLDFAST_RESTORE_START").unwrap_or(0);
+    for seed in start..start + number("HOLDFAST_RESTORE_SEEDS").unwrap_or(6) {
+        let world = World::new();
+        let [a] = world.devices(["laptop"]);
+        let mut chance = common::noise(seed + 1, 4096).into_iter().map(usize::from);
+        let mut log = Vec::new();
+        let mut work = |rounds: usize| {
+            for _ in 0..rounds {
+                a.run(&["sync", "pause"]);
+                log.push((0..3).filter_map(|_| do_something(&a.root, &mut chance)).collect::<Vec<_>>());
+                a.run(&["sync", "resume"]);
+                a.wait();
+            }
+        };
+        work(4);
+        let then = a.tree();
+        tick();
+        let moment = now();
+        tick();
+        work(5);
+        let said = a.run(&["restore", "docs", "--at", &moment]);
+        a.wait();
+        assert_eq!(a.tree(), then, "seed {seed}: {log:#?} {said}");
+    }
+}
+
+/// What was done; `None` where that could not be.
+fn do_something(root: &Path, chance: &mut impl Iterator<Item = usize>) -> Option<String> {
+    const PATHS: [&str; 6] = ["a", "b", "c", "a/a", "a/b", "b/a"];
+    let (what, text) = (chance.next()? % 8, chance.next()?.to_string());
+    let (one, other) = (PATHS[chance.next()? % PATHS.len()], PATHS[chance.next()? % PATHS.len()]);
+    let (path, goal) = (root.join(one), root.join(other));
+    let remove = |path: &Path| fs::remove_file(path).or_else(|_| fs::remove_dir_all(path));
+    let (done, told) = match what {
+        0..3 => (fs::write(&path, &text), format!("write {one}")),
+        3 => (fs::create_dir(&path), format!("mkdir {one}")),
+        4 => (remove(&path), format!("rm {one}")),
+        5 => (remove(&path).and_then(|()| fs::create_dir(&path)), format!("rm {one}; mkdir {one}")),
+        _ => (fs::rename(&path, &goal), format!("mv {one} {other}")),
+    };
+    done.ok().map(|()| told)
+}
+
+#[test]
+fn who_restores_a_file_whose_name_a_directory_has_is_told_where_it_is() {
+    let (_world, a) = a_space_in(World::new(), &[]);
+    a.write("notes", "a file");
+    a.wait();
+    tick();
+    let moment = now();
+    tick();
+    fs::remove_file(a.root.join("notes")).expect("it is there");
+    a.wait();
+    a.write("notes/new", "in a directory");
+    a.wait();
+    assert!(a.refused(&["restore", "docs/notes", "--at", &moment]).contains("notes (deleted "));
+    a.run(&["restore", "docs", "--at", &moment]);
+    a.wait();
+    assert_eq!(a.tree(), ["notes=a file"]);
 }

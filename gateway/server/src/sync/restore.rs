@@ -420,14 +420,14 @@ impl Session {
         Ok(taken)
     }
 
-    /// Refuses to make a directory what another one was that had its name at that moment, or that of one above it: what was
+    /// Refuses to make a file or directory what another one was that had its name at that moment, or that of one above it: what was
     /// deleted from that has gone aside.
     async fn check_same(&self, at: &At, path: &[u8], at_ms: u64) -> Result<(), Refused> {
         let ends = path.iter().enumerate().filter(|(_, byte)| **byte == b'/').map(|(end, _)| end);
         for end in ends.chain([path.len()]).filter(|end| *end >= at.base.len()) {
             if let Some(other) = self.gone_aside(at, path.split_at(end), at_ms).await? {
                 let other = String::from_utf8_lossy(&at.short(other)).into_owned();
-                let text = format!("it was another directory then: what was in that is in \"{other}\"");
+                let text = format!("another had this name then: restore \"{other}\", or the directory above");
                 return refuse(Code::Invalid, text);
             }
         }
@@ -450,7 +450,7 @@ impl Session {
                 shown.iter().filter(|shown| shown.latest && shown.marker && shown.modified_ms > at_ms)
             {
                 let Some((_, inside)) = numbered(&deleted.key[prefix.len()..]) else { continue };
-                let is_in = inside.strip_prefix(rest).is_some_and(|inside| inside.starts_with(b"/"));
+                let is_in = inside.strip_prefix(rest).is_some_and(|inside| matches!(inside, [] | [b'/', ..]));
                 let is_first = found.as_ref().is_none_or(|(first, _)| deleted.modified_ms < *first);
                 if is_in && is_first {
                     let name = &deleted.key[..deleted.key.len() - inside.len()];

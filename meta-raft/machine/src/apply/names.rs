@@ -113,7 +113,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
                     return Err(overtaken.into());
                 }
                 // What was deleted here was in another directory.
-                self.clear_hidden(bucket, &path, looks)?;
+                self.clear_name(bucket, &path, looks)?;
                 let node = self.next_node();
                 let entry = DirEntry::Kept { node, children: 0 };
                 let parent = self.attach(bucket, Tree::Live, &path, &entry)?;
@@ -256,7 +256,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         {
             return Err(Rejection::BadKey.into());
         }
-        self.clear_hidden(bucket, to, looks)?;
+        self.clear_name(bucket, to, looks)?;
         if is_directory
             && self.header.cluster_version >= KEEPS_TREES_APART
             && self.entry_in(Tree::Hidden, bucket, to)?.is_some()
@@ -381,6 +381,18 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let above = self.grow(bucket, parent, &walk)?;
         self.write(keys::dir_entry(tree, bucket, above, name), entry);
         Ok(above)
+    }
+
+    /// Has what was deleted give way to what gets its name, be that a file or a directory: no restore could put the one back
+    /// while the other is there.
+    fn clear_name(&mut self, bucket: BucketId, path: &[u8], looks: &mut usize) -> Step<()> {
+        let other = path.strip_suffix(b"/").map_or_else(|| [path, b"/"].concat(), <[u8]>::to_vec);
+        if self.header.cluster_version >= Command::DATES_RENAMES_SINCE
+            && self.entry_in(Tree::Hidden, bucket, &other)?.is_some()
+        {
+            self.clear_hidden(bucket, &other, looks)?;
+        }
+        self.clear_hidden(bucket, path, looks)
     }
 
     /// Moves the histories of deleted names out of the way of what gets the name now: to a name that says so.
