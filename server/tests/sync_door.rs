@@ -304,6 +304,15 @@ async fn what_may_not_be_read_is_not_moved_to_where_it_may() {
         assert_eq!(code(&bob, commit("docs", change.clone())).await, Some(Code::Invalid), "{change:?}");
     }
     call(&bob, commit("docs", made(b"secrets/"))).await.expect("nothing had that name");
+    // Nor where it comes there in the same commit.
+    let changes = [onto(b"te"), made(b"te/")].map(|change| NameChange { change: Some(change), within: None });
+    let both = Asked::Commit(Commit { space: "docs".into(), changes: changes.into(), more: false });
+    assert_eq!(code(&bob, both).await, Some(Code::Invalid));
+    // What he may read anyway gives way, though policies speak of names that begin so.
+    assert_eq!(s3.request("PUT", "/docs/tea/file", &[], b"").status, 200);
+    assert_eq!(code(&bob, commit("docs", made(b"tea/"))).await, Some(Code::Overtaken));
+    assert_eq!(s3.request("DELETE", "/docs/tea/file", &[], b"").status, 204);
+    call(&bob, commit("docs", made(b"tea/"))).await.expect("nothing is guarded there");
 }
 
 const PUBLIC: &[u8] = b"<PublicAccessBlockConfiguration><BlockPublicAcls>false</BlockPublicAcls>\

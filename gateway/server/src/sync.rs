@@ -6,6 +6,7 @@
 mod account;
 mod commit;
 mod delta;
+mod giving_way;
 mod heads;
 mod link;
 mod names;

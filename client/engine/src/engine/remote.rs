@@ -132,7 +132,7 @@ impl Engine {
         loop {
             let aside = place.aside(Side::Remote, number);
             let named = Place { parent: aside.parent, name: server_name(&aside) };
-            if self.store.remote_at(&named)?.is_none() && self.store.local_at(&named)?.is_none() {
+            if self.store.ids_at(&named)?.is_empty() && self.store.local_at(&named)?.is_none() {
                 return Ok(aside);
             }
             number += 1;

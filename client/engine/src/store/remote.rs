@@ -148,7 +148,8 @@ impl Store {
         })
     }
 
-    pub(super) fn ids_at(&self, place: &Place) -> Result<Vec<Id>> {
+    /// All nodes that the server has of a name, whether a directory can hold them or not.
+    pub fn ids_at(&self, place: &Place) -> Result<Vec<Id>> {
         let sql = "SELECT id FROM remote WHERE parent = ? AND name = ? ORDER BY id";
         self.ids(sql, params![number(place.parent), place.name])
     }

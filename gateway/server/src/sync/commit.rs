@@ -10,7 +10,6 @@ use super::{
 };
 use crate::{
     engine::new_segment_id,
-    lifecycle::aside::MARK,
     s3::{Encryption, Origin, owners, replication},
     upload::NewSegment,
 };
@@ -25,7 +24,7 @@ use holdfast_meta_raft_machine::{
         Changed, Command, Guarded, NewContent, NewObject, Outcome, Rejection, Request, TreeChange, Within,
     },
     names::described,
-    records::{Attributes, ChunkRef, Etag, Extra, SegmentRef, Versioning},
+    records::{Attributes, ChunkRef, Etag, Extra, SegmentRef},
 };
 use holdfast_proto::sync::{
     self, Commit, CommitChunks, Committed, Failure, Move, NameChange, Outcome as Told, Put, VersionOf,
@@ -215,6 +214,7 @@ impl Session {
             let change = self.change(&at, how, change, number as u32, &mut segments).await?;
             changes.push(Guarded { change, within });
         }
+        self.may_displace(&at, &changes.iter().map(|guarded| &guarded.change).collect::<Vec<_>>()).await?;
         let changed = self.change_tree(&at, writing.shelf, &segments, changes).await?;
         drop(written_out);
         let told = changed
@@ -326,7 +326,7 @@ impl Session {
         }
         Ok(match change {
             name_change::Change::MakeDirectory(make) => {
-                self.may_name(at, &make.path).await?;
+                at.demand("s3:PutObject", Some(&make.path))?;
                 TreeChange::MakeDirectory { path: make.path }
             }
             name_change::Change::Put(put) => {
@@ -377,35 +377,11 @@ impl Session {
         })
     }
 
-    /// Refuses to give a name to a new directory, or to what is moved, where the caller may not write; and where what was deleted
-    /// there would give way to a name by which the caller may read it, or some of it, and may not now.
-    pub(super) async fn may_name(&self, at: &At, path: &[u8]) -> Result<(), Refused> {
-        at.demand("s3:PutObject", Some(path))?;
-        if at.bucket.config.versioning == Versioning::Off {
-            return Ok(());
-        }
-        let bare = path.strip_suffix(b"/").unwrap_or(path);
-        for slash in [&b""[..], b"/"] {
-            let (now, then) = ([bare, slash].concat(), [bare, MARK, b"0)", slash].concat());
-            let opens = |action: &&str| !at.may(action, Some(&now)) && at.may(action, Some(&then));
-            let is_guarded = ["s3:GetObject", "s3:GetObjectVersion"].iter().any(opens)
-                || !slash.is_empty() && at.tells_apart(&now);
-            if !is_guarded {
-                continue;
-            }
-            let (versions, _) = self.history(at, &now, Vec::new(), None).await?;
-            if versions.first().is_some_and(|first| !slash.is_empty() || first.key == now) {
-                return refuse(Code::Invalid, "policies guard what had this name before: take another name");
-            }
-        }
-        Ok(())
-    }
-
     /// Refuses to move what the caller may not take from where it is and write to where it goes: of a directory, all that
     /// is, or might be, in it.
     pub(super) async fn may_move(&self, at: &At, moved: &Move) -> Result<(), Refused> {
         at.demand_to_take(&moved.from)?;
-        self.may_name(at, &moved.to).await?;
+        at.demand("s3:PutObject", Some(&moved.to))?;
         // It is read by another name, then.
         at.demand("s3:GetObject", Some(&moved.from))?;
         if at.may("s3:GetObjectVersion", Some(&moved.to)) {

@@ -101,10 +101,7 @@ impl Session {
                 Ok(is_gone)
             }
             Rename::Removed(path) => {
-                match self.may_name(at, &path).await {
-                    Err(Refused(failure)) if failure.code() == Code::Invalid => return Ok(false),
-                    judged => judged?,
-                }
+                at.demand("s3:PutObject", Some(&path))?;
                 self.try_change(at, TreeChange::MakeDirectory { path }).await
             }
             Rename::Moved { node, from, to } => {
@@ -159,6 +156,12 @@ impl Session {
 
     /// Whether a change was made: something may be in its way.
     async fn try_change(&self, at: &At, change: TreeChange) -> Result<bool, Refused> {
+        match self.may_displace(at, &[&change]).await {
+            Err(Refused(failure)) if matches!(failure.code(), Code::Invalid | Code::Overtaken) => {
+                return Ok(false);
+            }
+            judged => judged?,
+        }
         match self.change_all(at, vec![change]).await {
             Ok(_) => Ok(true),
             Err(EngineError::Rejected(Rejection::Overtaken { .. } | Rejection::BadKey)) => Ok(false),
