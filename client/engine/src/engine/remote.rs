@@ -458,6 +458,12 @@ impl Engine {
         match step {
             // The server has nothing that it could be.
             Step::Create { .. } => Ok(false),
+            // Nobody would see a copy there: it is made when the file has its place again.
+            Step::Edit { id, .. }
+                if self.state.trees.local.get(*id).is_some_and(|node| node.place.is_aside()) =>
+            {
+                Err(Error::Changed(shown(names)))
+            }
             Step::Edit { .. } if self.has_many_copies(step) => Ok(false),
             Step::Edit { id, .. } => self.copy_beside(*id, names),
             Step::Move { .. } | Step::Mark { .. } | Step::Remove { .. } => Ok(true),
