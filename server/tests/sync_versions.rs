@@ -67,9 +67,7 @@ fn nothing_is_taken_away_where_nobody_knows_what_there_was() {
     };
     keep_versions("Suspended");
     save(&a, &["before"]);
-    tick();
-    let moment = now();
-    tick();
+    let moment = a_moment_between();
     save(&a, &["replaces it"]);
     let refused = a.refused(&["restore", "docs", "--at", &moment]);
     assert!(refused.contains("keeps no versions"), "{refused}");
@@ -85,9 +83,7 @@ fn nothing_is_taken_away_where_nobody_knows_what_there_was() {
 fn what_was_saved_so_often_that_nobody_knows_what_it_was_is_not_taken_away() {
     let (_world, a) = a_space(&["--versions", "2", "--spacing", "0"]);
     save(&a, &["1"]);
-    tick();
-    let moment = now();
-    tick();
+    let moment = a_moment_between();
     save(&a, &["2", "3", "4"]);
     eventually("two are left", || versions(&a).len() == 2);
     let said = a.run(&["restore", "docs", "--at", &moment]);
@@ -126,9 +122,7 @@ fn what_was_deleted_comes_back_where_there_is_no_room_for_more() {
     a.write("notes", "short");
     a.wait();
     world.operate(&["user", "quota", "alice", "3000000"]);
-    tick();
-    let moment = now();
-    tick();
+    let moment = a_moment_between();
     for restore in [&["restore", "docs/thesis"][..], &["restore", "docs", "--at", &moment]] {
         fs::remove_file(a.root.join("thesis")).expect("it is there");
         a.wait();
@@ -145,9 +139,7 @@ fn a_name_that_something_else_has_keeps_no_others_from_coming_back() {
     a.write("notes", "a file");
     a.write("other", "as it was");
     a.wait();
-    tick();
-    let moment = now();
-    tick();
+    let moment = a_moment_between();
     fs::remove_file(a.root.join("notes")).expect("it is there");
     a.wait();
     // For a directory that S3's keys imply, nothing gives way.
@@ -202,6 +194,14 @@ fn now() -> String {
     humantime::format_rfc3339_millis(SystemTime::now()).to_string()
 }
 
+/// A moment that is after all that was done, and before all that will be.
+fn a_moment_between() -> String {
+    tick();
+    let moment = now();
+    tick();
+    moment
+}
+
 /// Until the next millisecond: moments are no finer.
 fn tick() {
     let ms = || SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970").as_millis();
@@ -225,9 +225,7 @@ fn a_directory_and_a_space_become_what_they_were() {
     }
     agree(&[&a, &b]);
     let then = a.tree();
-    tick();
-    let moment = now();
-    tick();
+    let moment = a_moment_between();
     a.write("team/plan", "bad");
     fs::remove_file(a.root.join("team/gone")).expect("it is deleted");
     a.write("team/new", "was not there");
@@ -251,9 +249,7 @@ fn a_directory_and_a_space_become_what_they_were() {
     assert!(a.refused(&["restore", "docs/taem", "--at", &moment]).contains("no file is there"));
     assert!(a.refused(&["restore", "docs", "--at", "yesterday"]).contains("no moment"));
     // A directory that was deleted and made again is another one.
-    tick();
-    let moment = now();
-    tick();
+    let moment = a_moment_between();
     fs::remove_dir_all(a.root.join("team")).expect("it is deleted");
     agree(&[&a, &b]);
     a.write("team/of-late", "new");
@@ -296,9 +292,7 @@ fn names_and_empty_directories_become_what_they_were() {
     fs::create_dir_all(a.root.join("empty/inside")).expect("it is made");
     agree(&[&a, &b]);
     let then = a.tree();
-    tick();
-    let moment = now();
-    tick();
+    let moment = a_moment_between();
     let rename = |from: &str, to: &str| fs::rename(a.root.join(from), a.root.join(to)).expect("it is there");
     // As ransomware does.
     files[5..].iter().for_each(|name| rename(name, &format!("{name}.locked")));
@@ -336,9 +330,7 @@ fn a_directory_alone_gets_back_what_changed_places_in_it_and_shares_none_of_it()
     ["p/one", "p/two", "p/file", "p/private/plan"].iter().for_each(|name| a.write(name, name));
     a.wait();
     let then = a.tree();
-    tick();
-    let moment = now();
-    tick();
+    let moment = a_moment_between();
     a.kill();
     for (from, to) in [("one", "x"), ("two", "one"), ("x", "two"), ("private/plan", "plan")] {
         fs::rename(a.root.join("p").join(from), a.root.join("p").join(to)).expect("it is there");
@@ -410,9 +402,7 @@ fn whatever_was_done_since_a_space_becomes_what_it_was() {
         };
         work(4);
         let then = a.tree();
-        tick();
-        let moment = now();
-        tick();
+        let moment = a_moment_between();
         work(5);
         let said = a.run(&["restore", "docs", "--at", &moment]);
         a.wait();
@@ -442,9 +432,7 @@ fn who_restores_a_file_whose_name_a_directory_has_is_told_where_it_is() {
     let (_world, a) = a_space_in(World::new(), &[]);
     a.write("notes", "a file");
     a.wait();
-    tick();
-    let moment = now();
-    tick();
+    let moment = a_moment_between();
     fs::remove_file(a.root.join("notes")).expect("it is there");
     a.wait();
     a.write("notes/new", "in a directory");
