@@ -13,7 +13,10 @@ pub mod sync {
     include!(concat!(env!("OUT_DIR"), "/holdfast.sync.v1.rs"));
 }
 
+mod link_error;
+
 pub use generated::*;
+pub use link_error::LinkError;
 pub use prost::Message;
 
 use failure::Code;

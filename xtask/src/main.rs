@@ -7,7 +7,8 @@ use std::{
 };
 
 /// Crates that decide and never do.
-const PURE: [&str; 10] = [
+const PURE: [&str; 11] = [
+    "holdfast-client-engine",
     "holdfast-client-sync",
     "holdfast-core",
     "holdfast-erasure",
@@ -21,7 +22,7 @@ const PURE: [&str; 10] = [
 ];
 
 /// What pure crates must not depend on, directly.
-const IMPURE: [&str; 12] = [
+const IMPURE: [&str; 15] = [
     "tokio",
     "quinn",
     "rocksdb",
@@ -30,11 +31,17 @@ const IMPURE: [&str; 12] = [
     "rand",
     "rustix",
     "crossbeam-channel",
+    "rusqlite",
+    "libc",
+    "holdfast-client-link",
     "holdfast-kv",
     "prometheus",
     "tracing",
     "s3s",
 ];
+
+/// The one exception. What the sync engine does in thousands of steps is told of as it happens; who listens, its driver decides.
+const TRACED: (&str, &str) = ("holdfast-client-engine", "tracing");
 
 /// The one crate that links RocksDB.
 const ROCKSDB_OWNER: &str = "holdfast-kv";
@@ -79,7 +86,7 @@ fn edges(root: &Path) -> Vec<String> {
         let normal =
             package["dependencies"].as_array().into_iter().flatten().filter(|edge| edge["kind"].is_null());
         for edge in normal.filter_map(|edge| edge["name"].as_str()) {
-            if PURE.contains(&name) && IMPURE.contains(&edge) {
+            if PURE.contains(&name) && IMPURE.contains(&edge) && (name, edge) != TRACED {
                 breaches.push(format!("{name} is pure and must not depend on {edge}"));
             }
             if edge == "rocksdb" && name != ROCKSDB_OWNER {

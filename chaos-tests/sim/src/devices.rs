@@ -18,17 +18,17 @@ use crate::Rng;
 use cluster::{Cluster, Door};
 use files::{Body, Files, Killed};
 use futures::{FutureExt, future::LocalBoxFuture, task::noop_waker};
-use hints::Hints;
+use hints::{Bell, Hints};
 use holdfast_client_engine::{
     Dirty, Engine, Keep, Pace, Passed, Root,
     disk::{Disk, INTERNAL},
-    engine::Called,
     error::{Error, Result},
     staging::StagedFrom,
     state::shown,
     strategy,
     system::Names,
 };
+use holdfast_client_platform::sqlite;
 use people::{People, Story};
 use std::{
     collections::BTreeSet,
@@ -96,6 +96,8 @@ struct Device {
     files: Files,
     door: Door,
     root: Root,
+    /// The file of its database.
+    trees: PathBuf,
     engine: Option<Engine>,
     pass: Option<Pass>,
     is_up: bool,
@@ -107,7 +109,7 @@ struct Device {
     /// Without any, it asks the server all the time.
     hints: Option<Hints>,
     /// Tells the pass that is under way of a hint.
-    call: Box<dyn Fn()>,
+    bell: Arc<Bell>,
     /// The database as it was some time ago, in files: it is not synced each time that something is written down.
     older: Vec<(PathBuf, Vec<u8>)>,
 }
@@ -136,24 +138,20 @@ impl Device {
         }
     }
 
+    fn open(&self) -> Result<Engine> {
+        let (files, door) = (Arc::new(self.files.clone()), Arc::new(self.door.clone()));
+        Engine::open(self.root.clone(), files, sqlite::open(&self.trees)?, door, self.bell.clone())
+    }
+
     fn work(&mut self) -> Turn {
         if self.pass.is_none() {
-            let mut engine = match self.engine.take() {
-                Some(engine) => engine,
-                None => match Engine::open(
-                    self.root.clone(),
-                    Arc::new(self.files.clone()),
-                    Arc::new(self.door.clone()),
-                ) {
-                    Ok(engine) => engine,
-                    Err(error) => return Turn::Passed(Err(error)),
-                },
+            let mut engine = match self.engine.take().map_or_else(|| self.open(), Ok) {
+                Ok(engine) => engine,
+                Err(error) => return Turn::Passed(Err(error)),
             };
             engine.confirmed |= std::mem::take(&mut self.confirmed);
             engine.pace = self.pace;
-            let called = engine.called.clone();
-            called.send_replace(Called::No);
-            self.call = Box::new(move || called.send_modify(|called| *called = Called::ForSome));
+            self.bell.set(false);
             self.pass = Some(
                 async move {
                     let passed = engine.pass().await;
@@ -186,7 +184,7 @@ impl Device {
     fn listen(&mut self, head: u64) -> bool {
         let Some(hints) = &mut self.hints else { return true };
         if hints.tick(head) {
-            (self.call)();
+            self.bell.set(true);
         }
         !hints.is_asleep() || self.engine.as_ref().is_none_or(|engine| engine.dirty != Dirty::Nothing)
     }
@@ -214,7 +212,7 @@ impl Device {
 
     /// The files of the database.
     fn database(&self) -> [PathBuf; 2] {
-        [self.root.trees.clone(), self.root.trees.with_extension("db-wal")]
+        [self.trees.clone(), self.trees.with_extension("db-wal")]
     }
 
     /// Remembers the database as it is now, between two passes.
@@ -231,7 +229,7 @@ impl Device {
             for path in self.database() {
                 let _absent = std::fs::remove_file(path);
             }
-            let _absent = std::fs::remove_file(self.root.trees.with_extension("db-shm"));
+            let _absent = std::fs::remove_file(self.trees.with_extension("db-shm"));
             for (path, bytes) in &self.older {
                 std::fs::write(path, bytes).expect("it is written");
             }
@@ -311,13 +309,13 @@ impl World {
                 space: "docs".to_owned(),
                 mark: MARK.to_owned(),
                 conflicts: Some(strategy(conflicts).expect("a strategy")),
-                trees: databases.path().join(format!("{name}.db")),
             };
             let door = Door { cluster: cluster.clone(), device: name.to_owned(), files: files.clone() };
             devices.push(Device {
                 files,
                 door,
                 root,
+                trees: databases.path().join(format!("{name}.db")),
                 engine: None,
                 pass: None,
                 is_up: true,
@@ -325,7 +323,7 @@ impl World {
                 confirms: true,
                 pace,
                 hints: None,
-                call: Box::new(|| {}),
+                bell: Arc::default(),
                 older: Vec::new(),
             });
         }

@@ -6,11 +6,12 @@ use crate::{
     home::{Account, Home},
     hub::Hub,
 };
+use futures::future::{AbortHandle, Abortable, Aborted};
 use holdfast_client_engine::{
     engine,
     error::{Result, at, plain},
-    linux::Linux,
 };
+use holdfast_client_platform::{linux::Linux, sqlite};
 use std::{
     collections::HashMap,
     fs::{File, TryLockError},
@@ -21,8 +22,9 @@ use std::{
 };
 use tokio::{
     net::UnixListener,
+    runtime::Handle,
     sync::watch,
-    task::JoinHandle,
+    task::{JoinHandle, spawn_blocking},
     time::{interval, timeout},
 };
 
@@ -40,7 +42,8 @@ struct Worker {
     /// It is closed as soon as the worker has let go of its directory.
     shown: watch::Receiver<Shown>,
     hub: Arc<Hub>,
-    task: JoinHandle<()>,
+    task: JoinHandle<std::result::Result<(), Aborted>>,
+    stop: AbortHandle,
     paused: bool,
     turn: Turn,
 }
@@ -93,7 +96,7 @@ pub async fn run(home: &Home) -> Result<()> {
         }
     }
     // A pass that is under way is as if it were killed, but that nobody takes its work for the user's.
-    daemon.workers.values().for_each(|worker| worker.task.abort());
+    daemon.workers.values().for_each(|worker| worker.stop.abort());
     for root in daemon.database.roots()? {
         if let Some(worker) = daemon.workers.get(&root.directory) {
             put_down(&root, &worker.turn).await;
@@ -129,7 +132,7 @@ impl Daemon {
             !roots.iter().any(is_as_it_was) || worker.task.is_finished()
         };
         let mut gone: HashMap<PathBuf, Worker> = self.workers.extract_if(goes).collect();
-        gone.values().for_each(|worker| worker.task.abort());
+        gone.values().for_each(|worker| worker.stop.abort());
         let mut ending: Vec<_> = gone.values().map(|worker| worker.shown.clone()).collect();
         for root in roots {
             self.workers.entry(root.directory.clone()).or_insert_with(|| {
@@ -157,35 +160,41 @@ fn start(root: Root, api: Api, turn: Turn) -> Worker {
     };
     let (show, shown) = watch::channel(shown);
     let (hub, tasks) = Hub::new();
+    let ((stop, stopped), own_turn) = (AbortHandle::new_pair(), turn.clone());
     let task = match paused {
         true => {
-            let turn = turn.clone();
-            tokio::spawn(async move {
+            let rest = async move {
                 // However long it takes until the one before has ended.
-                drop(turn.lock().await);
-                put_down(&root, &turn).await;
+                drop(own_turn.lock().await);
+                put_down(&root, &own_turn).await;
                 drop(show);
                 // One that has ended would be begun anew.
                 std::future::pending().await
-            })
+            };
+            tokio::spawn(Abortable::new(rest, stopped))
         }
         false => {
-            let (work, turn) = (work(root, api, hub.clone(), tasks, show), turn.clone());
-            tokio::spawn(async move {
-                let _turn = turn.lock().await;
+            let work = work(root, api, hub.clone(), tasks, show);
+            let work = async move {
+                let _turn = own_turn.lock().await;
                 work.await;
-            })
+            };
+            // An engine waits for its disk, which no other task is to wait for: it has a thread of its own.
+            spawn_blocking(move || Handle::current().block_on(Abortable::new(work, stopped)))
         }
     };
-    Worker { shown, hub, task, paused, turn }
+    Worker { shown, hub, task, stop, paused, turn }
 }
 
 /// Writes down what a worker has done that was told to end, once it has.
 async fn put_down(root: &Root, turn: &Turn) {
     let Ok(_turn) = timeout(ENDING, turn.lock()).await else { return };
+    if !root.trees.exists() {
+        return;
+    }
     let done = hold(&root.directory).and_then(|_held| {
         let linux = Linux::open(&root.directory).map_err(at(&root.directory))?;
-        engine::put_down(&root.synced, Arc::new(linux))
+        engine::put_down(&root.synced, Arc::new(linux), sqlite::open(&root.trees)?)
     });
     if let Err(error) = done {
         tracing::warn!(directory = %root.directory.display(), %error, "what was under way is looked at later");

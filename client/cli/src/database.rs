@@ -6,15 +6,14 @@ use crate::{
 };
 use holdfast_client_engine::{
     error::{Result, plain},
-    strategy,
+    params, sql, strategy,
 };
+use holdfast_client_platform::sqlite;
 use holdfast_core::ids::ChunkId;
-use rusqlite::{Connection, OptionalExtension, params};
 use std::{
     collections::HashMap,
     os::unix::ffi::{OsStrExt, OsStringExt},
     path::{Path, PathBuf},
-    time::Duration,
 };
 
 const SCHEMA: &str = "
@@ -38,11 +37,13 @@ pub struct Root {
     pub paused: bool,
     /// What is synced with it, and how.
     pub synced: holdfast_client_engine::Root,
+    /// The database of what is known of it.
+    pub trees: PathBuf,
 }
 
 /// The list of the directories.
 pub struct Database {
-    connection: Connection,
+    connection: Box<dyn sql::Database>,
     trees: PathBuf,
 }
 
@@ -50,11 +51,10 @@ impl Database {
     /// # Errors
     /// Where it cannot be opened.
     pub fn open(home: &Home) -> Result<Self> {
-        let connection = Connection::open(home.database())?;
-        connection.busy_timeout(Duration::from_secs(10))?;
-        connection.pragma_update(None, "journal_mode", "WAL")?;
-        connection.pragma_update(None, "synchronous", "FULL")?;
-        connection.execute_batch(SCHEMA)?;
+        let connection = sqlite::open(&home.database())?;
+        connection
+            .batch("PRAGMA busy_timeout = 10000; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL")?;
+        connection.batch(SCHEMA)?;
         Ok(Self { connection, trees: home.trees()? })
     }
 
@@ -65,7 +65,7 @@ impl Database {
     /// Where that directory cannot be written to.
     pub fn keep_temporary_files_at_home(&self) -> Result<()> {
         let Some(trees) = self.trees.to_str() else { return Ok(()) };
-        Ok(self.connection.pragma_update(None, "temp_store_directory", trees)?)
+        self.connection.batch(&format!("PRAGMA temp_store_directory = '{}'", trees.replace('\'', "''")))
     }
 
     /// All synced directories.
@@ -73,23 +73,15 @@ impl Database {
     /// # Errors
     /// Where they cannot be read.
     pub fn roots(&self) -> Result<Vec<Root>> {
-        let mut statement = self
-            .connection
-            .prepare("SELECT space, directory, mark, conflicts, paused FROM roots ORDER BY id")?;
-        let rows = statement.query_map([], |row| {
-            let (directory, conflicts): (Vec<u8>, String) = (row.get(1)?, row.get(3)?);
-            Ok((row.get(0)?, directory, row.get::<_, String>(2)?, conflicts, row.get(4)?))
-        })?;
-        let mut roots = Vec::new();
-        for row in rows {
-            let (space, directory, mark, conflicts, paused) = row?;
-            let directory = PathBuf::from(std::ffi::OsString::from_vec(directory));
+        let sql = "SELECT space, directory, mark, conflicts, paused FROM roots ORDER BY id";
+        self.connection.all(sql, &[], |row| {
+            let directory = PathBuf::from(std::ffi::OsString::from_vec(row.get(1)?));
+            let (mark, conflicts): (String, String) = (row.get(2)?, row.get(3)?);
             let trees = self.trees.join(format!("{mark}.db"));
             let conflicts = (!conflicts.is_empty()).then(|| strategy(&conflicts)).transpose()?;
-            let synced = holdfast_client_engine::Root { space, mark, conflicts, trees };
-            roots.push(Root { directory, paused, synced });
-        }
-        Ok(roots)
+            let synced = holdfast_client_engine::Root { space: row.get(0)?, mark, conflicts };
+            Ok(Root { directory, paused: row.get(4)?, synced, trees })
+        })
     }
 
     /// # Errors
@@ -122,15 +114,14 @@ impl Database {
     /// # Errors
     /// Where it is not synced.
     pub fn remove(&self, directory: &Path) -> Result<()> {
-        let mark: Option<String> = self
+        let sql = "DELETE FROM roots WHERE directory = ? RETURNING mark";
+        // Who stops at the first row does not hear whether it was committed.
+        let marks = self
             .connection
-            .query_row(
-                "DELETE FROM roots WHERE directory = ? RETURNING mark",
-                params![directory.as_os_str().as_bytes()],
-                |row| row.get(0),
-            )
-            .optional()?;
-        let Some(mark) = mark else { return plain(format!("{} is not synced", directory.display())) };
+            .all(sql, params![directory.as_os_str().as_bytes()], |row| row.get::<String>(0))?;
+        let Some(mark) = marks.first() else {
+            return plain(format!("{} is not synced", directory.display()));
+        };
         for ending in ["db", "db-wal", "db-shm"] {
             let _absent = std::fs::remove_file(self.trees.join(format!("{mark}.{ending}")));
         }
@@ -144,8 +135,7 @@ impl Database {
     pub fn limits(&self) -> Result<Rates> {
         let rate = |way: &str| {
             let sql = "SELECT bytes_per_second FROM limits WHERE way = ?";
-            let bytes =
-                self.connection.query_row(sql, params![way], |row| row.get::<_, i64>(0)).optional()?;
+            let bytes = self.connection.first(sql, params![way], |row| row.get::<i64>(0))?;
             Ok::<_, holdfast_client_engine::error::Error>(Rate(
                 bytes.and_then(|bytes| u32::try_from(bytes).ok()?.try_into().ok()),
             ))
@@ -157,9 +147,10 @@ impl Database {
     /// Where it cannot be written.
     pub fn limit(&self, way: &str, rate: Rate) -> Result<()> {
         match rate.0 {
-            Some(bytes) => self
-                .connection
-                .execute("INSERT OR REPLACE INTO limits VALUES (?, ?)", params![way, bytes.get()])?,
+            Some(bytes) => self.connection.execute(
+                "INSERT OR REPLACE INTO limits VALUES (?, ?)",
+                params![way, i64::from(bytes.get())],
+            )?,
             None => self.connection.execute("DELETE FROM limits WHERE way = ?", params![way])?,
         };
         Ok(())
@@ -178,29 +169,30 @@ impl Database {
     /// # Errors
     /// Where they cannot be read.
     pub fn receipts(&self) -> Result<HashMap<ChunkId, Box<[u8]>>> {
-        self.connection.pragma_update(None, "synchronous", "NORMAL")?;
+        self.connection.batch("PRAGMA synchronous = NORMAL")?;
         self.connection
-            .execute("DELETE FROM receipts WHERE abs(unixepoch() - given) > ?", [RECEIPTS_KEPT])?;
-        let mut statement = self.connection.prepare("SELECT chunk, receipt FROM receipts")?;
-        let rows =
-            statement.query_map([], |row| Ok((ChunkId(row.get(0)?), row.get::<_, Vec<u8>>(1)?.into())))?;
-        Ok(rows.collect::<rusqlite::Result<_>>()?)
+            .execute("DELETE FROM receipts WHERE abs(unixepoch() - given) > ?", params![RECEIPTS_KEPT])?;
+        let read = |row: sql::Row<'_>| Ok((ChunkId(row.get(0)?), row.get::<Vec<u8>>(1)?.into()));
+        Ok(self.connection.all("SELECT chunk, receipt FROM receipts", &[], read)?.into_iter().collect())
     }
 
     /// Writes down the receipts of chunks, or that they have none any more.
     ///
     /// # Errors
     /// Where they cannot be written.
-    pub fn keep_receipts(&mut self, changes: &[(ChunkId, Option<&[u8]>)]) -> Result<()> {
-        let all = self.connection.transaction()?;
-        for (chunk, receipt) in changes {
-            match receipt {
-                Some(receipt) => all
-                    .prepare_cached("INSERT OR REPLACE INTO receipts (chunk, receipt) VALUES (?, ?)")?
-                    .execute(params![chunk.0, receipt])?,
-                None => all.prepare_cached("DELETE FROM receipts WHERE chunk = ?")?.execute([chunk.0])?,
-            };
-        }
-        Ok(all.commit()?)
+    pub fn keep_receipts(&self, changes: &[(ChunkId, Option<&[u8]>)]) -> Result<()> {
+        let write = |(chunk, receipt): &(ChunkId, Option<&[u8]>)| match receipt {
+            Some(receipt) => self.connection.execute(
+                "INSERT OR REPLACE INTO receipts (chunk, receipt) VALUES (?, ?)",
+                params![chunk.0, receipt],
+            ),
+            None => self.connection.execute("DELETE FROM receipts WHERE chunk = ?", params![chunk.0]),
+        };
+        self.connection.batch("BEGIN")?;
+        let written = changes.iter().try_for_each(|change| write(change).map(drop));
+        // SQLite may have done that itself.
+        written
+            .and_then(|()| self.connection.batch("COMMIT"))
+            .inspect_err(|_| drop(self.connection.batch("ROLLBACK")))
     }
 }

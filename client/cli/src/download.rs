@@ -6,8 +6,9 @@ use holdfast_client_engine::{
     download::{Download, Found},
     error::{Error, Result, at, plain},
     server::{Listed, Server},
-    system::{self, blocking},
+    system::File as _,
 };
+use holdfast_client_platform::linux::OpenFile;
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{Range, VersionOf};
 use indicatif::ProgressBar;
@@ -86,18 +87,19 @@ pub async fn download(api: &Api, from: &Place, to: &Path, shown: bool) -> Result
         let mut builder = tempfile::Builder::new();
         let builder = builder.suffix(".part").permissions(Permissions::from_mode(mode_of(&listed)));
         let part = builder.tempfile_in(dir).map_err(at(dir))?;
-        complete(api, (from, &listed), (part.as_file(), to), shown).await?;
+        let (file, part) = part.into_parts();
+        complete(api, (from, &listed), (&OpenFile(file), to), shown).await?;
         part.persist(to).map_err(|error| at(to)(error.error))?;
     } else {
         let path = dir.join(part_name(to));
-        let part = take_part(&path, mode_of(&listed)).map_err(at(&path))?;
+        let part = OpenFile(take_part(&path, mode_of(&listed)).map_err(at(&path))?);
         complete(api, (from, &listed), (&part, to), shown).await?;
         fs::rename(&path, to).map_err(at(to))?;
     }
     match File::open(dir) {
         // One may write to a directory that one may not read.
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(()),
-        opened => blocking(|| opened?.sync_all()).map_err(at(dir)),
+        opened => opened.and_then(|opened| opened.sync_all()).map_err(at(dir)),
     }
 }
 
@@ -136,16 +138,16 @@ fn take_part(path: &Path, mode: u32) -> io::Result<File> {
 async fn complete(
     api: &Api,
     (from, listed): (&Place, &Listed),
-    (mut part, to): (&File, &Path),
+    (part, to): (&OpenFile, &Path),
     shown: bool,
 ) -> Result<()> {
-    let (there, start) = blocking(|| chunks::begun(part, &listed.chunks));
-    part.set_len(start).and_then(|()| part.seek(SeekFrom::Start(start))).map_err(at(to))?;
+    let (there, start) = chunks::begun(part, &listed.chunks);
+    part.0.set_len(start).and_then(|()| (&part.0).seek(SeekFrom::Start(start))).map_err(at(to))?;
     let mut here = Found::default();
     let worth = listed.file.bytes.saturating_sub(start).saturating_mul(READ_FOR_FETCHED);
     let is_of_use = to.metadata().is_ok_and(|old| old.is_file() && old.len() <= worth);
-    if let Some(old) = is_of_use.then(|| File::open(to).ok()).flatten()
-        && let Ok(cut) = blocking(|| chunks::cut(&old, old.metadata()?.len()))
+    if let Some(old) = is_of_use.then(|| File::open(to).ok()).flatten().map(OpenFile)
+        && let Ok(cut) = old.stat().and_then(|stat| chunks::cut(&old, stat.size))
     {
         here.add(Box::new(old), &cut.chunks);
     }
@@ -155,7 +157,7 @@ async fn complete(
     let download = Download { api, space: &from.space, key: from.bytes(), of };
     download.append(part, (start, &listed.chunks[there..]), &here, &mut |bytes| bar.inc(bytes)).await?;
     if let Some(mtime_ns) = listed.file.mtime_ns {
-        system::File::set_modified(part, mtime_ns).map_err(at(to))?;
+        part.set_modified(mtime_ns).map_err(at(to))?;
     }
-    blocking(|| part.sync_all()).map_err(at(to))
+    part.sync().map_err(at(to))
 }

@@ -13,6 +13,7 @@ use holdfast_client_engine::{
     server::{Server, reference},
     staging::{StagedFrom, Staging, segments},
 };
+use holdfast_client_platform::linux::OpenFile;
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{
     Move, NameChange, NamedVersion, Properties, Put, RemoveDirectory, RemoveFile, RestoreTo, Restored,
@@ -254,7 +255,8 @@ pub async fn upload(api: &Api, from: &Path, to: &Place, alone: bool) -> Result<(
     if !metadata.is_file() {
         return plain(format!("{} is no file", from.display()));
     }
-    let cut = tokio::task::block_in_place(|| chunks::cut(&file, metadata.len())).map_err(at(from))?;
+    let file = OpenFile(file);
+    let cut = chunks::cut(&file, metadata.len()).map_err(at(from))?;
     let (on, bytes_before) = match api.manifest(space, path.as_bytes(), None).await {
         Ok(listed) => {
             (Some(VersionOf { node: listed.node, version: listed.file.version }), listed.file.bytes)
@@ -283,7 +285,7 @@ pub async fn upload(api: &Api, from: &Path, to: &Place, alone: bool) -> Result<(
 struct Outgoing<'a> {
     api: &'a Api,
     space: &'a str,
-    file: &'a File,
+    file: &'a OpenFile,
     from: &'a Path,
     /// Of the version that it replaces.
     bytes_before: u64,

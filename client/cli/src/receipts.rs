@@ -2,7 +2,6 @@
 //! sent. A daemon writes them down, for whoever pulls the plug on both.
 
 use crate::database::Database;
-use holdfast_client_engine::system::blocking;
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{Done, NameChange, name_change};
 use std::{
@@ -30,8 +29,9 @@ impl Receipts {
     /// Writes down what the receipts of chunks are now. Where that fails, they are sent again after a restart.
     fn write_down(&self, changes: &[(ChunkId, Option<&[u8]>)]) {
         if let Some(database) = self.database.as_ref().filter(|_| !changes.is_empty())
-            && let Err(error) =
-                blocking(|| database.lock().unwrap_or_else(PoisonError::into_inner).keep_receipts(changes))
+            && let Err(error) = tokio::task::block_in_place(|| {
+                database.lock().unwrap_or_else(PoisonError::into_inner).keep_receipts(changes)
+            })
         {
             tracing::debug!(%error, "receipts are not written down");
         }

@@ -15,12 +15,12 @@ use holdfast_client_engine::{
     disk::Disk,
     error::{Result, at, plain},
     ignored::Ignored,
-    linux::Linux,
     server::Server,
     state::shown as shown_names,
     store::Store,
     system::Names,
 };
+use holdfast_client_platform::{linux::Linux, sqlite};
 use holdfast_proto::sync::failure::Code;
 use std::{
     ffi::OsStr,
@@ -151,7 +151,7 @@ fn add(home: &Home, space: &str, directory: &Path, conflicts: &str, without: &[S
     let disk = Disk::new(Arc::new(Linux::open(&directory).map_err(at(&directory))?));
     let root = database.add(space, &directory, &mark, conflicts)?;
     let prepare = || {
-        let store = Store::open(&root)?;
+        let store = Store::open(sqlite::open(&root)?)?;
         for folder in without {
             store.unselect_unseen(folder.as_bytes(), None)?;
         }

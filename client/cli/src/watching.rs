@@ -1,9 +1,6 @@
 //! Hearing of what changes in a directory.
 
-use holdfast_client_engine::{
-    disk::INTERNAL,
-    system::{Names, blocking},
-};
+use holdfast_client_engine::{disk::INTERNAL, system::Names};
 use notify::{
     ErrorKind, Event, EventKind, RecommendedWatcher, RecursiveMode, Watcher,
     event::{AccessKind, AccessMode, CreateKind, ModifyKind, RenameMode},
@@ -125,7 +122,7 @@ impl Watching {
     fn watch(&mut self, left: Vec<PathBuf>, was_whole: bool) {
         if let Some(watcher) = &mut self.watcher {
             let internal = self.directory.join(OsStr::from_bytes(INTERNAL));
-            self.is_whole &= blocking(|| watch_all(watcher, left, &internal));
+            self.is_whole &= watch_all(watcher, left, &internal);
         }
         if was_whole && !self.is_whole {
             tracing::warn!(

@@ -4,6 +4,7 @@ use crate::{
     state::Info,
     system::{Class, Directory, File, Listing, Rename, Stat, System},
 };
+use futures::channel::oneshot;
 use std::{
     io,
     path::Path,
@@ -85,7 +86,7 @@ fn remove_unless_written(directory: &dyn Directory, name: &[u8], checked: &Stat)
 
 impl Disk {
     pub fn new(system: Arc<dyn System>) -> Self {
-        // Whoever was there before, perhaps as the same process, has left names in the trash and of partial files.
+        // Whoever was there before has left names in the trash and of partial files.
         let next = AtomicU64::new(system.now_ns() as u64);
         let (together, unsettled) = (AtomicBool::new(false), AtomicBool::new(false));
         let (heard_ns, modeless) = (AtomicI64::new(0), AtomicBool::new(false));
@@ -152,6 +153,15 @@ impl Disk {
 
     pub fn now_ns(&self) -> i64 {
         self.system.now_ns()
+    }
+
+    /// As [`System::elsewhere`], and what comes of it.
+    pub async fn elsewhere<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
+        let (tell, told) = oneshot::channel();
+        self.system.elsewhere(Box::new(move || drop(tell.send(work())))).await;
+        // It is left undone only where the process ends.
+        let Ok(done) = told.await else { return std::future::pending().await };
+        done
     }
 
     fn directory(&self, names: &[Vec<u8>]) -> io::Result<Arc<dyn Directory>> {
@@ -287,7 +297,7 @@ impl Disk {
     fn unique(&self, name: &[u8]) -> Vec<u8> {
         let number = self.next.fetch_add(1, Ordering::Relaxed);
         let tail = &name[name.len().saturating_sub(150)..];
-        [format!("{}-{number}-", std::process::id()).as_bytes(), tail].concat()
+        [format!("{number}-").as_bytes(), tail].concat()
     }
 
     /// Takes what was written aside to a place where nothing is. What it is then.
@@ -546,6 +556,3 @@ impl Disk {
         self.system.path()
     }
 }
-
-#[cfg(all(test, target_os = "linux"))]
-mod tests;

@@ -1,18 +1,18 @@
 //! A version of a file, put together of chunks that are on the disk already and of others that come from the server. Every chunk
 //! is held against its name. It is written in order, as it comes, so that whoever is stopped can go on behind what is there.
 
+use crate::system::yield_now;
 use crate::{
     chunks::{self, ZEROS},
     error::{Error, Result, at},
     server::Server,
-    system::{File, blocking},
+    system::File,
 };
 use bytes::Bytes;
-use holdfast_client_link::LinkError;
 use holdfast_core::ids::ChunkId;
+use holdfast_proto::LinkError;
 use holdfast_proto::sync::{Range, VersionOf};
-use std::{collections::HashMap, io};
-use tokio::task::yield_now;
+use std::{collections::BTreeMap, io};
 
 /// Ranges that are asked for together.
 const RANGES: usize = 1024;
@@ -43,7 +43,7 @@ impl Download<'_> {
     ) -> Result<()> {
         let path = &String::from_utf8_lossy(self.key);
         let mut making = Making { path, out, chunks, here, coming: Vec::new(), wrote };
-        blocking(|| making.take_what_is_here())?;
+        making.take_what_is_here()?;
         for some in here.lacks(start, chunks).chunks(RANGES) {
             self.receive(some, |piece| making.take(piece)).await?;
         }
@@ -77,7 +77,7 @@ impl Download<'_> {
 #[derive(Default)]
 pub struct Found {
     files: Vec<Box<dyn File>>,
-    at: HashMap<ChunkId, (usize, u64)>,
+    at: BTreeMap<ChunkId, (usize, u64)>,
 }
 
 impl Found {
@@ -155,7 +155,7 @@ impl Making<'_> {
             self.coming.extend_from_slice(now);
             data = later;
             if now.len() == left {
-                blocking(|| self.take_what_came())?;
+                self.take_what_came()?;
             }
         }
         Ok(())

@@ -5,14 +5,16 @@
 
 use crate::{
     disk::Disk,
+    driver::Driver,
     error::{Error, Result, at, plain},
     ignored::{Ignored, has_patterns},
     scan::{scan, scan_some},
     server::Server,
+    sql::Database,
     staging::StagedFrom,
     state::{Info, State, key_of, shown},
     store::{Left, Store},
-    system::{Names, System, blocking},
+    system::{Names, System},
 };
 use futures::future::select;
 use holdfast_client_sync::{Conflicts, Id, Part, Place, Side, Step, Tree, steps};
@@ -20,12 +22,11 @@ use holdfast_core::ids::NodeId;
 use holdfast_proto::sync::failure::Code;
 use std::{
     cell::Cell,
-    collections::{BTreeMap, BTreeSet, HashMap, HashSet},
-    path::{Path, PathBuf},
+    collections::{BTreeMap, BTreeSet},
+    path::Path,
     pin::pin,
     sync::Arc,
 };
-use tokio::sync::watch;
 
 mod age;
 mod answers;
@@ -122,8 +123,6 @@ pub struct Root {
     pub mark: String,
     /// What becomes of files that both sides change; `None` for what the space says.
     pub conflicts: Option<Conflicts>,
-    /// The database of what is known of it.
-    pub trees: PathBuf,
 }
 
 /// One synced directory at work.
@@ -140,11 +139,9 @@ pub struct Engine {
     /// Somebody has said that so much may be deleted.
     pub confirmed: bool,
     pub pace: Pace,
-    /// Something has happened on either side since the pass began: set by whoever watches.
-    pub called: watch::Sender<Called>,
-    /// Where the space's journal was read to.
-    heard: watch::Sender<Option<u64>>,
-    left: watch::Sender<Left>,
+    driver: Arc<dyn Driver>,
+    /// What is still to be synced.
+    left: Left,
     transfers: Arc<Transfers>,
     /// Nodes that wait for their large files in this pass.
     late: BTreeSet<Id>,
@@ -159,9 +156,9 @@ pub struct Engine {
     /// What becomes of files that both sides change, as it said last.
     conflicts: Conflicts,
     /// Files that are being written, and since when they are waited for.
-    written: HashMap<Id, i64>,
+    written: BTreeMap<Id, i64>,
     /// Contents that were found to be others, though as long: the local one, and the server's.
-    others: HashSet<([u8; 32], [u8; 32])>,
+    others: BTreeSet<([u8; 32], [u8; 32])>,
     /// See [`Engine::is_in_vain`].
     vain: vain::Vain,
     /// When this pass had looked at what there is, and how long that took.
@@ -190,7 +187,13 @@ pub struct Engine {
 impl Engine {
     /// # Errors
     /// Where the directory or the database cannot be read, or another daemon has the directory.
-    pub fn open(root: Root, system: Arc<dyn System>, api: Arc<dyn Server>) -> Result<Self> {
+    pub fn open(
+        root: Root,
+        system: Arc<dyn System>,
+        database: Box<dyn Database>,
+        api: Arc<dyn Server>,
+        driver: Arc<dyn Driver>,
+    ) -> Result<Self> {
         let disk = Disk::new(system);
         if !disk.is_marked(&root.mark) {
             return plain(format!(
@@ -200,7 +203,7 @@ impl Engine {
         }
         disk.tidy();
         disk.try_modes().map_err(at(disk.path()))?;
-        let store = Store::open(&root.trees)?;
+        let store = Store::open(database)?;
         recognize(&disk, &store)?;
         take_up(&disk, &store)?;
         bring_back(&disk, &store)?;
@@ -219,9 +222,8 @@ impl Engine {
             dirty: Dirty::All,
             confirmed: false,
             pace: Pace::default(),
-            called: watch::Sender::default(),
-            heard: watch::Sender::default(),
-            left: watch::Sender::default(),
+            driver,
+            left: Left::default(),
             transfers: Arc::default(),
             late: BTreeSet::new(),
             has_changed: false,
@@ -229,9 +231,9 @@ impl Engine {
             whole: false,
             versioned: false,
             conflicts: Conflicts::Copy,
-            written: HashMap::new(),
-            others: HashSet::new(),
-            vain: HashMap::new(),
+            written: BTreeMap::new(),
+            others: BTreeSet::new(),
+            vain: BTreeMap::new(),
             began_ns: 0,
             looked_ns: 0,
             counted_ns: 0,
@@ -247,14 +249,9 @@ impl Engine {
         self.means.disk.path()
     }
 
-    /// Where the space's journal was read to, as soon as it was.
-    pub fn heard(&self) -> watch::Receiver<Option<u64>> {
-        self.heard.subscribe()
-    }
-
-    /// What is still to be synced, as it becomes less.
-    pub fn left(&self) -> watch::Receiver<Left> {
-        self.left.subscribe()
+    fn set_left(&mut self, left: Left) {
+        self.left = left;
+        self.driver.left(left);
     }
 
     /// How many files, directories and links there are.
@@ -381,7 +378,7 @@ impl Engine {
             }
             return Err(error);
         }
-        self.heard.send_replace(self.store.life()?.cursor);
+        self.driver.heard(self.store.life()?.cursor);
         self.find_answers().await?;
         self.store.forget_unheard()?;
         self.store.link(awoke_ns)?;
@@ -398,7 +395,7 @@ impl Engine {
         let mut life = self.store.life()?;
         life.pass += 1;
         self.store.set_life(&life)?;
-        self.left.send_replace(self.store.to_do()?);
+        self.set_left(self.store.to_do()?);
         self.counted_ns = self.means.disk.now_ns().abs_diff(self.began_ns);
         if self.sweep(life.pass).await? {
             self.merge_due(life.pass).await?;
@@ -430,14 +427,12 @@ impl Engine {
             let is_held_up = reads || open.iter().all(|id| self.late.contains(id));
             self.waits = self.dirty == Dirty::Nothing && is_held_up;
             if self.waits {
-                let mut called = self.called.subscribe();
-                let called = called.wait_for(|called| *called != Called::No);
-                select(pin!(self.transfers.wait()), pin!(called)).await;
+                select(pin!(self.transfers.wait()), self.driver.until_called()).await;
             }
             return Ok(Passed::Again);
         }
         self.whole = false;
-        self.left.send_replace(Left::default());
+        self.set_left(Left::default());
         Ok(Passed::Done)
     }
 
@@ -464,7 +459,7 @@ impl Engine {
         self.settle(due, pass, most).await?;
         // What is on its way is still to do.
         let done = done.without(self.store.to_do_of(due)?);
-        self.left.send_modify(|left| *left = left.without(done));
+        self.set_left(self.left.without(done));
         Ok(())
     }
 
@@ -537,7 +532,7 @@ impl Engine {
         };
         let timed = if done.is_ok() { self.change_times().await } else { Ok(()) };
         // What is written down as changed is so after a power cut, too.
-        blocking(|| self.means.disk.settle()).map_err(at(self.means.disk.path()))?;
+        self.means.disk.settle().map_err(at(self.means.disk.path()))?;
         let State { trees, .. } = &self.state;
         self.has_changed |= trees.remote != server || trees.local != before.local;
         self.has_freed |= has_left(&server, &trees.remote) || has_left(&before.local, &trees.local);
@@ -563,7 +558,7 @@ impl Engine {
             }
             Dirty::All => None,
         };
-        let looked = blocking(|| {
+        let look = || {
             let ignored = Ignored::read(disk, some.is_some().then_some(store))?;
             if some.is_none() && self.ignored.get() != Some(ignored.hash) {
                 self.call_back(&ignored)?;
@@ -573,8 +568,8 @@ impl Engine {
                 Some((names, directories)) => scan_some(disk, &ignored, store, names, directories),
                 None => scan(disk, &ignored, store),
             }
-        });
-        match looked {
+        };
+        match look() {
             Ok(again) => again.into_iter().for_each(|names| self.dirty.add(names)),
             Err(error) => {
                 self.dirty = dirty;

@@ -1,7 +1,6 @@
 //! What goes wrong, in words that say what to do.
 
-use holdfast_client_link::LinkError;
-use holdfast_proto::sync::failure::Code;
+use holdfast_proto::{LinkError, sync::failure::Code};
 use std::{io, path::Path};
 use thiserror::Error;
 
@@ -17,8 +16,8 @@ pub enum Error {
     Damaged(String),
     #[error(transparent)]
     Link(#[from] LinkError),
-    #[error("the database of this device: {0}")]
-    Database(#[from] rusqlite::Error),
+    #[error("the database of this device: {why}")]
+    Database { why: String, is_damaged: bool },
     /// What was planned leans on what is no longer so.
     #[error("{0} was changed meanwhile")]
     Changed(String),
@@ -40,9 +39,7 @@ impl Error {
 
     /// Whether the database itself is damaged.
     pub fn is_of_damaged_database(&self) -> bool {
-        use rusqlite::ErrorCode::{DatabaseCorrupt, NotADatabase};
-        let Self::Database(error) = self else { return false };
-        matches!(error.sqlite_error_code(), Some(DatabaseCorrupt | NotADatabase))
+        matches!(self, Self::Database { is_damaged: true, .. })
     }
 
     /// Whether it ends by itself, or when somebody has said what is meant.
@@ -58,7 +55,7 @@ impl Error {
             Self::Plain(_)
             | Self::File(..)
             | Self::Damaged(_)
-            | Self::Database(_)
+            | Self::Database { .. }
             | Self::Changed(_)
             | Self::Unconfirmed(_)
             | Self::OutOfMemory => false,

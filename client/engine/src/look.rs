@@ -8,14 +8,14 @@ use crate::{
     error::{Error, Result, at},
     state::{Chunks, Info, Local, shown},
     store::Store,
-    system::{Class, File, Names, Stat, elsewhere},
+    system::{Class, File, Names, Stat},
 };
 use futures::FutureExt;
 use holdfast_client_sync::{Base, Content, Forest, Id, Node, Place, Side};
 use holdfast_core::{chunker::ChunkerProfile, ids::ChunkId, limits::OBJECT_BYTES_MAX, manifest::content_of};
 use std::{
     cell::{Cell, RefCell},
-    collections::{BTreeMap, BTreeSet, HashMap, HashSet},
+    collections::{BTreeMap, BTreeSet},
     io,
     sync::Arc,
 };
@@ -30,7 +30,7 @@ pub struct Looked<'a> {
     pub store: &'a Store,
     pub disk: &'a Arc<Disk>,
     /// The chunks of what was read.
-    pub cut: RefCell<HashMap<Id, Chunks>>,
+    pub cut: RefCell<BTreeMap<Id, Chunks>>,
     /// How many files were read.
     read: Cell<usize>,
     /// How many more nodes may be taken into memory.
@@ -43,13 +43,13 @@ pub struct Looked<'a> {
     /// Those that are being read so.
     pub coming: RefCell<BTreeSet<Id>>,
     /// Files that are being written, and since when they are waited for.
-    pub written: RefCell<HashMap<Id, i64>>,
+    pub written: RefCell<BTreeMap<Id, i64>>,
     /// Those of them that were not read for that.
     pub waited_for: RefCell<BTreeSet<Id>>,
     /// Where by now is something else than what was seen there: it is looked at again.
     pub outdated: RefCell<Vec<Names>>,
     /// See [`Engine`](crate::engine::Engine).
-    others: &'a HashSet<([u8; 32], [u8; 32])>,
+    others: &'a BTreeSet<([u8; 32], [u8; 32])>,
     /// Local files that may be what the server has and calls otherwise.
     pub doubted: RefCell<Vec<(Id, Id)>>,
 }
@@ -59,8 +59,8 @@ impl<'a> Looked<'a> {
     pub fn new(
         store: &'a Store,
         disk: &'a Arc<Disk>,
-        written: HashMap<Id, i64>,
-        others: &'a HashSet<([u8; 32], [u8; 32])>,
+        written: BTreeMap<Id, i64>,
+        others: &'a BTreeSet<([u8; 32], [u8; 32])>,
         (transfers, slow_bytes): (&'a Transfers, u64),
     ) -> Self {
         Self {
@@ -375,11 +375,12 @@ pub struct Slow {
 
 /// Reads a file a little at a time, and has others go on meanwhile.
 async fn read_slowly(disk: Arc<Disk>, file: Box<dyn File>) -> io::Result<Slow> {
-    let begun = elsewhere(move || begin(&disk, &*file, true).map(|before| (before, file))).await;
+    let shared = disk.clone();
+    let begun = disk.elsewhere(move || begin(&shared, &*file, true).map(|before| (before, file))).await;
     let (before, file) = begun?;
     let mut cutter = Cutter::new(file, before.1.size);
     loop {
-        let (read, rest) = elsewhere(move || (cutter.step(), cutter)).await;
+        let (read, rest) = disk.elsewhere(move || (cutter.step(), cutter)).await;
         if let Some(cut) = read? {
             return Ok(Slow { before, cut });
         }

@@ -2,7 +2,7 @@
 //! was made of, as far as one can tell.
 
 use holdfast_core::ids::ChunkId;
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 type Chunk = (ChunkId, u32);
 
@@ -15,12 +15,12 @@ pub struct Run {
 }
 
 /// A file's chunks as runs, and of each new one the old one that it may be like.
-pub fn runs(old: &[Chunk], new: &[Chunk]) -> (Vec<Run>, HashMap<ChunkId, usize>) {
-    let mut places: HashMap<Chunk, usize> = HashMap::new();
+pub fn runs(old: &[Chunk], new: &[Chunk]) -> (Vec<Run>, BTreeMap<ChunkId, usize>) {
+    let mut places: BTreeMap<Chunk, usize> = BTreeMap::new();
     for (at, chunk) in old.iter().enumerate() {
         places.entry(*chunk).or_insert(at);
     }
-    let (mut runs, mut like): (Vec<Run>, _) = (Vec::new(), HashMap::new());
+    let (mut runs, mut like): (Vec<Run>, _) = (Vec::new(), BTreeMap::new());
     let (mut next, mut at) = (0, 0);
     while at < new.len() {
         let found = |at: usize| match old.get(next) == Some(&new[at]) {

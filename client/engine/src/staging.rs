@@ -8,7 +8,7 @@ use holdfast_core::{
     manifest::content_of,
 };
 use holdfast_proto::sync::{KeepSegments, NamedVersion, Range, Segment};
-use std::collections::{HashSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
 type Chunk = (ChunkId, u32);
 
@@ -110,7 +110,7 @@ impl<'a> Staging<'a> {
     async fn ask(&mut self, api: &dyn Server, space: &str) -> Result<()> {
         self.lacking.clear();
         let (bytes, bytes_before) = (size(self.chunks), self.bytes_before);
-        let (all, mut seen, mut end) = (cut(self.chunks).collect::<Vec<_>>(), HashSet::new(), 0);
+        let (all, mut seen, mut end) = (cut(self.chunks).collect::<Vec<_>>(), BTreeSet::new(), 0);
         for some in all.chunks(SEGMENTS_ASKED_MAX) {
             let (mut names, mut places) = (Vec::new(), Vec::new());
             for chunks in some {

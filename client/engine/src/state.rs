@@ -8,7 +8,7 @@ use holdfast_client_sync::{Content, Id, Kind, Node, Place, Tree, Trees};
 use holdfast_core::ids::{ChunkId, NodeId};
 use holdfast_proto::sync::Name;
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet},
     sync::Arc,
 };
 
@@ -212,13 +212,13 @@ pub type Chunks = Arc<Vec<(ChunkId, u32)>>;
 pub struct State {
     pub trees: Trees,
     /// Of local nodes.
-    pub infos: HashMap<Id, Info>,
+    pub infos: BTreeMap<Id, Info>,
     /// Local files that could not be read as they are now: nothing is done to them.
     pub unread: BTreeSet<Id>,
     /// Of the server's nodes.
     pub names: BTreeMap<u64, Remote>,
     /// The chunks of local files that the server may not have yet.
-    pub cut: HashMap<Id, Chunks>,
+    pub cut: BTreeMap<Id, Chunks>,
     /// What is not synced, and why.
     pub problems: BTreeMap<Id, String>,
     /// What was changed by somebody else meanwhile.

@@ -18,27 +18,22 @@ pub use scratch::{Contested, Look, Scratch};
 pub use sent::Unanswered;
 
 use crate::{
-    error::{Error, Result, at, plain},
+    error::{Result, plain},
+    params,
+    sql::{Database, Params, Row},
     state::{Info, Local, aside_names},
     system::{Class, Names},
 };
 use holdfast_client_sync::{Base, Content, Id, Kind, Place, Side, Times, are_zones_apart, is_marked};
 use holdfast_core::ids::NodeId;
-use rusqlite::{Connection, OptionalExtension, Params, Row, params};
 use schema::{CHANGES, SCHEMA};
-use std::{
-    cell::Cell,
-    path::{Path, PathBuf},
-};
+use std::{cell::Cell, ops::ControlFlow};
 
 /// Bytes that the write-ahead log is cut to when it begins anew.
 const LOG_BYTES_KEPT: i64 = 64 << 20;
 
 /// MiB of the database that are kept in memory, beyond which it gains little.
 pub const CACHE_MIB: u32 = 16;
-
-/// Prepared statements that are kept.
-const STATEMENTS: usize = 128;
 
 /// Nodes, or names, of one directory that are in memory at once.
 pub const PAGE: usize = 1024;
@@ -74,7 +69,7 @@ pub struct Life {
 
 /// The database of one directory.
 pub struct Store {
-    connection: Connection,
+    database: Box<dyn Database>,
     files: Cell<i64>,
     /// The number of the list of all the server's names that was begun last.
     listing: Cell<i64>,
@@ -139,11 +134,11 @@ fn kind_of(class: Option<i64>, content: Option<[u8; 32]>) -> Option<Kind> {
 const LOCAL: &str =
     "id, parent, name, class, content, executable, inode, device, size, mtime, ctime, racy, unread";
 
-fn local_of(row: &Row<'_>) -> rusqlite::Result<(Id, Local)> {
+fn local_of(row: Row<'_>) -> Result<(Id, Local)> {
     let info = Info {
-        inode: row.get::<_, i64>(6)? as u64,
-        device: row.get::<_, i64>(7)? as u64,
-        size: row.get::<_, i64>(8)? as u64,
+        inode: row.get::<i64>(6)? as u64,
+        device: row.get::<i64>(7)? as u64,
+        size: row.get::<i64>(8)? as u64,
         mtime_ns: row.get(9)?,
         ctime_ns: row.get(10)?,
         racy: row.get(11)?,
@@ -162,28 +157,26 @@ fn local_of(row: &Row<'_>) -> rusqlite::Result<(Id, Local)> {
 impl Store {
     /// # Errors
     /// Where it cannot be opened.
-    pub fn open(path: &Path) -> Result<Self> {
-        let connection = Connection::open(path)?;
-        connection.pragma_update(None, "journal_mode", "WAL")?;
+    pub fn open(database: Box<dyn Database>) -> Result<Self> {
+        database.batch("PRAGMA journal_mode = WAL")?;
         // The first look at ten million files is one transaction, whose log would keep its gigabyte.
-        connection.pragma_update(None, "journal_size_limit", LOG_BYTES_KEPT)?;
+        database.batch(&format!("PRAGMA journal_size_limit = {LOG_BYTES_KEPT}"))?;
         // What a power cut takes of the end is as if it had not been known yet, which is never a reason to delete anything.
-        connection.pragma_update(None, "synchronous", "NORMAL")?;
-        connection.set_prepared_statement_cache_capacity(STATEMENTS);
-        let version: usize = connection.pragma_query_value(None, "user_version", |row| row.get(0))?;
+        database.batch("PRAGMA synchronous = NORMAL")?;
+        let version: usize = database.value("PRAGMA user_version", &[])?;
         // 0 is a new one.
         let Some(changes) = CHANGES.get(if version == 0 { CHANGES.len() } else { version - 1 }..) else {
-            return plain(format!("{} was written by a newer hf: upgrade this one", path.display()));
+            return plain("what is known of this directory was written by a newer hf: upgrade this one");
         };
-        changes.iter().try_for_each(|change| connection.execute_batch(change))?;
-        connection.execute_batch(SCHEMA)?;
-        connection.execute_batch(scratch::TABLES)?;
-        let files = connection.query_row("SELECT count(*) FROM local", [], |row| row.get(0))?;
-        let listing = connection.query_row("SELECT listing FROM life", [], |row| row.get(0))?;
-        connection.execute_batch("BEGIN")?;
+        changes.iter().try_for_each(|change| database.batch(change))?;
+        database.batch(SCHEMA)?;
+        database.batch(scratch::TABLES)?;
+        let files = database.value("SELECT count(*) FROM local", &[])?;
+        let listing = database.value("SELECT listing FROM life", &[])?;
+        database.batch("BEGIN")?;
         let (files, listing) = (Cell::new(files), Cell::new(listing));
         let (unselected, kept) = (Cell::default(), Cell::default());
-        let store = Self { connection, files, listing, unselected, kept };
+        let store = Self { database, files, listing, unselected, kept };
         store.limit_cache(CACHE_MIB)?;
         store.count_unselected()?;
         store.keep()?;
@@ -195,44 +188,16 @@ impl Store {
     /// # Errors
     /// Where the database fails.
     pub fn limit_cache(&self, mib: u32) -> Result<()> {
-        Ok(self.connection.pragma_update(None, "cache_size", -(i64::from(mib) << 10))?)
+        self.database.batch(&format!("PRAGMA cache_size = -{}", i64::from(mib) << 10))
     }
 
-    /// Takes a damaged database out of the way. Whoever begins without one deletes nothing.
+    /// What of a damaged database is known nowhere else: the paths of what is not selected. Whoever begins without the rest
+    /// deletes nothing.
     ///
     /// # Errors
-    /// Where it cannot be renamed.
-    pub fn set_aside(path: &Path) -> Result<()> {
-        // What is not selected is known nowhere else.
-        let unselected = Connection::open(path).and_then(|damaged| {
-            let mut statement = damaged.prepare("SELECT path FROM unselected")?;
-            statement.query_map([], |row| row.get(0))?.collect::<rusqlite::Result<Vec<Vec<u8>>>>()
-        });
-        Self::rename_damaged(path).map_err(at(path))?;
-        let new = Self::open(path)?;
-        match unselected {
-            Ok(paths) => paths.into_iter().try_for_each(|path| {
-                new.execute("INSERT OR IGNORE INTO unselected VALUES (?, NULL)", params![path]).map(drop)
-            })?,
-            Err(error) => tracing::error!(%error, "which directories are not selected is lost: all come"),
-        }
-        new.keep()
-    }
-
-    fn rename_damaged(path: &Path) -> std::io::Result<()> {
-        let beside = |end: &str| {
-            let mut name = path.as_os_str().to_owned();
-            name.push(end);
-            PathBuf::from(name)
-        };
-        std::fs::rename(path, beside(".damaged"))?;
-        for end in ["-wal", "-shm"] {
-            match std::fs::remove_file(beside(end)) {
-                Err(error) if error.kind() != std::io::ErrorKind::NotFound => return Err(error),
-                Ok(()) | Err(_) => {}
-            }
-        }
-        Ok(())
+    /// Where that is damaged, too.
+    pub fn salvage(damaged: Box<dyn Database>) -> Result<Vec<Vec<u8>>> {
+        damaged.all("SELECT path FROM unselected", &[], |row| row.get(0))
     }
 
     /// Keeps what was written since the last time.
@@ -240,7 +205,7 @@ impl Store {
     /// # Errors
     /// Where it cannot be written.
     pub fn keep(&self) -> Result<()> {
-        self.connection.execute_batch("COMMIT; BEGIN")?;
+        self.database.batch("COMMIT; BEGIN")?;
         self.kept.set([self.files.get(), self.listing.get(), self.unselected.get()]);
         Ok(())
     }
@@ -250,7 +215,7 @@ impl Store {
     /// # Errors
     /// Where the database fails.
     pub fn undo(&self) -> Result<()> {
-        self.connection.execute_batch("ROLLBACK; BEGIN")?;
+        self.database.batch("ROLLBACK; BEGIN")?;
         let [files, listing, unselected] = self.kept.get();
         self.files.set(files);
         self.listing.set(listing);
@@ -258,35 +223,37 @@ impl Store {
         Ok(())
     }
 
-    fn execute(&self, sql: &str, values: impl Params) -> Result<usize> {
-        let done = self.connection.prepare_cached(sql)?.execute(values);
-        Ok(done.inspect_err(|error| tracing::error!(sql, %error, "the database refuses"))?)
+    fn execute(&self, sql: &str, values: Params<'_>) -> Result<usize> {
+        let done = self.database.execute(sql, values);
+        done.inspect_err(|error| tracing::error!(sql, %error, "the database refuses"))
     }
 
-    fn ids(&self, sql: &str, values: impl Params) -> Result<Vec<Id>> {
-        let mut statement = self.connection.prepare_cached(sql)?;
-        let rows = statement.query_map(values, |row| Ok(id_of(row.get(0)?)))?;
-        rows.map(|row| row.map_err(Error::from)).collect()
+    fn ids(&self, sql: &str, values: Params<'_>) -> Result<Vec<Id>> {
+        self.database.all(sql, values, |row| row.get(0).map(id_of))
     }
 
     /// Goes through nodes as they are read: `then` may change other tables, and the row that it is given.
-    fn each(&self, sql: &str, values: impl Params, mut then: impl FnMut(Id) -> Result<()>) -> Result<()> {
-        let mut statement = self.connection.prepare_cached(sql)?;
-        statement.query_map(values, |row| row.get(0))?.try_for_each(|id| then(id_of(id?)))
+    fn each(&self, sql: &str, values: Params<'_>, mut then: impl FnMut(Id) -> Result<()>) -> Result<()> {
+        self.database.query(sql, values, &mut |row| then(id_of(row.get(0)?)).map(ControlFlow::Continue))
+    }
+
+    /// The local nodes of which a condition holds.
+    fn locals(&self, condition: &str, values: Params<'_>) -> Result<Vec<(Id, Local)>> {
+        self.database.all(&format!("SELECT {LOCAL} FROM local WHERE {condition}"), values, local_of)
     }
 
     pub fn life(&self) -> Result<Life> {
         let sql = "SELECT space, epoch, cursor, next_fresh, pass, mark FROM life";
-        Ok(self.connection.prepare_cached(sql)?.query_row([], |row| {
+        self.database.one(sql, &[], |row| {
             Ok(Life {
-                space: row.get::<_, i64>(0)? as u64,
+                space: row.get::<i64>(0)? as u64,
                 epoch: row.get(1)?,
-                cursor: row.get::<_, Option<i64>>(2)?.map(|cursor| cursor as u64),
-                next_fresh: row.get::<_, i64>(3)? as u64,
+                cursor: row.get::<Option<i64>>(2)?.map(|cursor| cursor as u64),
+                next_fresh: row.get::<i64>(3)? as u64,
                 pass: row.get(4)?,
-                mark: row.get::<_, i64>(5)? as u64,
+                mark: row.get::<i64>(5)? as u64,
             })
-        })?)
+        })
     }
 
     pub fn set_life(&self, life: &Life) -> Result<()> {
@@ -305,7 +272,7 @@ impl Store {
     /// A number for a node that is the client's own.
     pub fn fresh(&self) -> Result<Id> {
         let sql = "UPDATE life SET next_fresh = next_fresh + 1 RETURNING next_fresh - 1";
-        let next: i64 = self.connection.prepare_cached(sql)?.query_row([], |row| row.get(0))?;
+        let next: i64 = self.database.value(sql, &[])?;
         Ok(Id::Fresh(next as u64))
     }
 
@@ -315,16 +282,11 @@ impl Store {
     }
 
     pub fn local(&self, id: Id) -> Result<Option<Local>> {
-        let sql = select("id = ?");
-        let found =
-            self.connection.prepare_cached(&sql)?.query_row(params![number(id)], local_of).optional()?;
-        Ok(found.map(|(_, local)| local))
+        Ok(self.locals("id = ?", params![number(id)])?.pop().map(|(_, local)| local))
     }
 
     pub fn local_at(&self, place: &Place) -> Result<Option<(Id, Local)>> {
-        let sql = select("parent = ? AND name = ?");
-        let values = params![number(place.parent), place.name];
-        Ok(self.connection.prepare_cached(&sql)?.query_row(values, local_of).optional()?)
+        Ok(self.locals("parent = ? AND name = ?", params![number(place.parent), place.name])?.pop())
     }
 
     /// A file of a side that holds this, if it is one for which it is worth to ask: a copy need not travel.
@@ -338,10 +300,10 @@ impl Store {
 
     /// A [`PAGE`] of the nodes of a local directory, behind a name and by name.
     pub fn local_behind(&self, parent: Id, after: &[u8]) -> Result<Vec<(Id, Local)>> {
-        let sql = select("parent = ? AND name > ? ORDER BY name");
-        let mut statement = self.connection.prepare_cached(&sql)?;
-        let rows = statement.query_map(params![number(parent), after], local_of)?.take(PAGE);
-        rows.map(|row| row.map_err(Error::from)).collect()
+        self.locals(
+            &format!("parent = ? AND name > ? ORDER BY name LIMIT {PAGE}"),
+            params![number(parent), after],
+        )
     }
 
     /// The names in the root that begin so.
@@ -353,18 +315,12 @@ impl Store {
 
     /// Local nodes that are aside.
     pub fn aside(&self) -> Result<Vec<(Id, Local)>> {
-        let sql = select("parent = 0 AND name >= x'00' AND name < x'01'");
-        let mut statement = self.connection.prepare_cached(&sql)?;
-        let rows = statement.query_map([], local_of)?;
-        rows.map(|row| row.map_err(Error::from)).collect()
+        self.locals("parent = 0 AND name >= x'00' AND name < x'01'", &[])
     }
 
     /// Local nodes that had an inode when they were looked at last.
     pub fn by_inode(&self, inode: u64, device: u64) -> Result<Vec<(Id, Local)>> {
-        let sql = select("inode = ? AND device = ?");
-        let mut statement = self.connection.prepare_cached(&sql)?;
-        let rows = statement.query_map(params![inode as i64, device as i64], local_of)?;
-        rows.map(|row| row.map_err(Error::from)).collect()
+        self.locals("inode = ? AND device = ?", params![inode as i64, device as i64])
     }
 
     pub fn put_local(&self, id: Id, local: &Local) -> Result<()> {
@@ -399,15 +355,13 @@ impl Store {
 
     /// Local nodes that are called as conflicted copies are.
     pub fn named_as_copies(&self) -> Result<Vec<Id>> {
-        let mut statement = self.connection.prepare_cached("SELECT id, name FROM local")?;
-        let rows = statement.query_map([], |row| Ok((id_of(row.get(0)?), row.get::<_, Vec<u8>>(1)?)))?;
         let mut copies = Vec::new();
-        for row in rows {
-            let (id, name) = row?;
-            if is_marked(&name) && copies.len() < LISTED_MAX as usize {
-                copies.push(id);
+        self.database.query("SELECT id, name FROM local", &[], &mut |row| {
+            if is_marked(&row.get::<Vec<u8>>(1)?) {
+                copies.push(id_of(row.get(0)?));
             }
-        }
+            Ok(until(copies.len() == LISTED_MAX as usize))
+        })?;
         Ok(copies)
     }
 
@@ -420,7 +374,7 @@ impl Store {
 
     /// Goes through what was detached and has no place again.
     pub fn each_detached(&self, then: impl FnMut(Id) -> Result<()>) -> Result<()> {
-        self.each("SELECT id FROM local WHERE parent = ?", [NOWHERE], then)
+        self.each("SELECT id FROM local WHERE parent = ?", params![NOWHERE], then)
     }
 
     pub fn remove_local(&self, id: Id) -> Result<()> {
@@ -531,8 +485,8 @@ impl Store {
     pub fn times(&self, id: Id) -> Result<Option<Times>> {
         let sql = "SELECT mtime_here, mtime_there FROM synced
             WHERE id = ? AND mtime_here IS NOT NULL AND mtime_there IS NOT NULL";
-        let read = |row: &Row<'_>| Ok(Times { here: row.get(0)?, there: row.get(1)? });
-        Ok(self.connection.prepare_cached(sql)?.query_row(params![number(id)], read).optional()?)
+        let read = |row: Row<'_>| Ok(Times { here: row.get(0)?, there: row.get(1)? });
+        self.database.first(sql, params![number(id)], read)
     }
 
     pub fn set_times(&self, id: Id, times: Times) -> Result<()> {
@@ -543,12 +497,11 @@ impl Store {
     /// What a table has of some of a node's attributes.
     fn part(&self, table: &str, id: Id) -> Result<Option<Base>> {
         let sql = format!("SELECT parent, name, class, content, executable FROM {table} WHERE id = ?");
-        let base = self.connection.prepare_cached(&sql)?.query_row(params![number(id)], |row| {
+        self.database.first(&sql, params![number(id)], |row| {
             let parent: Option<i64> = row.get(0)?;
             let place = parent.zip(row.get(1)?).map(|(parent, name)| Place { parent: id_of(parent), name });
             Ok(Base { place, kind: kind_of(row.get(2)?, row.get(3)?), executable: row.get(4)? })
-        });
-        Ok(base.optional()?)
+        })
     }
 
     fn put_part(&self, table: &str, id: Id, base: &Base) -> Result<()> {
@@ -572,7 +525,7 @@ impl Store {
     /// server, and nothing is deleted.
     pub fn forget(&self) -> Result<()> {
         self.unselect_by_path()?;
-        self.connection.execute_batch(
+        self.database.batch(
             "DELETE FROM synced; DELETE FROM local; DELETE FROM remote; DELETE FROM open; DELETE FROM skipped;
             DELETE FROM asked; DELETE FROM doing; DELETE FROM linked;",
         )?;
@@ -584,9 +537,8 @@ impl Store {
     /// Whether the directory is another than the one that is known, as it was made at another time, or is not as old as that was:
     /// a copy, which was put back in its place.
     pub fn is_of_another(&self, born_ns: i64, age: u64) -> Result<bool> {
-        let read = |row: &Row<'_>| Ok((row.get::<_, i64>(0)?, row.get::<_, i64>(1)? as u64));
-        let mut statement = self.connection.prepare_cached("SELECT born, age FROM root")?;
-        let known = statement.query_row([], read).optional()?;
+        let read = |row: Row<'_>| Ok((row.get::<i64>(0)?, row.get::<i64>(1)? as u64));
+        let known = self.database.first("SELECT born, age FROM root", &[], read)?;
         let is_same = |born: i64| [born, born_ns].contains(&0) || are_zones_apart(born, born_ns);
         Ok(known.is_some_and(|(born, known)| !is_same(born) || age < known))
     }
@@ -606,8 +558,8 @@ impl Store {
 
     /// What is known of that.
     pub fn cuts(&self, content: [u8; 32]) -> Result<Option<Vec<u32>>> {
-        let mut statement = self.connection.prepare_cached("SELECT lengths FROM cuts WHERE content = ?")?;
-        let lengths: Option<Vec<u8>> = statement.query_row(params![content], |row| row.get(0)).optional()?;
+        let sql = "SELECT lengths FROM cuts WHERE content = ?";
+        let lengths: Option<Vec<u8>> = self.database.first(sql, params![content], |row| row.get(0))?;
         let length = |bytes: &[u8]| bytes.try_into().map(u32::from_le_bytes).unwrap_or_default();
         Ok(lengths.map(|lengths| lengths.chunks(4).map(length).collect()))
     }
@@ -616,9 +568,8 @@ impl Store {
     /// another, as after a restart.
     pub fn know(&self, born_ns: i64, device: u64) -> Result<()> {
         let device = device as i64;
-        let read = |row: &Row<'_>| Ok((row.get::<_, i64>(0)?, row.get::<_, i64>(1)?));
-        let mut statement = self.connection.prepare_cached("SELECT born, device FROM root")?;
-        let known = statement.query_row([], read).optional()?;
+        let read = |row: Row<'_>| Ok((row.get::<i64>(0)?, row.get::<i64>(1)?));
+        let known = self.database.first("SELECT born, device FROM root", &[], read)?;
         // It is asked about in every pass.
         if known == Some((born_ns, device)) {
             return Ok(());
@@ -635,13 +586,12 @@ impl Store {
     pub fn count(&self, side: Side) -> Result<i64> {
         match side {
             Side::Local => Ok(self.files.get()),
-            Side::Remote => {
-                Ok(self.connection.query_row("SELECT count(*) FROM remote", [], |row| row.get(0))?)
-            }
+            Side::Remote => self.database.value("SELECT count(*) FROM remote", &[]),
         }
     }
 }
 
-fn select(condition: &str) -> String {
-    format!("SELECT {LOCAL} FROM local WHERE {condition}")
+/// Has rows be read until there are enough.
+fn until(is_enough: bool) -> ControlFlow<()> {
+    if is_enough { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
 }

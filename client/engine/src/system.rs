@@ -1,13 +1,14 @@
 //! File systems as an engine sees them: operations on directories that are open, each of which is done or not.
 
+use futures::future::{BoxFuture, poll_fn};
 use std::{
     any::Any,
     io::{self, Read},
     ops::Deref,
     path::Path,
     sync::{Arc, atomic::AtomicU64},
+    task::Poll,
 };
-use tokio::task::JoinError;
 
 /// Names from the synced directory down.
 pub type Names = Vec<Vec<u8>>;
@@ -66,6 +67,9 @@ pub trait System: Send + Sync {
 
     /// Bytes that are going to be written to its file system, in this directory or others.
     fn promised(&self) -> Arc<AtomicU64>;
+
+    /// Does what takes long, on another thread where there are any: whoever awaits it goes on with other things.
+    fn elsewhere(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()>;
 }
 
 /// A directory that is open. No name has a `/`, and none that is a link is followed.
@@ -185,27 +189,15 @@ pub fn read_exact_at(file: &dyn File, buffer: &mut [u8], offset: u64) -> io::Res
     Reading { file, offset }.read_exact(buffer)
 }
 
-/// Does what takes long where there are threads for that: whoever awaits it goes on with other things.
-pub async fn elsewhere<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
-    if !has_threads() {
-        tokio::task::yield_now().await;
-        return work();
-    }
-    match tokio::task::spawn_blocking(work).await.map_err(JoinError::try_into_panic) {
-        Ok(done) => done,
-        Err(Ok(panic)) => std::panic::resume_unwind(panic),
-        // The process ends.
-        Err(Err(_)) => std::future::pending().await,
-    }
-}
-
-/// Does what takes long, which other tasks need not wait for where there are threads for them.
-pub fn blocking<T>(work: impl FnOnce() -> T) -> T {
-    if has_threads() { tokio::task::block_in_place(work) } else { work() }
-}
-
-/// Whether tasks run on several threads: a simulated device has one.
-fn has_threads() -> bool {
-    use tokio::runtime::{Handle, RuntimeFlavor};
-    Handle::try_current().is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread)
+/// Lets others go on that are awaited together with the caller.
+pub async fn yield_now() {
+    let mut has_yielded = false;
+    poll_fn(|context| {
+        if std::mem::replace(&mut has_yielded, true) {
+            return Poll::Ready(());
+        }
+        context.waker().wake_by_ref();
+        Poll::Pending
+    })
+    .await;
 }

@@ -10,6 +10,7 @@ mod tls;
 mod websocket;
 
 pub use connection::{Connection, Transport};
+pub use holdfast_proto::LinkError;
 pub use listener::{Arriving, Bound, Listener, Peer};
 pub use tls::{Fingerprint, Identity};
 
@@ -25,7 +26,6 @@ use std::{
     sync::atomic::{AtomicU64, Ordering},
     time::Duration,
 };
-use thiserror::Error;
 use tokio::{
     io::{AsyncBufRead, AsyncReadExt, AsyncWriteExt, BufReader},
     time::{Instant, timeout, timeout_at},
@@ -55,30 +55,6 @@ static RECEIVED: AtomicU64 = AtomicU64::new(0);
 /// Bytes of all frames that this process has sent and received, without what carries them.
 pub fn traffic() -> (u64, u64) {
     (SENT.load(Ordering::Relaxed), RECEIVED.load(Ordering::Relaxed))
-}
-
-/// Why a call came to nothing.
-#[derive(Debug, Error)]
-pub enum LinkError {
-    #[error("the connection failed: {0}")]
-    Io(#[from] io::Error),
-    #[error("the other side does not speak this protocol: {0}")]
-    Malformed(&'static str),
-    #[error("the server's certificate is another one than {0}: somebody may be in between")]
-    OtherServer(Fingerprint),
-    #[error("{}", .0.message)]
-    Refused(Failure),
-    #[error("{0} is no address: write HOST:PORT")]
-    BadAddress(String),
-    #[error("the certificate: {0}")]
-    Tls(String),
-}
-
-impl LinkError {
-    /// What the server says it is about, where it is the server that refuses.
-    pub fn code(&self) -> Option<Code> {
-        if let Self::Refused(failure) = self { Some(failure.code()) } else { None }
-    }
 }
 
 /// One call: frames that go and frames that come.

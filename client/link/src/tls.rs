@@ -111,7 +111,7 @@ impl Pinned {
     /// Why a connection did not come about.
     pub fn explain(&self, error: io::Error) -> LinkError {
         match (self.known, self.shown.get()) {
-            (Some(known), Some(shown)) if *shown != known => LinkError::OtherServer(known),
+            (Some(known), Some(shown)) if *shown != known => LinkError::OtherServer(known.to_string()),
             _ => error.into(),
         }
     }

@@ -5,7 +5,8 @@ mod state;
 
 use super::people::{People, Story};
 use crate::Rng;
-use holdfast_client_engine::system::{Directory, File, Listing, Rename, Stat, System};
+use futures::{FutureExt, future::BoxFuture};
+use holdfast_client_engine::system::{Directory, File, Listing, Rename, Stat, System, yield_now};
 use state::ROOT;
 use std::{
     any::Any,
@@ -99,6 +100,10 @@ impl System for Files {
 
     fn promised(&self) -> Arc<AtomicU64> {
         Arc::default()
+    }
+
+    fn elsewhere(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {
+        yield_now().map(|()| work()).boxed()
     }
 }
 

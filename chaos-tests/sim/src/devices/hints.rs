@@ -2,6 +2,9 @@
 //! do sleeps until one comes, something is touched on its disk, or it has listened in vain for long enough.
 
 use crate::Rng;
+use async_trait::async_trait;
+use holdfast_client_engine::{driver::Driver, engine::Called, store::Left, system::yield_now};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Turns that a device sleeps at most.
 const LISTENED: u64 = 60;
@@ -47,4 +50,31 @@ impl Hints {
     pub fn is_asleep(&self) -> bool {
         self.sleeps > 0
     }
+}
+
+/// Whether a hint has come since a pass began.
+#[derive(Default)]
+pub struct Bell(AtomicBool);
+
+impl Bell {
+    pub fn set(&self, rings: bool) {
+        self.0.store(rings, Ordering::Relaxed);
+    }
+}
+
+#[async_trait]
+impl Driver for Bell {
+    fn called(&self) -> Called {
+        if self.0.load(Ordering::Relaxed) { Called::ForSome } else { Called::No }
+    }
+
+    async fn until_called(&self) {
+        while self.called() == Called::No {
+            yield_now().await;
+        }
+    }
+
+    fn heard(&self, _: Option<u64>) {}
+
+    fn left(&self, _: Left) {}
 }

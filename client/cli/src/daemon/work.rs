@@ -7,14 +7,17 @@ use crate::{
     hub::{Hub, Tasks},
     watching::{Heard, Watching},
 };
+use async_trait::async_trait;
 use holdfast_client_engine::{
+    driver::Driver,
     engine::{self, Called, Dirty, Engine, Passed},
     error::{Error, Result, at, plain},
-    linux::Linux,
     server::Server,
     store::{Left, Store},
 };
+use holdfast_client_platform::{linux::Linux, sqlite};
 use std::{
+    path::Path,
     pin::pin,
     sync::{Arc, atomic::Ordering},
     time::Duration,
@@ -51,9 +54,9 @@ pub async fn work(root: Root, api: Api, hub: Arc<Hub>, mut tasks: Tasks, show: w
         let Err(error) = ended else { return };
         let mut goes_on = error.is_passing();
         if error.is_of_damaged_database() {
-            tracing::error!(path = %root.synced.trees.display(), "the database is damaged: it is begun anew");
-            match Store::set_aside(&root.synced.trees) {
-                Ok(_) => goes_on = true,
+            tracing::error!(path = %root.trees.display(), "the database is damaged: it is begun anew");
+            match begin_anew(&root.trees) {
+                Ok(()) => goes_on = true,
                 Err(error) => tracing::error!(%error, "the damaged database is in the way"),
             }
         }
@@ -73,6 +76,43 @@ pub async fn work(root: Root, api: Api, hub: Arc<Hub>, mut tasks: Tasks, show: w
             }
             asked = hub.asked.load(Ordering::Acquire);
         }
+    }
+}
+
+/// Has a new database take the place of a damaged one.
+fn begin_anew(trees: &Path) -> Result<()> {
+    let unselected = sqlite::open(trees).and_then(Store::salvage);
+    sqlite::set_aside(trees).map_err(at(trees))?;
+    let store = Store::open(sqlite::open(trees)?)?;
+    let lost =
+        |error: &Error| tracing::error!(%error, "which directories are not selected is lost: all come");
+    unselected.inspect_err(lost).iter().flatten().try_for_each(|path| store.unselect_unseen(path, None))
+}
+
+/// What an engine has of the daemon while it works.
+struct Attending {
+    hub: Arc<Hub>,
+    cursor: watch::Sender<Option<u64>>,
+    show: watch::Sender<Shown>,
+}
+
+#[async_trait]
+impl Driver for Attending {
+    fn called(&self) -> Called {
+        *self.hub.called.borrow()
+    }
+
+    async fn until_called(&self) {
+        let mut called = self.hub.called.subscribe();
+        let _never_closed = called.wait_for(|called| *called != Called::No).await.is_err();
+    }
+
+    fn heard(&self, cursor: Option<u64>) {
+        self.cursor.send_replace(cursor);
+    }
+
+    fn left(&self, Left { nodes, bytes }: Left) {
+        self.show.send_modify(|shown| (shown.files_left, shown.bytes_left) = (nodes, bytes));
     }
 }
 
@@ -108,17 +148,18 @@ async fn keep_in_sync(
     // For as long as it works here; the engine begins with tidying up.
     let _held = hold(&root.directory)?;
     let linux = Linux::open(&root.directory).map_err(at(&root.directory))?;
-    let mut engine = Engine::open(root.synced.clone(), Arc::new(linux), Arc::new(api.clone()))?;
+    let (cursor, read_to) = watch::channel(None);
+    let driver = Arc::new(Attending { hub: hub.clone(), cursor, show: show.clone() });
+    let (trees, server) = (sqlite::open(&root.trees)?, Arc::new(api.clone()));
+    let mut engine = Engine::open(root.synced.clone(), Arc::new(linux), trees, server, driver)?;
     engine.limit_memory(memory_mib()?)?;
     let heard = hub.clone();
     let mut watching = Watching::new(engine.path(), move |what| match what {
         Heard::Changed(names) => heard.touch(names),
         Heard::Anything => heard.all(),
     });
-    engine.called = hub.called.clone();
-    let listening = listen(api.clone(), root.synced.space.clone(), engine.heard(), hub.clone());
+    let listening = listen(api.clone(), root.synced.space.clone(), read_to, hub.clone());
     let _listener = Aborted(tokio::spawn(listening));
-    let _teller = Aborted(tokio::spawn(tell_left(engine.left(), show.clone())));
     let (mut looked, mut tried) = (Instant::now(), Instant::now());
     let (mut again, mut answered, mut retried, mut is_offline) = (0, 0, 0, false);
     let mut done = false;
@@ -270,14 +311,6 @@ impl Drop for Aborted {
 async fn settle(hub: &Hub) {
     let until = Instant::now() + SETTLE_MAX;
     while Instant::now() < until && timeout(SETTLE, hub.wake.notified()).await.is_ok() {}
-}
-
-/// Shows how much is left to be synced.
-async fn tell_left(mut left: watch::Receiver<Left>, show: watch::Sender<Shown>) {
-    while left.changed().await.is_ok() {
-        let Left { nodes, bytes } = *left.borrow_and_update();
-        show.send_modify(|shown| (shown.files_left, shown.bytes_left) = (nodes, bytes));
-    }
 }
 
 /// Waits until a cursor is before `known`, or there is none: it is another journal's.

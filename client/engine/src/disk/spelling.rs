@@ -7,13 +7,13 @@ use crate::{
 };
 use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
 use std::{
-    collections::HashSet,
+    collections::BTreeSet,
     io,
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
 /// A directory, and the names that were in it.
-type Listed = (Names, HashSet<Vec<u8>>);
+type Listed = (Names, BTreeSet<Vec<u8>>);
 
 /// The directory that was listed last: to list it for each of its names would cost their square.
 #[derive(Default)]

@@ -6,7 +6,6 @@ use crate::{
     disk::Disk,
     error::{Result, at},
     store::Store,
-    system::blocking,
 };
 
 /// How long a directory is synced before it counts as older.
@@ -19,7 +18,7 @@ impl Engine {
         self.is_young |= self.store.is_open()?;
         if self.is_young && now_ns.abs_diff(self.grown_ns) >= GROWS_NS {
             (self.grown_ns, self.is_young) = (now_ns, false);
-            match blocking(|| self.means.disk.grow()) {
+            match self.means.disk.grow() {
                 Ok(age) => self.store.grow(age)?,
                 // It is as old as it was.
                 Err(error) => tracing::debug!(%error, "the directory's age is not written"),

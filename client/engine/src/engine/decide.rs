@@ -7,12 +7,11 @@ use crate::{
     look::Looked,
     state::{Chunks, State, key_of},
     store::Life,
-    system::blocking,
 };
 use holdfast_client_sync::{Conflicts, Content, Id, Label, Part, Step, merge_part};
 use holdfast_core::{ids::NodeId, manifest::content_of};
 use holdfast_proto::sync::VersionOf;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// What a merge came to.
 enum Merged {
@@ -25,7 +24,7 @@ enum Merged {
 impl Engine {
     /// Merges the part of the trees that some nodes belong to, and takes it up; it may have `most` nodes.
     pub(super) async fn decide(&mut self, due: Vec<Id>, most: usize) -> Result<Part> {
-        let mut cut = HashMap::new();
+        let mut cut = BTreeMap::new();
         loop {
             match self.merge(due.clone(), most, &mut cut)? {
                 Merged::All(part) => return Ok(*part),
@@ -36,7 +35,7 @@ impl Engine {
     }
 
     /// The chunks of what is read for it are added to `cut`.
-    fn merge(&mut self, due: Vec<Id>, most: usize, cut: &mut HashMap<Id, Chunks>) -> Result<Merged> {
+    fn merge(&mut self, due: Vec<Id>, most: usize, cut: &mut BTreeMap<Id, Chunks>) -> Result<Merged> {
         let label = format!("{}, {}", self.means.api.device_name(), self.means.disk.today());
         let written = std::mem::take(&mut self.written);
         let beside = (&*self.transfers, self.pace.slow_bytes);
@@ -47,14 +46,12 @@ impl Engine {
         let conflicts = self.root.conflicts.unwrap_or(self.conflicts);
         let loses = conflicts == Conflicts::LastWriter && !self.versioned;
         let conflicts = if loses { Conflicts::Copy } else { conflicts };
-        let part = blocking(|| {
-            // What was read for a part that is too large counts as read.
-            let part = match merge_part(&looked, due, conflicts, Label(&label), life.next_fresh) {
-                Err(Error::OutOfMemory) => None,
-                part => Some(part?),
-            };
-            looked.settle().map(|()| part)
-        })?;
+        // What was read for a part that is too large counts as read.
+        let part = match merge_part(&looked, due, conflicts, Label(&label), life.next_fresh) {
+            Err(Error::OutOfMemory) => None,
+            part => Some(part?),
+        };
+        looked.settle()?;
         let Looked { cut: read, unread, outdated, written, waited_for, coming, doubted, .. } = looked;
         let (coming, read) = (coming.into_inner(), read.into_inner());
         for (id, chunks) in &read {
@@ -142,7 +139,7 @@ impl Engine {
 
     /// Finds out whether files here are what the server has and calls otherwise: what comes there in parts is cut at their ends,
     /// too, and the same bytes here are not.
-    async fn compare(&mut self, pairs: Vec<(Id, Id)>, cut: &mut HashMap<Id, Chunks>) -> Result<()> {
+    async fn compare(&mut self, pairs: Vec<(Id, Id)>, cut: &mut BTreeMap<Id, Chunks>) -> Result<()> {
         for (id, other) in pairs {
             let file = self.store.remote(other)?.and_then(|remote| remote.file);
             let (Some(mut local), Some(file)) = (self.store.local(id)?, file) else { continue };
@@ -178,7 +175,7 @@ impl Engine {
     fn is_of(&self, id: Id, chunks: &Chunks) -> Result<bool> {
         let names = self.store.disk_names(id)?;
         let Ok((file, _)) = self.means.disk.read(&names) else { return Ok(false) };
-        Ok(blocking(|| chunks::begun(&*file, chunks).0 == chunks.len()))
+        Ok(chunks::begun(&*file, chunks).0 == chunks.len())
     }
 
     /// Has nothing removed that the server still has, though no directory can hold it as it is there: nobody deleted it. What is

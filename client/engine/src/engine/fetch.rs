@@ -10,7 +10,7 @@ use crate::{
     error::{Error, Result, at, plain},
     partial,
     state::{RemoteFile, disk_names, key_of, names_in, names_of},
-    system::{Names, blocking, read_exact_at},
+    system::{Names, read_exact_at},
 };
 use futures::{FutureExt, StreamExt, future::BoxFuture, stream};
 use holdfast_client_sync::{Content, Id, Kind, Side, Step, Tree};
@@ -60,7 +60,7 @@ impl Engine {
     /// comes after them, and are late until they are there.
     pub(super) async fn fetch_all(&mut self, steps: &[Step], server: &Tree) -> Fetched {
         let fetched = self.receive_all(steps, server).await;
-        match blocking(|| self.means.disk.settle()) {
+        match self.means.disk.settle() {
             Ok(()) => fetched,
             Err(error) => {
                 fetched.ready.values().for_each(|temporary| self.means.disk.discard(temporary));
@@ -192,7 +192,7 @@ impl Means {
             check_closed(&self.disk, names, &*file, true).map_err(at(&path))?;
         }
         if let Some(data) = self.fetch_single(wanted, &path).await? {
-            return blocking(|| self.write_single(wanted.file, &data)).map_err(at(path));
+            return self.write_single(wanted.file, &data).map_err(at(path));
         }
         let fetched = self.fetch_chunks(wanted, &path).await;
         // What broke off goes on from there. Anything else would break at the same place again.
@@ -224,7 +224,7 @@ impl Means {
             let mut data = vec![0; stat.size as usize];
             read_exact_at(&*file, &mut data, 0).ok().map(|()| data)
         };
-        if let Some(copy) = blocking(|| wanted.local().filter_map(copy).find(is_it)) {
+        if let Some(copy) = wanted.local().filter_map(copy).find(is_it) {
             return Ok(Some(copy));
         }
         let _room = self.disk.reserve(bytes).map_err(at(path))?;
@@ -255,17 +255,16 @@ impl Means {
         if wanted.file.link {
             return plain(format!("{path} is a link that is longer than links can be"));
         }
-        let (out, there, start) =
-            blocking(|| partial::open(&self.disk, wanted.of, &listed.chunks)).map_err(at(path))?;
+        let (out, there, start) = partial::open(&self.disk, wanted.of, &listed.chunks).map_err(at(path))?;
         let chunks = &listed.chunks[there..];
-        let here = if chunks.is_empty() { Found::default() } else { blocking(|| self.found_here(wanted)) };
+        let here = if chunks.is_empty() { Found::default() } else { self.found_here(wanted) };
         // What is here already is written once more; a hole is not.
         let full = chunks.iter().filter(|chunk| **chunk != *ZEROS);
         let mut room = self.disk.reserve(full.map(|(_, bytes)| u64::from(*bytes)).sum()).map_err(at(path))?;
         self.download(wanted).append(&*out, (start, chunks), &here, &mut |bytes| room.fill(bytes)).await?;
         let (name, file, alone) = (partial::name(wanted.of), wanted.file, wanted.goes_beside);
         let finish = || self.disk.finish(&name, &*out, file.mtime_ns, file.executable, alone);
-        let mut temporary = blocking(finish).map_err(at(path))?;
+        let mut temporary = finish().map_err(at(path))?;
         temporary.cuts = chunks::odd_lengths(&listed.chunks);
         Ok(temporary)
     }

@@ -2,7 +2,7 @@
 
 use super::remote::id_of;
 use holdfast_client_sync::{Id, Place, Step, Tree};
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// What happens at the turn of one step, in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -16,9 +16,9 @@ enum Turn {
 /// Has what takes a file away from its name come right before the step that brings another one there: meanwhile the other is
 /// fetched. One that is to go is removed then, and not put aside first. The steps, and of each file that leaves a name so,
 /// which one gets it.
-pub fn close_up(steps: Vec<Step>, local: &Tree) -> (Vec<Step>, HashMap<Id, Id>) {
+pub fn close_up(steps: Vec<Step>, local: &Tree) -> (Vec<Step>, BTreeMap<Id, Id>) {
     let file = |id: Id| local.get(id).filter(|node| !node.kind.is_directory());
-    let (mut made, mut moved, mut removed) = (HashMap::<&Place, _>::new(), HashMap::new(), HashSet::new());
+    let (mut made, mut moved, mut removed) = (BTreeMap::<&Place, _>::new(), BTreeMap::new(), BTreeSet::new());
     for (at, step) in steps.iter().enumerate() {
         match step {
             Step::Create { id, node } if !node.kind.is_directory() => {
@@ -34,7 +34,7 @@ pub fn close_up(steps: Vec<Step>, local: &Tree) -> (Vec<Step>, HashMap<Id, Id>) 
     // One that has an heir of its own is none: its move is postponed.
     moved.retain(|_, (_, id)| file(*id).is_some_and(|node| !made.contains_key(&node.place)));
     // Of each file that leaves a name, which one gets it; and at which step each of those does.
-    let (mut heirs, mut turns) = (HashMap::new(), HashMap::new());
+    let (mut heirs, mut turns) = (BTreeMap::new(), BTreeMap::new());
     let mut ordered: Vec<((usize, Turn), Step)> = Vec::with_capacity(steps.len());
     for (at, step) in steps.iter().enumerate() {
         let (id, leaves) = (id_of(step), matches!(step, Step::Remove { .. } | Step::Move { .. }));
@@ -78,7 +78,7 @@ mod tests {
     }
 
     /// The way between two trees; it leads there.
-    fn way(from: &[(u64, &str)], to: &[(u64, &str)]) -> (Vec<Step>, HashMap<Id, Id>) {
+    fn way(from: &[(u64, &str)], to: &[(u64, &str)]) -> (Vec<Step>, BTreeMap<Id, Id>) {
         let (mut from, to) = (tree(from), tree(to));
         let (steps, heirs) = close_up(steps(Side::Local, &from, &to, &BTreeSet::new()), &from);
         steps.iter().for_each(|step| step.carry_out(&mut from).expect("it is its turn"));
@@ -93,7 +93,7 @@ mod tests {
         let between = Step::Create { id: Id::Fresh(3), node: file("between") };
         let comes = Step::Create { id: Id::Fresh(4), node: file("conf") };
         assert_eq!(steps, [between, leaves, comes, goes]);
-        assert_eq!(heirs, HashMap::from([(Id::Fresh(1), Id::Fresh(4))]));
+        assert_eq!(heirs, BTreeMap::from([(Id::Fresh(1), Id::Fresh(4))]));
     }
 
     #[test]
@@ -101,7 +101,7 @@ mod tests {
         let (steps, heirs) = way(&[(1, "conf"), (2, "next")], &[(2, "conf")]);
         let comes = Step::Move { id: Id::Fresh(2), to: place("conf") };
         assert_eq!(steps, [Step::Remove { id: Id::Fresh(1) }, comes]);
-        assert_eq!(heirs, HashMap::from([(Id::Fresh(1), Id::Fresh(2))]));
+        assert_eq!(heirs, BTreeMap::from([(Id::Fresh(1), Id::Fresh(2))]));
     }
 
     #[test]

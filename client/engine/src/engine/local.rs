@@ -9,13 +9,10 @@ use crate::{
     names::Rules,
     scan::MOUNTED,
     state::{Info, aside_names, disk_names, shown},
-    system::{Class, Names, Stat, blocking},
+    system::{Class, Names, Stat},
 };
 use holdfast_client_sync::{Content, Id, Node, Place, Side, Step, Tree, Trees};
-use std::{
-    collections::{BTreeMap, HashMap},
-    io,
-};
+use std::{collections::BTreeMap, io};
 
 /// Why something does not come that is called like another, but for upper and lower case.
 pub(super) const TWIN: &str =
@@ -53,7 +50,7 @@ impl Engine {
     }
 
     /// How many of the next steps are prepared together: what leaves a name, with what gets it.
-    fn window(&self, steps: &[Step], heirs: &HashMap<Id, Id>) -> usize {
+    fn window(&self, steps: &[Step], heirs: &BTreeMap<Id, Id>) -> usize {
         let mut size = self.window_at_least(steps);
         while size < steps.len() && heirs.get(&id_of(&steps[size - 1])) == Some(&id_of(&steps[size])) {
             size += 1;
@@ -74,7 +71,12 @@ impl Engine {
         steps.len().min(self.pace.window)
     }
 
-    async fn change_all(&mut self, mut steps: &[Step], heirs: &HashMap<Id, Id>, server: &Tree) -> Result<()> {
+    async fn change_all(
+        &mut self,
+        mut steps: &[Step],
+        heirs: &BTreeMap<Id, Id>,
+        server: &Tree,
+    ) -> Result<()> {
         while !steps.is_empty() {
             let (window, rest) = steps.split_at(self.window(steps, heirs));
             steps = rest;
@@ -99,7 +101,7 @@ impl Engine {
     fn change_some(
         &mut self,
         window: &[Step],
-        heirs: &HashMap<Id, Id>,
+        heirs: &BTreeMap<Id, Id>,
         ready: &mut BTreeMap<Id, Temporary>,
     ) -> Result<()> {
         let mut replaced_next = None;
@@ -128,7 +130,7 @@ impl Engine {
                     continue;
                 }
             }
-            match blocking(|| self.carry_out(step, replaced, ready.remove(&id))) {
+            match self.carry_out(step, replaced, ready.remove(&id)) {
                 Ok(()) => drop(self.unmade.remove(&id)),
                 Err((names, error)) => {
                     self.give_up(Goes::Here, step, &error);

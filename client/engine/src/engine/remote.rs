@@ -8,7 +8,7 @@ use crate::{
     staging,
     state::{Chunks, Remote, RemoteFile, disk_names, shown},
     store::Agreed,
-    system::{Names, blocking},
+    system::Names,
 };
 use holdfast_client_sync::{Base, Content, Id, Kind, Node, Place, Side, Step, Tree, is_copy_of, stem_of};
 use holdfast_core::ids::{ChunkId, NodeId};
@@ -16,7 +16,7 @@ use holdfast_proto::sync::{
     Describe, MakeDirectory, Move, NameChange, Outcome, Properties, Put, RemoveDirectory, RemoveFile,
     VersionOf, Within, failure::Code, name_change::Change,
 };
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Changes in one commit, and bytes of files in it.
 pub(super) const BATCH: usize = 400;
@@ -41,7 +41,7 @@ struct Batch {
     changes: Vec<NameChange>,
     bytes: u64,
     /// How many names are aside.
-    aside: HashSet<Id>,
+    aside: BTreeSet<Id>,
 }
 
 impl Batch {
@@ -79,7 +79,7 @@ struct Becoming {
 impl Becoming {
     fn new(tree: Tree, steps: &[Step]) -> Self {
         let edited = |step: &Step| matches!(step, Step::Edit { .. }).then(|| id_of(step));
-        let edited: HashSet<Id> = steps.iter().filter_map(edited).collect();
+        let edited: BTreeSet<Id> = steps.iter().filter_map(edited).collect();
         let marked = |step: &Step| match step {
             Step::Mark { id, executable } if edited.contains(id) => Some((*id, *executable)),
             Step::Create { .. }
@@ -142,7 +142,7 @@ impl Engine {
     async fn commit_all(&mut self, steps: Vec<Step>, becoming: &mut Becoming) -> Result<()> {
         let mut batch = Batch::default();
         // What large files hold that are still on their way: as long as that is so, the server keeps it where it was.
-        let (mut coming, mut is_kept) = (HashSet::new(), false);
+        let (mut coming, mut is_kept) = (BTreeSet::new(), false);
         for step in steps {
             let place = match &step {
                 Step::Create { node, .. } => Some(node.place.clone()),
@@ -341,7 +341,7 @@ impl Engine {
                     if stat.size >= self.pace.slow_bytes {
                         return Err(changed());
                     }
-                    let cut = blocking(|| chunks::cut(&*file, stat.size));
+                    let cut = chunks::cut(&*file, stat.size);
                     cut.map_err(at(shown(&names)))?.chunks.into()
                 }
             },

@@ -6,7 +6,7 @@ use crate::{
     error::{Error, Result, at, plain},
     state::{Local, Unselected, names_in, shown},
     store::Store,
-    system::{Class, Names, blocking},
+    system::{Class, Names},
 };
 use holdfast_client_sync::{Id, Side};
 use holdfast_core::ids::NodeId;
@@ -124,7 +124,7 @@ impl Engine {
         let done = self.withdraw_all(hidden);
         self.means.disk.together(false);
         // What is written down as gone is so after a power cut, too.
-        blocking(|| self.means.disk.settle()).map_err(at(self.means.disk.path()))?;
+        self.means.disk.settle().map_err(at(self.means.disk.path()))?;
         done.and_then(|()| self.store.keep())
     }
 

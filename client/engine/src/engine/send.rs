@@ -2,13 +2,14 @@
 //! that it has.
 
 use super::{Engine, Means, key, remote::id_of};
+use crate::system::yield_now;
 use crate::{
     chunks,
     error::{Error, Result},
     runs::runs,
     staging::Staging,
     state::{Chunks, disk_names, key_of, shown},
-    system::{Names, blocking},
+    system::Names,
 };
 use bytes::Bytes;
 use fast_rsync::{Signature, diff};
@@ -19,10 +20,9 @@ use holdfast_proto::sync::{
     NameChange, NamedVersion, Piece, Put, Range, Run, VersionOf, failure::Code, name_change::Change,
 };
 use std::{
-    collections::{HashMap, HashSet},
+    collections::{BTreeMap, BTreeSet},
     sync::Arc,
 };
-use tokio::task::yield_now;
 
 /// Smaller files are sent in whole: to ask what they differ in would take longer.
 const DELTA_FROM: u64 = 32 << 10;
@@ -53,7 +53,7 @@ struct Base {
     path: Vec<u8>,
     of: VersionOf,
     /// Of new chunks: what of the version each may be like.
-    like: HashMap<ChunkId, Range>,
+    like: BTreeMap<ChunkId, Range>,
 }
 
 /// A file or link that chunks are read from.
@@ -70,7 +70,7 @@ struct Place {
     bytes: u32,
 }
 
-type Deltas = HashMap<ChunkId, (Bytes, Piece)>;
+type Deltas = BTreeMap<ChunkId, (Bytes, Piece)>;
 
 impl Engine {
     /// Tells of files that were edited what the server does not know of them.
@@ -104,7 +104,7 @@ impl Engine {
     /// Where the chunks are that are told of a file; its `whole` list says where they begin.
     fn places(&self, step: &Step, told: &Put, whole: &Put) -> Vec<(ChunkId, Place)> {
         let source = self.source(id_of(step));
-        let fresh: HashSet<&[u8]> = told.chunks.iter().map(|chunk| chunk.id.as_slice()).collect();
+        let fresh: BTreeSet<&[u8]> = told.chunks.iter().map(|chunk| chunk.id.as_slice()).collect();
         let (mut found, mut offset) = (Vec::new(), 0);
         for chunk in &whole.chunks {
             if let Some(id) = ChunkId::from_slice(&chunk.id).filter(|_| fresh.contains(chunk.id.as_slice())) {
@@ -126,7 +126,7 @@ impl Engine {
         let alone = if let [alone] = steps { Some(alone) } else { None };
         let ended = alone.and_then(|step| self.transfers.ways().there.take(id_of(step)));
         let has_ended = ended.transpose()?.is_some();
-        let (mut wanted, mut places, mut versions) = (Vec::new(), HashMap::new(), Vec::new());
+        let (mut wanted, mut places, mut versions) = (Vec::new(), BTreeMap::new(), Vec::new());
         for ((step, change), Told { change: told, .. }) in steps.iter().zip(changes).zip(told) {
             let (Some(Change::Put(put)), Some(Change::Put(whole))) = (&told.change, &change.change) else {
                 continue;
@@ -188,7 +188,7 @@ impl Engine {
         &mut self,
         (id, content): (Id, Content),
         change: &NameChange,
-        (missing, places, deltas): (Vec<ChunkId>, HashMap<ChunkId, Place>, Deltas),
+        (missing, places, deltas): (Vec<ChunkId>, BTreeMap<ChunkId, Place>, Deltas),
     ) {
         let Some(Change::Put(put)) = &change.change else { return };
         let chunks = put
@@ -218,7 +218,7 @@ impl Engine {
 }
 
 /// Bytes that are to be sent of chunks.
-fn bytes_of(missing: &[ChunkId], places: &HashMap<ChunkId, Place>, deltas: &Deltas) -> u64 {
+fn bytes_of(missing: &[ChunkId], places: &BTreeMap<ChunkId, Place>, deltas: &Deltas) -> u64 {
     let whole = missing.iter().filter(|id| !deltas.contains_key(*id));
     whole.filter_map(|id| places.get(id)).map(|place| u64::from(place.bytes)).sum()
 }
@@ -275,7 +275,7 @@ impl Means {
     ) -> Result<()> {
         let mut staging = Staging::new(chunks, before);
         while let Some(segment) = staging.next(&*self.api, &self.space, self.disk.now_ns()).await? {
-            let (mut wanted, mut places, mut like) = (Vec::new(), HashMap::new(), HashMap::new());
+            let (mut wanted, mut places, mut like) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
             let mut offset = segment.range.start;
             for &(id, bytes) in segment.chunks {
                 let end = offset + u64::from(bytes);
@@ -302,7 +302,7 @@ impl Means {
         &self,
         bases: &[&Base],
         missing: &[ChunkId],
-        places: &HashMap<ChunkId, Place>,
+        places: &BTreeMap<ChunkId, Place>,
     ) -> Result<Deltas> {
         let each: Vec<_> = bases.iter().map(|base| self.deltas_from(base, missing, places).boxed()).collect();
         stream::iter(each).buffered(ASKED_AT_ONCE).try_concat().await
@@ -312,7 +312,7 @@ impl Means {
         &self,
         base: &Base,
         missing: &[ChunkId],
-        places: &HashMap<ChunkId, Place>,
+        places: &BTreeMap<ChunkId, Place>,
     ) -> Result<Deltas> {
         let like = missing.iter().filter_map(|id| Some((*id, *base.like.get(id)?)));
         let like: Vec<(ChunkId, Range)> = like.collect();
@@ -331,7 +331,7 @@ impl Means {
         &self,
         base: &Base,
         like: &[(ChunkId, Range)],
-        places: &HashMap<ChunkId, Place>,
+        places: &BTreeMap<ChunkId, Place>,
     ) -> Result<Deltas> {
         let mut deltas = Deltas::new();
         if like.is_empty() {
@@ -347,7 +347,7 @@ impl Means {
             let Some(place) = places.get(&id) else { continue };
             let data = self.read_chunk(id, place)?;
             let piece = Piece { path: base.path.clone(), of: Some(base.of), range: Some(range) };
-            deltas.extend(blocking(|| delta_of(signature, &data)).map(|delta| (id, (delta, piece))));
+            deltas.extend(delta_of(signature, &data).map(|delta| (id, (delta, piece))));
         }
         Ok(deltas)
     }
@@ -356,7 +356,7 @@ impl Means {
     async fn send(
         &self,
         missing: &[ChunkId],
-        places: &HashMap<ChunkId, Place>,
+        places: &BTreeMap<ChunkId, Place>,
         deltas: Deltas,
         coming: u64,
     ) -> Result<()> {
@@ -379,7 +379,7 @@ impl Means {
     async fn upload(
         &self,
         missing: &[ChunkId],
-        places: &HashMap<ChunkId, Place>,
+        places: &BTreeMap<ChunkId, Place>,
         mut deltas: Deltas,
         coming: u64,
     ) -> Result<()> {
@@ -405,7 +405,7 @@ impl Means {
             return if same { Ok(target.into()) } else { Err(Error::Changed(shown(names))) };
         }
         let (file, _) = self.disk.read(names).map_err(changed)?;
-        blocking(|| chunks::read(&*file, place.offset, (id, place.bytes))).map_err(changed)
+        chunks::read(&*file, place.offset, (id, place.bytes)).map_err(changed)
     }
 
     /// Those chunks that the server does not have, as far as these versions tell.

@@ -8,7 +8,6 @@ use super::{Engine, PART};
 use crate::{
     error::{Error, Result, at},
     state::State,
-    system::blocking,
 };
 use holdfast_client_sync::{Id, Node, Side, Step, Tree};
 use holdfast_core::ids::NodeId;
@@ -46,12 +45,12 @@ impl Engine {
 
     /// Whether what is left is to be merged in this pass.
     pub(super) async fn sweep(&mut self, pass: i64) -> Result<bool> {
-        if self.left.borrow().nodes <= self.pace.deletions {
+        if self.left.nodes <= self.pace.deletions {
             return Ok(true);
         }
         if !self.clear_the_way(pass).await? {
             // What has no room in memory may be swept when the file has been read.
-            let is_too_much = self.left.borrow().nodes > self.merged_max as u64;
+            let is_too_much = self.left.nodes > self.merged_max as u64;
             return Ok(!(self.confirmed && is_too_much && self.transfers.ways().reads()));
         }
         for side in [Side::Remote, Side::Local] {
@@ -64,7 +63,7 @@ impl Engine {
                 tracing::debug!(?side, count = due.len(), "deletions alone");
                 let done = self.store.to_do_of(&due)?;
                 self.remove(side, due, pass).await?;
-                self.left.send_modify(|left| *left = left.without(done));
+                self.set_left(self.left.without(done));
                 if self.is_late() {
                     return Ok(false);
                 }
@@ -120,7 +119,7 @@ impl Engine {
             Side::Remote => self.change_server(steps).await.map(drop),
             Side::Local => self.change_disk(steps, &Tree::default()).await,
         };
-        blocking(|| self.means.disk.settle()).map_err(at(self.means.disk.path()))?;
+        self.means.disk.settle().map_err(at(self.means.disk.path()))?;
         (self.has_changed, self.has_freed) = (true, true);
         if done.is_ok() {
             due.iter().try_for_each(|id| self.store.answered(*id))?;

@@ -6,7 +6,6 @@ use super::{Engine, key, remote::BATCH};
 use crate::{
     error::{Error, Result},
     state::{Info, disk_names, shown},
-    system::blocking,
 };
 use holdfast_client_sync::{Id, Kind, Side, Times};
 use holdfast_core::ids::NodeId;
@@ -64,7 +63,7 @@ impl Engine {
     fn touch_here(&mut self, id: Id, mtime_ns: i64) {
         let names = disk_names(&self.state.trees.local, id);
         let known = self.state.infos.get(&id).map(|info| Info { racy: false, ..*info });
-        match blocking(|| self.means.disk.touch(&names, |stat| known == Some(Info::of(stat)), mtime_ns)) {
+        match self.means.disk.touch(&names, |stat| known == Some(Info::of(stat)), mtime_ns) {
             // The time that was set hides whoever wrote in that instant: it is read again.
             Ok(stat) => drop(self.state.infos.insert(id, Info::unknown(&stat))),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {

@@ -5,6 +5,7 @@ use super::{Engine, Root, local::needs_file, remote::id_of};
 use crate::{
     disk::{Disk, Temporary},
     error::{Error, Result, at},
+    sql::Database,
     state::{Info, Local, shown},
     store::{Agreed, Doing, Store},
     system::{Class, System},
@@ -112,10 +113,10 @@ fn find(disk: &Disk, store: &Store, doing: &Doing, node: &Node) -> Result<()> {
 ///
 /// # Errors
 /// Where the database or the directory cannot be read.
-pub fn put_down(root: &Root, system: Arc<dyn System>) -> Result<()> {
+pub fn put_down(root: &Root, system: Arc<dyn System>, database: Box<dyn Database>) -> Result<()> {
     let disk = Disk::new(system);
-    match disk.is_marked(&root.mark) && root.trees.exists() {
-        true => take_up(&disk, &Store::open(&root.trees)?),
+    match disk.is_marked(&root.mark) {
+        true => take_up(&disk, &Store::open(database)?),
         false => Ok(()),
     }
 }

@@ -4,16 +4,16 @@ use super::{Called, Engine, Pace};
 use crate::error::Error;
 use holdfast_client_sync::{Content, Id, Place, Step};
 use holdfast_proto::sync::failure::Code;
-use std::{collections::HashMap, io::ErrorKind};
+use std::{collections::BTreeMap, io::ErrorKind};
 
 /// What one side did not take, when, and why.
-pub(super) type Vain = HashMap<(Goes, Brought), (i64, String)>;
+pub(super) type Vain = BTreeMap<(Goes, Brought), (i64, String)>;
 
 /// What a step brings: to which file, where, and what it holds then.
 type Brought = (Id, Option<Place>, Content);
 
 /// To which side something was to go.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Goes {
     There,
     Here,
@@ -72,7 +72,7 @@ impl Engine {
         // What is aside is on its way to somewhere.
         let is_aside = || self.state.trees.local.iter().any(|(_, node)| node.place.is_aside());
         let worked_ns = self.means.disk.now_ns().abs_diff(self.began_ns);
-        let allowed_ns = self.pace.allowed_ns(*self.called.borrow(), self.looked_ns, self.counted_ns);
+        let allowed_ns = self.pace.allowed_ns(self.driver.called(), self.looked_ns, self.counted_ns);
         !self.confirmed && worked_ns > allowed_ns && !is_aside()
     }
 }

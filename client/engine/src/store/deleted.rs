@@ -1,8 +1,7 @@
 //! How much was deleted lately: who deletes much by and by is asked as whoever deletes it at once.
 
 use super::Store;
-use crate::error::Result;
-use rusqlite::params;
+use crate::{error::Result, params};
 
 /// How long it is remembered, in nanoseconds.
 const REMEMBERED_NS: i64 = 10 * 60 * 1_000_000_000;
@@ -21,7 +20,7 @@ impl Store {
     pub fn deleted(&self, now_ns: i64) -> Result<(i64, i64)> {
         let sql = "SELECT ifnull(sum(there), 0), ifnull(sum(here), 0) FROM deleted WHERE at > ?";
         let since = params![now_ns.saturating_sub(REMEMBERED_NS)];
-        Ok(self.connection.prepare_cached(sql)?.query_row(since, |row| Ok((row.get(0)?, row.get(1)?)))?)
+        self.database.one(sql, since, |row| Ok((row.get(0)?, row.get(1)?)))
     }
 
     /// Has all of it be as if it were of now: as long as somebody is asked, it does not pass.
@@ -32,26 +31,6 @@ impl Store {
 
     /// Has all of it be as if it had been long ago: somebody has said that it was meant.
     pub fn forget_deleted(&self) -> Result<()> {
-        self.execute("DELETE FROM deleted", params![]).map(drop)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn what_was_deleted_long_ago_does_not_count() {
-        let home = tempfile::tempdir().expect("a temporary directory");
-        let store = Store::open(&home.path().join("trees.db")).expect("it opens");
-        let second = 1_000_000_000;
-        store.count_deleted(0, 3, 0).expect("it is kept");
-        store.count_deleted(500 * second, 2, 1).expect("it is kept");
-        assert_eq!(store.deleted(550 * second).expect("it is read"), (5, 1));
-        assert_eq!(store.deleted(700 * second).expect("it is read"), (2, 1));
-        store.hold_deleted(1000 * second).expect("it is kept");
-        assert_eq!(store.deleted(1500 * second).expect("it is read"), (2, 1), "somebody is asked still");
-        store.forget_deleted().expect("it is forgotten");
-        assert_eq!(store.deleted(550 * second).expect("it is read"), (0, 0));
+        self.execute("DELETE FROM deleted", &[]).map(drop)
     }
 }

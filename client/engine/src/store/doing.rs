@@ -2,9 +2,8 @@
 //! changes that nobody here has made.
 
 use super::{Store, id_of, kind_number, kind_of, number};
-use crate::error::{Error, Result};
+use crate::{error::Result, params, sql::Row};
 use holdfast_client_sync::{Base, Id, Node, Place, Step};
-use rusqlite::{Row, params};
 
 /// A step on the disk.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -54,7 +53,7 @@ impl Agreed {
     }
 }
 
-fn doing_of(row: &Row<'_>) -> rusqlite::Result<Doing> {
+fn doing_of(row: Row<'_>) -> Result<Doing> {
     let parent: Option<i64> = row.get(1)?;
     let place = parent.zip(row.get(2)?).map(|(parent, name)| Place { parent: id_of(parent), name });
     let node = place.zip(kind_of(row.get(3)?, row.get(4)?));
@@ -63,7 +62,7 @@ fn doing_of(row: &Row<'_>) -> rusqlite::Result<Doing> {
         id: id_of(row.get(0)?),
         node: node.map(|(place, kind)| Node { place, kind, executable }),
         agreed: Agreed { place: row.get(6)?, kind: row.get(7)?, executable: row.get(8)? },
-        inode: row.get::<_, i64>(9)? as u64,
+        inode: row.get::<i64>(9)? as u64,
     })
 }
 
@@ -97,13 +96,11 @@ impl Store {
     pub fn begun(&self) -> Result<Vec<Doing>> {
         let sql = "SELECT id, parent, name, class, content, executable, place_agreed, kind_agreed,
             executable_agreed, inode FROM doing ORDER BY step";
-        let mut statement = self.connection.prepare_cached(sql)?;
-        let rows = statement.query_map([], doing_of)?;
-        rows.map(|row| row.map_err(Error::from)).collect()
+        self.database.all(sql, &[], doing_of)
     }
 
     /// What came of it is written down.
     pub fn end(&self) -> Result<()> {
-        self.execute("DELETE FROM doing", []).map(drop)
+        self.execute("DELETE FROM doing", &[]).map(drop)
     }
 }

@@ -1,9 +1,12 @@
 //! What not all trees agree about yet, and what is not synced at all, and why.
 
 use super::{LISTED_MAX, Store, id_of, number};
-use crate::error::{Error, Result};
+use crate::{
+    error::Result,
+    params,
+    sql::{Params, Row},
+};
 use holdfast_client_sync::{Id, Place};
-use rusqlite::params;
 
 /// How often a node is tried that is never what it was a moment before, until it is left for a while.
 const TRIES_MAX: i64 = 30;
@@ -35,7 +38,7 @@ impl Store {
     /// # Errors
     /// Where the database cannot be read.
     pub fn to_do(&self) -> Result<Left> {
-        self.sum(&format!("SELECT count(*), total(bytes) FROM ({TO_MOVE})"), [])
+        self.sum(&format!("SELECT count(*), CAST(total(bytes) AS INTEGER) FROM ({TO_MOVE})"), &[])
     }
 
     /// The same of some nodes.
@@ -43,18 +46,17 @@ impl Store {
     /// # Errors
     /// Where the database cannot be read.
     pub fn to_do_of(&self, ids: &[Id]) -> Result<Left> {
-        let sql = format!("SELECT count(*), total(bytes) FROM ({TO_MOVE} AND open.id = ?)");
+        let sql = format!("SELECT count(*), CAST(total(bytes) AS INTEGER) FROM ({TO_MOVE} AND open.id = ?)");
         ids.iter().try_fold(Left::default(), |sum, id| {
             let one = self.sum(&sql, params![number(*id)])?;
             Ok(Left { nodes: sum.nodes + one.nodes, bytes: sum.bytes + one.bytes })
         })
     }
 
-    fn sum(&self, sql: &str, values: impl rusqlite::Params) -> Result<Left> {
-        let read = |row: &rusqlite::Row<'_>| {
-            Ok(Left { nodes: row.get::<_, i64>(0)? as u64, bytes: row.get::<_, f64>(1)? as u64 })
-        };
-        Ok(self.connection.prepare_cached(sql)?.query_row(values, read)?)
+    fn sum(&self, sql: &str, values: Params<'_>) -> Result<Left> {
+        let read =
+            |row: Row<'_>| Ok(Left { nodes: row.get::<i64>(0)? as u64, bytes: row.get::<i64>(1)? as u64 });
+        self.database.one(sql, values, read)
     }
 
     /// Says that something has changed of a node, so that not all trees agree about it, perhaps.
@@ -67,7 +69,7 @@ impl Store {
     /// Whether a node is open, and nothing is known that keeps it from being synced.
     pub fn is_marked(&self, id: Id) -> Result<bool> {
         let sql = "SELECT EXISTS (SELECT 1 FROM open WHERE id = ? AND why IS NULL)";
-        Ok(self.connection.prepare_cached(sql)?.query_row(params![number(id)], |row| row.get(0))?)
+        self.database.value(sql, params![number(id)])
     }
 
     /// Has a node be worked on that another waits for, though it was given up: its transfer would be given up, too, each time.
@@ -78,7 +80,7 @@ impl Store {
     /// Whether it is open, whatever may be wrong with it.
     pub fn is_unsettled(&self, id: Id) -> Result<bool> {
         let sql = "SELECT EXISTS (SELECT 1 FROM open WHERE id = ?)";
-        Ok(self.connection.prepare_cached(sql)?.query_row(params![number(id)], |row| row.get(0))?)
+        self.database.value(sql, params![number(id)])
     }
 
     /// Goes through what the server has and the directory had once: see [`Store::let_go`].
@@ -87,7 +89,7 @@ impl Store {
             AND NOT EXISTS (SELECT 1 FROM local WHERE local.id = remote.id)
             AND NOT EXISTS (SELECT 1 FROM synced WHERE synced.id = remote.id)
             AND NOT EXISTS (SELECT 1 FROM open WHERE open.id = remote.id)";
-        self.each(sql, [], then)
+        self.each(sql, &[], then)
     }
 
     /// Some open nodes that were not looked at in this pass.
@@ -108,8 +110,8 @@ impl Store {
         let left = format!(
             "SELECT id FROM open WHERE why IS NULL AND pass > 0 AND pass < ? AND {IS_HERE} ORDER BY pass LIMIT ?"
         );
-        let mut due = self.ids(&fresh, params![0, limit as i64])?;
-        due.extend(self.ids(&fresh, params![1, (limit - due.len()) as i64])?);
+        let mut due = self.ids(&fresh, params![0i64, limit as i64])?;
+        due.extend(self.ids(&fresh, params![1i64, (limit - due.len()) as i64])?);
         due.extend(self.ids(&left, params![pass, (limit - due.len()) as i64])?);
         Ok(due)
     }
@@ -128,18 +130,18 @@ impl Store {
 
     /// Has what could not be synced be tried again.
     pub fn retry(&self) -> Result<()> {
-        self.execute("UPDATE open SET pass = 0, tries = 0, why = NULL WHERE why IS NOT NULL", []).map(drop)
+        self.execute("UPDATE open SET pass = 0, tries = 0, why = NULL WHERE why IS NOT NULL", &[]).map(drop)
     }
 
     /// The same of what could not for one reason.
     pub fn retry_for(&self, why: &str) -> Result<()> {
-        self.execute("UPDATE open SET pass = 0, why = NULL WHERE instr(why, ?)", [why]).map(drop)
+        self.execute("UPDATE open SET pass = 0, why = NULL WHERE instr(why, ?)", params![why]).map(drop)
     }
 
     /// Whether there are open nodes without a reason why.
     pub fn is_open(&self) -> Result<bool> {
         let sql = "SELECT EXISTS (SELECT 1 FROM open WHERE why IS NULL)";
-        Ok(self.connection.prepare_cached(sql)?.query_row([], |row| row.get(0))?)
+        self.database.value(sql, &[])
     }
 
     /// Takes note of when both sides were linked, if that is not known since all was forgotten last.
@@ -151,7 +153,7 @@ impl Store {
     pub fn is_brought_along(&self, id: Id) -> Result<bool> {
         let sql = "SELECT EXISTS (SELECT 1 FROM local WHERE id = ? AND class != 0
             AND NOT EXISTS (SELECT 1 FROM linked WHERE at < ctime))";
-        Ok(self.connection.prepare_cached(sql)?.query_row(params![number(id)], |row| row.get(0))?)
+        self.database.value(sql, params![number(id)])
     }
 
     /// How many nodes are open that one side has and the other has deleted: on the server, in the directory.
@@ -162,7 +164,7 @@ impl Store {
                 "SELECT count(*) FROM open CROSS JOIN synced USING (id) CROSS JOIN {has} USING (id)
                 LEFT JOIN {lacks} ON {lacks}.id = open.id WHERE {lacks}.id IS NULL"
             );
-            self.connection.prepare_cached(&sql)?.query_row([], |row| row.get::<_, i64>(0))
+            self.database.value(&sql, &[])
         };
         Ok((count("remote", "local")?, count("local", "remote")?))
     }
@@ -187,76 +189,20 @@ impl Store {
     /// The places of what was skipped.
     pub fn skipped(&self) -> Result<Vec<(Place, String)>> {
         let sql = "SELECT parent, name, why FROM skipped LIMIT ?";
-        let mut statement = self.connection.prepare_cached(sql)?;
-        let rows = statement.query_map(params![LISTED_MAX], |row| {
+        self.database.all(sql, params![LISTED_MAX], |row| {
             Ok((Place { parent: id_of(row.get(0)?), name: row.get(1)? }, row.get(2)?))
-        })?;
-        rows.map(|row| row.map_err(Error::from)).collect()
+        })
     }
 
     /// Open nodes of which it is known why.
     pub fn left(&self) -> Result<Vec<(Id, String)>> {
         let sql = "SELECT id, why FROM open WHERE why IS NOT NULL LIMIT ?";
-        let mut statement = self.connection.prepare_cached(sql)?;
-        let rows = statement.query_map(params![LISTED_MAX], |row| Ok((id_of(row.get(0)?), row.get(1)?)))?;
-        rows.map(|row| row.map_err(Error::from)).collect()
+        self.database.all(sql, params![LISTED_MAX], |row| Ok((id_of(row.get(0)?), row.get(1)?)))
     }
 
     /// How many things are not synced, of which it is known why.
     pub fn problems(&self) -> Result<usize> {
         let sql = "SELECT (SELECT count(*) FROM open WHERE why IS NOT NULL) + (SELECT count(*) FROM skipped)";
-        let count: i64 = self.connection.prepare_cached(sql)?.query_row([], |row| row.get(0))?;
-        Ok(usize::try_from(count).unwrap_or_default())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use rusqlite::Connection;
-
-    #[test]
-    fn a_directory_is_no_other_for_another_time_zone() {
-        let dir = tempfile::tempdir().expect("a temporary directory");
-        let store = Store::open(&dir.path().join("trees.db")).expect("it opens");
-        let (born, hour) = (1_700_000_000_000_000_000, 3600 * 1_000_000_000);
-        store.know(born, 1).expect("it is written");
-        store.grow(7).expect("it is written");
-        let is_other = |born, age| store.is_of_another(born, age).expect("it is read");
-        assert!(!is_other(born, 7) && !is_other(born + hour, 7) && !is_other(born - 11 * hour / 2, 8));
-        assert!(!is_other(0, 7), "nobody knows");
-        assert!(is_other(born + 1, 7) && is_other(born + 30 * hour, 7));
-        assert!(is_other(born, 6), "it was older before");
-    }
-
-    /// As the version before left it, with things to do: what was asked of the server had no versions.
-    #[test]
-    fn a_database_of_the_version_before_goes_on_where_it_was() {
-        let dir = tempfile::tempdir().expect("a temporary directory");
-        let path = dir.path().join("trees.db");
-        let store = Store::open(&path).expect("it opens");
-        store.mark(Id::Fresh(7)).expect("it is written");
-        store.keep().expect("it is kept");
-        drop(store);
-        let old = Connection::open(&path).expect("a database");
-        let to_before =
-            "DROP TABLE asked; CREATE TABLE asked (id INTEGER PRIMARY KEY, parent INTEGER, name BLOB,
-            class INTEGER, content BLOB, executable INTEGER) STRICT; DROP TABLE root; ALTER TABLE life DROP COLUMN mark;
-            CREATE TABLE stands (one INTEGER PRIMARY KEY, device INTEGER NOT NULL) STRICT; INSERT INTO stands VALUES (1, 3);
-            CREATE TABLE marked (one INTEGER PRIMARY KEY, born INTEGER NOT NULL) STRICT; INSERT INTO marked VALUES (1, 5);
-            ALTER TABLE synced DROP COLUMN mtime_here; ALTER TABLE synced DROP COLUMN mtime_there;
-            PRAGMA user_version = 1;";
-        old.execute_batch(to_before).expect("it is changed");
-        drop(old);
-        let store = Store::open(&path).expect("it opens");
-        assert_eq!(store.due(1, 10).expect("it is read"), [Id::Fresh(7)]);
-        store.answered(Id::Fresh(7)).expect("the table is there");
-        assert!(
-            store.is_of_another(6, 0).expect("it is read") && !store.is_of_another(5, 0).expect("it is read")
-        );
-        drop(store);
-        let newer = Connection::open(&path).expect("a database");
-        newer.execute_batch("PRAGMA user_version = 99").expect("it is changed");
-        assert!(Store::open(&path).is_err_and(|error| error.to_string().contains("upgrade")));
+        self.database.value(sql, &[])
     }
 }

@@ -1,23 +1,24 @@
 //! The server's names, as far as they were heard of, and which of them a directory can hold.
 
-use super::{Store, id_of, number};
+use super::{Store, id_of, number, until};
 use crate::{
-    error::{Error, Result},
+    error::Result,
+    params,
+    sql::Row,
     state::{Remote, RemoteFile},
     system::Names,
 };
 use holdfast_client_sync::{Id, Node, Place, Side};
 use holdfast_core::ids::NodeId;
-use rusqlite::{OptionalExtension, Row, params};
 use std::collections::BTreeSet;
 
 const REMOTE: &str = "id, parent, name, version, bytes, mtime, content, executable, link";
 
-fn remote_of(row: &Row<'_>) -> rusqlite::Result<(Id, Remote)> {
-    let file = match row.get::<_, Option<i64>>(3)? {
+fn remote_of(row: Row<'_>) -> Result<(Id, Remote)> {
+    let file = match row.get::<Option<i64>>(3)? {
         Some(version) => Some(RemoteFile {
             version: version as u64,
-            bytes: row.get::<_, i64>(4)? as u64,
+            bytes: row.get::<i64>(4)? as u64,
             mtime_ns: row.get(5)?,
             content: row.get(6)?,
             executable: row.get(7)?,
@@ -25,7 +26,7 @@ fn remote_of(row: &Row<'_>) -> rusqlite::Result<(Id, Remote)> {
         }),
         None => None,
     };
-    let parent = row.get::<_, i64>(1)? >> 1;
+    let parent = row.get::<i64>(1)? >> 1;
     Ok((id_of(row.get(0)?), Remote { parent: parent as u64, name: row.get(2)?, file }))
 }
 
@@ -37,9 +38,7 @@ impl Store {
     /// What the server has of a node, whether a directory can hold it or not.
     pub fn remote(&self, id: Id) -> Result<Option<Remote>> {
         let sql = format!("SELECT {REMOTE} FROM remote WHERE id = ?");
-        let found =
-            self.connection.prepare_cached(&sql)?.query_row(params![number(id)], remote_of).optional()?;
-        Ok(found.map(|(_, remote)| remote))
+        Ok(self.database.first(&sql, params![number(id)], remote_of)?.map(|(_, remote)| remote))
     }
 
     /// The names down to a node of the server's; `None` where not all of them are known.
@@ -125,13 +124,13 @@ impl Store {
             INSERT OR REPLACE INTO open SELECT id, 0, 0, NULL FROM inside",
             table_of(side)
         );
-        self.execute(&sql, [number(id)]).map(drop)
+        self.execute(&sql, params![number(id)]).map(drop)
     }
 
     /// Whether a side has anything in a directory.
     pub fn has_inside(&self, side: Side, id: Id) -> Result<bool> {
         let sql = format!("SELECT EXISTS (SELECT 1 FROM {} WHERE parent = ?)", table_of(side));
-        Ok(self.connection.prepare_cached(&sql)?.query_row([number(id)], |row| row.get(0))?)
+        self.database.value(&sql, params![number(id)])
     }
 
     /// Begins a list of all names.
@@ -142,7 +141,7 @@ impl Store {
 
     /// Forgets what is not in the list that was begun.
     pub fn end_listing(&self) -> Result<()> {
-        self.each("SELECT id FROM remote WHERE listing <> ?", [self.listing.get()], |id| match id {
+        self.each("SELECT id FROM remote WHERE listing <> ?", params![self.listing.get()], |id| match id {
             Id::Known(NodeId(node)) => self.hear(node, None),
             Id::Root | Id::Fresh(_) => Ok(()),
         })
@@ -201,14 +200,13 @@ impl Store {
     pub fn inside(&self, side: Side, parent: Id, prefix: &[u8]) -> Result<Vec<Id>> {
         let table = table_of(side);
         let sql = format!("SELECT id, name FROM {table} WHERE parent = ? AND name >= ? ORDER BY name, id");
-        let mut statement = self.connection.prepare_cached(&sql)?;
-        let rows = statement.query_map(params![number(parent), prefix], |row| {
-            Ok((id_of(row.get(0)?), row.get::<_, Vec<u8>>(1)?))
+        let mut found = Vec::new();
+        self.database.query(&sql, params![number(parent), prefix], &mut |row| {
+            let begins = row.get::<Vec<u8>>(1)?.starts_with(prefix);
+            found.extend(begins.then_some(id_of(row.get(0)?)));
+            Ok(until(!begins))
         })?;
-        let rows = rows.map(|row| row.map_err(Error::from));
-        let begins =
-            |row: &Result<(Id, Vec<u8>)>| row.as_ref().map_or(true, |(_, name)| name.starts_with(prefix));
-        rows.take_while(begins).map(|row| row.map(|(id, _)| id)).collect()
+        Ok(found)
     }
 }
 

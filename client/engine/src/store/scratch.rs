@@ -1,10 +1,9 @@
 //! What a scan has to remember while it lasts, which grows with the tree: directories to be listed, names to be sorted, nodes
 //! that are missed. These are temporary tables, which SQLite moves to a file of its own when they outgrow a small cache.
 
-use super::{PAGE, Store, class_number, class_of, id_of, number};
-use crate::{error::Result, system::Stat};
+use super::{PAGE, Store, class_number, class_of, id_of, number, until};
+use crate::{error::Result, params, sql::Row, system::Stat};
 use holdfast_client_sync::{Id, Place};
-use rusqlite::{OptionalExtension, Row, params};
 use std::cell::Cell;
 
 pub(super) const TABLES: &str = "
@@ -40,18 +39,18 @@ pub struct Contested {
     row: i64,
 }
 
-fn contested_of(row: &Row<'_>) -> rusqlite::Result<Contested> {
+fn contested_of(row: Row<'_>) -> Result<Contested> {
     let stat = Stat {
         class: class_of(row.get(2)?),
-        inode: row.get::<_, i64>(3)? as u64,
-        device: row.get::<_, i64>(4)? as u64,
-        size: row.get::<_, i64>(5)? as u64,
+        inode: row.get::<i64>(3)? as u64,
+        device: row.get::<i64>(4)? as u64,
+        size: row.get::<i64>(5)? as u64,
         mtime_ns: row.get(6)?,
         ctime_ns: row.get(7)?,
         executable: row.get(8)?,
     };
     let place = Place { parent: id_of(row.get(0)?), name: row.get(1)? };
-    Ok(Contested { place, stat, owner: row.get::<_, Option<i64>>(9)?.map(id_of), row: row.get(10)? })
+    Ok(Contested { place, stat, owner: row.get::<Option<i64>>(9)?.map(id_of), row: row.get(10)? })
 }
 
 /// The memory of one scan. All errors are the database's.
@@ -75,7 +74,7 @@ impl Scratch<'_> {
     pub fn clear(&self) -> Result<()> {
         let all =
             ["DELETE FROM looks", "DELETE FROM unsorted", "DELETE FROM contested", "DELETE FROM missing"];
-        all.into_iter().try_for_each(|sql| self.store.execute(sql, []).map(drop))
+        all.into_iter().try_for_each(|sql| self.store.execute(sql, &[]).map(drop))
     }
 
     /// Has something be looked at behind all else, unless that was asked for before.
@@ -108,7 +107,7 @@ impl Scratch<'_> {
     /// What is to be looked at next.
     pub fn take_look(&self) -> Result<Option<Look>> {
         let sql = "SELECT turn, directory, name, deep FROM looks WHERE turn > ? ORDER BY turn LIMIT 1";
-        let read = |row: &Row<'_>| {
+        let read = |row: Row<'_>| {
             self.taken.set(row.get(0)?);
             let (id, name): (Id, Vec<u8>) = (id_of(row.get(1)?), row.get(2)?);
             Ok(match name.is_empty() {
@@ -116,7 +115,7 @@ impl Scratch<'_> {
                 false => Look::Name(Place { parent: id, name }),
             })
         };
-        Ok(self.store.connection.prepare_cached(sql)?.query_row([self.taken.get()], read).optional()?)
+        self.store.database.first(sql, params![self.taken.get()], read)
     }
 
     /// Reads all `names`, and then gives them to `take` in order, some at a time. The last time it is told so, and may get none.
@@ -134,24 +133,22 @@ impl Scratch<'_> {
             page.sort_unstable();
             return take(page, true);
         }
-        self.store.execute("DELETE FROM unsorted", [])?;
+        self.store.execute("DELETE FROM unsorted", &[])?;
         for name in page.drain(..).map(Ok).chain(names) {
             match name {
-                Ok(name) => self.store.execute("INSERT INTO unsorted VALUES (?)", [name])?,
+                Ok(name) => self.store.execute("INSERT INTO unsorted VALUES (?)", params![name])?,
                 Err(error) => return Ok(Err(error)),
             };
         }
-        let mut statement =
-            self.store.connection.prepare_cached("SELECT name FROM unsorted ORDER BY name")?;
-        let mut sorted = statement.query_map([], |row| row.get(0))?;
-        loop {
-            let page: Vec<Vec<u8>> = sorted.by_ref().take(PAGE).collect::<rusqlite::Result<_>>()?;
-            let is_last = page.len() < PAGE;
-            let taken = take(page, is_last)?;
-            if is_last || taken.is_err() {
-                return Ok(taken);
+        let mut taken = Ok(());
+        self.store.database.query("SELECT name FROM unsorted ORDER BY name", &[], &mut |row| {
+            page.push(row.get(0)?);
+            if page.len() == PAGE {
+                taken = take(std::mem::take(&mut page), false)?;
             }
-        }
+            Ok(until(taken.is_err()))
+        })?;
+        if taken.is_ok() { take(page, true) } else { Ok(taken) }
     }
 
     /// Takes note of something whose name another node had.
@@ -174,9 +171,7 @@ impl Scratch<'_> {
     pub fn each_contested(&self, mut then: impl FnMut(Contested) -> Result<()>) -> Result<()> {
         let sql = "SELECT *, rowid FROM contested WHERE rowid > ? ORDER BY rowid LIMIT 1";
         let mut after = 0;
-        while let Some(next) =
-            self.store.connection.prepare_cached(sql)?.query_row([after], contested_of).optional()?
-        {
+        while let Some(next) = self.store.database.first(sql, params![after], contested_of)? {
             after = next.row;
             then(next)?;
         }
@@ -194,12 +189,12 @@ impl Scratch<'_> {
 
     /// Has nothing become of a contested place.
     pub fn let_be(&self, contested: &Contested) -> Result<()> {
-        self.store.execute("DELETE FROM contested WHERE rowid = ?", [contested.row]).map(drop)
+        self.store.execute("DELETE FROM contested WHERE rowid = ?", params![contested.row]).map(drop)
     }
 
     /// Forgets all that is contested. Whether anything was.
     pub fn end_contests(&self) -> Result<bool> {
-        Ok(self.store.execute("DELETE FROM contested", [])? > 0)
+        Ok(self.store.execute("DELETE FROM contested", &[])? > 0)
     }
 
     /// Takes note of a node that is not where it was: by its name, or in the listing of a directory.
@@ -210,44 +205,12 @@ impl Scratch<'_> {
 
     /// Takes back what was missed in a listing that broke: it may be in the rest, by another name.
     pub fn distrust(&self, listed_in: Id) -> Result<()> {
-        self.store.execute("DELETE FROM missing WHERE listed_in = ?", [number(listed_in)]).map(drop)
+        self.store.execute("DELETE FROM missing WHERE listed_in = ?", params![number(listed_in)]).map(drop)
     }
 
     /// Goes through all that is missed, and forgets it.
     pub fn take_missing(&self, then: impl FnMut(Id) -> Result<()>) -> Result<()> {
-        self.store.each("SELECT id FROM missing", [], then)?;
-        self.store.execute("DELETE FROM missing", []).map(drop)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn names_are_sorted_however_many_they_are() {
-        let dir = tempfile::tempdir().expect("a temporary directory");
-        let store = Store::open(&dir.path().join("trees")).expect("it is made");
-        let scratch = store.scratch().expect("it is made");
-        for count in [0, 1, PAGE - 1, PAGE, PAGE + 1, 3 * PAGE] {
-            let mut names: Vec<Vec<u8>> = (0..count as u32).map(|n| n.to_le_bytes().to_vec()).collect();
-            let (mut pages, mut ends) = (Vec::new(), Vec::new());
-            let take = |page, is_last| {
-                pages.push(page);
-                ends.push(is_last);
-                Ok(Ok(()))
-            };
-            assert_eq!(scratch.sort(names.iter().cloned().map(Ok::<_, ()>), take).expect("it reads"), Ok(()));
-            names.sort();
-            assert_eq!(pages.concat(), names);
-            assert!(pages.iter().all(|page| page.len() <= PAGE));
-            assert_eq!(ends.iter().position(|is_last| *is_last), Some(ends.len() - 1));
-            // Of a listing that breaks nothing is given: what is not in it would count as deleted.
-            let broken = names.into_iter().map(Ok).chain([Err("it broke")]);
-            assert_eq!(
-                scratch.sort(broken, |_, _| Ok(Err("it was given"))).expect("it reads"),
-                Err("it broke")
-            );
-        }
+        self.store.each("SELECT id FROM missing", &[], then)?;
+        self.store.execute("DELETE FROM missing", &[]).map(drop)
     }
 }

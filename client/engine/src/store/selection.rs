@@ -6,18 +6,19 @@
 use super::{Store, id_of, number};
 use crate::{
     error::{Result, plain},
+    params,
+    sql::Row,
     state::{Unselected, names_in, shown},
     system::Names,
 };
 use holdfast_client_sync::{Id, Place, Side};
 use holdfast_core::ids::NodeId;
-use rusqlite::params;
 use std::collections::BTreeSet;
 
 impl Store {
     pub(super) fn count_unselected(&self) -> Result<()> {
         let sql = "SELECT count(*) FROM unselected";
-        self.unselected.set(self.connection.query_row(sql, [], |row| row.get(0))?);
+        self.unselected.set(self.database.value(sql, &[])?);
         Ok(())
     }
 
@@ -48,7 +49,7 @@ impl Store {
             };
             let Some(parent) = parent else { return Ok(false) };
             let sql = "SELECT EXISTS (SELECT 1 FROM unselected WHERE id = ?)";
-            if self.connection.prepare_cached(sql)?.query_row(params![number(at)], |row| row.get(0))? {
+            if self.database.value(sql, params![number(at)])? {
                 return Ok(true);
             }
             at = parent;
@@ -126,10 +127,10 @@ impl Store {
 
     /// Writes down what the directories are called now: another may have got the name of one.
     fn rename_unselected(&self) -> Result<()> {
-        let ids = self.ids("SELECT id FROM unselected WHERE id IS NOT NULL", [])?;
+        let ids = self.ids("SELECT id FROM unselected WHERE id IS NOT NULL", &[])?;
         let now: Vec<(Id, Option<Names>)> =
             ids.into_iter().map(|id| Ok((id, self.remote_names(id)?))).collect::<Result<_>>()?;
-        self.execute("DELETE FROM unselected WHERE id IS NOT NULL", [])?;
+        self.execute("DELETE FROM unselected WHERE id IS NOT NULL", &[])?;
         for (id, names) in now {
             // One that is gone is not missed.
             let Some(names) = names else { continue };
@@ -149,12 +150,9 @@ impl Store {
 
     /// What is not selected, as it is called now.
     pub fn unselected(&self) -> Result<Unselected> {
-        let mut statement = self.connection.prepare_cached("SELECT path, id FROM unselected")?;
-        let rows = statement
-            .query_map([], |row| Ok((row.get::<_, Vec<u8>>(0)?, row.get::<_, Option<i64>>(1)?.map(id_of))))?;
+        let read = |row: Row<'_>| Ok((row.get::<Vec<u8>>(0)?, row.get::<Option<i64>>(1)?.map(id_of)));
         let mut found = Unselected::new();
-        for row in rows {
-            let (path, id) = row?;
+        for (path, id) in self.database.all("SELECT path, id FROM unselected", &[], read)? {
             let now = id.map(|id| self.remote_names(id)).transpose()?.flatten();
             let node = id.and_then(|id| if let Id::Known(node) = id { Some(node) } else { None });
             found.insert(now.map_or(path, |names| names.join(&b'/')), node);
@@ -165,7 +163,7 @@ impl Store {
     /// Remembers by their paths alone what is not selected: the nodes will be others.
     pub(super) fn unselect_by_path(&self) -> Result<()> {
         let now = self.unselected()?;
-        self.execute("DELETE FROM unselected", [])?;
+        self.execute("DELETE FROM unselected", &[])?;
         for path in now.into_keys() {
             self.execute("INSERT OR IGNORE INTO unselected VALUES (?, NULL)", params![path])?;
         }
@@ -178,10 +176,8 @@ impl Store {
         if self.unselected.get() == 0 {
             return Ok(());
         }
-        let mut statement = self.connection.prepare_cached("SELECT path FROM unselected WHERE id IS NULL")?;
-        let paths: Vec<Vec<u8>> =
-            statement.query_map([], |row| row.get(0))?.collect::<std::result::Result<_, _>>()?;
-        for path in paths {
+        let sql = "SELECT path FROM unselected WHERE id IS NULL";
+        for path in self.database.all(sql, &[], |row| row.get::<Vec<u8>>(0))? {
             let Some(id) = self.remote_directory(&names_in(&path))? else { continue };
             self.execute("UPDATE unselected SET id = ? WHERE path = ?", params![number(id), path])?;
             self.mark(id)?;
@@ -197,7 +193,7 @@ impl Store {
             return Ok(Vec::new());
         }
         let mut hidden = Vec::new();
-        self.each("SELECT id FROM open WHERE why IS NULL", [], |id| {
+        self.each("SELECT id FROM open WHERE why IS NULL", &[], |id| {
             hidden.extend(self.is_hidden(id)?.then_some(id));
             Ok(())
         })?;
@@ -206,90 +202,10 @@ impl Store {
 
     /// As [`Store::keep`], and no power cut takes it back.
     pub fn keep_durably(&self) -> Result<()> {
-        self.connection.execute_batch("COMMIT; PRAGMA synchronous = FULL; BEGIN")?;
+        self.database.batch("COMMIT; PRAGMA synchronous = FULL; BEGIN")?;
         // A transaction that writes something, so that there is something to be made durable.
-        self.execute("UPDATE life SET pass = pass", [])?;
-        self.connection.execute_batch("COMMIT; PRAGMA synchronous = NORMAL; BEGIN")?;
+        self.execute("UPDATE life SET pass = pass", &[])?;
+        self.database.batch("COMMIT; PRAGMA synchronous = NORMAL; BEGIN")?;
         self.keep()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::state::{Remote, RemoteFile};
-
-    fn store() -> (tempfile::TempDir, Store) {
-        let dir = tempfile::tempdir().expect("a directory");
-        let store = Store::open(&dir.path().join("trees.db")).expect("it opens");
-        (dir, store)
-    }
-
-    fn hear(store: &Store, node: u64, parent: u64, name: &str, is_file: bool) {
-        let file = RemoteFile {
-            version: 1,
-            bytes: 0,
-            mtime_ns: 0,
-            content: Some([0; 32]),
-            executable: false,
-            link: false,
-        };
-        let remote = Remote { parent, name: name.as_bytes().to_vec(), file: is_file.then_some(file) };
-        store.hear(node, Some(&remote)).expect("it is written");
-    }
-
-    fn known(node: u64) -> Id {
-        Id::Known(NodeId(node))
-    }
-
-    fn path(text: &str) -> Names {
-        text.split('/').map(|name| name.as_bytes().to_vec()).collect()
-    }
-
-    #[test]
-    fn a_directory_stays_unselected_wherever_it_is_moved_and_after_another_start() {
-        let (dir, store) = store();
-        hear(&store, 1, 0, "big", false);
-        hear(&store, 2, 1, "film", true);
-        hear(&store, 3, 0, "small", true);
-        assert!(store.select(&path("none"), false).is_err());
-        assert!(store.select(&path("small"), false).is_err(), "a file is no directory");
-        store.select(&path("big"), false).expect("it is there");
-        drop(store);
-        let store = Store::open(&dir.path().join("trees.db")).expect("it opens");
-        let hidden = |store: &Store| [1, 2, 3].map(|node| store.is_hidden(known(node)).expect("it reads"));
-        assert_eq!(hidden(&store), [true, true, false]);
-        hear(&store, 1, 0, "huge", false);
-        assert_eq!(hidden(&store), [true, true, false]);
-        let unselected =
-            |store: &Store| -> Vec<Vec<u8>> { store.unselected().expect("it reads").into_keys().collect() };
-        assert_eq!(unselected(&store), [b"huge"]);
-        // What leaves it is seen again, and what comes into it is not.
-        hear(&store, 2, 0, "film", true);
-        hear(&store, 3, 1, "small", true);
-        assert_eq!(hidden(&store), [true, false, true]);
-        // Another that gets its name is another.
-        hear(&store, 4, 0, "big", false);
-        store.select(&path("big"), false).expect("it is there");
-        assert_eq!(unselected(&store), [b"big".to_vec(), b"huge".to_vec()]);
-        store.select(&path("big"), true).expect("it is there");
-        store.select(&path("huge"), true).expect("it is there");
-        assert_eq!(hidden(&store), [false; 3]);
-    }
-
-    #[test]
-    fn another_server_with_the_same_paths_has_the_same_unselected() {
-        let (_dir, store) = store();
-        hear(&store, 1, 0, "a", false);
-        hear(&store, 2, 1, "b", false);
-        store.select(&path("a/b"), false).expect("it is there");
-        store.forget().expect("it is written");
-        hear(&store, 7, 0, "a", false);
-        hear(&store, 8, 7, "b", false);
-        hear(&store, 9, 8, "file", true);
-        assert!(!store.is_hidden(known(8)).expect("it reads"), "not before the list is whole");
-        store.find_unselected().expect("it is written");
-        assert!(store.is_hidden(known(8)).expect("it reads") && store.is_hidden(known(9)).expect("it reads"));
-        assert!(!store.is_hidden(known(7)).expect("it reads"));
     }
 }

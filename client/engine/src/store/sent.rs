@@ -1,10 +1,9 @@
 //! What the server was asked to have, until it is known whether it does: an answer may be lost, or whoever waits for it.
 
 use super::{ASKED, Store, id_of, kind_number, kind_of, number};
-use crate::error::{Error, Result};
+use crate::{error::Result, params};
 use holdfast_client_sync::{Base, Id, Kind, Node};
 use holdfast_core::ids::NodeId;
-use rusqlite::{OptionalExtension, params};
 
 /// A content that the server was asked to have, and that it may have had before it got the one that it has.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -64,7 +63,7 @@ impl Store {
             true => self
                 .execute(
                     "UPDATE asked SET parent = NULL, name = NULL, executable = NULL WHERE id = ?",
-                    [number(id)],
+                    params![number(id)],
                 )
                 .map(drop),
             false => self.answered(id),
@@ -74,7 +73,7 @@ impl Store {
     /// Forgets what the server was to have that is gone here, and that it does not have: all that it has was heard of.
     pub fn forget_unheard(&self) -> Result<()> {
         let sql = "DELETE FROM asked WHERE id & 1 = 1 AND NOT EXISTS (SELECT 1 FROM local WHERE local.id = asked.id)";
-        self.execute(sql, []).map(drop)
+        self.execute(sql, &[]).map(drop)
     }
 
     /// A node that the client made has a name of the server's by now, though it may be gone here.
@@ -83,8 +82,7 @@ impl Store {
         let sql = "SELECT id FROM asked WHERE parent = ? AND name = ? AND class = ? AND content IS ?
             AND id & 1 = 1 LIMIT 1";
         let values = params![number(node.place.parent), node.place.name, class, content];
-        let found: Option<i64> =
-            self.connection.prepare_cached(sql)?.query_row(values, |row| row.get(0)).optional()?;
+        let found: Option<i64> = self.database.first(sql, values, |row| row.get(0))?;
         let Some(fresh) = found else { return Ok(()) };
         self.call(id_of(fresh), id)?;
         self.set_base(id, Some(&Base::from(node.clone())))
@@ -103,15 +101,14 @@ impl Store {
             WHERE asked.id & 1 = 1 AND asked.content <> remote.content
             AND NOT EXISTS (SELECT 1 FROM local AS other WHERE other.id = remote.id)
             AND NOT EXISTS (SELECT 1 FROM synced WHERE synced.id = remote.id)";
-        let mut statement = self.connection.prepare_cached(sql)?;
-        let rows = statement.query_map([], |row| {
+        let rows = self.database.all(sql, &[], |row| {
             let (id, node) = (id_of(row.get(0)?), id_of(row.get(1)?));
             let version: Option<i64> = row.get(4)?;
             Ok((id, node, kind_of(row.get(2)?, row.get(3)?), version.map(|version| version as u64)))
         })?;
         let mut found = Vec::new();
         for row in rows {
-            if let (id, Id::Known(node), Some(kind), on) = row.map_err(Error::from)? {
+            if let (id, Id::Known(node), Some(kind), on) = row {
                 found.push(Unanswered { id, node, kind, on });
             }
         }

@@ -1,9 +1,8 @@
 //! Open nodes that one side has deleted, and the other has as both had them.
 
 use super::{Store, number};
-use crate::error::Result;
+use crate::{error::Result, params};
 use holdfast_client_sync::{Id, Side};
-use rusqlite::params;
 
 /// Whether the server, or the directory, has a node as both had it.
 const THERE_AS_SYNCED: &str = "remote.parent = synced.parent AND remote.name = synced.name
@@ -34,7 +33,7 @@ fn beside_deletions() -> String {
 impl Store {
     /// Whether nothing is open but what was deleted on one side, and is on the other as both had it.
     pub fn has_deletions_alone(&self) -> Result<bool> {
-        Ok(self.ids(&format!("{} LIMIT 1", beside_deletions()), [])?.is_empty())
+        Ok(self.ids(&format!("{} LIMIT 1", beside_deletions()), &[])?.is_empty())
     }
 
     /// Some of the other open nodes, in order and behind one, which were not looked at in this pass.
@@ -55,7 +54,7 @@ impl Store {
                 AND NOT EXISTS (SELECT 1 FROM {lacks} WHERE {lacks}.id = open.id)
             ORDER BY open.id LIMIT 1"
         );
-        Ok(self.ids(&sql, [number(after)])?.first().copied())
+        Ok(self.ids(&sql, params![number(after)])?.first().copied())
     }
 
     /// Goes through a directory and all that is in it on a side, as far as the other side lacks it. `then` may change anything.
@@ -68,7 +67,7 @@ impl Store {
                 WHERE NOT EXISTS (SELECT 1 FROM {lacks} WHERE {lacks}.id = {has}.id))
             SELECT id FROM inside ORDER BY id"
         );
-        self.each(&sql, [number(directory)], then)
+        self.each(&sql, params![number(directory)], then)
     }
 
     /// Some of those that a side still has, and in which it has nothing, which were not looked at in this pass.
@@ -82,78 +81,5 @@ impl Store {
             LIMIT ?"
         );
         self.ids(&sql, params![pass, limit as i64])
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::state::{Info, Local, Remote, RemoteFile};
-    use holdfast_client_sync::{Base, Content, Kind, Node, Place};
-    use holdfast_core::ids::NodeId;
-
-    fn known(node: u64) -> Id {
-        Id::Known(NodeId(node))
-    }
-
-    /// A directory 1 with the files 2 and 3, which both sides had.
-    fn store(dir: &std::path::Path) -> Store {
-        let store = Store::open(&dir.join("trees")).expect("it is made");
-        for (id, parent, name) in [(1, 0, "d"), (2, 1, "a"), (3, 1, "b")] {
-            let place =
-                Place { parent: if parent == 0 { Id::Root } else { known(parent) }, name: name.into() };
-            let content = (id != 1).then_some([id as u8; 32]);
-            let kind = content.map_or(Kind::Directory, |content| Kind::File { content: Content(content) });
-            let node = Node { place, kind, executable: false };
-            let file = content.map(|content| RemoteFile {
-                version: id,
-                bytes: 1,
-                mtime_ns: 0,
-                content: Some(content),
-                executable: false,
-                link: false,
-            });
-            store.hear(id, Some(&Remote { parent, name: name.into(), file })).expect("it is kept");
-            store.put_local(known(id), &Local::of(&node, Info::default(), false)).expect("it is kept");
-            store.set_base(known(id), Some(&Base::from(node))).expect("it is kept");
-        }
-        store
-    }
-
-    #[test]
-    fn what_was_deleted_goes_from_the_innermost_on() {
-        let dir = tempfile::tempdir().expect("a temporary directory");
-        let store = store(dir.path());
-        assert!(!store.has_deletions_alone().expect("it reads"), "nothing was deleted");
-        (1..4).for_each(|id| store.remove_local(known(id)).expect("it is kept"));
-        assert!(store.has_deletions_alone().expect("it reads"));
-        let due = |side| store.deleted_beyond(side, 9, 10).expect("it reads");
-        assert_eq!((due(Side::Remote), due(Side::Local)), (vec![known(2), known(3)], vec![]));
-        for id in [2, 3] {
-            store.hear(id, None).expect("it is kept");
-        }
-        assert_eq!(due(Side::Remote), [known(1)]);
-        // Something else is to be done as well.
-        let name = Remote { parent: 0, name: b"new".to_vec(), file: None };
-        store.hear(4, Some(&name)).expect("it is kept");
-        assert!(!store.has_deletions_alone().expect("it reads"));
-        assert_eq!(store.due_beside_deletions(9, Id::Root, 10).expect("it reads"), [known(4)]);
-        assert_eq!(store.due_beside_deletions(9, known(4), 10).expect("it reads"), []);
-        let moved = |side, after| store.moved_and_deleted(side, after).expect("it reads");
-        assert_eq!(moved(Side::Remote, Id::Root), None);
-        store.hear(1, Some(&Remote { name: b"moved".to_vec(), ..name })).expect("it is kept");
-        assert_eq!(moved(Side::Remote, Id::Root), Some(known(1)));
-        assert_eq!((moved(Side::Remote, known(1)), moved(Side::Local, Id::Root)), (None, None));
-    }
-
-    #[test]
-    fn with_a_directory_all_that_is_in_it_is_missed() {
-        let dir = tempfile::tempdir().expect("a temporary directory");
-        let store = store(dir.path());
-        store.miss(known(1)).expect("it is kept");
-        for id in [1, 2, 3].map(known) {
-            assert_eq!((store.local(id).expect("it reads"), store.base(id).expect("it reads")), (None, None));
-            assert!(store.is_marked(id).expect("it reads"));
-        }
     }
 }

@@ -1,6 +1,7 @@
-//! Linux's file systems.
+//! Linux's file systems, its clock and its threads.
 
-use crate::system::{self, Class, Directory, Listing, Rename, Stat, System};
+use futures::{FutureExt, future::BoxFuture};
+use holdfast_client_engine::system::{self, Class, Directory, Listing, Rename, Stat, System};
 use rustix::{
     fs::{
         Advice, AtFlags, Dir, FileType, Mode, OFlags, RenameFlags, ResolveFlags, Stat as RawStat,
@@ -25,6 +26,7 @@ use std::{
     sync::{Arc, Mutex, PoisonError, atomic::AtomicU64},
     time::{SystemTime, UNIX_EPOCH},
 };
+use tokio::task::{JoinError, spawn_blocking};
 
 /// Bytes of a file that the disk is given to write while more of them come: whoever waits for all has less to wait for.
 const EARLY: u64 = 8 << 20;
@@ -32,28 +34,26 @@ const EARLY: u64 = 8 << 20;
 const DIRECTORY: OFlags =
     OFlags::DIRECTORY.union(OFlags::NOFOLLOW).union(OFlags::RDONLY).union(OFlags::CLOEXEC);
 
-impl From<&RawStat> for Stat {
-    fn from(raw: &RawStat) -> Self {
-        let ns = |seconds: i64, nanos: i64| seconds.saturating_mul(1_000_000_000).saturating_add(nanos);
-        let class = match FileType::from_raw_mode(raw.st_mode) {
-            FileType::Directory => Class::Directory,
-            FileType::RegularFile => Class::File,
-            FileType::Symlink => Class::Link,
-            FileType::Fifo
-            | FileType::Socket
-            | FileType::CharacterDevice
-            | FileType::BlockDevice
-            | FileType::Unknown => Class::Other,
-        };
-        Self {
-            class,
-            inode: raw.st_ino,
-            device: raw.st_dev,
-            size: raw.st_size as u64,
-            mtime_ns: ns(raw.st_mtime, raw.st_mtime_nsec as i64),
-            ctime_ns: ns(raw.st_ctime, raw.st_ctime_nsec as i64),
-            executable: class == Class::File && raw.st_mode & 0o100 != 0,
-        }
+fn stat_of(raw: &RawStat) -> Stat {
+    let ns = |seconds: i64, nanos: i64| seconds.saturating_mul(1_000_000_000).saturating_add(nanos);
+    let class = match FileType::from_raw_mode(raw.st_mode) {
+        FileType::Directory => Class::Directory,
+        FileType::RegularFile => Class::File,
+        FileType::Symlink => Class::Link,
+        FileType::Fifo
+        | FileType::Socket
+        | FileType::CharacterDevice
+        | FileType::BlockDevice
+        | FileType::Unknown => Class::Other,
+    };
+    Stat {
+        class,
+        inode: raw.st_ino,
+        device: raw.st_dev,
+        size: raw.st_size as u64,
+        mtime_ns: ns(raw.st_mtime, raw.st_mtime_nsec as i64),
+        ctime_ns: ns(raw.st_ctime, raw.st_ctime_nsec as i64),
+        executable: class == Class::File && raw.st_mode & 0o100 != 0,
     }
 }
 
@@ -110,6 +110,15 @@ impl System for Linux {
 
     fn promised(&self) -> Arc<AtomicU64> {
         self.promised.clone()
+    }
+
+    fn elsewhere(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {
+        let ended = |done: Result<(), JoinError>| {
+            if let Err(Ok(panic)) = done.map_err(JoinError::try_into_panic) {
+                std::panic::resume_unwind(panic);
+            }
+        };
+        spawn_blocking(work).map(ended).boxed()
     }
 }
 
@@ -208,7 +217,7 @@ impl Directory for Opened {
     }
 
     fn stat(&self, name: &[u8]) -> io::Result<Stat> {
-        let stat = Stat::from(&statat(&self.0, name, AtFlags::SYMLINK_NOFOLLOW)?);
+        let stat = stat_of(&statat(&self.0, name, AtFlags::SYMLINK_NOFOLLOW)?);
         Ok(match stat.class {
             Class::Directory => {
                 let (mtime_ns, is_mounted) = origin(&self.0, name);
@@ -222,12 +231,12 @@ impl Directory for Opened {
 
     fn open(&self, name: &[u8]) -> io::Result<Box<dyn system::File>> {
         let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
-        Ok(Box::new(File::from(openat(&self.0, name, flags, Mode::empty())?)))
+        Ok(Box::new(OpenFile(File::from(openat(&self.0, name, flags, Mode::empty())?))))
     }
 
     fn create(&self, name: &[u8]) -> io::Result<Box<dyn system::File>> {
         let flags = OFlags::RDWR | OFlags::CREATE | OFlags::EXCL | OFlags::NOFOLLOW | OFlags::CLOEXEC;
-        Ok(Box::new(File::from(openat(&self.0, name, flags, Mode::from_raw_mode(0o666))?)))
+        Ok(Box::new(OpenFile(File::from(openat(&self.0, name, flags, Mode::from_raw_mode(0o666))?))))
     }
 
     fn extend(&self, name: &[u8], bytes: u64) -> io::Result<Box<dyn system::File>> {
@@ -235,7 +244,7 @@ impl Directory for Opened {
         let mut file = File::from(openat(&self.0, name, flags, Mode::empty())?);
         file.set_len(bytes)?;
         file.seek(SeekFrom::Start(bytes))?;
-        Ok(Box::new(file))
+        Ok(Box::new(OpenFile(file)))
     }
 
     fn read_link(&self, name: &[u8]) -> io::Result<Vec<u8>> {
@@ -301,58 +310,61 @@ impl Directory for Opened {
     }
 }
 
-impl system::File for File {
+/// A file that is open, as an engine reads and writes it.
+pub struct OpenFile(pub File);
+
+impl system::File for OpenFile {
     fn stat(&self) -> io::Result<Stat> {
-        Ok(Stat::from(&rustix::fs::fstat(self)?))
+        Ok(stat_of(&rustix::fs::fstat(&self.0)?))
     }
 
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
-        FileExt::read_at(self, buffer, offset)
+        FileExt::read_at(&self.0, buffer, offset)
     }
 
     fn hole_at(&self, offset: u64) -> u64 {
-        let end = match rustix::fs::seek(self, rustix::fs::SeekFrom::Data(offset)) {
+        let end = match rustix::fs::seek(&self.0, rustix::fs::SeekFrom::Data(offset)) {
             Ok(data) => data,
             // No data follows.
-            Err(Errno::NXIO) => self.metadata().map_or(0, |found| found.len()),
+            Err(Errno::NXIO) => self.0.metadata().map_or(0, |found| found.len()),
             Err(_) => 0,
         };
         end.saturating_sub(offset)
     }
 
     fn append(&self, bytes: &[u8]) -> io::Result<()> {
-        let mut file = self;
+        let mut file = &self.0;
         file.write_all(bytes)?;
         let end = file.stream_position()?;
         let (from, to) = ((end - bytes.len() as u64) / EARLY * EARLY, end / EARLY * EARLY);
         // It is a hint: the system begins to write what is not needed in memory.
         let _may_fail =
-            NonZeroU64::new(to - from).map(|length| fadvise(self, from, Some(length), Advice::DontNeed));
+            NonZeroU64::new(to - from).map(|length| fadvise(&self.0, from, Some(length), Advice::DontNeed));
         Ok(())
     }
 
     fn skip(&self, bytes: u64) -> io::Result<()> {
-        let mut file = self;
+        let mut file = &self.0;
         let end = file.seek(SeekFrom::Current(bytes.cast_signed()))?;
         file.set_len(end)
     }
 
     fn set_modified(&self, mtime_ns: i64) -> io::Result<()> {
-        Ok(futimens(self, &times_at(mtime_ns))?)
+        Ok(futimens(&self.0, &times_at(mtime_ns))?)
     }
 
     fn mark(&self, executable: bool) -> io::Result<()> {
-        let mode = rustix::fs::fstat(self)?.st_mode & 0o7777;
+        let mode = rustix::fs::fstat(&self.0)?.st_mode & 0o7777;
         let mode = if executable { mode | (mode & 0o444) >> 2 } else { mode & !0o111 };
-        Ok(fchmod(self, Mode::from_raw_mode(mode))?)
+        Ok(fchmod(&self.0, Mode::from_raw_mode(mode))?)
     }
 
     fn has_writers(&self) -> bool {
-        has_writers(self)
+        has_writers(&self.0)
     }
 
     fn sync(&self) -> io::Result<()> {
-        Ok(fsync(self)?)
+        Ok(fsync(&self.0)?)
     }
 }
 

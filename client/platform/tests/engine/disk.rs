@@ -1,5 +1,8 @@
-use super::*;
-use crate::linux::Linux;
+//! What is done in a directory on a disk.
+
+use holdfast_client_engine::{disk::Disk, state::Info, system::System};
+use holdfast_client_platform::linux::Linux;
+use std::{io, sync::Arc};
 
 #[test]
 fn who_begins_anew_meets_no_name_of_before() {
@@ -36,7 +39,7 @@ fn what_does_not_fit_beside_what_others_write_is_not_begun() {
     let root = tempfile::tempdir().expect("a temporary directory");
     let open = || Disk::new(Arc::new(Linux::open(root.path()).expect("a directory")));
     let (disk, other) = (open(), open());
-    let free = disk.system.free().expect("it is known");
+    let free = Linux::open(root.path()).and_then(|linux| linux.free()).expect("it is known");
     let mut most = disk.reserve(free / 4 * 3).expect("there is room");
     for disk in [&disk, &other] {
         let error = disk.reserve(free / 2).err().expect("it does not fit");
@@ -66,5 +69,5 @@ fn only_the_servers_clock_empties_the_trash() {
     disk.empty_trash(30);
     assert_eq!(left(), 2);
     // It is no earlier than that, whatever this device says.
-    assert!(disk.today() >= date_of(1_772_668_800_000_000_000));
+    assert!(disk.today().to_string().as_str() >= "2026-03-05");
 }
