@@ -148,6 +148,59 @@ fn a_small_directory_that_was_emptied_is_asked_about() {
 }
 
 #[test]
+fn to_empty_a_directory_of_two_files_is_asked_about_on_both_sides_and_to_delete_one_thing_is_not() {
+    let world = World::new();
+    let [mut a, mut b] = world.devices(["laptop", "desk"]);
+    a.write("only/file", "text");
+    agree(&[&a, &b]);
+    fs::remove_dir_all(a.root.join("only")).expect("it is deleted");
+    agree(&[&a, &b]);
+    assert!(b.tree().is_empty());
+    let both = ["one", "other"];
+    both.iter().for_each(|name| a.write(name, "text"));
+    agree(&[&a, &b]);
+    // All at once, as the daemons see it.
+    a.kill();
+    b.kill();
+    both.iter().for_each(|name| fs::remove_file(a.root.join(name)).expect("it is deleted"));
+    a.start();
+    assert!(a.refused(&["sync", "wait"]).contains("hf sync confirm"));
+    assert_eq!(world.client().list("docs", ""), both);
+    a.run(&["sync", "confirm"]);
+    a.wait();
+    b.start();
+    assert!(b.refused(&["sync", "wait"]).contains("hf sync confirm"));
+    assert_eq!(b.tree().len(), 2);
+    b.run(&["sync", "confirm"]);
+    agree(&[&a, &b]);
+    assert!(b.tree().is_empty());
+}
+
+#[test]
+fn what_stays_of_an_emptied_directory_is_not_asked_about_again() {
+    let world = World::new();
+    let [mut a, mut b] = world.devices(["laptop", "desk"]);
+    for directory in ["one", "other"] {
+        a.write(&format!("{directory}/file"), "text");
+        agree(&[&a, &b]);
+    }
+    a.kill();
+    b.kill();
+    for directory in ["one", "other"] {
+        b.write(&format!("{directory}/.DS_Store"), "it is not synced");
+        fs::remove_dir_all(a.root.join(directory)).expect("it is deleted");
+    }
+    for device in [&mut a, &mut b] {
+        device.start();
+        assert!(device.refused(&["sync", "wait"]).contains("hf sync confirm"));
+        device.run(&["sync", "confirm"]);
+        eventually("they are gone", || world.client().list("docs", "").is_empty() && !device.has("one/file"));
+    }
+    b.write("new", "text");
+    eventually("it goes on", || a.has("new"));
+}
+
+#[test]
 fn two_daemons_on_one_directory_are_refused() {
     let world = World::new();
     let [a] = world.devices(["laptop"]);

@@ -173,7 +173,7 @@ fn thirty_versions_of_everything_are_there_and_in_nobodys_way() {
     assert_eq!(a.run(&["versions", "docs/3/10"]).lines().count(), 30);
     // S3 keeps as many as there are, until rules say something else.
     (0..1100).for_each(|n| client.put("/docs/often", format!("{n}").as_bytes()));
-    assert_eq!(a.run(&["versions", "docs/often"]).lines().count(), 1100);
+    assert_eq!(a.run(&["versions", "docs/often", "--all"]).lines().count(), 1100);
     client.delete("/docs/often");
     // A device that comes later gets what is there now, and no more.
     let mut b = world.device("desk");

@@ -35,7 +35,10 @@ fn save(device: &Device, texts: &[&str]) {
 
 /// The numbers of the versions that there are, from the newest to the oldest.
 fn versions(device: &Device) -> Vec<String> {
-    let listed = device.run(&["versions", "docs/file"]);
+    numbers(&device.run(&["versions", "docs/file", "--all"]))
+}
+
+fn numbers(listed: &str) -> Vec<String> {
     listed.lines().filter_map(|line| line.split_whitespace().next().map(str::to_owned)).collect()
 }
 
@@ -51,6 +54,20 @@ fn so_many_versions_are_kept_as_the_space_wants() {
     save(&a, &["1", "2", "3", "4", "5", "6"]);
     eventually("three are left", || versions(&a).len() == 3);
     let oldest = versions(&a).pop().expect("a version");
+    assert_eq!(text_of(&a, &oldest), "4");
+}
+
+#[test]
+fn thirty_versions_are_listed_however_young_the_others_are() {
+    let (_world, a) = a_space_in(World::new(), &["--spacing", "0"]);
+    let listed = || numbers(&a.run(&["versions", "docs/file"]));
+    for count in 1..=33 {
+        save(&a, &[&count.to_string()]);
+        assert_eq!(listed().len(), count.min(30));
+    }
+    assert_eq!(listed(), versions(&a)[..30]);
+    assert_eq!(versions(&a).len(), 33, "the others stay for a day");
+    let oldest = listed().pop().expect("a version");
     assert_eq!(text_of(&a, &oldest), "4");
 }
 

@@ -90,6 +90,9 @@ pub enum Command {
         /// A name, or nothing, for one that is to be as the others
         #[arg(long, requires = "version")]
         name: Option<String>,
+        /// Not only the newest that the space counts: all that it has not thinned out yet
+        #[arg(long, conflicts_with = "name")]
+        all: bool,
     },
     /// Brings back a version of a file, or one that was deleted; with --at, all of a directory or space as it was
     Restore {

@@ -432,13 +432,19 @@ pub fn moment(unix_ms: u64) -> String {
     )
 }
 
-pub async fn versions(api: &Api, text: &str) -> Result<()> {
+pub async fn versions(api: &Api, text: &str, all: bool) -> Result<()> {
     let place = Place::of(api, text).await?;
-    for version in api.versions(&place.space, place.bytes()).await? {
+    let versions = api.versions(&place.space, place.bytes()).await?;
+    let (listed, surplus): (Vec<_>, Vec<_>) =
+        versions.into_iter().partition(|version| all || !version.surplus);
+    for version in listed {
         let what = if version.deleted { "deleted".to_owned() } else { format!("{} bytes", version.bytes) };
         let now = if version.latest { "  (now)" } else { "" };
         let name = if version.name.is_empty() { String::new() } else { format!("  \"{}\"", version.name) };
         say!("{:>12}  {}  {what}{now}{name}", version.version, moment(version.modified_ms));
+    }
+    if !surplus.is_empty() {
+        eprintln!("{} more are there until the space has thinned them out: --all lists them", surplus.len());
     }
     Ok(())
 }

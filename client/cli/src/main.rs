@@ -104,12 +104,12 @@ async fn run(command: Command) -> Result<()> {
         Command::Cp { from, to, recursive } => files::copy(&api()?, &from, &to, recursive).await,
         Command::Mv { from, to } => files::rename(&api()?, &from, &to).await,
         Command::Rm { place, recursive } => files::remove(&api()?, &place, recursive).await,
-        Command::Versions { place, version: Some(version), name: Some(name) } => {
+        Command::Versions { place, version: Some(version), name: Some(name), .. } => {
             let (api, place) = (api()?, place);
             let Place { space, path } = Place::of(&api, &place).await?;
             api.name_version(&space, path.as_bytes(), version, &name).await
         }
-        Command::Versions { place, .. } => files::versions(&api()?, &place).await,
+        Command::Versions { place, all, .. } => files::versions(&api()?, &place, all).await,
         Command::Restore { place, at: Some(moment), .. } => files::restore_to(&api()?, &place, &moment).await,
         Command::Restore { place, version, .. } => {
             let api = api()?;

@@ -1,6 +1,6 @@
 //! Hearing of what changes in a directory.
 
-use holdfast_client_engine::{disk::INTERNAL, system::Names};
+use holdfast_client_engine::{disk::INTERNAL, engine::ITSELF, system::Names};
 use notify::{
     ErrorKind, Event, EventKind, RecommendedWatcher, RecursiveMode, Watcher,
     event::{AccessKind, AccessMode, CreateKind, ModifyKind, RenameMode},
@@ -174,13 +174,18 @@ fn hear(root: &Path, event: &Event, unwatched: &Unwatched, tell: &dyn Fn(Heard))
     );
     for path in &event.paths {
         let Ok(inside) = path.strip_prefix(root) else { continue };
-        let names: Names = inside.iter().map(|name| name.as_bytes().to_vec()).collect();
+        let mut names: Names = inside.iter().map(|name| name.as_bytes().to_vec()).collect();
         match names.first() {
             None => tell(Heard::Anything),
             Some(first) if first == INTERNAL => {}
             Some(_) => {
                 if may_be_new {
                     unwatched.add(path);
+                }
+                // Only its time is another, as after each change that has come to it: what is in it may be a million files.
+                let is_directory = || fs::symlink_metadata(path).is_ok_and(|found| found.is_dir());
+                if matches!(event.kind, EventKind::Modify(ModifyKind::Data(_))) && is_directory() {
+                    names.push(ITSELF.to_vec());
                 }
                 tell(Heard::Changed(names));
             }

@@ -528,6 +528,18 @@ impl Disk {
         file.stat()
     }
 
+    /// Gives a directory another time, and answers what it has then.
+    ///
+    /// # Errors
+    /// Where it is none, or somebody else's.
+    pub fn touch_directory(&self, names: &[Vec<u8>], ns: i64) -> io::Result<i64> {
+        let (parent, name) = self.parent(names)?;
+        let directory = parent.enter(name)?;
+        directory.set_modified(ns)?;
+        let kept = parent.stat(name)?.mtime_ns;
+        self.keep_names(&*directory).map(|()| kept)
+    }
+
     /// Clears the local trash of what is older than so many days, by the server's clock alone: this device's may be years
     /// ahead.
     pub fn empty_trash(&self, days: i64) {

@@ -33,6 +33,7 @@ mod answers;
 mod brake;
 mod conflicts;
 mod decide;
+mod directory_times;
 mod dirty;
 mod fetch;
 mod hear;
@@ -52,7 +53,7 @@ mod vain;
 
 use age::recognize;
 pub use conflicts::Keep;
-pub use dirty::{Called, Dirty};
+pub use dirty::{Called, Dirty, ITSELF};
 use left::bring_back;
 pub use memory::LEAST_MIB;
 pub(crate) use transfers::Transfers;
@@ -431,9 +432,9 @@ impl Engine {
             }
             return Ok(Passed::Again);
         }
-        self.whole = false;
+        (self.whole, self.is_under_way) = (false, false);
         self.set_left(Left::default());
-        Ok(Passed::Done)
+        self.change_directory_times().await
     }
 
     /// Merges what is open, part by part, for as long as a pass lasts.

@@ -5,6 +5,7 @@
 
 use crate::{
     disk::{Disk, INTERNAL},
+    engine::ITSELF,
     error::{Error, Result},
     ignored::Ignored,
     state::{Info, Local, shown},
@@ -144,6 +145,13 @@ impl<'a> Scan<'a> {
             let above = self.store.local(place.parent)?;
             return above.map_or(Ok(()), |local| self.scratch.ask(Look::Name(local.place)));
         }
+        // Editors and builds make and remove such names all the time: the next look at everything is soon enough for that.
+        if place.name == ITSELF || !self.ignored.has(&path, false) {
+            self.notice_time(place.parent, &path[..path.len() - 1], above)?;
+        }
+        if place.name == ITSELF {
+            return Ok(());
+        }
         match self.disk.stat(&path) {
             // Of a directory that came, nobody was told what happened in it until it was watched.
             Ok(Some(stat)) => self.found(place, &path, stat, true),
@@ -155,14 +163,23 @@ impl<'a> Scan<'a> {
         }
     }
 
+    /// Takes note of when a directory was modified.
+    fn notice_time(&self, id: Id, names: &[Vec<u8>], stat: Option<Stat>) -> Result<()> {
+        let is_synced = |stat: &Stat| stat.class == Class::Directory && !self.ignored.has(names, true);
+        stat.filter(is_synced)
+            .map_or(Ok(()), |stat| self.store.notice_directory_time(id, Some(stat.mtime_ns)))
+    }
+
     fn list(&mut self, directory: Id, deep: bool) -> Result<()> {
         let names = self.store.disk_names(directory)?;
         let place = self.store.local(directory)?.map(|local| local.place);
+        let stat = self.disk.glance(&names);
         if let Some(place) = &place
-            && self.disk.glance(&names).is_some_and(|stat| self.is_elsewhere(&stat))
+            && stat.is_some_and(|stat| self.is_elsewhere(&stat))
         {
             return self.store.skip(place, MOUNTED);
         }
+        self.notice_time(directory, &names, stat)?;
         let Err(error) = self.compare(directory, &names, deep)? else {
             return place.map_or(Ok(()), |place| self.store.unskip(&place));
         };
@@ -329,8 +346,8 @@ impl<'a> Scan<'a> {
             let same = local.class == stat.class
                 && match stat.class {
                     // Where nobody knows when, something must still be in it.
-                    Class::Directory if stat.mtime_ns == 0 => self.is_around(id, path)?,
-                    Class::Directory => local.info.mtime_ns == stat.mtime_ns,
+                    Class::Directory if stat.born_ns == 0 => self.is_around(id, path)?,
+                    Class::Directory => local.info.mtime_ns == stat.born_ns,
                     Class::File | Class::Link | Class::Other => local.info.is_but_moved(stat),
                 };
             if !same {

@@ -35,6 +35,7 @@ pub struct Info {
     pub inode: u64,
     pub device: u64,
     pub size: u64,
+    /// See [`Stat::dated_ns`].
     pub mtime_ns: i64,
     pub ctime_ns: i64,
     /// It was looked at within a tick of its last change: another one may have looked the same.
@@ -43,8 +44,8 @@ pub struct Info {
 
 impl Info {
     pub fn of(stat: &Stat) -> Self {
-        let Stat { inode, device, size, mtime_ns, ctime_ns, .. } = *stat;
-        Self { inode, device, size, mtime_ns, ctime_ns, racy: false }
+        let Stat { inode, device, size, ctime_ns, .. } = *stat;
+        Self { inode, device, size, mtime_ns: stat.dated_ns(), ctime_ns, racy: false }
     }
 
     /// Of a file that was read, when it was `now_ns`.
@@ -93,7 +94,7 @@ impl Info {
     /// Whether something looks like it whatever its inode: some file systems make those up anew when they are mounted.
     pub fn looks_like(&self, stat: &Stat) -> bool {
         let is_as_large = stat.class == Class::Directory || self.size == stat.size;
-        is_as_large && self.mtime_ns == stat.mtime_ns && stat.mtime_ns != 0
+        is_as_large && self.mtime_ns == stat.dated_ns() && self.mtime_ns != 0
     }
 }
 
@@ -331,6 +332,7 @@ mod tests {
             device: 1,
             size: 1,
             mtime_ns: 0,
+            born_ns: 0,
             ctime_ns,
             executable: false,
         };

@@ -3,6 +3,7 @@
 //! Memory holds what is being worked on, and nothing else. All changes since the last [`Store::keep`] are one transaction.
 
 mod deleted;
+mod directory_times;
 mod doing;
 mod open;
 mod remote;
@@ -527,7 +528,7 @@ impl Store {
         self.unselect_by_path()?;
         self.database.batch(
             "DELETE FROM synced; DELETE FROM local; DELETE FROM remote; DELETE FROM open; DELETE FROM skipped;
-            DELETE FROM asked; DELETE FROM doing; DELETE FROM linked;",
+            DELETE FROM asked; DELETE FROM doing; DELETE FROM linked; DELETE FROM directory_times; DELETE FROM emptied;",
         )?;
         self.files.set(0);
         let life = self.life()?;

@@ -32,11 +32,19 @@ pub struct Stat {
     pub inode: u64,
     pub device: u64,
     pub size: u64,
-    /// When it was written to last. Of a directory, when it was made, where the system says so: by that one that was moved is
-    /// told from one that got a removed one's inode.
     pub mtime_ns: i64,
+    /// When a directory was made, where the system says so; else 0.
+    pub born_ns: i64,
     pub ctime_ns: i64,
     pub executable: bool,
+}
+
+impl Stat {
+    /// The time by which it is known again. A directory that was moved is told by its birth from one that got a removed one's
+    /// inode.
+    pub fn dated_ns(&self) -> i64 {
+        if self.class == Class::Directory { self.born_ns } else { self.mtime_ns }
+    }
 }
 
 /// The file system that a synced directory is on.
@@ -117,7 +125,10 @@ pub trait Directory: Any + Send + Sync {
 
     fn remove_directory(&self, name: &[u8]) -> io::Result<()>;
 
-    /// When this returns, its names are durable.
+    /// Says when it was modified, and leaves alone when it was read: watchers are told as of a write, then.
+    fn set_modified(&self, mtime_ns: i64) -> io::Result<()>;
+
+    /// When this returns, its names and its time are durable.
     fn sync(&self) -> io::Result<()>;
 }
 

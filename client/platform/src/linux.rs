@@ -5,9 +5,9 @@ use holdfast_client_engine::system::{self, Class, Directory, Listing, Rename, St
 use rustix::{
     fs::{
         Advice, AtFlags, Dir, FileType, Mode, OFlags, RenameFlags, ResolveFlags, Stat as RawStat,
-        StatxAttributes, StatxFlags, Timespec, Timestamps, fadvise, fchmod, fchown, fsync, futimens, linkat,
-        mkdirat, openat, openat2, readlinkat, renameat, renameat_with, statat, statx, symlinkat, syncfs,
-        unlinkat, utimensat,
+        StatxAttributes, StatxFlags, Timespec, Timestamps, UTIME_OMIT, fadvise, fchmod, fchown, fsync,
+        futimens, linkat, mkdirat, openat, openat2, readlinkat, renameat, renameat_with, statat, statx,
+        symlinkat, syncfs, unlinkat, utimensat,
     },
     io::Errno,
     process::Gid,
@@ -52,6 +52,7 @@ fn stat_of(raw: &RawStat) -> Stat {
         device: raw.st_dev,
         size: raw.st_size as u64,
         mtime_ns: ns(raw.st_mtime, raw.st_mtime_nsec as i64),
+        born_ns: 0,
         ctime_ns: ns(raw.st_ctime, raw.st_ctime_nsec as i64),
         executable: class == Class::File && raw.st_mode & 0o100 != 0,
     }
@@ -220,10 +221,10 @@ impl Directory for Opened {
         let stat = stat_of(&statat(&self.0, name, AtFlags::SYMLINK_NOFOLLOW)?);
         Ok(match stat.class {
             Class::Directory => {
-                let (mtime_ns, is_mounted) = origin(&self.0, name);
+                let (born_ns, is_mounted) = origin(&self.0, name);
                 // What is mounted is elsewhere, though it be of the same file system.
                 let device = if is_mounted { !stat.device } else { stat.device };
-                Stat { mtime_ns, device, ..stat }
+                Stat { born_ns, device, ..stat }
             }
             Class::File | Class::Link | Class::Other => stat,
         })
@@ -303,6 +304,11 @@ impl Directory for Opened {
 
     fn remove_directory(&self, name: &[u8]) -> io::Result<()> {
         Ok(unlinkat(&self.0, name, AtFlags::REMOVEDIR)?)
+    }
+
+    fn set_modified(&self, mtime_ns: i64) -> io::Result<()> {
+        let last_access = Timespec { tv_sec: 0, tv_nsec: UTIME_OMIT };
+        Ok(futimens(&self.0, &Timestamps { last_access, ..times_at(mtime_ns) })?)
     }
 
     fn sync(&self) -> io::Result<()> {

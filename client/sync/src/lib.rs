@@ -17,5 +17,5 @@ pub use merge::{Base, Conflicts, Label, Merged, Trees, merge};
 pub use names::{conflicted, is_copy_of, is_marked, stem_of};
 pub use part::{Forest, Part, Side, merge_part};
 pub use steps::{Step, steps};
-pub use times::{Times, are_zones_apart};
+pub use times::{DirectoryTime, Times, are_zones_apart};
 pub use tree::{Content, Id, Kind, Node, Place, Tree, TreeError};

@@ -148,7 +148,15 @@ fn name_of(
     is_new: bool,
 ) -> Option<&'static str> {
     Some(match (record.change, version) {
-        (Change::Make | Change::Vanish | Change::Describe | Change::Leave | Change::GiveWay, _) => {
+        (
+            Change::Make
+            | Change::Vanish
+            | Change::Describe
+            | Change::TouchDirectory
+            | Change::Leave
+            | Change::GiveWay,
+            _,
+        ) => {
             return None;
         }
         (Change::Remove, _) => "ObjectRemoved:Delete",
@@ -465,8 +473,8 @@ fn events<'a>(entries: &[Entry<'a>], fresh: &mut Fresh, gone: &mut Option<(NodeI
         let Entry { number, record, version, made: told } = *entry;
         let of = (record.node, record.index);
         let follows = *gone == Some(of);
-        // Directories that go or come with a name are told of in between.
-        if ![Change::Make, Change::Vanish].contains(&record.change) {
+        // Directories that go, come or lose their time with a name are told of in between.
+        if ![Change::Make, Change::Vanish, Change::TouchDirectory].contains(&record.change) {
             *gone = Some(of).filter(|_| [Change::Remove, Change::Prune].contains(&record.change));
         }
         let is_apart = record.change == Change::Move || record.change.is_aside();
@@ -485,4 +493,28 @@ fn events<'a>(entries: &[Entry<'a>], fresh: &mut Fresh, gone: &mut Option<(NodeI
         Some(Event { number, record, name, version, made: told, is_own: is_apart || is_new })
     });
     events.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use holdfast_core::ids::VersionId;
+
+    #[test]
+    fn a_version_that_is_uncovered_is_no_news_whatever_befalls_its_directory() {
+        let line = |change, node, version| JournalRecord {
+            change,
+            node: NodeId(node),
+            version: VersionId(version),
+            key: b"d/f".to_vec(),
+            index: 9,
+        };
+        for between in [Change::Make, Change::TouchDirectory] {
+            let lines = [line(Change::Remove, 2, 6), line(between, 1, 0), line(Change::Put, 2, 5)];
+            let entry = |(number, record)| Entry { number, record, version: None, made: None };
+            let entries: Vec<Entry<'_>> = (1..).zip(&lines).map(entry).collect();
+            let told = events(&entries, &mut Fresh::from([(0, 7)]), &mut None);
+            assert_eq!(told.iter().map(|event| event.number).collect::<Vec<_>>(), [1], "{between:?}");
+        }
+    }
 }

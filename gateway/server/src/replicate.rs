@@ -391,7 +391,7 @@ impl Copier {
             // As in S3, what rules do here they do not do there.
             Change::Expire => false,
             // Directories are no objects; and the rest is for those who are told of events.
-            Change::Make | Change::Vanish | Change::Leave | Change::GiveWay => false,
+            Change::Make | Change::Vanish | Change::TouchDirectory | Change::Leave | Change::GiveWay => false,
             Change::Remove | Change::Prune | Change::Tag | Change::Untag => false,
             Change::Grant | Change::Transition | Change::Uncopied => false,
         };

@@ -5,7 +5,7 @@
 
 use crate::{
     list::{self, ListRequest, Page, VersionPage},
-    names::{self, ChangesPage, NamesPage},
+    names::{self, ChangesPage, Named, NamesPage},
     people, query,
     records::{
         AccessKey, Account, AdminToken, Archive, Authority, Bucket, BucketConfig, BucketUsage,
@@ -502,6 +502,10 @@ questions! {
     /// See [`renames::renames`].
     false RenamesSince { bucket: BucketId, since_ms: u64, before: Option<u64> } => RenamesPage:
         |question, view| renames::renames(view, question.bucket, question.since_ms, question.before);
+    /// [`names::time_of`] each, in the order asked.
+    true DirectoryTimes { bucket: BucketId, wanted: Vec<Named> } => Vec<Option<i64>>: |question, view| {
+        question.wanted.iter().map(|directory| names::time_of(view, question.bucket, directory)).collect()
+    };
 }
 
 #[cfg(test)]

@@ -212,7 +212,9 @@ impl<V: View + ?Sized> Walk<'_, V> {
             return Found::Nothing;
         }
         match entry {
-            DirEntry::Directory { node, .. } | DirEntry::Kept { node, .. } => {
+            DirEntry::Directory { node, .. }
+            | DirEntry::Kept { node, .. }
+            | DirEntry::Touched { node, .. } => {
                 let all_before = key <= *after && !after.starts_with(&key);
                 if all_before { Found::Nothing } else { Found::Descend(node, name.to_vec()) }
             }

@@ -193,11 +193,11 @@ impl<V: View + ?Sized> Walk<'_, V> {
                 self.names.push(show(self.view, self.bucket, parent, &name, &entry, &mut self.segments)?);
                 self.last.clone_from(&key);
             }
-            if let DirEntry::Directory { node, .. } | DirEntry::Kept { node, .. } = entry
+            if entry.is_directory()
                 && self.deep
                 && (key.as_slice() > self.after || self.after.starts_with(&key))
             {
-                self.enter(node, key);
+                self.enter(entry.node(), key);
             }
         }
         Ok(ControlFlow::Continue(()))
@@ -214,7 +214,7 @@ fn show<V: View + ?Sized>(
 ) -> Result<Named, KvError> {
     let file = match entry {
         DirEntry::File { node, current } => Some(file(view, bucket, *node, current, segments)?),
-        DirEntry::Directory { .. } | DirEntry::Kept { .. } => None,
+        DirEntry::Directory { .. } | DirEntry::Kept { .. } | DirEntry::Touched { .. } => None,
     };
     let name = component.strip_suffix(b"/").unwrap_or(component).to_vec();
     Ok(Named { node: entry.node(), parent, name, file })
@@ -321,7 +321,7 @@ pub fn changes<V: View + ?Sized>(
         }
         match record.change {
             Change::Vanish | Change::Delete | Change::Expire => changes.push(NameChange::Gone(record.node)),
-            Change::Put | Change::Move | Change::Make | Change::Describe => {
+            Change::Put | Change::Move | Change::Make | Change::Describe | Change::TouchDirectory => {
                 let named = name_of(view, bucket, parent, &record, &mut segments)?;
                 // Its directory may be outside by now: nobody is told of what is there.
                 let above = || query::directory(view, Tree::Live, bucket, split(&record.key).0);
@@ -351,7 +351,9 @@ fn name_of<V: View + ?Sized>(
     segments: &mut usize,
 ) -> Result<Option<Named>, KvError> {
     // What S3 clients call a directory's object is no file in it.
-    if record.key.ends_with(b"/") && ![Change::Move, Change::Make].contains(&record.change) {
+    if record.key.ends_with(b"/")
+        && ![Change::Move, Change::Make, Change::TouchDirectory].contains(&record.change)
+    {
         return Ok(None);
     }
     let (_, component) = split(&record.key);
@@ -359,6 +361,23 @@ fn name_of<V: View + ?Sized>(
     let entry = bytes.map(|bytes| DirEntry::from_bytes(&bytes)).transpose()?;
     let still = entry.filter(|entry| entry.node() == record.node);
     still.map(|entry| show(view, bucket, parent, component, &entry, segments)).transpose()
+}
+
+/// When a directory was modified, in nanoseconds since 1970; `None` where no device has said so since its names changed, and of
+/// one that has another name by now.
+///
+/// # Errors
+/// Where the state cannot be read.
+pub fn time_of<V: View + ?Sized>(
+    view: &V,
+    bucket: BucketId,
+    directory: &Named,
+) -> Result<Option<i64>, KvError> {
+    let key = keys::dir_entry(Tree::Live, bucket, directory.parent, &[&directory.name, &b"/"[..]].concat());
+    Ok(match view.get(&key)?.map(|bytes| DirEntry::from_bytes(&bytes)).transpose()? {
+        Some(DirEntry::Touched { node, mtime_ns, .. }) if node == directory.node => Some(mtime_ns),
+        Some(_) | None => None,
+    })
 }
 
 /// The documents that make a file of these properties; see [`FILE`].

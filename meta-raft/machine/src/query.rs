@@ -52,10 +52,9 @@ pub fn directory(
 ) -> Result<Option<NodeId>, KvError> {
     let mut node = NodeId::ROOT;
     for component in components(path).filter(|component| !component.is_empty()) {
-        match read(view, &keys::dir_entry(tree, bucket, node, component))? {
-            Some(DirEntry::Directory { node: next, .. } | DirEntry::Kept { node: next, .. }) => node = next,
-            Some(DirEntry::File { .. }) | None => return Ok(None),
-        }
+        let entry: Option<DirEntry> = read(view, &keys::dir_entry(tree, bucket, node, component))?;
+        let Some(next) = entry.filter(DirEntry::is_directory) else { return Ok(None) };
+        node = next.node();
     }
     Ok(Some(node))
 }
@@ -91,7 +90,9 @@ fn entry_in(
     let Some(parent) = directory(view, tree, bucket, path)? else { return Ok(None) };
     match read(view, &keys::dir_entry(tree, bucket, parent, name))? {
         Some(DirEntry::File { node, current }) => Ok(Some((node, current))),
-        Some(DirEntry::Directory { .. } | DirEntry::Kept { .. }) | None => Ok(None),
+        Some(DirEntry::Directory { .. } | DirEntry::Kept { .. } | DirEntry::Touched { .. }) | None => {
+            Ok(None)
+        }
     }
 }
 

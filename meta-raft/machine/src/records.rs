@@ -270,8 +270,15 @@ record!(Version, "an object version");
 impl DirEntry {
     pub fn node(&self) -> NodeId {
         match self {
-            Self::File { node, .. } | Self::Directory { node, .. } | Self::Kept { node, .. } => *node,
+            Self::File { node, .. }
+            | Self::Directory { node, .. }
+            | Self::Kept { node, .. }
+            | Self::Touched { node, .. } => *node,
         }
+    }
+
+    pub fn is_directory(&self) -> bool {
+        !matches!(self, Self::File { .. })
     }
 }
 
@@ -301,6 +308,14 @@ pub enum DirEntry {
     Kept {
         node: NodeId,
         children: u64,
+    },
+    /// Either of these, with the time at which a device says that it was modified, in nanoseconds since 1970. That holds until a
+    /// name comes to it or leaves it.
+    Touched {
+        node: NodeId,
+        children: u64,
+        kept: bool,
+        mtime_ns: i64,
     },
 }
 record!(DirEntry, "a directory entry");
@@ -336,6 +351,8 @@ pub enum Change {
     Leave,
     /// What was deleted has another name, for something else gets its own.
     GiveWay,
+    /// A directory has another time, or none any more.
+    TouchDirectory,
 }
 
 impl Change {
@@ -345,7 +362,7 @@ impl Change {
             Self::Remove | Self::Prune | Self::Tag | Self::Untag => true,
             Self::Grant | Self::Transition | Self::Uncopied | Self::Leave | Self::GiveWay => true,
             Self::Put | Self::Delete | Self::Move | Self::Make => false,
-            Self::Vanish | Self::Describe | Self::Expire => false,
+            Self::Vanish | Self::Describe | Self::Expire | Self::TouchDirectory => false,
         }
     }
 }

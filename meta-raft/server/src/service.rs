@@ -254,6 +254,7 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::DocumentsOf(_)
         | Ask::NamesAfter(_)
         | Ask::NamesIn(_)
+        | Ask::DirectoryTimes(_)
         | Ask::NamesChanged(_)
         | Ask::AccountOf(_)
         | Ask::SharesFor(_)

@@ -84,7 +84,12 @@ fn show((number, record): &(u64, JournalRecord)) -> Option<ChangeShown> {
         Change::Delete | Change::Expire => "delete",
         Change::Move => "move",
         // Directories, and what changes no object's bytes.
-        Change::Make | Change::Vanish | Change::Describe | Change::Leave | Change::GiveWay => return None,
+        Change::Make
+        | Change::Vanish
+        | Change::Describe
+        | Change::TouchDirectory
+        | Change::Leave
+        | Change::GiveWay => return None,
         Change::Remove | Change::Prune | Change::Tag | Change::Untag => return None,
         Change::Grant | Change::Transition | Change::Uncopied => return None,
     };

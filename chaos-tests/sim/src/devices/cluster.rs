@@ -152,13 +152,25 @@ impl Cluster {
         paths
     }
 
-    /// When each file was modified.
+    /// When each file was modified, and each directory of which that is known.
     pub fn times(&self) -> Vec<(String, i64)> {
         let time = |(path, named): (String, Named)| {
-            let properties = read(named.file?.described.as_deref());
+            let Some(file) = &named.file else { return Some((path, self.show(named).mtime_ns?)) };
+            let properties = read(file.described.as_deref());
             Some((path, properties.mtime_ns.filter(|_| !properties.link)?))
         };
         self.paths().into_iter().filter_map(time).collect()
+    }
+
+    fn show(&self, named: Named) -> Name {
+        let mtime_ns = names::time_of(&self.store, BUCKET, &named).expect("memory reads");
+        Name {
+            node: named.node.0,
+            parent: named.parent.0,
+            name: named.name,
+            file: named.file.map(show_file),
+            mtime_ns,
+        }
     }
 
     /// The bytes of chunks that a device has sent, one behind another.
@@ -309,6 +321,9 @@ impl Cluster {
                 let text = write(&Properties { mtime_ns: Some(touch.mtime_ns), ..read(was.as_deref()) });
                 TreeChange::Redescribe { path: touch.path, on, was, text }
             }
+            name_change::Change::TouchDirectory(sync::TouchDirectory { node, path, mtime_ns }) => {
+                TreeChange::TouchDirectory { node: NodeId(node), path, mtime_ns }
+            }
             name_change::Change::RemoveFile(remove) => {
                 TreeChange::RemoveFile { path: remove.path, on: on(remove.on.ok_or_else(none)?) }
             }
@@ -344,6 +359,7 @@ fn told(change: &TreeChange) -> String {
         TreeChange::Move { node, from, to } => format!("move {node:?} {} to {}", text(from), text(to)),
         TreeChange::Describe { path, on, .. } => format!("describe {} on {on:?}", text(path)),
         TreeChange::Redescribe { path, text: now, .. } => format!("touch {}: {now:?}", text(path)),
+        TreeChange::TouchDirectory { path, mtime_ns, .. } => format!("touch {}: {mtime_ns}", text(path)),
         TreeChange::RemoveFile { path, on } => format!("remove {} on {on:?}", text(path)),
         TreeChange::RemoveDirectory { node, path } => format!("remove {node:?} {}", text(path)),
     }
@@ -383,10 +399,6 @@ fn show_file(file: FileShown) -> File {
         executable,
         link,
     }
-}
-
-fn show(named: Named) -> Name {
-    Name { node: named.node.0, parent: named.parent.0, name: named.name, file: named.file.map(show_file) }
 }
 
 /// The cluster, as one device calls it.
@@ -447,7 +459,7 @@ impl Server for Door {
     async fn names(&self, _space: &str, after: Vec<u8>) -> Result<Names> {
         self.call(|cluster| {
             let page = names::names(&cluster.store, BUCKET, b"", &after, PAGE).expect("memory reads");
-            let names = page.names.into_iter().map(show).collect();
+            let names = page.names.into_iter().map(|named| cluster.show(named)).collect();
             Ok(Names { names, after: page.after, cursor: page.journal, space: 1, node: 0 })
         })
         .await
@@ -457,9 +469,9 @@ impl Server for Door {
         self.call(|cluster| {
             let page = names::changes(&cluster.store, BUCKET, b"", cursor, PAGE).expect("memory reads");
             let shown = |change| match change {
-                names::NameChange::Is(named) => change::Change::Is(show(named)),
+                names::NameChange::Is(named) => change::Change::Is(cluster.show(named)),
                 names::NameChange::Gone(node) => change::Change::Gone(node.0),
-                names::NameChange::Moved(named) => change::Change::Moved(show(named)),
+                names::NameChange::Moved(named) => change::Change::Moved(cluster.show(named)),
                 names::NameChange::Passed(node) => change::Change::Passed(node.0),
                 names::NameChange::Left(node) => change::Change::Left(node.0),
             };
@@ -537,6 +549,7 @@ impl Server for Door {
                     deleted: shown.marker,
                     latest: shown.latest,
                     name: String::new(),
+                    surplus: false,
                 }),
                 VersionItem::Version(_) | VersionItem::CommonPrefix(_) => None,
             });

@@ -251,6 +251,10 @@ impl Directory for Opened {
         })
     }
 
+    fn set_modified(&self, mtime_ns: i64) -> io::Result<()> {
+        File::set_modified(self, mtime_ns)
+    }
+
     fn sync(&self) -> io::Result<()> {
         self.files.step();
         self.files.state().sync(None);

@@ -174,7 +174,7 @@ impl People {
                 }
             }
             13 => {
-                if let Some(names) = self.pick(&files).cloned() {
+                if let Some(names) = self.pick(&[&files[..], &directories].concat()).cloned() {
                     let done = state.set_time(&names);
                     self.tell(state, "somebody touches", &names, &done);
                 }

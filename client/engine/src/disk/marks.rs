@@ -130,7 +130,7 @@ impl Disk {
     /// # Errors
     /// Where it cannot be looked at.
     pub fn born_ns(&self) -> io::Result<i64> {
-        Ok(self.own()?.mtime_ns)
+        Ok(self.own()?.born_ns)
     }
 
     /// How old the directory is, as far as `hf` has counted. One that was put back as it was, with all that its file system says

@@ -6,6 +6,9 @@ use std::collections::BTreeSet;
 /// More names than this are looked at as the directories that they are in.
 const NAMES_MAX: usize = 10_000;
 
+/// The name in a directory by which it is looked at without what is in it.
+pub const ITSELF: &[u8] = b".";
+
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Dirty {
     #[default]

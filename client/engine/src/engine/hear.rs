@@ -8,7 +8,7 @@ use crate::{
 };
 use holdfast_client_sync::{Conflicts, Id};
 use holdfast_core::ids::NodeId;
-use holdfast_proto::sync::{Change, change};
+use holdfast_proto::sync::{Change, Name, change};
 
 /// For how many days the local trash keeps what was deleted elsewhere.
 const TRASH_DAYS: i64 = 30;
@@ -66,13 +66,13 @@ impl Engine {
         let knows = |node: u64| Ok::<_, Error>(self.store.remote(Id::Known(NodeId(node)))?.is_some());
         match change.change {
             Some(change::Change::Is(name)) => {
-                self.store.hear(name.node, Some(&Remote::of(name)))?;
+                self.hear_name(name)?;
                 Ok(false)
             }
             Some(change::Change::Moved(name)) => {
                 // Into a directory that is followed by itself they come from where nothing is known.
                 let unknown = self.root.space.contains('/') && !knows(name.node)?;
-                self.store.hear(name.node, Some(&Remote::of(name)))?;
+                self.hear_name(name)?;
                 Ok(while_listed || unknown)
             }
             Some(change::Change::Passed(_)) => Ok(while_listed),
@@ -83,6 +83,13 @@ impl Engine {
             }
             None => Ok(false),
         }
+    }
+
+    fn hear_name(&self, name: Name) -> Result<()> {
+        if name.file.is_none() {
+            self.store.hear_directory_time(Id::Known(NodeId(name.node)), name.mtime_ns)?;
+        }
+        self.store.hear(name.node, Some(&Remote::of(name)))
     }
 
     /// Another bucket of this name is another space, and perhaps somebody else's: nothing goes there before it is said that this
@@ -118,7 +125,7 @@ impl Engine {
                 self.store.set_life(&Life { space, ..self.store.life()? })?;
             }
             for name in page.names {
-                self.store.hear(name.node, Some(&Remote::of(name)))?;
+                self.hear_name(name)?;
             }
             match page.after {
                 Some(next) => after = next,

@@ -470,6 +470,7 @@ mod tests {
             device: 2,
             size: 3,
             mtime_ns: 4,
+            born_ns: 0,
             ctime_ns: 5,
             executable: false,
         };

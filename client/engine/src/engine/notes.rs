@@ -46,6 +46,9 @@ impl Engine {
                 self.dirty.add(self.store.path(&node.place)?);
             }
             self.store.put_local(id, &Local::of(node, info.unwrap_or_default(), unread))?;
+            if node.kind.is_directory() {
+                self.store.notice_directory_time(id, None)?;
+            }
             if unread {
                 unsure.push(id);
             }

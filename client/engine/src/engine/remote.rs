@@ -1,6 +1,6 @@
 //! Changes that the server is to make: files are sent, then changes committed, some at a time, each time all or none.
 
-use super::{Engine, Keep, key, node_of, server_name, server_names, vain::Goes};
+use super::{Engine, Keep, directory_times::stirred_by, key, node_of, server_name, server_names, vain::Goes};
 use crate::{
     chunks,
     error::{Error, Result, at},
@@ -384,6 +384,8 @@ impl Engine {
         for (id, asked) in asked_for(&steps, &becoming.marked) {
             self.store.send(id, &asked, self.on(id, becoming).map(|on| on.version))?;
         }
+        let stirred = steps.iter().flat_map(|step| stirred_by(step, &self.state.trees.remote, Side::Remote));
+        self.store.stir(Side::Remote, stirred.collect::<BTreeSet<Id>>())?;
         self.store.keep()?;
         let outcomes = match self.means.api.commit(&self.means.space, told).await {
             Ok(outcomes) => outcomes,

@@ -113,9 +113,9 @@ impl Engine {
         // Whoever is stopped from here on finds less on the disk than is known: it must not be taken for deleted when it is
         // selected again.
         for id in &hidden {
-            if let Some(local) = self.store.local(*id)?
-                && self.need_not_stay(*id, &local)?
-            {
+            let Some(local) = self.store.local(*id)? else { continue };
+            self.store.stir(Side::Local, [local.place.parent])?;
+            if self.need_not_stay(*id, &local)? {
                 self.store.set_base(*id, None)?;
             }
         }

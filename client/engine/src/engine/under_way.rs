@@ -1,7 +1,7 @@
 //! Changes of the disk that are under way: whoever is stopped before they are written down must not take them for what the user
 //! did, and undo on the server what others have done since.
 
-use super::{Engine, Root, local::needs_file, remote::id_of};
+use super::{Engine, Root, directory_times::stirred_by, local::needs_file, remote::id_of};
 use crate::{
     disk::{Disk, Temporary},
     error::{Error, Result, at},
@@ -10,24 +10,29 @@ use crate::{
     store::{Agreed, Doing, Store},
     system::{Class, System},
 };
-use holdfast_client_sync::{Id, Kind, Node, Place, Step, Tree};
-use std::{collections::BTreeMap, sync::Arc};
+use holdfast_client_sync::{Id, Kind, Node, Place, Side, Step, Tree};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 impl Engine {
     /// Writes down what is about to be done.
     pub(super) fn begin(&self, window: &[Step], ready: &BTreeMap<Id, Temporary>) -> Result<()> {
         let mut tree = self.state.trees.local.clone();
-        let mut doing = Vec::new();
+        let (mut doing, mut stirred) = (Vec::new(), BTreeSet::new());
         // The place that the step before has removed something from; and the files that have come so far.
         let (mut left, mut inodes) = (None, BTreeMap::new());
         for step in window {
             let (id, brought) = (id_of(step), needs_file(step));
             let is_aside = tree.get(id).is_some_and(|node| node.place.is_aside());
             let was_left = std::mem::replace(&mut left, removed_from(step, &tree));
+            let directories = stirred_by(step, &tree, Side::Local);
             // What has not come has no place yet.
             if brought && !ready.contains_key(&id) || step.carry_out(&mut tree).is_err() {
                 continue;
             }
+            stirred.extend(directories);
             let node = tree.get(id).cloned();
             // What goes aside comes from there by itself.
             if node.as_ref().is_some_and(|node| node.place.is_aside()) {
@@ -44,6 +49,7 @@ impl Engine {
                 doing.push(Doing { id, node: None, agreed: Agreed::default(), inode });
             }
         }
+        self.store.stir(Side::Local, stirred)?;
         self.store.begin(&doing)
     }
 }

@@ -2,6 +2,7 @@
 
 use super::Store;
 use crate::{error::Result, params};
+use holdfast_client_sync::Side;
 
 /// How long it is remembered, in nanoseconds.
 const REMEMBERED_NS: i64 = 10 * 60 * 1_000_000_000;
@@ -27,6 +28,20 @@ impl Store {
     pub fn hold_deleted(&self, now_ns: i64) -> Result<()> {
         let since = now_ns.saturating_sub(REMEMBERED_NS);
         self.execute("UPDATE deleted SET at = ? WHERE at > ?", params![now_ns, since]).map(drop)
+    }
+
+    /// Whether it was confirmed that a side is to be emptied.
+    pub fn is_to_be_emptied(&self, side: Side) -> Result<bool> {
+        self.database
+            .value("SELECT EXISTS (SELECT 1 FROM emptied WHERE there = ?)", params![side == Side::Remote])
+    }
+
+    pub fn set_to_be_emptied(&self, side: Side, is_meant: bool) -> Result<()> {
+        let sql = match is_meant {
+            true => "INSERT OR IGNORE INTO emptied VALUES (?)",
+            false => "DELETE FROM emptied WHERE there = ?",
+        };
+        self.execute(sql, params![side == Side::Remote]).map(drop)
     }
 
     /// Has all of it be as if it had been long ago: somebody has said that it was meant.

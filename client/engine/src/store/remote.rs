@@ -67,6 +67,9 @@ impl Store {
             Some(remote) => self.put_remote(id, remote)?,
             None => drop(self.execute("DELETE FROM remote WHERE id = ?", params![number(id)])?),
         }
+        if now.is_none() && before.as_ref().is_some_and(|before| before.file.is_none()) {
+            self.forget_directory_time(id)?;
+        }
         self.mark(id)?;
         if let Some(Ok(node)) = now.map(Remote::node) {
             self.recognise(id, &node)?;

@@ -53,11 +53,17 @@ pub const SCHEMA: &str = "
     ) STRICT;
     CREATE TABLE IF NOT EXISTS cuts (content BLOB PRIMARY KEY, lengths BLOB NOT NULL) STRICT;
     CREATE TABLE IF NOT EXISTS linked (one INTEGER PRIMARY KEY CHECK (one = 1), at INTEGER NOT NULL) STRICT;
-    PRAGMA user_version = 4;
+    CREATE TABLE IF NOT EXISTS directory_times (
+        id INTEGER PRIMARY KEY, there INTEGER, synced_here INTEGER, synced_there INTEGER, stirred_there INTEGER,
+        due INTEGER NOT NULL DEFAULT 1
+    ) STRICT;
+    CREATE INDEX IF NOT EXISTS directory_times_due ON directory_times (id) WHERE due;
+    CREATE TABLE IF NOT EXISTS emptied (there INTEGER PRIMARY KEY) STRICT;
+    PRAGMA user_version = 5;
 ";
 
 /// What makes a database of each version one of the next.
-pub const CHANGES: [&str; 3] = [
+pub const CHANGES: [&str; 4] = [
     "
     BEGIN;
     DROP TABLE IF EXISTS asked;
@@ -86,6 +92,17 @@ pub const CHANGES: [&str; 3] = [
     UPDATE synced SET mtime_here = (SELECT mtime FROM local WHERE local.id = synced.id),
         mtime_there = (SELECT mtime FROM remote WHERE remote.id = synced.id);
     PRAGMA user_version = 4;
+    COMMIT;
+",
+    // The times that directories have are those at which their files came, perhaps: nobody is told of them.
+    "
+    BEGIN;
+    CREATE TABLE IF NOT EXISTS directory_times (
+        id INTEGER PRIMARY KEY, there INTEGER, synced_here INTEGER, synced_there INTEGER, stirred_there INTEGER,
+        due INTEGER NOT NULL DEFAULT 1
+    ) STRICT;
+    INSERT OR IGNORE INTO directory_times (id, stirred_there) SELECT id, 0 FROM synced WHERE class = 0 AND id & 1 = 0;
+    PRAGMA user_version = 5;
     COMMIT;
 ",
 ];

@@ -45,7 +45,9 @@ fn contested_of(row: Row<'_>) -> Result<Contested> {
         inode: row.get::<i64>(3)? as u64,
         device: row.get::<i64>(4)? as u64,
         size: row.get::<i64>(5)? as u64,
+        // Only the one of them is asked for by which it is known.
         mtime_ns: row.get(6)?,
+        born_ns: row.get(6)?,
         ctime_ns: row.get(7)?,
         executable: row.get(8)?,
     };
@@ -160,7 +162,7 @@ impl Scratch<'_> {
             stat.inode as i64,
             stat.device as i64,
             stat.size as i64,
-            stat.mtime_ns,
+            stat.dated_ns(),
             stat.ctime_ns,
             stat.executable
         ];

@@ -44,6 +44,16 @@ impl Store {
         self.ids(&sql, params![pass, number(after), limit])
     }
 
+    /// How many names that both sides had are in the root of one, where nothing at all is in that of the other; else 0.
+    pub fn emptied_of(&self, side: Side) -> Result<i64> {
+        let (has, lacks, _) = tables_of(side);
+        let sql = format!(
+            "SELECT CASE WHEN EXISTS (SELECT 1 FROM {lacks} WHERE parent = 0) THEN 0
+                ELSE (SELECT count(*) FROM synced CROSS JOIN {has} USING (id) WHERE synced.parent = 0) END"
+        );
+        self.database.value(&sql, &[])
+    }
+
     /// The first directory behind one that a side has moved, and the other has deleted.
     pub fn moved_and_deleted(&self, moved: Side, after: Id) -> Result<Option<Id>> {
         let (has, lacks, _) = tables_of(moved);

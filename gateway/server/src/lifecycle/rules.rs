@@ -303,6 +303,13 @@ pub fn spared(rules: &[Rule]) -> usize {
     counts.filter(|kept| *kept > 0).min().unwrap_or_default()
 }
 
+/// Which versions go for their spacing: the eldest of those that crowd others, and only where there are too many.
+fn crowded_out(rules: &[Rule], keeping: &Keeping, history: &[VersionShown]) -> BTreeSet<usize> {
+    let crowded = keeping.spacing_ms.map(|spacing| thin::crowded(history, spacing, &keeping.pinned));
+    let too_many = history.len().saturating_sub(1 + spared(rules));
+    crowded.unwrap_or_default().into_iter().rev().take(too_many).collect()
+}
+
 /// Which versions go whose place others have taken.
 fn outlived(
     rules: &[Rule],
@@ -313,10 +320,7 @@ fn outlived(
 ) -> BTreeSet<usize> {
     // From when on it was not the current one any more.
     let is_aged = |at: usize, days| day.after(history[at - 1].modified_ms, days) <= now_ms;
-    let crowded = keeping.spacing_ms.map(|spacing| thin::crowded(history, spacing, &keeping.pinned));
-    // The eldest of them, and only where there are too many.
-    let surplus = history.len().saturating_sub(1 + spared(rules));
-    let crowded: BTreeSet<usize> = crowded.unwrap_or_default().into_iter().rev().take(surplus).collect();
+    let crowded = crowded_out(rules, keeping, history);
     // What will go for that takes no other's place until it does.
     let older: Vec<usize> = (1..history.len()).filter(|at| !crowded.contains(at)).collect();
     let followed =
@@ -345,6 +349,22 @@ fn outlived(
         }
     }
     gone
+}
+
+/// Which versions of a key are not among the newest that a rule counts, spaced as the bucket wants. There are such because no rule
+/// takes a version within a day; one that waits longer means that.
+pub fn surplus(rules: &[Rule], keeping: &Keeping, history: &[VersionShown]) -> BTreeSet<usize> {
+    let mut surplus = BTreeSet::new();
+    for rule in rules {
+        let Some((1, kept @ 1..)) = rule.expire_noncurrent else { continue };
+        let crowded = crowded_out(std::slice::from_ref(rule), keeping, history);
+        let behind = (1..history.len()).filter(|at| !crowded.contains(at)).skip(kept);
+        surplus.extend(behind.chain(crowded.iter().copied()).filter(|at| {
+            let version = &history[*at];
+            rule.is_about(&version.key, version.bytes, &version.tags) && !keeping.pinned.contains(&version.id)
+        }));
+    }
+    surplus
 }
 
 /// What is to be done with a key, whose versions are given from the newest to the oldest.
@@ -506,6 +526,29 @@ mod tests {
         assert_eq!(after(1, 9000), []);
         assert_eq!(after(2, 9000), [id(2), id(1)]);
         assert_eq!(after(2, 3500), [id(1)], "a day at least");
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn as_many_versions_are_listed_as_a_rule_counts_however_young_they_are(
+            pauses in proptest::collection::vec(0u64..200_000, 1..80),
+            spacing_ms in proptest::option::of(1u64..120_000),
+        ) {
+            let now_ms = 1 << 40;
+            let times = pauses.iter().scan(now_ms, |time, pause| { *time -= pause; Some(*time) });
+            let history: Vec<_> = times.zip(0..).map(|(time, at)| shown(100 - at, time, false)).collect();
+            let keeping = Keeping { spacing_ms, ..Keeping::default() };
+            let of = |days, kept| {
+                surplus(&[Rule { expire_noncurrent: Some((days, kept)), ..rule() }], &keeping, &history)
+            };
+            let over = of(1, 29);
+            proptest::prop_assert_eq!(history.len() - over.len(), history.len().min(30));
+            // Of the newest, only those that were replaced at once.
+            let is_crowded = |at: usize| spacing_ms.is_some_and(|spacing| at > 0 && pauses[at] < spacing);
+            proptest::prop_assert!(over.iter().all(|at| *at >= 30 || is_crowded(*at)));
+            // Who has versions wait means that.
+            proptest::prop_assert!(of(2, 29).is_empty() && of(1, 0).is_empty());
+        }
     }
 
     #[test]

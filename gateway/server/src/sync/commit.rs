@@ -143,6 +143,7 @@ fn paths_of(change: &mut name_change::Change) -> Vec<&mut Vec<u8>> {
         name_change::Change::Move(moved) => vec![&mut moved.from, &mut moved.to],
         name_change::Change::Describe(wanted) => vec![&mut wanted.path],
         name_change::Change::Touch(touch) => vec![&mut touch.path],
+        name_change::Change::TouchDirectory(touch) => vec![&mut touch.path],
         name_change::Change::RemoveFile(remove) => vec![&mut remove.path],
         name_change::Change::RemoveDirectory(remove) => vec![&mut remove.path],
     }
@@ -362,6 +363,14 @@ impl Session {
             name_change::Change::Touch(touch) => {
                 at.demand("s3:PutObject", Some(&touch.path))?;
                 self.touched(at, (touch.path, on(touch.on.ok_or_else(malformed)?)), touch.mtime_ns).await?
+            }
+            name_change::Change::TouchDirectory(sync::TouchDirectory { node, path, mtime_ns }) => {
+                if path == at.base {
+                    return refuse(Code::Denied, "a space is not in itself");
+                }
+                at.demand("s3:PutObject", Some(&path))?;
+                self.refuse_before(Command::DIRECTORY_TIMES_SINCE).await?;
+                TreeChange::TouchDirectory { node: NodeId(node), path, mtime_ns }
             }
             name_change::Change::RemoveFile(remove) => {
                 at.demand("s3:DeleteObject", Some(&remove.path))?;

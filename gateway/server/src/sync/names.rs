@@ -1,10 +1,11 @@
 //! What is in a space, and what has changed: pages, and waiting for the next change.
 
-use super::{Answer, Session, account::CONFLICTS, properties::read, refuse, say, share::space_id};
+use super::{Answer, Refused, Session, account::CONFLICTS, properties::read, refuse, say, share::space_id};
 use holdfast_client_link::Stream;
 use holdfast_core::ids::{BucketId, NodeId};
 use holdfast_meta_raft_machine::{
-    ask::{JournalFrom, NamesAfter, NamesChanged, NamesIn},
+    ask::{DirectoryTimes, JournalFrom, NamesAfter, NamesChanged, NamesIn},
+    command::Command,
     names::{FileShown, NameChange, Named},
     records::Versioning,
 };
@@ -13,7 +14,7 @@ use holdfast_proto::sync::{
     Change, Changes, File, ListDirectory, ListNames, Name, Names, Properties, ReadChanges, change,
     failure::Code, reply::Reply,
 };
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 use tokio::time::timeout;
 
 /// Names, and changes, in one answer.
@@ -35,13 +36,28 @@ pub(super) fn show_file(file: FileShown) -> File {
     }
 }
 
+/// When directories were modified, in nanoseconds since 1970.
+type Times = BTreeMap<NodeId, i64>;
+
 /// A name as somebody knows it whose root is the directory `base`.
-fn show(named: Named, base: Option<NodeId>) -> Name {
+fn show(named: Named, base: Option<NodeId>, times: &Times) -> Name {
     let parent = if Some(named.parent) == base { 0 } else { named.parent.0 };
-    Name { node: named.node.0, parent, name: named.name, file: named.file.map(show_file) }
+    let mtime_ns = times.get(&named.node).copied();
+    Name { node: named.node.0, parent, name: named.name, file: named.file.map(show_file), mtime_ns }
 }
 
 impl Session {
+    /// Those of the directories among names. They may be newer than the names: the journal tells of that once more.
+    async fn times(&self, bucket: BucketId, names: Vec<&Named>) -> Result<Times, Refused> {
+        let wanted: Vec<Named> = names.into_iter().filter(|named| named.file.is_none()).cloned().collect();
+        if wanted.is_empty() || self.door.s3.is_before(Command::DIRECTORY_TIMES_SINCE).await? {
+            return Ok(Times::new());
+        }
+        let nodes: Vec<NodeId> = wanted.iter().map(|named| named.node).collect();
+        let times = self.door.meta().ask(DirectoryTimes { bucket, wanted }).await?;
+        Ok(nodes.into_iter().zip(times).filter_map(|(node, time)| Some((node, time?))).collect())
+    }
+
     pub(super) async fn list_names(&self, stream: &mut Stream, asked: ListNames) -> Answer {
         let at = self.at(&asked.space).await?;
         let limit = asked.limit.clamp(1, PAGE_MAX);
@@ -50,7 +66,8 @@ impl Session {
         if page.base.is_none() {
             refuse(Code::NotFound, "there is no such directory any more")?;
         }
-        let names = page.names.into_iter().map(|named| show(named, page.base)).collect();
+        let times = self.times(bucket, page.names.iter().collect()).await?;
+        let names = page.names.into_iter().map(|named| show(named, page.base, &times)).collect();
         let space = space_id(&at, page.base);
         say(stream, Reply::Names(Names { names, after: page.after, cursor: page.journal, space, node: 0 }))
             .await
@@ -63,7 +80,8 @@ impl Session {
         let (bucket, base) = (at.bucket.bucket.id, [at.full(&asked.path), slash.to_vec()].concat());
         let page = self.door.meta().ask(NamesIn { bucket, base, after: asked.after, limit }).await?;
         let Some(directory) = page.base else { refuse(Code::NotFound, "there is no such directory")? };
-        let names = page.names.into_iter().map(|named| show(named, page.base)).collect();
+        let times = self.times(bucket, page.names.iter().collect()).await?;
+        let names = page.names.into_iter().map(|named| show(named, page.base, &times)).collect();
         say(stream, Reply::Names(Names { names, after: page.after, node: directory.0, ..Names::default() }))
             .await
     }
@@ -91,10 +109,15 @@ impl Session {
             let other = Changes { cursor: asked.cursor, space, ..Changes::default() };
             return say(stream, Reply::Changes(other)).await;
         }
+        let named = page.changes.iter().filter_map(|change| match change {
+            NameChange::Is(named) | NameChange::Moved(named) => Some(named),
+            NameChange::Gone(_) | NameChange::Passed(_) | NameChange::Left(_) => None,
+        });
+        let times = self.times(bucket, named.collect()).await?;
         let shown = |change| match change {
-            NameChange::Is(named) => change::Change::Is(show(named, page.base)),
+            NameChange::Is(named) => change::Change::Is(show(named, page.base, &times)),
             NameChange::Gone(node) => change::Change::Gone(node.0),
-            NameChange::Moved(named) => change::Change::Moved(show(named, page.base)),
+            NameChange::Moved(named) => change::Change::Moved(show(named, page.base, &times)),
             NameChange::Passed(node) => change::Change::Passed(node.0),
             NameChange::Left(node) => change::Change::Left(node.0),
         };

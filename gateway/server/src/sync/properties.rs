@@ -56,11 +56,16 @@ impl Session {
 
     /// The change that gives it another time.
     pub(super) async fn touched(&self, at: &At, file: Newest, mtime_ns: i64) -> Result<TreeChange, Refused> {
-        if self.door.s3.is_before(Command::REDESCRIBE_SINCE).await? {
-            // As a gateway of that version answers.
-            return refuse(Code::Malformed, "the cluster is being upgraded");
-        }
+        self.refuse_before(Command::REDESCRIBE_SINCE).await?;
         self.redescribed(at, file, |was| Properties { mtime_ns: Some(mtime_ns), ..was }).await
+    }
+
+    /// Refuses a change that is known from a cluster version on, as a gateway of an earlier one does.
+    pub(super) async fn refuse_before(&self, version: u32) -> Result<(), Refused> {
+        match self.door.s3.is_before(version).await? {
+            true => refuse(Code::Malformed, "the cluster is being upgraded"),
+            false => Ok(()),
+        }
     }
 
     async fn redescribed(

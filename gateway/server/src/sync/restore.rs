@@ -7,7 +7,7 @@ use crate::{
     lifecycle::{
         KEPT_MAX, VERSION_NAME,
         aside::{MARK, numbered},
-        rules::{Day, Rule, spared},
+        rules::{Day, Keeping, Rule, spared, surplus},
         spacing_ms,
     },
     s3::{Origin, lifecycle_of, name_of, owners, replication},
@@ -169,7 +169,12 @@ impl Session {
         let wanted = mine.iter().map(|shown| (shown.key.clone(), Some(shown.name))).collect();
         let question = DocumentsOf { bucket: at.bucket.bucket.id, wanted, name: VERSION_NAME.to_owned() };
         let names = self.door.meta().ask(question).await?;
-        let versions = mine.into_iter().zip(names).map(|(shown, name)| sync::Version {
+        let pinned = mine.iter().zip(&names).filter_map(|(shown, name)| name.as_ref().map(|_| shown.id));
+        let config = &at.bucket.config;
+        let keeping =
+            Keeping { spacing_ms: spacing_ms(config), pinned: pinned.collect(), ..Keeping::default() };
+        let surplus = surplus(&lifecycle_of(config), &keeping, &mine);
+        let versions = mine.into_iter().zip(names).enumerate().map(|(at, (shown, name))| sync::Version {
             version: shown.id.0,
             node: newest.version.node.0,
             bytes: shown.bytes,
@@ -177,6 +182,7 @@ impl Session {
             deleted: shown.marker,
             latest: shown.latest,
             name: name.unwrap_or_default(),
+            surplus: surplus.contains(&at),
         });
         say(stream, Reply::Versions(Versions { versions: versions.collect() })).await
     }

@@ -54,6 +54,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             | other @ TreeChange::Put { .. }
             | other @ TreeChange::Describe { .. }
             | other @ TreeChange::Redescribe { .. }
+            | other @ TreeChange::TouchDirectory { .. }
             | other @ TreeChange::RemoveFile { .. }
             | other @ TreeChange::RemoveDirectory { .. } => slashes(other.path()),
         };
@@ -159,6 +160,12 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 }
                 let describe = TreeChange::Describe { path, on, name: FILE.to_owned(), text };
                 self.change_name(bucket, owner, describe, at, looks)
+            }
+            TreeChange::TouchDirectory { node, path, mtime_ns } => {
+                match self.touch_directory(bucket, node, &path, mtime_ns)? {
+                    true => Ok(Changed { node, version: None }),
+                    false => Err(overtaken.into()),
+                }
             }
             TreeChange::RemoveFile { path, on } => {
                 let walk = self.walk(Tree::Live, bucket, &path)?;
@@ -276,7 +283,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 self.move_links(bucket, from, Some(to))?;
                 Some(current.version)
             }
-            DirEntry::Directory { .. } | DirEntry::Kept { .. } => {
+            DirEntry::Directory { .. } | DirEntry::Kept { .. } | DirEntry::Touched { .. } => {
                 self.move_hidden(bucket, from, to, looks)?;
                 self.move_readers(bucket, from, Some(to))?;
                 let tells_others = self.header.cluster_version >= TELLS_OF_NAMES_LEFT;
@@ -334,10 +341,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 let length = above + key.len() - keys::DIR_PREFIX_LEN;
                 too_long |= length > KEY_BYTES_MAX;
                 match DirEntry::from_bytes(value) {
-                    Ok(DirEntry::Directory { node, .. } | DirEntry::Kept { node, .. }) => {
-                        open.push((node, length))
-                    }
-                    Ok(DirEntry::File { .. }) => {}
+                    Ok(entry) => open.extend(entry.is_directory().then_some((entry.node(), length))),
                     Err(error) => failed = Some(error),
                 }
                 let go_on = !too_long && failed.is_none() && *looks > 0;

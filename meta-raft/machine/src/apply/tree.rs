@@ -31,19 +31,34 @@ pub fn components(key: &[u8]) -> impl Iterator<Item = &[u8]> {
 }
 
 /// A directory on the way to a key.
+#[derive(Clone)]
 pub(super) struct Above {
     parent: NodeId,
     component: Vec<u8>,
     node: NodeId,
     children: u64,
     kept: bool,
+    mtime_ns: Option<i64>,
 }
 
 impl Above {
-    fn entry(&self, children: u64) -> DirEntry {
-        match self.kept {
-            true => DirEntry::Kept { node: self.node, children },
-            false => DirEntry::Directory { node: self.node, children },
+    /// `None` of a file.
+    fn of(parent: NodeId, component: &[u8], entry: &DirEntry) -> Option<Self> {
+        let (children, kept, mtime_ns) = match *entry {
+            DirEntry::File { .. } => return None,
+            DirEntry::Directory { children, .. } => (children, false, None),
+            DirEntry::Kept { children, .. } => (children, true, None),
+            DirEntry::Touched { children, kept, mtime_ns, .. } => (children, kept, Some(mtime_ns)),
+        };
+        Some(Self { parent, component: component.to_vec(), node: entry.node(), children, kept, mtime_ns })
+    }
+
+    fn entry(&self) -> DirEntry {
+        let Self { node, children, kept, .. } = *self;
+        match (self.mtime_ns, kept) {
+            (Some(mtime_ns), _) => DirEntry::Touched { node, children, kept, mtime_ns },
+            (None, true) => DirEntry::Kept { node, children },
+            (None, false) => DirEntry::Directory { node, children },
         }
     }
 }
@@ -64,6 +79,11 @@ impl Walk {
     /// The last directory on the way that exists.
     pub(super) fn last(&self) -> NodeId {
         self.directories.last().map_or(NodeId::ROOT, |above| above.node)
+    }
+
+    /// The path of a directory on the way.
+    fn path_to(&self, at: usize) -> Vec<u8> {
+        self.directories[..=at].iter().flat_map(|above| above.component.clone()).collect()
     }
 
     /// How many directories on the way exist.
@@ -95,12 +115,11 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let mut parent = NodeId::ROOT;
         for component in components(key) {
             let found = self.read::<DirEntry>(&keys::dir_entry(tree, bucket, parent, component))?;
-            let kept = matches!(found, Some(DirEntry::Kept { .. }));
             match (found, component.ends_with(b"/")) {
-                (Some(DirEntry::Directory { node, children } | DirEntry::Kept { node, children }), true) => {
-                    let component = component.to_vec();
-                    walk.directories.push(Above { parent, component, node, children, kept });
-                    parent = node;
+                (Some(entry), true) => {
+                    let Some(above) = Above::of(parent, component, &entry) else { break };
+                    parent = above.node;
+                    walk.directories.push(above);
                 }
                 (Some(DirEntry::File { node, current }), false) => walk.file = Some((node, current)),
                 _ => break,
@@ -141,11 +160,46 @@ impl<V: View + ?Sized> Tx<'_, V> {
         self.journal(bucket, change, (of.1, VersionId(0)), of.0, path)
     }
 
+    /// Changes a directory on the way, and tells where it has another time by that.
+    fn change_above(
+        &mut self,
+        bucket: BucketId,
+        walk: &Walk,
+        at: usize,
+        change: impl FnOnce(&mut Above),
+    ) -> Step<()> {
+        let (before, mut now) = (&walk.directories[at], walk.directories[at].clone());
+        change(&mut now);
+        self.write(keys::dir_entry(walk.tree, bucket, now.parent, &now.component), &now.entry());
+        if now.mtime_ns == before.mtime_ns {
+            return Ok(());
+        }
+        self.tell(walk, bucket, Change::TouchDirectory, (now.parent, now.node), &walk.path_to(at))
+    }
+
+    /// Takes note of how many names are in a directory on the way by now. When it was modified is not known any more.
+    fn count_children(&mut self, bucket: BucketId, walk: &Walk, at: usize, children: u64) -> Step<()> {
+        self.change_above(bucket, walk, at, |above| (above.children, above.mtime_ns) = (children, None))
+    }
+
+    /// Says when a directory was modified. Whether it has this path.
+    pub(super) fn touch_directory(
+        &mut self,
+        bucket: BucketId,
+        node: NodeId,
+        path: &[u8],
+        mtime_ns: i64,
+    ) -> Step<bool> {
+        let walk = self.walk(Tree::Live, bucket, path)?;
+        let is_it = path.ends_with(b"/") && walk.is_whole(path) && walk.last() == node;
+        let Some(at) = walk.depth().checked_sub(1).filter(|_| is_it) else { return Ok(false) };
+        self.change_above(bucket, &walk, at, |above| above.mtime_ns = Some(mtime_ns)).map(|()| true)
+    }
+
     /// Makes room for a new name at the end of a walk: the directories that are not there yet. Answers its directory.
     pub(super) fn grow(&mut self, bucket: BucketId, path: &[u8], walk: &Walk) -> Step<NodeId> {
         if let Some(above) = walk.directories.last() {
-            let grown = above.entry(above.children + 1);
-            self.write(keys::dir_entry(walk.tree, bucket, above.parent, &above.component), &grown);
+            self.count_children(bucket, walk, walk.depth() - 1, above.children + 1)?;
         }
         let on_the_way = components(path).filter(|component| component.ends_with(b"/"));
         let (mut parent, mut end) = (walk.last(), 0);
@@ -173,25 +227,18 @@ impl<V: View + ?Sized> Tx<'_, V> {
     /// Has a directory be there, whatever is deleted from it.
     pub(super) fn keep_directory(&mut self, bucket: BucketId, path: &[u8]) -> Step<()> {
         let walk = self.walk(Tree::Live, bucket, path)?;
-        let last = walk.directories.last().filter(|_| walk.is_whole(path)).ok_or(Rejection::NoSuchKey)?;
-        let (node, children) = (last.node, last.children);
-        let key = keys::dir_entry(Tree::Live, bucket, last.parent, &last.component);
-        self.write(key, &DirEntry::Kept { node, children });
-        Ok(())
+        let at = walk.depth().checked_sub(1).filter(|_| walk.is_whole(path)).ok_or(Rejection::NoSuchKey)?;
+        self.change_above(bucket, &walk, at, |above| above.kept = true)
     }
 
     /// Takes note that a name at the end of a walk is gone: the directories that this leaves empty go, too.
     pub(super) fn shrink(&mut self, bucket: BucketId, walk: &Walk) -> Step<()> {
         for (at, above) in walk.directories.iter().enumerate().rev() {
-            let key = keys::dir_entry(walk.tree, bucket, above.parent, &above.component);
             if above.children > 1 || above.kept {
-                self.write(key, &above.entry(above.children - 1));
-                break;
+                return self.count_children(bucket, walk, at, above.children - 1);
             }
-            self.kv.delete(key);
-            let path: Vec<u8> =
-                walk.directories[..=at].iter().flat_map(|above| above.component.clone()).collect();
-            self.tell(walk, bucket, Change::Vanish, (above.parent, above.node), &path)?;
+            self.kv.delete(keys::dir_entry(walk.tree, bucket, above.parent, &above.component));
+            self.tell(walk, bucket, Change::Vanish, (above.parent, above.node), &walk.path_to(at))?;
         }
         Ok(())
     }

@@ -16,6 +16,9 @@ impl Command {
     /// The first cluster version whose journals say when [`Command::ChangeTree`] renamed something, and from what.
     pub const DATES_RENAMES_SINCE: u32 = 18;
 
+    /// The one that knows [`TreeChange::TouchDirectory`].
+    pub const DIRECTORY_TIMES_SINCE: u32 = 19;
+
     /// The first cluster version that knows the command, and what it holds.
     pub fn since_version(&self) -> u32 {
         self.kind_since().max(self.checksum().map_or(1, ChecksumAlgorithm::since_version))
@@ -106,6 +109,11 @@ impl Command {
             Self::NoteCursor { .. } => 5,
             Self::FoundClassPool { .. } | Self::SetDeviceClass { .. } | Self::MoveContent { .. } => 6,
             Self::KeepSegments { .. } => Self::KEEP_SEGMENTS_SINCE,
+            Self::ChangeTree { changes, .. }
+                if changes.iter().any(|of| matches!(of.change, TreeChange::TouchDirectory { .. })) =>
+            {
+                Self::DIRECTORY_TIMES_SINCE
+            }
             Self::ChangeTree { changes, .. }
                 if changes.iter().any(|of| matches!(of.change, TreeChange::Redescribe { .. })) =>
             {

@@ -29,6 +29,8 @@ pub enum TreeChange {
     RemoveDirectory { node: NodeId, path: Vec<u8> },
     /// Changes the document [`FILE`](crate::records::FILE) of a file's newest version, if it is still what it `was`.
     Redescribe { path: Vec<u8>, on: (NodeId, VersionId), was: Option<String>, text: Option<String> },
+    /// Says when a directory was modified, in nanoseconds since 1970.
+    TouchDirectory { node: NodeId, path: Vec<u8>, mtime_ns: i64 },
 }
 
 /// A change, and which directory the name that it makes must come to.
@@ -64,6 +66,7 @@ impl TreeChange {
             | Self::Describe { path, .. }
             | Self::Redescribe { path, .. }
             | Self::RemoveFile { path, .. }
+            | Self::TouchDirectory { path, .. }
             | Self::RemoveDirectory { path, .. } => path,
         }
     }

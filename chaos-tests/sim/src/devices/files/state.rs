@@ -32,6 +32,7 @@ pub enum Body {
 pub(super) struct Inode {
     pub(super) body: Body,
     pub(super) mtime_ns: i64,
+    born_ns: i64,
     pub(super) ctime_ns: i64,
     pub(super) executable: bool,
     pub(super) has_name: bool,
@@ -117,6 +118,7 @@ impl State {
         let root = Inode {
             body: Body::Directory(BTreeMap::new()),
             mtime_ns: 0,
+            born_ns: 0,
             ctime_ns: 0,
             executable: false,
             has_name: true,
@@ -165,8 +167,15 @@ impl State {
         let number = self.unused.pop_first().unwrap_or(self.next);
         self.next = self.next.max(number + 1);
         let now = self.stamp();
-        let inode =
-            Inode { body, mtime_ns: now, ctime_ns: now, executable: false, has_name: true, opened: 0 };
+        let inode = Inode {
+            body,
+            mtime_ns: now,
+            born_ns: now,
+            ctime_ns: now,
+            executable: false,
+            has_name: true,
+            opened: 0,
+        };
         self.inodes.insert(number, inode);
         number
     }
@@ -202,10 +211,15 @@ impl State {
         }
         self.entries(directory)?.insert(name.to_vec(), number);
         let now = self.stamp();
-        let above = self.inode(directory)?;
-        // Its other time is when it was made.
-        above.ctime_ns = now;
+        self.stir(directory)?;
         self.inode(number)?.ctime_ns = now;
+        Ok(())
+    }
+
+    /// A name has come to a directory, or left it.
+    fn stir(&mut self, directory: u64) -> io::Result<()> {
+        let (now, inode) = (self.stamp(), self.inode(directory)?);
+        (inode.mtime_ns, inode.ctime_ns) = (now, now);
         Ok(())
     }
 
@@ -225,6 +239,7 @@ impl State {
     pub(super) fn drop_name(&mut self, directory: u64, name: &[u8]) -> io::Result<()> {
         let (number, called) = (self.find(directory, name)?, self.called(directory, name)?);
         self.entries(directory)?.remove(&called);
+        self.stir(directory)?;
         let now = self.stamp();
         let inode = self.inode(number)?;
         (inode.has_name, inode.ctime_ns) = (false, now);
@@ -255,8 +270,8 @@ impl State {
             Body::Link(target) => (Class::Link, target.len() as u64),
         };
         let Inode { mtime_ns, ctime_ns, executable, .. } = *inode;
-        let mtime_ns = if class == Class::Directory && !self.knows_births { 0 } else { mtime_ns };
-        Ok(Stat { class, inode: number, device: self.device, size, mtime_ns, ctime_ns, executable })
+        let born_ns = if class == Class::Directory && self.knows_births { inode.born_ns } else { 0 };
+        Ok(Stat { class, inode: number, device: self.device, size, mtime_ns, born_ns, ctime_ns, executable })
     }
 
     pub(super) fn rename(&mut self, from: (u64, &[u8]), to: (u64, &[u8]), how: Rename) -> io::Result<()> {
@@ -272,7 +287,7 @@ impl State {
                 let called = self.called(from.0, from.1)?;
                 self.put(to.0, to.1, number)?;
                 self.entries(from.0)?.remove(&called);
-                Ok(())
+                self.stir(from.0)
             }
             (Rename::Exchange, Ok(there)) => {
                 self.put(to.0, to.1, number)?;

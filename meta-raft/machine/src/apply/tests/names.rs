@@ -13,6 +13,7 @@ use holdfast_core::{ids::NodeId, limits::KEY_BYTES_MAX};
 use std::collections::{BTreeMap, BTreeSet};
 
 mod histories;
+mod times;
 
 /// What a client believes.
 #[derive(Default, Clone, PartialEq, Eq, Debug)]
