@@ -199,6 +199,7 @@ fn files_that_all_get_other_inodes_are_the_same_files() {
     let versions = |device: &Device| device.run(&["versions", "docs/dir1/1"]).lines().count();
     let (sent, before) = (a.traffic().0, versions(&a));
     // As where a file system has none that last, or a backup was put back.
+    a.run(&["sync", "pause"]);
     for n in 0..50 {
         let path = a.root.join(format!("dir{}/{n}", n % 3)).display().to_string();
         assert!(succeeds(
@@ -206,6 +207,7 @@ fn files_that_all_get_other_inodes_are_the_same_files() {
             &["-c", &format!("cp -p '{path}' '{path}.copy' && mv '{path}.copy' '{path}'")]
         ));
     }
+    a.run(&["sync", "resume"]);
     agree(&[&a, &b]);
     assert_eq!(versions(&a), before);
     assert!(a.traffic().0 < sent + 50_000, "{sent} {:?}", a.traffic());

@@ -244,3 +244,20 @@ fn shares_in_a_circle_end_where_they_begin() {
     bob.wait();
     assert_eq!(bob.tree(), ["plan=x"]);
 }
+
+#[test]
+fn an_editor_gives_a_directory_another_time_and_a_viewer_does_not() {
+    let team = Team::new(&[("dir/file", "text")]);
+    let (bob, carol) = (team.guest("bob", "viewer"), team.guest("carol", "editor"));
+    let open = |device: &Device, path: &str| fs::File::open(device.root.join(path)).expect("it is there");
+    let time = |device, path| open(device, path).metadata().and_then(|it| it.modified()).expect("it has one");
+    let long_ago = std::time::UNIX_EPOCH + std::time::Duration::from_secs(1_000_000_000);
+    let made = time(&team.alice, "team/dir");
+    for (guest, then) in [(&bob, made), (&carol, long_ago)] {
+        assert_eq!(time(guest, "dir"), made);
+        open(guest, "dir").set_modified(long_ago).expect("it is touched");
+        guest.wait();
+        team.alice.wait();
+        assert_eq!(time(&team.alice, "team/dir"), then);
+    }
+}

@@ -37,7 +37,7 @@ fn what_was_under_way_is_not_the_users_doing() {
     let world = World::new();
     let [a, mut b] = world.devices(["laptop", "desk"]);
     let names = ["one", "two", "three"];
-    names.iter().for_each(|name| a.write(name, name));
+    names.iter().chain(&["stays"]).for_each(|name| a.write(name, name));
     agree(&[&a, &b]);
     b.kill();
     names.iter().for_each(|name| fs::remove_file(a.root.join(name)).expect("it is there"));
@@ -49,7 +49,7 @@ fn what_was_under_way_is_not_the_users_doing() {
     a.wait();
     b.start();
     agree(&[&a, &b]);
-    assert_eq!(a.tree(), ["one=one", "three=three", "two=two"]);
+    assert_eq!(a.tree(), ["one=one", "stays=stays", "three=three", "two=two"]);
 }
 
 #[test]

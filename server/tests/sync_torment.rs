@@ -18,6 +18,9 @@ use std::{
     sync::atomic::Ordering,
 };
 
+/// A file that nobody touches: to empty a directory is asked about.
+const STAYS: &str = "stays";
+
 /// All that is in a directory, of what is the user's: directories, and files.
 fn inside(root: &Path) -> (Vec<PathBuf>, Vec<PathBuf>) {
     let (mut directories, mut files, mut open) = (vec![root.to_owned()], Vec::new(), vec![root.to_owned()]);
@@ -30,7 +33,7 @@ fn inside(root: &Path) -> (Vec<PathBuf>, Vec<PathBuf>) {
                     directories.push(path.clone());
                     open.push(path);
                 }
-                Ok(found) if found.is_file() => files.push(path),
+                Ok(found) if found.is_file() && !path.ends_with(STAYS) => files.push(path),
                 Ok(_) | Err(_) => {}
             }
         }
@@ -197,6 +200,8 @@ fn run(seed: u64) {
     phone.run(&["sync", "add", "docs", &phone.root.display().to_string()]);
     phone.start();
     devices.push(phone);
+    devices[0].write(STAYS, "text");
+    agree(&devices.iter().collect::<Vec<_>>());
     let mut people = People::new(seed);
     for round in 0..6 {
         for _ in 0..25 {

@@ -407,6 +407,7 @@ fn whatever_was_done_since_a_space_becomes_what_it_was() {
     for seed in start..start + number("HOLDFAST_RESTORE_SEEDS").unwrap_or(6) {
         let world = World::new();
         let [a] = world.devices(["laptop"]);
+        a.write("stays", "to empty a space is asked about");
         let mut chance = common::noise(seed + 1, 4096).into_iter().map(usize::from);
         let mut log = Vec::new();
         let mut work = |rounds: usize| {

@@ -99,6 +99,18 @@ fn names_are_sorted_however_many_they_are() {
     }
 }
 
+#[test]
+fn directories_that_were_synced_without_their_times_give_theirs_to_nobody() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    agreed(dir.path()).keep().expect("it is kept");
+    let path = dir.path().join("trees");
+    let to_before = "DROP TABLE directory_times; DROP TABLE emptied; PRAGMA user_version = 4";
+    sqlite::open(&path).and_then(|old| old.batch(to_before)).expect("it is changed");
+    let due = open(&path).and_then(|store| store.directory_times_due(Id::Root, 10)).expect("it is read");
+    let outdated: Vec<_> = due.iter().map(|(id, time)| (*id, time.outdated(7, false))).collect();
+    assert_eq!(outdated, [(known(1), None)]);
+}
+
 fn store() -> (tempfile::TempDir, Store) {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(&dir.path().join("trees.db")).expect("it opens");
