@@ -3,6 +3,7 @@
 //! mixed up there, and a name that is spelled otherwise is spelled so everywhere.
 
 use super::{DEVICES, Report, World, names};
+use std::fmt::Debug;
 
 /// The device with that disk, and one that tells all names apart.
 const FOLDS: usize = 0;
@@ -21,7 +22,10 @@ impl World {
     }
 
     /// What all agree about, and what the one device has of it.
-    fn compare(&mut self, server: &[&str], here: &[&str]) {
+    fn compare<Line: Debug>(&mut self, server: &[Line], here: &[Line])
+    where
+        String: PartialEq<Line>,
+    {
         // Whoever cannot have something tries again each time: that it comes to rest is not what is waited for.
         for at in (0..ROUNDS).flat_map(|_| 0..DEVICES.len()) {
             self.look(at);
@@ -59,6 +63,28 @@ impl World {
         self.devices[TELLS].files.state().remove(&names("Plan")).expect("a disk removes");
         self.devices[TELLS].files.state().remove(&names("D")).expect("a disk removes");
         let all = ["d/", "d/in=inside", "plan=second"];
+        self.compare(&all, &all);
+        // A letter whose capital is two, or another in Turkey, does not hide that the rest is folded.
+        for [first, twin] in
+            [["Stra\u{df}e", "stra\u{df}e"], ["\u{130}z", "\u{130}Z"], ["\u{131}Z", "\u{131}z"]]
+        {
+            let with = |names: &[&str]| {
+                let mut all: Vec<String> = all.iter().map(|line| (*line).to_owned()).collect();
+                all.extend(names.iter().map(|name| format!("{name}={name}")));
+                all.sort();
+                all
+            };
+            self.put(TELLS, first, first);
+            self.compare(&with(&[first]), &with(&[first]));
+            self.put(TELLS, twin, twin);
+            self.compare(&with(&[first, twin]), &with(&[first]));
+            self.devices[TELLS].files.state().remove(&names(twin)).expect("a disk removes");
+            self.compare(&with(&[first]), &with(&[first]));
+            self.spell(FOLDS, first, twin);
+            self.put(FOLDS, twin, twin);
+            self.compare(&with(&[twin]), &with(&[twin]));
+            self.devices[TELLS].files.state().remove(&names(twin)).expect("a disk removes");
+        }
         self.compare(&all, &all);
         // An accented letter, and a letter and its accent.
         self.put(TELLS, "\u{e9}t\u{e9}", "one");

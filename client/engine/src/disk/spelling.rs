@@ -51,12 +51,28 @@ impl Spelling {
 /// Whether another spelling of a name seems to lead to what was found by it.
 fn may_fold(directory: &dyn Directory, name: &[u8], found: &Stat) -> bool {
     let text = String::from_utf8_lossy(name);
-    let case =
-        Some(text.to_lowercase()).filter(|lower| *lower != text).unwrap_or_else(|| text.to_uppercase());
     // What a memory card says of another spelling may be from before a write.
     let is_alike = |other: Stat| may_be_one(&other, found) || is_coarse(found) && other.class == found.class;
     let is_found = |other: &str| directory.stat(other.as_bytes()).is_ok_and(is_alike);
-    [Some(case), other_form(&text)].into_iter().flatten().any(|other| other != text && is_found(&other))
+    let others = [Some(text.chars().map(other_case).collect()), other_case_in_full(&text), other_form(&text)];
+    others.into_iter().flatten().any(|other| other != text && is_found(&other))
+}
+
+/// A letter as a file system that folds letter by letter has it in the other case, as exFAT and NTFS do: `ß`, `İ` and `ı` stay.
+fn other_case(letter: char) -> char {
+    let (lower, upper) = (letter.to_lowercase(), letter.to_uppercase());
+    let is_simple = lower.len() == 1 && upper.len() == 1;
+    lower
+        .chain(upper)
+        .find(|other| is_simple && *other != letter && other.is_ascii() == letter.is_ascii())
+        .unwrap_or(letter)
+}
+
+/// A name as one that folds as Unicode does has it in the other case, as ext4 may; `None` where that is no different.
+fn other_case_in_full(text: &str) -> Option<String> {
+    (!text.is_ascii()).then(|| {
+        Some(text.to_lowercase()).filter(|lower| lower != text).unwrap_or_else(|| text.to_uppercase())
+    })
 }
 
 /// Whether two spellings of a name may have led to one file: FUSE and SMB make up an inode for each.
