@@ -405,15 +405,42 @@ fn a_very_large_directory_that_one_moves_and_the_other_deletes_comes_back_in_par
 }
 
 #[test]
-fn a_merge_that_would_take_more_memory_than_it_may_waits_for_more() {
+fn directories_that_are_too_large_to_become_one_stay_two_and_a_conflict_among_many_is_one_of_few() {
     let world = World::new();
     let [mut a, mut b] = world.devices(["laptop", "desk"]);
     a.write("small/file", "text");
+    a.write("IMG.jpg", "at first");
     settle(&[&a, &b]);
     b.kill();
-    // Two directories become one, in one merge.
-    (0..25_000).for_each(|number| b.write(&format!("crowd/{number}"), "text"));
+    // They are too many for one merge, and so are those that begin as the file in conflict does.
+    (0..20_000).for_each(|number| b.write(&format!("crowd/{number}"), "text"));
+    (0..20_000).for_each(|number| b.write(&format!("IMG_{number}.jpg"), "text"));
     fs::rename(a.root.join("small"), a.root.join("crowd")).expect("it is there");
+    a.write("IMG.jpg", "one");
+    b.write("IMG.jpg", "another");
+    settle(&[&a]);
+    a.kill();
+    start_within(&mut b, "192");
+    settle(&[&b]);
+    let (many, few): (Vec<_>, Vec<_>) = b.tree().into_iter().partition(|line| line.ends_with("=text"));
+    assert_eq!((many.len(), few.len()), (40_001, 4), "{few:?}");
+    assert_eq!(many.iter().filter(|line| line.starts_with("crowd (conflicted copy, desk, ")).count(), 20_000);
+    assert!(b.has("crowd/file"));
+}
+
+#[test]
+fn a_merge_that_would_take_more_memory_than_it_may_waits_for_more() {
+    let world = World::new();
+    let [mut a, mut b] = world.devices(["laptop", "desk"]);
+    a.write("file", "at first");
+    settle(&[&a, &b]);
+    b.kill();
+    // Any of them may be the copy that a conflict is to have.
+    (0..20_000).for_each(|number| {
+        b.write(&format!("file (conflicted copy, a script, 2026-01-01) {number}"), "text")
+    });
+    a.write("file", "one");
+    b.write("file", "another");
     settle(&[&a]);
     a.kill();
     let mut sync_with = |mib: &str| {
@@ -424,7 +451,7 @@ fn a_merge_that_would_take_more_memory_than_it_may_waits_for_more() {
     let refused = sync_with("192");
     assert!(refused.contains("HF_MEMORY_MIB"), "{refused}");
     assert_eq!(sync_with("4096"), "");
-    assert_eq!(fs::read_dir(b.root.join("crowd")).expect("it is there").count(), 25_001);
+    assert_eq!(b.tree().len(), 20_002);
 }
 
 #[test]

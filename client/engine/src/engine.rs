@@ -399,7 +399,10 @@ impl Engine {
         self.set_left(self.store.to_do()?);
         self.counted_ns = self.means.disk.now_ns().abs_diff(self.began_ns);
         if self.sweep(life.pass).await? {
-            self.merge_due(life.pass).await?;
+            match self.merge_due(life.pass).await {
+                Err(Error::OutOfMemory) if self.keep_apart()? => {}
+                merged => merged?,
+            }
         }
         if std::mem::take(&mut self.has_freed) {
             [local::TWIN, local::UNMADE].into_iter().try_for_each(|why| self.store.retry_for(why))?;

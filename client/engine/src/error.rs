@@ -25,8 +25,8 @@ pub enum Error {
     #[error("{0}")]
     Unconfirmed(String),
     #[error(
-        "a very large directory is to become one with another of its name, and to merge them takes more memory than \
-         HF_MEMORY_MIB allows: start the daemon with more. Nothing is lost meanwhile"
+        "so many changes depend on each other that to merge them takes more memory than HF_MEMORY_MIB allows: start the \
+         daemon with more. Nothing is lost meanwhile"
     )]
     OutOfMemory,
 }

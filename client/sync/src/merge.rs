@@ -6,7 +6,7 @@
 //! nodes of one name all but one get another, unless they are the same.
 
 use crate::{
-    names::{conflicted, is_copy_of, stem_of},
+    names::{conflicted, is_copy_of, start_of_copies},
     tree::{Id, Kind, Node, Place, Tree, TreeError},
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -464,10 +464,11 @@ impl Work<'_> {
     /// made it already.
     fn copy_that_is(&self, other: Id, place: &Place, taken: &BTreeMap<Place, BTreeSet<Id>>) -> Option<Id> {
         let is_directory = self.wanted.get(&other)?.kind.is_directory();
-        let stem = stem_of(&place.name, is_directory);
-        let first = Place { parent: place.parent, name: stem.to_vec() };
-        let beside =
-            taken.range(first..).take_while(|(at, _)| at.parent == place.parent && at.name.starts_with(stem));
+        let start = start_of_copies(&place.name, is_directory);
+        let first = Place { parent: place.parent, name: start.clone() };
+        let beside = taken
+            .range(first..)
+            .take_while(|(at, _)| at.parent == place.parent && at.name.starts_with(&start));
         let copies = beside.filter(|(at, _)| is_copy_of(&at.name, &place.name, is_directory));
         let mut copies = copies.flat_map(|(_, ids)| ids.iter().copied());
         copies.find(|copy| !is_directory && *copy != other && self.is_same(*copy, other))

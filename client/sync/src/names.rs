@@ -26,7 +26,12 @@ pub fn is_copy_of(copy: &[u8], name: &[u8], is_directory: bool) -> bool {
     copy != name && is_marked(copy) && unmarked(copy, is_directory) == unmarked(name, is_directory)
 }
 
-/// What all copies of a name begin with.
+/// What all copies of a name begin with, and hardly anything else: a directory may have a million names of one stem.
+pub fn start_of_copies(name: &[u8], is_directory: bool) -> Vec<u8> {
+    [stem_of(name, is_directory), MARK].concat()
+}
+
+/// What a name and all its copies begin with.
 pub fn stem_of(name: &[u8], is_directory: bool) -> &[u8] {
     unmarked(name, is_directory).0
 }

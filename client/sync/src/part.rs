@@ -6,7 +6,7 @@
 
 use crate::{
     merge::{Base, Conflicts, Label, Merged, Trees, merge},
-    names::stem_of,
+    names::start_of_copies,
     tree::{Id, Node, Place, Tree, TreeError},
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -196,8 +196,8 @@ impl<F: Forest> Gathered<'_, F> {
             for place in &merged.crowded {
                 let wanted = of_whole(side, place);
                 for is_directory in [false, true] {
-                    let stem = stem_of(&wanted.name, is_directory);
-                    missing.extend(self.forest.inside(side, wanted.parent, stem)?);
+                    let start = start_of_copies(&wanted.name, is_directory);
+                    missing.extend(self.forest.inside(side, wanted.parent, &start)?);
                 }
             }
         }

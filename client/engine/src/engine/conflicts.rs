@@ -1,8 +1,8 @@
-//! Conflicts that wait for somebody to decide.
+//! Conflicts that no merge decides: those that wait for somebody, and those that are too large.
 
 use super::Engine;
 use crate::{
-    error::{Error, Result, plain},
+    error::{Error, Result, at, plain},
     state::shown,
     system::Names,
 };
@@ -77,22 +77,45 @@ impl Engine {
     /// Makes a copy of what is about to be replaced.
     pub(super) fn set_aside(&mut self, names: &[Vec<u8>], keep: Keep) -> Result<()> {
         let failed = |error| Error::File(shown(names), error);
-        let Some((name, above)) = names.split_last() else { return Ok(()) };
         match keep {
             Keep::Mine => Ok(()),
             Keep::Theirs => self.means.disk.copy_to_trash(names).map_err(failed),
             Keep::Both => {
-                let label = format!("{}, {}", self.means.api.device_name(), self.means.disk.today());
-                let place = |number| -> Names {
-                    above.iter().cloned().chain([conflicted(name, false, &label, number)]).collect()
-                };
-                let free =
-                    (1..NAMES_TRIED).map(place).find(|place| matches!(self.means.disk.stat(place), Ok(None)));
-                let Some(free) = free else { return plain("there are too many copies of it already") };
+                let free = self.place_for_copy(names, false)?;
                 self.means.disk.copy(names, &free).map_err(failed)?;
                 self.dirty.add(free);
                 Ok(())
             }
         }
+    }
+
+    /// Has a new directory be a conflicted copy that would become one with a directory that got its name elsewhere: to join them
+    /// takes all that is in it into one merge. Whether there was one.
+    pub(super) fn keep_apart(&mut self) -> Result<bool> {
+        let Some(id) = self.store.rival_of_moved()? else { return Ok(false) };
+        let names = self.store.disk_names(id)?;
+        let free = self.place_for_copy(&names, true)?;
+        self.means.disk.relocate(&names, &free).map_err(at(shown(&names)))?;
+        self.dirty.add(names);
+        self.dirty.add(free);
+        Ok(true)
+    }
+
+    /// Where nothing is, and a conflicted copy of something may be.
+    fn place_for_copy(&self, names: &[Vec<u8>], is_directory: bool) -> Result<Names> {
+        let Some((name, above)) = names.split_last() else {
+            return plain("a synced directory has no copies");
+        };
+        let label = self.label();
+        let place = |number| -> Names {
+            above.iter().cloned().chain([conflicted(name, is_directory, &label, number)]).collect()
+        };
+        let free = (1..NAMES_TRIED).map(place).find(|place| matches!(self.means.disk.stat(place), Ok(None)));
+        free.map_or_else(|| plain("there are too many copies of it already"), Ok)
+    }
+
+    /// What the names of conflicted copies say of who made them.
+    pub(super) fn label(&self) -> String {
+        format!("{}, {}", self.means.api.device_name(), self.means.disk.today())
     }
 }

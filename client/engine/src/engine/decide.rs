@@ -36,7 +36,7 @@ impl Engine {
 
     /// The chunks of what is read for it are added to `cut`.
     fn merge(&mut self, due: Vec<Id>, most: usize, cut: &mut BTreeMap<Id, Chunks>) -> Result<Merged> {
-        let label = format!("{}, {}", self.means.api.device_name(), self.means.disk.today());
+        let label = self.label();
         let written = std::mem::take(&mut self.written);
         let beside = (&*self.transfers, self.pace.slow_bytes);
         let looked = Looked::new(&self.store, &self.means.disk, written, &self.others, beside);

@@ -10,7 +10,9 @@ use crate::{
     store::Agreed,
     system::Names,
 };
-use holdfast_client_sync::{Base, Content, Id, Kind, Node, Place, Side, Step, Tree, is_copy_of, stem_of};
+use holdfast_client_sync::{
+    Base, Content, Id, Kind, Node, Place, Side, Step, Tree, is_copy_of, start_of_copies,
+};
 use holdfast_core::ids::{ChunkId, NodeId};
 use holdfast_proto::sync::{
     Describe, MakeDirectory, Move, NameChange, Outcome, Properties, Put, RemoveDirectory, RemoveFile,
@@ -490,7 +492,7 @@ impl Engine {
         let Some(place) = self.state.trees.local.get(id_of(step)).map(|node| node.place.clone()) else {
             return false;
         };
-        let beside = self.store.inside(Side::Local, place.parent, stem_of(&place.name, false));
+        let beside = self.store.inside(Side::Local, place.parent, &start_of_copies(&place.name, false));
         let is_copy = |id: &Id| {
             let local = self.store.local(*id).ok().flatten();
             local.is_some_and(|local| is_copy_of(&local.place.name, &place.name, false))
