@@ -178,7 +178,9 @@ def measure(world, address, s3, args, devices):
     say(f"a folder of {args.files} files renamed", f"{time.perf_counter() - begun:.2f} s, {one.sent() - sent} bytes", "2 s, no data")
     before = one.cpu()
     for number in range(20):
-        (one.root / "renamed/0/0").write_text(f"save {number}")
+        # As editors do: that changes the time of its directory, too.
+        (one.root / "renamed/0/0.part").write_text(f"save {number}")
+        (one.root / "renamed/0/0.part").rename(one.root / "renamed/0/0")
         until(lambda: (two.root / "renamed/0/0").read_bytes() == f"save {number}".encode())
     say(f"CPU of a save among {args.files} files", f"{(one.cpu() - before) / 20 * 1000:.0f} ms", "20 ms among a million")
     say("memory of the client", f"{one.memory_mib():.0f} MiB", "300 MiB with a million files")

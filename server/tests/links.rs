@@ -3,7 +3,12 @@
 mod common;
 
 use common::devices::{Device, PASSWORD, World, feed};
-use std::{fs, process::Command};
+use std::{
+    fs,
+    io::{Read, Write},
+    net::TcpStream,
+    process::Command,
+};
 
 /// What curl got: the status, the headers and the body.
 struct Got {
@@ -193,16 +198,21 @@ fn a_link_with_a_password_opens_to_who_has_both() {
     assert_eq!((right.status.as_str(), right.header("location").is_some()), ("303", true));
     assert!(right.header("set-cookie").is_some_and(|cookie| cookie.contains("HttpOnly; SameSite=Strict")));
     assert_eq!(curl(&["--cookie", &jar, &format!("{url}/plan.txt")]).text(), "the plan");
-    // Nor by many guesses at once, while others come and go as ever.
-    std::thread::scope(|scope| {
-        let guess = |n: usize| curl(&["--data", &say(&format!("guess {n}")), &url]).status;
-        let guesses: Vec<_> = (0..24).map(|n| scope.spawn(move || guess(n))).collect();
-        assert_eq!(curl(&["--cookie", &jar, &format!("{url}/plan.txt")]).text(), "the plan");
-        for guessed in guesses {
-            let status = guessed.join().expect("it is answered");
-            assert!(["403", "429", "503"].contains(&status.as_str()), "{status}");
-        }
-    });
+    // Nor by many guesses at once, while others come and go as ever. Each lacks its last byte until all are that far.
+    let (host, path) = url.trim_start_matches("http://").split_once('/').expect("an address");
+    let head = format!("POST /{path} HTTP/1.1\r\nHost: {host}\r\nContent-Length: 10\r\n\r\npassword=");
+    let mut guesses: Vec<TcpStream> =
+        (0..24).map(|_| TcpStream::connect(host).expect("it listens")).collect();
+    guesses.iter_mut().for_each(|guess| guess.write_all(head.as_bytes()).expect("it is sent"));
+    guesses.iter_mut().zip(b'a'..).for_each(|(guess, last)| guess.write_all(&[last]).expect("it is sent"));
+    assert_eq!(curl(&["--cookie", &jar, &format!("{url}/plan.txt")]).text(), "the plan");
+    let status = |mut guess: TcpStream| {
+        let mut line = [0; 12];
+        guess.read_exact(&mut line).expect("it is answered");
+        String::from_utf8_lossy(&line[9..]).into_owned()
+    };
+    let statuses: std::collections::BTreeSet<String> = guesses.into_iter().map(status).collect();
+    assert_eq!(Vec::from_iter(statuses), ["403", "503"], "some are tried, and the others are not");
     // A form that does not end costs its sender alone.
     let huge = format!("password={}", "x".repeat(100_000));
     assert_eq!(curl(&["--data", &huge, &url]).status, "403");

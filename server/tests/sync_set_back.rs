@@ -42,7 +42,7 @@ fn a_client_that_is_set_back_resurrects_nothing() {
     fs::remove_file(b.root.join("later")).expect("it is deleted");
     b.start();
     agree(&[&a, &b]);
-    assert!(a.has("kept") && a.has("later"), "{:?}", a.tree());
+    assert_eq!(a.tree(), ["kept=x", "later=x"]);
 }
 
 #[test]
@@ -59,11 +59,13 @@ fn a_cloned_device_harms_nobody() {
         transport: None,
     };
     copy_all(&a.home, &clone.home);
-    // Both have the same secret, and each a directory of its own.
-    a.start();
+    // Both have the same secret, mark and trees; on its own machine the clone's directory would have the same path, too.
     clone.root = world.dir.path().join("clone");
-    clone.run(&["sync", "remove", &a.root.display().to_string()]);
-    clone.run(&["sync", "add", "docs", &clone.root.display().to_string()]);
+    copy_all(&a.root, &clone.root);
+    let list = rusqlite::Connection::open(clone.home.join("sync.db")).expect("a database");
+    let moved = list.execute("UPDATE roots SET directory = ?", [clone.root.as_os_str().as_encoded_bytes()]);
+    assert_eq!(moved, Ok(1));
+    a.start();
     clone.start();
     agree(&[&a, &b, &clone]);
     a.write("from a", "x");

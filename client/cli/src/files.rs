@@ -444,7 +444,10 @@ pub async fn versions(api: &Api, text: &str, all: bool) -> Result<()> {
         say!("{:>12}  {}  {what}{now}{name}", version.version, moment(version.modified_ms));
     }
     if !surplus.is_empty() {
-        eprintln!("{} more are there until the space has thinned them out: --all lists them", surplus.len());
+        eprintln!(
+            "{} more are there, as the space has not thinned out the newest yet: --all lists them",
+            surplus.len()
+        );
     }
     Ok(())
 }

@@ -11,10 +11,8 @@ use holdfast_client_sync::{is_copy_of, stem_of};
 use ignore::{Match, gitignore::Gitignore};
 use std::{
     collections::hash_map::DefaultHasher,
-    ffi::OsStr,
     hash::{Hash, Hasher},
     io::{self, ErrorKind, Read},
-    os::unix::ffi::OsStrExt,
     path::PathBuf,
 };
 
@@ -96,7 +94,11 @@ impl Ignored {
     fn by(&self, names: &[Vec<u8>], is_directory: bool) -> Option<&str> {
         let mut path = PathBuf::from("/");
         names.iter().enumerate().find_map(|(at, name)| {
-            path.push(OsStr::from_bytes(name));
+            #[cfg(unix)]
+            path.push(<std::ffi::OsStr as std::os::unix::ffi::OsStrExt>::from_bytes(name));
+            // Other systems hold no names that are no text.
+            #[cfg(not(unix))]
+            path.push(&*String::from_utf8_lossy(name));
             match self.patterns.matched(&path, is_directory || at + 1 < names.len()) {
                 Match::Ignore(pattern) => Some(pattern.original()),
                 Match::None | Match::Whitelist(_) => None,

@@ -75,6 +75,18 @@ fn who_is_forgotten_begins_anew() {
 }
 
 #[test]
+fn a_device_that_is_further_behind_than_the_journal_goes_is_told_so() {
+    let mut machine = machine();
+    let is_lost = |machine: &Machine, from| {
+        crate::names::changes(&machine.store, BUCKET, b"", from, 10).expect("memory reads").lost
+    };
+    assert!(!is_lost(&machine, 0));
+    machine.skip_to(JOURNAL_RECORDS_MAX);
+    machine.write_lines(MORE);
+    assert!(is_lost(&machine, 0) && !is_lost(&machine, JOURNAL_RECORDS_MAX));
+}
+
+#[test]
 fn a_journal_keeps_what_its_slowest_reader_has_not_read() {
     let mut machine = machine();
     machine.name_readers(Some("fast\nslow"));
