@@ -413,9 +413,10 @@ fn directories_that_are_too_large_to_become_one_stay_two_and_a_conflict_among_ma
     settle(&[&a, &b]);
     b.kill();
     // They are too many for one merge, and so are those that begin as the file in conflict does.
-    (0..20_000).for_each(|number| b.write(&format!("crowd/{number}"), "text"));
+    (0..20_000).for_each(|number| b.write(&format!("new/crowd/in/{number}"), "text"));
     (0..20_000).for_each(|number| b.write(&format!("IMG_{number}.jpg"), "text"));
-    fs::rename(a.root.join("small"), a.root.join("crowd")).expect("it is there");
+    fs::create_dir(a.root.join("new")).expect("it is made");
+    fs::rename(a.root.join("small"), a.root.join("new/crowd")).expect("it is there");
     a.write("IMG.jpg", "one");
     b.write("IMG.jpg", "another");
     settle(&[&a]);
@@ -423,9 +424,12 @@ fn directories_that_are_too_large_to_become_one_stay_two_and_a_conflict_among_ma
     start_within(&mut b, "192");
     settle(&[&b]);
     let (many, few): (Vec<_>, Vec<_>) = b.tree().into_iter().partition(|line| line.ends_with("=text"));
-    assert_eq!((many.len(), few.len()), (40_001, 4), "{few:?}");
-    assert_eq!(many.iter().filter(|line| line.starts_with("crowd (conflicted copy, desk, ")).count(), 20_000);
-    assert!(b.has("crowd/file"));
+    assert_eq!((many.len(), few.len()), (40_001, 6), "{few:?}");
+    assert_eq!(
+        many.iter().filter(|line| line.starts_with("new/crowd (conflicted copy, desk, ")).count(),
+        20_000
+    );
+    assert!(b.has("new/crowd/file"));
 }
 
 #[test]

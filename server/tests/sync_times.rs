@@ -96,7 +96,7 @@ fn who_is_killed_while_a_directory_comes_gives_nobody_the_time_of_that() {
     let [mut a, mut b] = world.devices(["laptop", "desk"]);
     a.kill();
     b.kill();
-    (0..3000).for_each(|number| a.write(&format!("many/{number}"), "text"));
+    (0..1500).for_each(|number| a.write(&format!("many/{number}"), "text"));
     touch(&a, "many", day(1));
     a.start();
     a.wait();

@@ -413,15 +413,7 @@ impl Engine {
         };
         self.means.disk.remove_partials(is_awaited);
         self.let_go()?;
-        // Of what was confirmed nobody asks again.
-        if std::mem::take(&mut self.confirmed) {
-            self.store.forget_deleted()?;
-        } else if there + here > 0 {
-            // What could not be deleted will be counted when it is.
-            let (left_there, left_here) = self.store.deletions()?;
-            let (there, here) = ((there - left_there).max(0), (here - left_here).max(0));
-            self.store.count_deleted(self.means.disk.now_ns(), there, here)?;
-        }
+        self.count_deleted((there, here))?;
         self.store.keep()?;
         if self.store.is_open()? {
             // Where nothing else is left to do, another pass is worth while when one of them has ended.

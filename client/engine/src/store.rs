@@ -290,6 +290,18 @@ impl Store {
         Ok(self.locals("parent = ? AND name = ?", params![number(place.parent), place.name])?.pop())
     }
 
+    /// The local node of a path.
+    pub fn local_named(&self, names: &[Vec<u8>]) -> Result<Option<Id>> {
+        let mut at = Id::Root;
+        for name in names {
+            let Some((id, _)) = self.local_at(&Place { parent: at, name: name.clone() })? else {
+                return Ok(None);
+            };
+            at = id;
+        }
+        Ok(Some(at))
+    }
+
     /// A file of a side that holds this, if it is one for which it is worth to ask: a copy need not travel.
     pub fn holder(&self, side: Side, content: [u8; 32]) -> Result<Option<Id>> {
         let sql = match side {

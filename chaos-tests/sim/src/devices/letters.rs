@@ -65,9 +65,12 @@ impl World {
         let all = ["d/", "d/in=inside", "plan=second"];
         self.compare(&all, &all);
         // A letter whose capital is two, or another in Turkey, does not hide that the rest is folded.
-        for [first, twin] in
-            [["Stra\u{df}e", "stra\u{df}e"], ["\u{130}z", "\u{130}Z"], ["\u{131}Z", "\u{131}z"]]
-        {
+        for [first, twin] in [
+            ["Stra\u{df}e", "stra\u{df}e"],
+            ["10\u{b5}M", "10\u{b5}m"],
+            ["\u{130}z", "\u{130}Z"],
+            ["\u{131}Z", "\u{131}z"],
+        ] {
             let with = |names: &[&str]| {
                 let mut all: Vec<String> = all.iter().map(|line| (*line).to_owned()).collect();
                 all.extend(names.iter().map(|name| format!("{name}={name}")));

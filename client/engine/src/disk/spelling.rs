@@ -54,25 +54,25 @@ fn may_fold(directory: &dyn Directory, name: &[u8], found: &Stat) -> bool {
     // What a memory card says of another spelling may be from before a write.
     let is_alike = |other: Stat| may_be_one(&other, found) || is_coarse(found) && other.class == found.class;
     let is_found = |other: &str| directory.stat(other.as_bytes()).is_ok_and(is_alike);
-    let others = [Some(text.chars().map(other_case).collect()), other_case_in_full(&text), other_form(&text)];
-    others.into_iter().flatten().any(|other| other != text && is_found(&other))
+    let changed = |is_changed: fn(&char) -> bool| -> String {
+        text.chars().map(|letter| if is_changed(&letter) { other_case(letter) } else { letter }).collect()
+    };
+    let mut others = vec![changed(char::is_ascii)];
+    if !text.is_ascii() {
+        // Beyond ASCII they differ: exFAT and NTFS fold some letters, one by one, and ext4 may fold as Unicode does.
+        others.extend([changed(|_| true), text.to_lowercase(), text.to_uppercase(), other_form(&text)]);
+        others.sort();
+        others.dedup();
+    }
+    others.iter().any(|other| *other != text && is_found(other))
 }
 
-/// A letter as a file system that folds letter by letter has it in the other case, as exFAT and NTFS do: `ß`, `İ` and `ı` stay.
+/// A letter in the other case, where that is one letter of its alphabet: `ß`, `İ` and `ı` stay.
 fn other_case(letter: char) -> char {
     let (lower, upper) = (letter.to_lowercase(), letter.to_uppercase());
     let is_simple = lower.len() == 1 && upper.len() == 1;
-    lower
-        .chain(upper)
-        .find(|other| is_simple && *other != letter && other.is_ascii() == letter.is_ascii())
-        .unwrap_or(letter)
-}
-
-/// A name as one that folds as Unicode does has it in the other case, as ext4 may; `None` where that is no different.
-fn other_case_in_full(text: &str) -> Option<String> {
-    (!text.is_ascii()).then(|| {
-        Some(text.to_lowercase()).filter(|lower| lower != text).unwrap_or_else(|| text.to_uppercase())
-    })
+    let is_other = |other: &char| is_simple && *other != letter && other.is_ascii() == letter.is_ascii();
+    lower.chain(upper).find(is_other).unwrap_or(letter)
 }
 
 /// Whether two spellings of a name may have led to one file: FUSE and SMB make up an inode for each.
@@ -81,13 +81,10 @@ pub fn may_be_one(one: &Stat, other: &Stat) -> bool {
 }
 
 /// The same letters in another of Unicode's forms, composed or decomposed.
-fn other_form(text: &str) -> Option<String> {
-    if text.is_ascii() {
-        return None;
-    }
+fn other_form(text: &str) -> String {
     let composed = ComposingNormalizerBorrowed::new_nfc().normalize(text);
     match composed == text {
-        true => Some(DecomposingNormalizerBorrowed::new_nfd().normalize(text).into_owned()),
-        false => Some(composed.into_owned()),
+        true => DecomposingNormalizerBorrowed::new_nfd().normalize(text).into_owned(),
+        false => composed.into_owned(),
     }
 }

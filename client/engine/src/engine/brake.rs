@@ -26,9 +26,15 @@ impl Engine {
         ];
         for (now, before, side, place) in sides {
             let count = now + before;
-            let Some(is_emptied) = self.is_emptied(side)?.filter(|_| !self.confirmed && now > 0) else {
+            let (names, leftovers) = (self.store.emptied_of(side)?, self.store.leftovers(side)?);
+            if names == 0 && leftovers > 0 {
+                self.store.set_leftovers(side, 0)?;
+            }
+            if self.confirmed || now == 0 || names > 0 && now <= leftovers {
                 continue;
-            };
+            }
+            // To delete one thing is ordinary work, though it be the last. Who leaves nothing of several may have lost them.
+            let is_emptied = names > 1;
             // To count all takes time where there is much.
             if count < BRAKE_ALL && !is_emptied {
                 continue;
@@ -56,15 +62,21 @@ impl Engine {
         Ok((there, here))
     }
 
-    /// Whether a side is to lose all of several things, as the other has nothing any more: to delete one is ordinary work, though
-    /// it be the last. `None` where that was confirmed: what cannot be deleted is not asked about again and again.
-    fn is_emptied(&self, side: Side) -> Result<Option<bool>> {
-        let names = self.store.emptied_of(side)?;
-        let was_meant = self.store.is_to_be_emptied(side)?;
-        let is_meant = names > 0 && (was_meant || self.confirmed);
-        if is_meant != was_meant {
-            self.store.set_to_be_emptied(side, is_meant)?;
+    /// Takes note of what a pass has deleted, which was to delete so much on the server and here.
+    pub(super) fn count_deleted(&mut self, (there, here): (i64, i64)) -> Result<()> {
+        let was_confirmed = std::mem::take(&mut self.confirmed);
+        if !was_confirmed && there + here == 0 {
+            return Ok(());
         }
-        Ok((!is_meant).then_some(names > 1))
+        let (left_there, left_here) = self.store.deletions()?;
+        if !was_confirmed {
+            // What could not be deleted will be counted when it is.
+            let (there, here) = ((there - left_there).max(0), (here - left_here).max(0));
+            return self.store.count_deleted(self.means.disk.now_ns(), there, here);
+        }
+        // Of what was confirmed nobody asks again: nor of directories that stay for what is not synced, and are all there is.
+        self.store.set_leftovers(Side::Remote, left_there.min(BRAKE_MOST))?;
+        self.store.set_leftovers(Side::Local, left_here.min(BRAKE_MOST))?;
+        self.store.forget_deleted()
     }
 }

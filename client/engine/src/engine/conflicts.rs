@@ -1,13 +1,14 @@
 //! Conflicts that no merge decides: those that wait for somebody, and those that are too large.
 
-use super::Engine;
+use super::{Engine, PART};
 use crate::{
-    error::{Error, Result, at, plain},
+    error::{Error, Result, plain},
     state::shown,
     system::Names,
 };
-use holdfast_client_sync::{Base, Id, Place, conflicted};
+use holdfast_client_sync::{Base, Id, Side, conflicted};
 use serde::{Deserialize, Serialize};
+use std::io::ErrorKind;
 
 /// Why a file is not synced that both sides changed.
 pub(super) const HELD: &str = "both sides changed it: \"hf conflicts resolve\"";
@@ -50,14 +51,9 @@ impl Engine {
     /// # Errors
     /// Where there is no such conflict, and where a copy cannot be made.
     pub fn resolve(&mut self, names: &[Vec<u8>], keep: Keep) -> Result<()> {
-        let mut at = Id::Root;
-        for name in names {
-            let place = Place { parent: at, name: name.clone() };
-            match self.store.local_at(&place)? {
-                Some((id, _)) => at = id,
-                None => return plain(format!("there is no {}", shown(names))),
-            }
-        }
+        let Some(at) = self.store.local_named(names)? else {
+            return plain(format!("there is no {}", shown(names)));
+        };
         if !self.store.left()?.iter().any(|(id, why)| *id == at && why == HELD) {
             return plain(format!("nobody has to decide about {}", shown(names)));
         }
@@ -89,16 +85,34 @@ impl Engine {
         }
     }
 
-    /// Has a new directory be a conflicted copy that would become one with a directory that got its name elsewhere: to join them
-    /// takes all that is in it into one merge. Whether there was one.
+    /// Has a large new directory be a conflicted copy that would become one with a directory that got its name elsewhere: to join
+    /// them takes all that is in it into one merge. Whether there was one.
     pub(super) fn keep_apart(&mut self) -> Result<bool> {
-        let Some(id) = self.store.rival_of_moved()? else { return Ok(false) };
-        let names = self.store.disk_names(id)?;
-        let free = self.place_for_copy(&names, true)?;
-        self.means.disk.relocate(&names, &free).map_err(at(shown(&names)))?;
-        self.dirty.add(names);
-        self.dirty.add(free);
-        Ok(true)
+        for moved in self.store.moved_there()? {
+            let Some(names) = self.store.remote_names(moved)? else { continue };
+            let Some(rival @ Id::Fresh(_)) = self.store.local_named(&names)? else { continue };
+            let mut size = 0;
+            self.store.each_lacking(Side::Local, rival, |_| {
+                size += 1;
+                Ok(())
+            })?;
+            let free = self.place_for_copy(&names, true)?;
+            if size <= PART || self.would_show(&names, &free) {
+                continue;
+            }
+            match self.means.disk.relocate(&names, &free) {
+                // Somebody else may have been there meanwhile.
+                Err(error) if ![ErrorKind::NotFound, ErrorKind::AlreadyExists].contains(&error.kind()) => {
+                    tracing::warn!(%error, path = shown(&names), "it cannot be renamed");
+                }
+                Ok(_) | Err(_) => {
+                    self.dirty.add(names);
+                    self.dirty.add(free);
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
     }
 
     /// Where nothing is, and a conflicted copy of something may be.

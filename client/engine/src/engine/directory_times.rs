@@ -126,10 +126,10 @@ impl Engine {
             // It is due still when it has been heard where it is by now.
             (Some(Code::Overtaken), [_]) => Ok(()),
             // A viewer's stays on the device; and an older server knows of none.
-            (Some(Code::Denied | Code::Invalid | Code::Malformed), _) => {
+            (Some(Code::Invalid), [_]) | (Some(Code::Denied | Code::Malformed), _) => {
                 directories.iter().try_for_each(|due| self.leave_time(due))
             }
-            (Some(Code::Overtaken), _) => {
+            (Some(Code::Overtaken | Code::Invalid), _) => {
                 for half in directories.chunks(directories.len().div_ceil(2)) {
                     Box::pin(self.touch_directories_there(half)).await?;
                 }

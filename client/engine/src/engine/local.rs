@@ -269,7 +269,7 @@ impl Engine {
     }
 
     /// Whether something in a directory is ignored for its path, and would be synced from where the directory is to go.
-    fn would_show(&self, here: &Names, goal: &Names) -> bool {
+    pub(super) fn would_show(&self, here: &Names, goal: &Names) -> bool {
         let ignored = Ignored::read(&self.means.disk, Some(&self.store));
         let Some(ignored) = ignored.ok().filter(|ignored| ignored.by_path) else { return false };
         let below = |top: &Names, inside: &Names| [top.as_slice(), inside].concat();

@@ -30,18 +30,15 @@ impl Store {
         self.execute("UPDATE deleted SET at = ? WHERE at > ?", params![now_ns, since]).map(drop)
     }
 
-    /// Whether it was confirmed that a side is to be emptied.
-    pub fn is_to_be_emptied(&self, side: Side) -> Result<bool> {
-        self.database
-            .value("SELECT EXISTS (SELECT 1 FROM emptied WHERE there = ?)", params![side == Side::Remote])
+    /// How many nodes could not be deleted from a side when it was confirmed that it is to be emptied.
+    pub fn leftovers(&self, side: Side) -> Result<i64> {
+        let sql = "SELECT ifnull(max(stays), 0) FROM emptied WHERE there = ?";
+        self.database.value(sql, params![side == Side::Remote])
     }
 
-    pub fn set_to_be_emptied(&self, side: Side, is_meant: bool) -> Result<()> {
-        let sql = match is_meant {
-            true => "INSERT OR IGNORE INTO emptied VALUES (?)",
-            false => "DELETE FROM emptied WHERE there = ?",
-        };
-        self.execute(sql, params![side == Side::Remote]).map(drop)
+    pub fn set_leftovers(&self, side: Side, count: i64) -> Result<()> {
+        self.execute("INSERT OR REPLACE INTO emptied VALUES (?, ?)", params![side == Side::Remote, count])
+            .map(drop)
     }
 
     /// Has all of it be as if it had been long ago: somebody has said that it was meant.

@@ -169,15 +169,11 @@ impl Store {
         Ok((count("remote", "local")?, count("local", "remote")?))
     }
 
-    /// A directory that is new here, and whose name the server has given to one that is here by another; of several, the one with
-    /// most in it.
-    pub fn rival_of_moved(&self) -> Result<Option<Id>> {
-        let sql = "SELECT local.id FROM open CROSS JOIN local USING (id)
-            CROSS JOIN remote ON remote.parent = local.parent AND remote.name = local.name
-            WHERE local.id & 1 = 1 AND local.class = 0 AND remote.version IS NULL
-                AND EXISTS (SELECT 1 FROM local AS moved WHERE moved.id = remote.id)
-            ORDER BY (SELECT count(*) FROM local AS inside WHERE inside.parent = local.id) DESC LIMIT 1";
-        Ok(self.ids(sql, &[])?.pop())
+    /// Open directories that are here, and that the server has moved.
+    pub fn moved_there(&self) -> Result<Vec<Id>> {
+        let sql = "SELECT id FROM open CROSS JOIN synced USING (id) CROSS JOIN remote USING (id) CROSS JOIN local USING (id)
+            WHERE synced.class = 0 AND (remote.parent, remote.name) != (synced.parent, synced.name)";
+        self.ids(sql, &[])
     }
 
     /// Says that something in a directory is not synced, and why.

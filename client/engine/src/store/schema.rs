@@ -58,7 +58,7 @@ pub const SCHEMA: &str = "
         due INTEGER NOT NULL DEFAULT 1
     ) STRICT;
     CREATE INDEX IF NOT EXISTS directory_times_due ON directory_times (id) WHERE due;
-    CREATE TABLE IF NOT EXISTS emptied (there INTEGER PRIMARY KEY) STRICT;
+    CREATE TABLE IF NOT EXISTS emptied (there INTEGER PRIMARY KEY, stays INTEGER NOT NULL) STRICT;
     PRAGMA user_version = 5;
 ";
 
