@@ -1,12 +1,11 @@
 //! A version of a file, put together of chunks that are on the disk already and of others that come from the server. Every chunk
 //! is held against its name. It is written in order, as it comes, so that whoever is stopped can go on behind what is there.
 
-use crate::system::yield_now;
 use crate::{
     chunks::{self, ZEROS},
     error::{Error, Result, at},
     server::Server,
-    system::File,
+    system::{File, yield_now},
 };
 use bytes::Bytes;
 use holdfast_core::ids::ChunkId;

@@ -77,11 +77,12 @@ impl Engine {
         let names = self.store.disk_names(id)?;
         let found = self.means.disk.glance(&names);
         // Another may have its name by now, which the next look shows.
-        let is_it = |stat: &_| Info::of(stat).inode == local.info.inode;
-        Ok(found.filter(|stat| stat.class == Class::Directory && is_it(stat)).map(|stat| {
-            let outdated = known.outdated(stat.mtime_ns, Info::of(&stat).may_be_on_fat());
-            (Due { node, names, key: key_of(&there, true), here: stat.mtime_ns, known }, outdated)
-        }))
+        Ok(found.filter(|stat| stat.class == Class::Directory && stat.inode == local.info.inode).map(
+            |stat| {
+                let outdated = known.outdated(stat.mtime_ns, Info::of(&stat).may_be_on_fat());
+                (Due { node, names, key: key_of(&there, true), here: stat.mtime_ns, known }, outdated)
+            },
+        ))
     }
 
     /// Has both sides keep the times that they have.

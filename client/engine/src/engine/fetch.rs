@@ -263,8 +263,8 @@ impl Means {
         let mut room = self.disk.reserve(full.map(|(_, bytes)| u64::from(*bytes)).sum()).map_err(at(path))?;
         self.download(wanted).append(&*out, (start, chunks), &here, &mut |bytes| room.fill(bytes)).await?;
         let (name, file, alone) = (partial::name(wanted.of), wanted.file, wanted.goes_beside);
-        let finish = || self.disk.finish(&name, &*out, file.mtime_ns, file.executable, alone);
-        let mut temporary = finish().map_err(at(path))?;
+        let mut temporary =
+            self.disk.finish(&name, &*out, file.mtime_ns, file.executable, alone).map_err(at(path))?;
         temporary.cuts = chunks::odd_lengths(&listed.chunks);
         Ok(temporary)
     }

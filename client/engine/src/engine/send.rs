@@ -2,14 +2,13 @@
 //! that it has.
 
 use super::{Engine, Means, key, remote::id_of};
-use crate::system::yield_now;
 use crate::{
     chunks,
     error::{Error, Result},
     runs::runs,
     staging::Staging,
     state::{Chunks, disk_names, key_of, shown},
-    system::Names,
+    system::{Names, yield_now},
 };
 use bytes::Bytes;
 use fast_rsync::{Signature, diff};
