@@ -6,6 +6,7 @@ use common::{
     devices::{Device, World, agree},
     put_in_parts,
 };
+use holdfast_core::chunker::ChunkerProfile;
 use std::{
     fs,
     io::{Seek, SeekFrom, Write},
@@ -156,8 +157,7 @@ fn on_the_way(device: &Device) -> (Vec<std::path::PathBuf>, u64) {
 
 #[test]
 fn a_download_that_broke_goes_on_from_there() {
-    // What comes waits in the stream's window, of 8 MiB, as long as a limit has it wait: that is lost at each break.
-    const WINDOW: u64 = 9 << 20;
+    let chunk = ChunkerProfile::V1.max() as u64;
     let mut world = World::new();
     let [a, mut b] = world.devices(["laptop", "desk"]);
     agree(&[&a, &b]);
@@ -173,7 +173,7 @@ fn a_download_that_broke_goes_on_from_there() {
     comes(48 << 20);
     let received = b.traffic().1;
     let (_, there) = on_the_way(&b);
-    assert!(received < there + 2 * WINDOW, "{received} were received for {there}");
+    assert!(received < there + 2 * chunk, "{received} were received for {there}");
     // The device is killed, and its disk flips a bit.
     b.kill();
     b.run(&["sync", "limit", "--down", "none"]);
@@ -187,7 +187,10 @@ fn a_download_that_broke_goes_on_from_there() {
     agree(&[&a, &b]);
     assert!(fs::read(large(&b)).expect("it is read") == data);
     let received = b.traffic().1;
-    assert!(received < data.len() as u64 - there + WINDOW, "{received} were received, {there} were there");
+    assert!(
+        received < data.len() as u64 - there + (5 << 20) + chunk,
+        "{received} were received, {there} were there"
+    );
     assert_eq!(on_the_way(&b).0, Vec::<std::path::PathBuf>::new(), "nothing is left");
 }
 

@@ -508,7 +508,7 @@ impl Server for Api {
         ranges: Vec<Range>,
     ) -> Result<Box<dyn Receiving + '_>> {
         let fetch = Fetch { space: space.to_owned(), path: path.to_vec(), of: Some(of), ranges };
-        Ok(Box::new(Downward::begin(self, fetch).await?))
+        Ok(Box::new(Downward::new(self, fetch)))
     }
 
     async fn signatures(

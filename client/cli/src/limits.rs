@@ -12,6 +12,12 @@ use std::{
 /// What may go at once, at most: pauses are short, and a chunk passes in some steps.
 const BURST: u32 = 64 << 10;
 
+/// A download that is limited is asked for so many times in a second.
+const PORTIONS_A_SECOND: u32 = 4;
+
+/// Bytes of a portion at least: to ask for it takes some hundred.
+const PORTION_MIN: u32 = 16 << 10;
+
 /// Bytes in a second, at most; or as many as there are.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Rate(pub Option<NonZeroU32>);
@@ -68,6 +74,10 @@ impl Limit {
         }
     }
 
+    fn rate(&self) -> Option<NonZeroU32> {
+        self.0.read().unwrap_or_else(PoisonError::into_inner).0.0
+    }
+
     async fn pass(&self, mut bytes: usize) {
         while bytes > 0 {
             let now = self.0.read().unwrap_or_else(PoisonError::into_inner).clone();
@@ -93,9 +103,23 @@ impl Limits {
         self.up.pass(bytes).await;
     }
 
-    /// Waits until so many bytes may have come from the server.
-    pub async fn down(&self, bytes: usize) {
-        self.down.pass(bytes).await;
+    pub fn is_down_limited(&self) -> bool {
+        self.down.rate().is_some()
+    }
+
+    /// Waits until some of so many bytes may be asked of the server. How many; `None` where there is no limit.
+    pub async fn down(&self, most: u64) -> Option<u64> {
+        let mut allowed = 0;
+        // In steps, for the limit may change.
+        loop {
+            let portion = u64::from((self.down.rate()?.get() / PORTIONS_A_SECOND).max(PORTION_MIN));
+            let step = portion.min(most).saturating_sub(allowed).min(BURST.into());
+            if step == 0 {
+                return Some(allowed);
+            }
+            self.down.pass(step as usize).await;
+            allowed += step;
+        }
     }
 }
 
@@ -122,9 +146,17 @@ mod tests {
         limits.up(usize::MAX).await;
         limits.set(&Rates { up: "1M".parse().expect("a rate"), down: Rate(None) });
         let begun = std::time::Instant::now();
-        limits.down(usize::MAX).await;
+        assert_eq!(limits.down(u64::MAX).await, None);
         limits.up(BURST as usize + 200_000).await;
         // The lower bound is what a limit is; how long it takes beyond that depends on the machine.
         assert!(begun.elapsed().as_millis() >= 190, "{:?}", begun.elapsed());
+    }
+
+    #[tokio::test]
+    async fn a_limited_download_is_allowed_in_portions() {
+        let limits = Limits::default();
+        limits.set(&Rates { up: Rate(None), down: "1M".parse().expect("a rate") });
+        assert_eq!(limits.down(100).await, Some(100));
+        assert_eq!(limits.down(u64::MAX).await, Some(250_000));
     }
 }
