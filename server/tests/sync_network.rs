@@ -70,6 +70,49 @@ fn over_a_line_that_breaks_every_few_megabytes_a_chunk_at_most_comes_twice_each_
     assert!(breaks >= 8 && carried <= most, "{carried} bytes, with {breaks} breaks");
 }
 
+/// Has a file go each way over QUIC, and interrupts it so many times: what the network has carried in the end is the file,
+/// and a chunk for each interruption.
+fn check_goes_on(breaks: u64, interrupt: impl Fn(&mut Device, &Network)) {
+    const BYTES: u64 = 12 << 20;
+    let world = World::new();
+    let (near, mut far, network) = beside_and_behind(&world);
+    far.run(&["sync", "limit", "--up", "3M", "--down", "3M"]);
+    let carried = || network.habits.carried_bytes.load(Ordering::Relaxed);
+    for (name, root, seed) in [("up", far.root.clone(), 1), ("down", near.root.clone(), 2)] {
+        let (before, whole) = (carried(), world.dir.path().join(name));
+        fs::write(&whole, common::noise(seed, BYTES as usize)).expect("it is written");
+        fs::rename(whole, root.join(name)).expect("it is moved");
+        for number in 1..=breaks {
+            eventually("some of it goes", || carried() - before > BYTES * number / (breaks + 1));
+            interrupt(&mut far, &network);
+        }
+        eventually("it arrives", || near.has(name) && far.has(name));
+        agree(&[&near, &far]);
+        // A twentieth is what the heads of packets, their acknowledgements and other calls add.
+        let most = BYTES + BYTES / 20 + breaks * ChunkerProfile::V1.max() as u64;
+        assert!(carried() - before <= most, "{name}: {} bytes, of {most} at most", carried() - before);
+    }
+}
+
+#[test]
+fn over_quic_a_chunk_at_most_comes_twice_for_each_time_that_the_daemon_is_killed() {
+    check_goes_on(3, |device, _| {
+        device.kill();
+        device.start();
+    });
+}
+
+#[test]
+fn over_quic_a_chunk_at_most_comes_twice_for_each_time_that_the_connection_is_lost() {
+    check_goes_on(1, |device, network| {
+        let given_up = || device.log().matches("not synced for now").count();
+        let before = given_up();
+        network.habits.dark.store(true, Ordering::Relaxed);
+        eventually("the connection is given up", || given_up() > before);
+        network.habits.dark.store(false, Ordering::Relaxed);
+    });
+}
+
 #[test]
 fn a_long_download_takes_tcp_as_far_as_that_goes_and_quic_for_the_rest() {
     const MIB: u64 = 40;

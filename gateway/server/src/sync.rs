@@ -4,6 +4,7 @@
 //! policies and on the metadata's newest state, so that whoever is revoked is so at once.
 
 mod account;
+mod arriving;
 mod commit;
 mod delta;
 mod giving_way;

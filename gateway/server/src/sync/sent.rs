@@ -2,6 +2,7 @@
 
 use super::{
     Signed,
+    arriving::Arriving,
     parked::Parked,
     shelf::{Named, Shelf},
     stage::Staged,
@@ -27,7 +28,7 @@ use std::{
     },
     time::{Duration, Instant},
 };
-use tokio::sync::{RwLock, RwLockReadGuard, watch};
+use tokio::sync::{RwLock, RwLockReadGuard};
 
 /// Chunks that are remembered of one device, which bounds the files that it can commit without staging them; and of all of them.
 const REMEMBERED_MAX: usize = 1 << 20;
@@ -50,6 +51,7 @@ pub(super) struct Sent {
 /// What one device has sent, or may read.
 pub(super) struct SentBy {
     known: Mutex<Known>,
+    pub arriving: Arriving,
     pub staged: Staged,
     /// Keeps what it sent from being collected before it is committed.
     lease: tokio::sync::Mutex<Option<(LeaseKeeper, Instant)>>,
@@ -57,8 +59,6 @@ pub(super) struct SentBy {
     parked: tokio::sync::Mutex<Parked>,
     /// Held by whoever writes what it sends, until that is known here.
     writing: RwLock<()>,
-    /// Its uploads that broke, and of which chunks are still being written.
-    settling: watch::Sender<usize>,
     total: Arc<AtomicUsize>,
 }
 
@@ -136,7 +136,7 @@ impl Sent {
                     lease: tokio::sync::Mutex::default(),
                     parked: tokio::sync::Mutex::default(),
                     writing: RwLock::default(),
-                    settling: watch::Sender::new(0),
+                    arriving: Arriving::default(),
                     total: self.total.clone(),
                 });
                 devices.insert(device.device.clone(), fresh.clone());
@@ -281,21 +281,6 @@ impl SentBy {
     /// To be held while something is written that it sent, until that is known.
     pub async fn write(&self) -> RwLockReadGuard<'_, ()> {
         self.writing.read().await
-    }
-
-    /// Has the `writes` of an upload that broke come to their end.
-    pub fn settle(&self, writes: impl Future<Output = ()> + Send + 'static) {
-        let settling = self.settling.clone();
-        settling.send_modify(|count| *count += 1);
-        tokio::spawn(async move {
-            writes.await;
-            settling.send_modify(|count| *count -= 1);
-        });
-    }
-
-    /// Waits until all is known that came before its uploads broke: it asks at once what it has to send again.
-    pub async fn settled(&self) {
-        let _sender_is_here = self.settling.subscribe().wait_for(|count| *count == 0).await.map(drop);
     }
 
     /// Whether it has sent a chunk that nothing leans on yet.

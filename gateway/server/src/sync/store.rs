@@ -5,6 +5,7 @@
 
 use super::{
     Answer, At, Refused, Session,
+    arriving::Unwritten,
     receipts::Receipts,
     refuse, say,
     sent::SentBy,
@@ -12,7 +13,6 @@ use super::{
 };
 use crate::engine::{Engine, EngineError, MIB};
 use bytes::Bytes;
-use futures::{FutureExt, future::join_all};
 use holdfast_client_link::{LinkError, Stream};
 use holdfast_core::{
     ids::ChunkId,
@@ -84,9 +84,9 @@ impl Session {
         let (shared, writing) = (&self.door.s3.engine.shared, self.writing(&at).await?);
         let shelf = writing.shelf;
         let sent = self.door.sent.by(&at.who);
-        sent.settled().await;
-        sent.keep(shared).await?;
         let wanted = asked.chunks.iter().map(|id| chunk_id(id)).collect::<Result<Vec<_>, _>>()?;
+        sent.arriving.written(&wanted).await;
+        sent.keep(shared).await?;
         let mut unknown: HashSet<ChunkId> =
             wanted.iter().copied().filter(|id| sent.find(shelf, *id).is_none()).collect();
         if !asked.receipts.is_empty() {
@@ -194,7 +194,7 @@ impl Session {
     /// Has what has arrived be written, as far as the device may still send.
     async fn store(&self, space: &str, arrived: &mut Arrived) -> Result<At, super::Ended> {
         // Whoever lost the right to write meanwhile does not go on, and what came since is forgotten.
-        let batch = std::mem::take(&mut arrived.batch);
+        let batch = arrived.take_batch();
         let at = self.at(space).await?;
         at.demand_to_write()?;
         self.check_room(&at, &arrived.sent, 0).await?;
@@ -223,8 +223,8 @@ impl Session {
             engine: self.door.s3.engine.clone(),
             how: writing,
             owner: at.bucket.config.owner.as_str().into(),
+            batch: Batch::of(&sent),
             sent,
-            batch: Batch::default(),
             writing: VecDeque::new(),
             untold: None,
         };
@@ -263,6 +263,7 @@ impl Session {
                 receipted += receipt.len();
                 arrived.batch.receipts.extend(receipt);
             }
+            arrived.batch.unwritten.add(id);
             arrived.batch.bytes += data.len();
             arrived.batch.chunks.push((named, data));
             if arrived.is_due() {
@@ -286,6 +287,7 @@ impl Session {
 /// Chunks that have arrived, with the memory that they are in.
 struct Batch {
     chunks: Vec<(Named, Bytes)>,
+    unwritten: Unwritten,
     bytes: usize,
     /// They are given when the chunks are durable.
     receipts: Vec<u8>,
@@ -294,9 +296,10 @@ struct Batch {
     since: Instant,
 }
 
-impl Default for Batch {
-    fn default() -> Self {
-        Self { chunks: Vec::new(), bytes: 0, receipts: Vec::new(), memory: None, since: Instant::now() }
+impl Batch {
+    fn of(sent: &SentBy) -> Self {
+        let (unwritten, since) = (sent.arriving.batch(), Instant::now());
+        Self { chunks: Vec::new(), unwritten, bytes: 0, receipts: Vec::new(), memory: None, since }
     }
 }
 
@@ -319,14 +322,15 @@ impl Drop for Arrived {
     fn drop(&mut self) {
         if Handle::try_current().is_ok() {
             self.write();
-            if !self.writing.is_empty() {
-                self.sent.settle(join_all(std::mem::take(&mut self.writing)).map(drop));
-            }
         }
     }
 }
 
 impl Arrived {
+    fn take_batch(&mut self) -> Batch {
+        std::mem::replace(&mut self.batch, Batch::of(&self.sent))
+    }
+
     /// Whether the batch is to be written now.
     fn is_due(&self) -> bool {
         let (batch, age) = (&self.batch, self.batch.since.elapsed());
@@ -346,14 +350,14 @@ impl Arrived {
 
     /// Has what has arrived be written, and begins anew.
     fn write(&mut self) {
-        let Batch { chunks, receipts, memory, .. } = std::mem::take(&mut self.batch);
+        let Batch { chunks, unwritten, receipts, memory, .. } = self.take_batch();
         if chunks.is_empty() {
             return;
         }
         let (engine, how, sent) = (self.engine.clone(), self.how.clone(), self.sent.clone());
         let owner = self.owner.clone();
         self.writing.push_back(tokio::spawn(async move {
-            let _memory = memory;
+            let _until_it_is_known = (memory, unwritten);
             sent.keep(&engine.shared).await?;
             let _until_known = sent.write().await;
             let (named, stored): (Vec<Named>, Vec<Bytes>) = chunks.into_iter().unzip();
