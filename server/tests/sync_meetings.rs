@@ -259,3 +259,18 @@ fn a_link_that_a_program_overwrites_is_gone() {
     agree(&[&a, &b]);
     assert_eq!(shown(&a), "page=text");
 }
+
+#[test]
+fn a_link_that_a_large_file_overwrites_is_gone_though_the_download_is_interrupted() {
+    let world = World::new();
+    let [mut a, b] = two_with(&world, "ln -s elsewhere film");
+    a.run(&["sync", "limit", "--down", "1M"]);
+    assert_eq!(world.client().request("PUT", "/docs/film", &[], &common::noise(1, 12 << 20)).status, 200);
+    common::eventually("some of it has come", || a.traffic().1 > 500_000);
+    a.kill();
+    a.run(&["sync", "limit", "--down", "none"]);
+    a.start();
+    agree(&[&a, &b]);
+    assert_eq!(world.client().list("docs", ""), ["film"]);
+    assert!(a.root.join("film").symlink_metadata().expect("it is there").is_file());
+}

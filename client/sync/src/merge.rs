@@ -126,7 +126,6 @@ pub fn merge(trees: Trees, conflicts: Conflicts, label: Label<'_>, next_fresh: u
         wanted: BTreeMap::new(),
         held: BTreeSet::new(),
         told_apart: BTreeSet::new(),
-        outdated: BTreeSet::new(),
         renumbered: Vec::new(),
         crowded: BTreeSet::new(),
     };
@@ -155,8 +154,6 @@ struct Work<'a> {
     held: BTreeSet<Id>,
     /// Nodes that look as if they were made at their places, and were not: one that became two, or was moved there.
     told_apart: BTreeSet<Id>,
-    /// Local files that nobody has changed, and that are links on the server by now; or the other way round.
-    outdated: BTreeSet<Id>,
     renumbered: Vec<(Id, Id)>,
     crowded: BTreeSet<Place>,
 }
@@ -213,13 +210,21 @@ impl Work<'_> {
         for id in others {
             let Some(node) = self.trees.local.get(id) else { continue };
             let (was_moved, is_there) = (self.was_moved(id, node), self.trees.remote.contains(id));
-            let is_unchanged = !node.kind.is_directory() && self.base(id, node) == Base::from(node.clone());
+            let outdated = (is_there && self.is_as_synced(id, node)).then(|| self.base(id, node));
             let fresh = self.renumber(id);
             if was_moved || is_there {
                 self.told_apart.extend([id, fresh]);
             }
-            self.outdated.extend((is_there && is_unchanged).then_some(fresh));
+            // A file that is a link on the server by now, or the other way round, takes its base along: however long it takes
+            // until it has gone, it is nobody's new file.
+            self.trees.synced.extend(outdated.map(|base| (fresh, base)));
         }
+    }
+
+    /// Whether a local file or link is all that it was when both sides agreed.
+    fn is_as_synced(&self, id: Id, node: &Node) -> bool {
+        let now = || Base::from(Node { place: self.place_here(id, node), ..node.clone() });
+        !node.kind.is_directory() && self.trees.synced.get(&id).is_some_and(|base| *base == now())
     }
 
     /// Makes a local node one of the client's own.
@@ -301,7 +306,7 @@ impl Work<'_> {
                 }
                 Some(Node { place, kind: kind.clone(), executable })
             }
-            (Some(local), None) => (matches!(id, Id::Fresh(_)) && !self.outdated.contains(&id))
+            (Some(local), None) => (matches!(id, Id::Fresh(_)) && !self.is_as_synced(id, local))
                 .then(|| Node { place: self.place_here(id, local), ..local.clone() }),
             (None, Some(remote)) => {
                 let base = self.base(id, remote);

@@ -277,6 +277,17 @@ fn what_was_deleted_does_not_come_back_with_a_directory_that_does() {
 }
 
 #[test]
+fn a_link_that_is_a_file_by_now_goes_however_late_that_comes_unless_it_was_changed_meanwhile() {
+    let first = merge(trees("1 a>x", "1 a>x", "1 a=y"), Conflicts::Copy, Label("L"), 1000);
+    let mut between = first.trees.clone();
+    between.agree();
+    let then = |trees: &Trees| arrived(&merge(trees.clone(), Conflicts::Copy, Label("L"), 2000));
+    assert_eq!((arrived(&first), then(&between)), ("a=y".into(), "a=y".into()));
+    between.local = tree("1000 a>z");
+    assert_eq!(then(&between), "a (conflicted copy, L)>z a=y");
+}
+
+#[test]
 fn who_may_run_a_file_is_apart_from_what_it_is() {
     assert_eq!(merged("1 f=x", "1 f=x*", "1 f=y"), "f=y*");
     assert_eq!(merged("1 f=x", "1 f=y", "1 f=x*"), "f=y*");

@@ -93,8 +93,8 @@ impl Engine {
             state.call(*from, *to);
             self.transfers.ways().call(*from, *to);
         }
-        // What takes the name of one of the server's gets its base with it: who is stopped must not find the old one there.
-        for (_, to) in part.merged.renumbered.iter().filter(|(_, to)| matches!(to, Id::Known(_))) {
+        // What gets another name gets its base with it: who is stopped must not find the old one there.
+        for (_, to) in &part.merged.renumbered {
             self.store.set_base(*to, state.trees.synced.get(to))?;
         }
         self.state = state;
