@@ -148,12 +148,34 @@ fn a_small_directory_that_was_emptied_is_asked_about() {
 }
 
 #[test]
-fn to_empty_a_directory_of_two_files_is_asked_about_on_both_sides_and_to_delete_one_thing_is_not() {
+fn the_last_directory_is_asked_about_and_a_file_that_is_made_meanwhile_is_no_answer() {
+    let world = World::new();
+    let [mut a, b] = world.devices(["laptop", "desk"]);
+    a.write("work/thesis", "years");
+    agree(&[&a, &b]);
+    fs::rename(a.root.join("work"), world.dir.path().join("elsewhere")).expect("it is moved");
+    assert!(a.refused(&["sync", "wait"]).contains("hf sync confirm"));
+    a.kill();
+    a.write("left by a file manager", "x");
+    a.start();
+    assert!(a.refused(&["sync", "wait"]).contains("hf sync confirm"));
+    assert_eq!(b.read("work/thesis"), "years");
+    a.run(&["sync", "confirm", "--undo"]);
+    agree(&[&a, &b]);
+    assert_eq!(a.read("work/thesis"), "years");
+    // That question is answered: what is deleted from now on is judged by itself.
+    fs::remove_dir_all(a.root.join("work")).expect("it is deleted");
+    agree(&[&a, &b]);
+    assert_eq!(b.tree(), ["left by a file manager=x"]);
+}
+
+#[test]
+fn to_empty_a_directory_of_two_files_is_asked_about_on_both_sides_and_to_delete_one_file_is_not() {
     let world = World::new();
     let [mut a, mut b] = world.devices(["laptop", "desk"]);
-    a.write("only/file", "text");
+    a.write("only", "text");
     agree(&[&a, &b]);
-    fs::remove_dir_all(a.root.join("only")).expect("it is deleted");
+    fs::remove_file(a.root.join("only")).expect("it is deleted");
     agree(&[&a, &b]);
     assert!(b.tree().is_empty());
     let both = ["one", "other"];

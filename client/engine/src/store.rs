@@ -13,6 +13,7 @@ mod selection;
 mod sent;
 mod sweep;
 
+pub use deleted::Brake;
 pub use doing::{Agreed, Doing};
 pub use open::Left;
 pub use scratch::{Contested, Look, Scratch};
@@ -540,7 +541,7 @@ impl Store {
         self.unselect_by_path()?;
         self.database.batch(
             "DELETE FROM synced; DELETE FROM local; DELETE FROM remote; DELETE FROM open; DELETE FROM skipped;
-            DELETE FROM asked; DELETE FROM doing; DELETE FROM linked; DELETE FROM directory_times; DELETE FROM emptied;",
+            DELETE FROM asked; DELETE FROM doing; DELETE FROM linked; DELETE FROM directory_times; DELETE FROM brake;",
         )?;
         self.files.set(0);
         let life = self.life()?;

@@ -1,7 +1,10 @@
 //! What is asked about before it is deleted.
 
 use super::Engine;
-use crate::error::{Error, Result};
+use crate::{
+    error::{Error, Result},
+    store::Brake,
+};
 use holdfast_client_sync::Side;
 
 /// More deletions than this, and more than this share of all, are asked about before they are carried out.
@@ -19,47 +22,49 @@ impl Engine {
     /// How much is to be deleted on the server and here.
     pub(super) fn brake(&self) -> Result<(i64, i64)> {
         let (there, here) = self.store.deletions()?;
-        let (before_there, before_here) = self.store.deleted(self.means.disk.now_ns())?;
-        let sides = [
-            (there, before_there, Side::Remote, "on the server"),
-            (here, before_here, Side::Local, "in the directory"),
-        ];
-        for (now, before, side, place) in sides {
-            let count = now + before;
-            let (names, leftovers) = (self.store.emptied_of(side)?, self.store.leftovers(side)?);
-            if names == 0 && leftovers > 0 {
-                self.store.set_leftovers(side, 0)?;
+        let mut question = None;
+        for (side, now) in [(Side::Remote, there), (Side::Local, here)] {
+            let was = self.store.brake(side)?;
+            let is_emptied = now > 0 && self.store.is_emptied(side)?;
+            let leftovers = if is_emptied { was.leftovers } else { 0 };
+            let asked = match self.confirmed || now <= leftovers {
+                true => None,
+                // To delete one name is ordinary work, though it be the last. Who leaves nothing of more may have lost them.
+                false => self.question(side, now, was.holds || is_emptied && now > 1)?,
+            };
+            // A confirmation lets go when it has been carried out.
+            let is = Brake { leftovers, holds: asked.is_some() || was.holds && self.confirmed };
+            if is != was {
+                self.store.set_brake(side, is)?;
             }
-            if self.confirmed || now == 0 || names > 0 && now <= leftovers {
-                continue;
-            }
-            // To delete one thing is ordinary work, though it be the last. Who leaves nothing of several may have lost them.
-            let is_emptied = names > 1;
-            // To count all takes time where there is much.
-            if count < BRAKE_ALL && !is_emptied {
-                continue;
-            }
-            let all = before
-                + match side {
-                    // What the space has beside what was here says nothing of how much is deleted here.
-                    Side::Remote => self.files() as i64 + now,
-                    Side::Local => self.store.count(side)?,
-                };
-            if is_emptied
-                || count >= all
-                || count > BRAKE_MOST
-                || (count > BRAKE_FILES && count * BRAKE_SHARE > all)
-            {
-                // Time is no answer: what was deleted lately counts for as long as this is asked.
-                self.store.hold_deleted(self.means.disk.now_ns())?;
-                self.store.keep()?;
-                return Err(Error::Unconfirmed(format!(
-                    "{count} of {all} files would be deleted {place}: if that is meant, \"hf sync confirm\", and \
-                     \"hf sync confirm --undo\" if they are to come back"
-                )));
-            }
+            question = question.or(asked);
         }
-        Ok((there, here))
+        let Some(question) = question else { return Ok((there, here)) };
+        self.store.keep()?;
+        Err(Error::Unconfirmed(question))
+    }
+
+    /// What is asked before so many nodes are deleted from a side: where they are too many, or `in_any_case`.
+    fn question(&self, side: Side, now: i64, in_any_case: bool) -> Result<Option<String>> {
+        let (there, here) = self.store.deleted(self.means.disk.now_ns())?;
+        let before = if side == Side::Remote { there } else { here };
+        let count = now + before;
+        // To count all takes time where there is much.
+        if count < BRAKE_ALL && !in_any_case {
+            return Ok(None);
+        }
+        let (all, place) = match side {
+            // What the space has beside what was here says nothing of how much is deleted here.
+            Side::Remote => (count + self.files() as i64, "on the server"),
+            Side::Local => (before + self.store.count(side)?, "in the directory"),
+        };
+        let is_much = count >= all || count > BRAKE_MOST || count > BRAKE_FILES && count * BRAKE_SHARE > all;
+        Ok((in_any_case || is_much).then(|| {
+            format!(
+                "{count} of {all} files would be deleted {place}: if that is meant, \"hf sync confirm\", and \
+                 \"hf sync confirm --undo\" if they are to come back"
+            )
+        }))
     }
 
     /// Takes note of what a pass has deleted, which was to delete so much on the server and here.
@@ -75,8 +80,9 @@ impl Engine {
             return self.store.count_deleted(self.means.disk.now_ns(), there, here);
         }
         // Of what was confirmed nobody asks again: nor of directories that stay for what is not synced, and are all there is.
-        self.store.set_leftovers(Side::Remote, left_there.min(BRAKE_MOST))?;
-        self.store.set_leftovers(Side::Local, left_here.min(BRAKE_MOST))?;
+        for (side, left) in [(Side::Remote, left_there), (Side::Local, left_here)] {
+            self.store.set_brake(side, Brake { leftovers: left.min(BRAKE_MOST), holds: false })?;
+        }
         self.store.forget_deleted()
     }
 }

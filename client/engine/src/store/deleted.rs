@@ -7,6 +7,15 @@ use holdfast_client_sync::Side;
 /// How long it is remembered, in nanoseconds.
 const REMEMBERED_NS: i64 = 10 * 60 * 1_000_000_000;
 
+/// What is remembered of questions about deletions from a side.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Brake {
+    /// Nodes that could not be deleted when it was confirmed that the side is to be emptied.
+    pub leftovers: i64,
+    /// Somebody was asked, and has not answered. Neither time is an answer, nor what else happens in the directory.
+    pub holds: bool,
+}
+
 impl Store {
     /// Takes note of deletions that were carried out, on the server and in the directory.
     pub fn count_deleted(&self, now_ns: i64, there: i64, here: i64) -> Result<()> {
@@ -24,21 +33,16 @@ impl Store {
         self.database.one(sql, since, |row| Ok((row.get(0)?, row.get(1)?)))
     }
 
-    /// Has all of it be as if it were of now: as long as somebody is asked, it does not pass.
-    pub fn hold_deleted(&self, now_ns: i64) -> Result<()> {
-        let since = now_ns.saturating_sub(REMEMBERED_NS);
-        self.execute("UPDATE deleted SET at = ? WHERE at > ?", params![now_ns, since]).map(drop)
+    pub fn brake(&self, side: Side) -> Result<Brake> {
+        let sql = "SELECT ifnull(max(leftovers), 0), ifnull(max(holds), 0) FROM brake WHERE there = ?";
+        self.database.one(sql, params![side == Side::Remote], |row| {
+            Ok(Brake { leftovers: row.get(0)?, holds: row.get(1)? })
+        })
     }
 
-    /// How many nodes could not be deleted from a side when it was confirmed that it is to be emptied.
-    pub fn leftovers(&self, side: Side) -> Result<i64> {
-        let sql = "SELECT ifnull(max(stays), 0) FROM emptied WHERE there = ?";
-        self.database.value(sql, params![side == Side::Remote])
-    }
-
-    pub fn set_leftovers(&self, side: Side, count: i64) -> Result<()> {
-        self.execute("INSERT OR REPLACE INTO emptied VALUES (?, ?)", params![side == Side::Remote, count])
-            .map(drop)
+    pub fn set_brake(&self, side: Side, Brake { leftovers, holds }: Brake) -> Result<()> {
+        let sql = "INSERT OR REPLACE INTO brake VALUES (?, ?, ?)";
+        self.execute(sql, params![side == Side::Remote, leftovers, holds]).map(drop)
     }
 
     /// Has all of it be as if it had been long ago: somebody has said that it was meant.

@@ -58,12 +58,14 @@ pub const SCHEMA: &str = "
         due INTEGER NOT NULL DEFAULT 1
     ) STRICT;
     CREATE INDEX IF NOT EXISTS directory_times_due ON directory_times (id) WHERE due;
-    CREATE TABLE IF NOT EXISTS emptied (there INTEGER PRIMARY KEY, stays INTEGER NOT NULL) STRICT;
-    PRAGMA user_version = 5;
+    CREATE TABLE IF NOT EXISTS brake (
+        there INTEGER PRIMARY KEY, leftovers INTEGER NOT NULL, holds INTEGER NOT NULL DEFAULT 0
+    ) STRICT;
+    PRAGMA user_version = 6;
 ";
 
 /// What makes a database of each version one of the next.
-pub const CHANGES: [&str; 4] = [
+pub const CHANGES: [&str; 5] = [
     "
     BEGIN;
     DROP TABLE IF EXISTS asked;
@@ -103,6 +105,17 @@ pub const CHANGES: [&str; 4] = [
     ) STRICT;
     INSERT OR IGNORE INTO directory_times (id, stirred_there) SELECT id, 0 FROM synced WHERE class = 0 AND id & 1 = 0;
     PRAGMA user_version = 5;
+    COMMIT;
+",
+    "
+    BEGIN;
+    CREATE TABLE IF NOT EXISTS emptied (there INTEGER PRIMARY KEY, stays INTEGER NOT NULL) STRICT;
+    CREATE TABLE IF NOT EXISTS brake (
+        there INTEGER PRIMARY KEY, leftovers INTEGER NOT NULL, holds INTEGER NOT NULL DEFAULT 0
+    ) STRICT;
+    INSERT OR IGNORE INTO brake (there, leftovers) SELECT there, stays FROM emptied;
+    DROP TABLE emptied;
+    PRAGMA user_version = 6;
     COMMIT;
 ",
 ];

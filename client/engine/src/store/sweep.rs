@@ -44,12 +44,12 @@ impl Store {
         self.ids(&sql, params![pass, number(after), limit])
     }
 
-    /// How many names that both sides had are in the root of one, where nothing at all is in that of the other; else 0.
-    pub fn emptied_of(&self, side: Side) -> Result<i64> {
+    /// Whether names that both sides had are in the root of one, and nothing at all is in that of the other.
+    pub fn is_emptied(&self, side: Side) -> Result<bool> {
         let (has, lacks, _) = tables_of(side);
         let sql = format!(
-            "SELECT CASE WHEN EXISTS (SELECT 1 FROM {lacks} WHERE parent = 0) THEN 0
-                ELSE (SELECT count(*) FROM synced CROSS JOIN {has} USING (id) WHERE synced.parent = 0) END"
+            "SELECT NOT EXISTS (SELECT 1 FROM {lacks} WHERE parent = 0)
+                AND EXISTS (SELECT 1 FROM synced CROSS JOIN {has} USING (id) WHERE synced.parent = 0)"
         );
         self.database.value(&sql, &[])
     }

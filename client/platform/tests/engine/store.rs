@@ -24,8 +24,6 @@ fn what_was_deleted_long_ago_does_not_count() {
     store.count_deleted(500 * second, 2, 1).expect("it is kept");
     assert_eq!(store.deleted(550 * second).expect("it is read"), (5, 1));
     assert_eq!(store.deleted(700 * second).expect("it is read"), (2, 1));
-    store.hold_deleted(1000 * second).expect("it is kept");
-    assert_eq!(store.deleted(1500 * second).expect("it is read"), (2, 1), "somebody is asked still");
     store.forget_deleted().expect("it is forgotten");
     assert_eq!(store.deleted(550 * second).expect("it is read"), (0, 0));
 }
@@ -104,7 +102,7 @@ fn directories_that_were_synced_without_their_times_give_theirs_to_nobody() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     agreed(dir.path()).keep().expect("it is kept");
     let path = dir.path().join("trees");
-    let to_before = "DROP TABLE directory_times; DROP TABLE emptied; PRAGMA user_version = 4";
+    let to_before = "DROP TABLE directory_times; DROP TABLE brake; PRAGMA user_version = 4";
     sqlite::open(&path).and_then(|old| old.batch(to_before)).expect("it is changed");
     let due = open(&path).and_then(|store| store.directory_times_due(Id::Root, 10)).expect("it is read");
     let outdated: Vec<_> = due.iter().map(|(id, time)| (*id, time.outdated(7, false))).collect();
