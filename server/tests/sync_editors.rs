@@ -66,6 +66,35 @@ fn editors_save_as_they_please() {
     assert_eq!(a.run(&["conflicts"]), "");
 }
 
+#[test]
+fn a_file_that_was_synced_before_it_took_anothers_name_is_that_ones_next_version() {
+    let world = World::new();
+    let [a, b] = world.devices(["laptop", "desk"]);
+    a.write("report", "first");
+    agree(&[&a, &b]);
+    a.write("x7Kq2", "second");
+    agree(&[&a, &b]);
+    // It is the same file, so the edit goes where that has gone.
+    a.run(&["sync", "pause"]);
+    fs::rename(a.root.join("x7Kq2"), a.root.join("report")).expect("it is renamed");
+    fs::rename(b.root.join("report"), b.root.join("final")).expect("it is renamed");
+    b.wait();
+    a.run(&["sync", "resume"]);
+    agree(&[&a, &b]);
+    assert_eq!(b.tree(), ["final=second"]);
+    assert_eq!(a.run(&["versions", "docs/final", "--all"]).lines().count(), 2);
+    assert!(!a.run(&["trash", "docs"]).contains("replaced"));
+    // A backup that is made by moving.
+    a.write("final.old", "none yet");
+    agree(&[&a, &b]);
+    a.run(&["sync", "pause"]);
+    fs::rename(a.root.join("final"), a.root.join("final.old")).expect("it is renamed");
+    a.write("final", "third");
+    a.run(&["sync", "resume"]);
+    agree(&[&a, &b]);
+    assert_eq!(b.tree(), ["final.old=second", "final=third"]);
+}
+
 /// As [`agree`], but for what is on the first device alone.
 fn agree_but(a: &Device, b: &Device, alone: &[&str]) {
     for _ in 0..2 {

@@ -27,6 +27,9 @@ const ASIDE_NAMES: u32 = 1000;
 /// place yet.
 const REPLACED_NS: u64 = 3_000_000_000;
 
+/// A file that is moved over another so soon after it was written is that one's next version.
+const SAVED_NS: u64 = 60_000_000_000;
+
 /// Why a directory is not looked into that another file system is mounted at.
 pub const MOUNTED: &str = "another disk is mounted here: what is on it is not synced";
 
@@ -433,6 +436,7 @@ impl<'a> Scan<'a> {
             Owner::Nobody => Ok(()),
             Owner::Unsure => scratch.let_be(&one),
         })?;
+        scratch.each_contested(|one| if self.is_save(&one)? { scratch.disown(&one) } else { Ok(()) })?;
         scratch.each_contested(|one| one.owner.map_or(Ok(()), |id| store.detach(id)))?;
         scratch.each_contested(|Contested { place, stat, owner, .. }| {
             let Some(id) = owner else { return Ok(()) };
@@ -446,6 +450,18 @@ impl<'a> Scan<'a> {
             None => self.written_anew(one.place, &one.stat),
         })?;
         scratch.end_contests()
+    }
+
+    /// Whether a file was written to be moved over one of the server's, it seems. That it was seen by its first name is chance:
+    /// the node that has the history and the links stays, and this one's is deleted.
+    fn is_save(&self, Contested { place, stat, owner, .. }: &Contested) -> Result<bool> {
+        if owner.is_none() || stat.class != Class::File || stat.ctime_ns.abs_diff(stat.mtime_ns) >= SAVED_NS {
+            return Ok(false);
+        }
+        match self.store.local_at(place)? {
+            Some((id @ Id::Known(_), old)) if old.class == Class::File => Ok(!self.scratch.is_awarded(id)?),
+            Some(_) | None => Ok(false),
+        }
     }
 
     /// Takes note of something that has a node's place, and is no node that was elsewhere.

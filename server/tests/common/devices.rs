@@ -7,6 +7,7 @@ use std::{
     os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
     process::{Child, Command, Output, Stdio},
+    time::{Duration, UNIX_EPOCH},
 };
 
 pub const PASSWORD: &str = "correct horse battery";
@@ -204,6 +205,12 @@ impl Device {
         let path = self.root.join(path);
         fs::create_dir_all(path.parent().expect("a directory")).expect("it is made");
         fs::write(path, text).expect("it is written");
+    }
+
+    /// Makes a file one of long ago: moved over another, it is no save of that.
+    pub fn age(&self, path: &str) {
+        let file = fs::File::open(self.root.join(path)).expect("it is there");
+        file.set_modified(UNIX_EPOCH + Duration::from_secs(1_000_000_000)).expect("it is set");
     }
 
     pub fn read(&self, path: &str) -> String {

@@ -197,6 +197,10 @@ impl People {
         if let Some(Body::File(bytes) | Body::Link(bytes)) = state.look(from) {
             self.shifted.insert(bytes);
         }
+        // What was written a moment ago is a save of what it replaces, and what is older is not: both happen.
+        if taken.as_ref().is_some_and(|bytes| bytes.len() % 2 == 0) {
+            state.sleep(120_000_000_000);
+        }
         let done = state.move_over(from, to);
         if let (Ok(()), Some(bytes)) = (&done, taken) {
             self.owed.remove(&bytes);

@@ -189,6 +189,20 @@ impl Scratch<'_> {
         }
     }
 
+    /// Whether a node was moved to a contested place.
+    pub fn is_awarded(&self, id: Id) -> Result<bool> {
+        self.store
+            .database
+            .value("SELECT EXISTS (SELECT 1 FROM contested WHERE owner = ?)", params![number(id)])
+    }
+
+    /// Says that no node was moved to a contested place after all.
+    pub fn disown(&self, contested: &Contested) -> Result<()> {
+        self.store
+            .execute("UPDATE contested SET owner = NULL WHERE rowid = ?", params![contested.row])
+            .map(drop)
+    }
+
     /// Has nothing become of a contested place.
     pub fn let_be(&self, contested: &Contested) -> Result<()> {
         self.store.execute("DELETE FROM contested WHERE rowid = ?", params![contested.row]).map(drop)
