@@ -101,6 +101,7 @@ impl Store {
     /// Where the server has no such directory.
     pub fn select(&self, names: &[Vec<u8>], selected: bool) -> Result<()> {
         let path = names.join(&b'/');
+        self.mark_left_of_gone()?;
         let Some(id) = self.remote_directory(names)?.filter(|id| *id != Id::Root) else {
             // One that is gone, or never was, need not be left out any longer.
             if selected && self.execute("DELETE FROM unselected WHERE path = ?", params![path])? > 0 {
@@ -123,6 +124,18 @@ impl Store {
         self.mark_inside(Side::Remote, id)?;
         self.mark_inside(Side::Local, id)?;
         self.keep_durably()
+    }
+
+    /// Has what stayed here be looked at again, of directories that were not selected and that the server no longer has: they
+    /// are about to be forgotten, and then it is synced as anything else.
+    fn mark_left_of_gone(&self) -> Result<()> {
+        let sql = "SELECT id FROM unselected CROSS JOIN local USING (id)
+            WHERE NOT EXISTS (SELECT 1 FROM remote WHERE remote.id = unselected.id)";
+        for id in self.ids(sql, &[])? {
+            self.mark(id)?;
+            self.mark_inside(Side::Local, id)?;
+        }
+        Ok(())
     }
 
     /// Writes down what the directories are called now: another may have got the name of one.
