@@ -373,7 +373,9 @@ fn what_another_takes_the_place_of_is_found_by_its_name() {
     for name in ["conf", "next", "dir/file", "page"] {
         a.write(name, name);
     }
+    a.age("next");
     agree(&[&a, &b]);
+    let moment = a_moment_between();
     a.run(&["sync", "pause"]);
     fs::rename(a.root.join("next"), a.root.join("conf")).expect("it is there");
     fs::remove_dir_all(a.root.join("dir")).expect("it is there");
@@ -387,12 +389,14 @@ fn what_another_takes_the_place_of_is_found_by_its_name() {
         assert!(trash.contains(name), "{trash}");
     }
     assert_eq!(b.tree(), ["conf=next", "dir=a file now", "page>conf"]);
+    assert!(a.refused(&["restore", "docs/conf", "--at", &moment]).contains("restore \"conf (replaced 1)\""));
     // What was restored by that name is in nobody's way.
     let old =
         trash.lines().find_map(|line| line.split_once("  ").filter(|(_, name)| name.starts_with("conf")));
     let old = old.expect("it is listed").1;
     a.run(&["restore", &format!("docs/{old}")]);
     a.write("next", "again");
+    a.age("next");
     agree(&[&a, &b]);
     fs::rename(a.root.join("next"), a.root.join("conf")).expect("it is there");
     agree(&[&a, &b]);

@@ -40,6 +40,9 @@ const NAME_MAX: usize = 256;
 const CHANGES: usize = 200;
 const AT_ONCE: usize = 100;
 
+/// What devices put behind the name of what another has taken the place of, before a number (docs/formats/sync-protocol.md).
+const REPLACED: &[u8] = b" (replaced ";
+
 /// Why a version cannot simply be there again; and bytes that are sealed for that while somebody waits.
 const UNSEALED: &str = "it was written before the space encrypted: S3's CopyObject writes it again";
 const RESEALED_MAX: u64 = 4 << 30;
@@ -430,14 +433,34 @@ impl Session {
     /// deleted from that has gone aside.
     async fn check_same(&self, at: &At, path: &[u8], at_ms: u64) -> Result<(), Refused> {
         let ends = path.iter().enumerate().filter(|(_, byte)| **byte == b'/').map(|(end, _)| end);
+        let mut other = self.replaced(at, path, at_ms).await?;
         for end in ends.chain([path.len()]).filter(|end| *end >= at.base.len()) {
-            if let Some(other) = self.gone_aside(at, path.split_at(end), at_ms).await? {
-                let other = String::from_utf8_lossy(&at.short(other)).into_owned();
-                let text = format!("another had this name then: restore \"{other}\", or the directory above");
-                return refuse(Code::Invalid, text);
+            if other.is_none() {
+                other = self.gone_aside(at, path.split_at(end), at_ms).await?;
             }
         }
-        Ok(())
+        let Some(other) = other else { return Ok(()) };
+        let other = String::from_utf8_lossy(&at.short(other)).into_owned();
+        refuse(
+            Code::Invalid,
+            format!("another had this name then: restore \"{other}\", or the directory above"),
+        )
+    }
+
+    /// Where a file is that was there at a moment, and that another has been moved over since.
+    async fn replaced(&self, at: &At, path: &[u8], at_ms: u64) -> Result<Option<Vec<u8>>, Refused> {
+        let (prefix, mut walk) = ([path, REPLACED].concat(), Walk::default());
+        let was_there = |then: &Then| {
+            let is_file = matches!(numbered(&then.newest.key[prefix.len()..]), Some((_, [] | [b' ', ..])));
+            is_file && then.newest.marker && then.wanted.as_ref().is_some_and(|wanted| !wanted.marker)
+        };
+        while !walk.ended && path.starts_with(&at.base) {
+            let some = self.next_keys(at, &prefix, &mut walk, at_ms).await?;
+            if let Some(then) = some.into_iter().find(was_there) {
+                return Ok(Some(then.newest.key));
+            }
+        }
+        Ok(None)
     }
 
     /// Where something is that was deleted after a moment from a directory whose name another one has now: the `rest` of a path
