@@ -432,7 +432,7 @@ fn a_folder_is_shared_and_goes_where_its_owner_has_it() {
     a.write("crew/later", "not for bob");
     a.wait();
     let answer = bob.refused(&["sync", "wait", "--timeout", "60"]);
-    assert!(answer.contains("or it is not yours"), "{answer}");
+    assert!(answer.contains("no longer shared with you"), "{answer}");
     assert!(!bob.has("later") && bob.has("plan"));
 }
 

@@ -236,14 +236,15 @@ fn a_directory_that_is_deleted_stays_for_what_is_not_selected_in_it() {
     let [a, b] = world.devices(["laptop", "desk"]);
     a.write("old/big/film", "film");
     a.write("old/letter", "dear");
+    a.write("stays", "x");
     agree(&[&a, &b]);
     select(&b, "unselect", "old/big");
     b.wait();
     fs::remove_dir_all(b.root.join("old")).expect("it is there");
     b.wait();
     a.wait();
-    assert_eq!(a.tree(), ["old/", "old/big/", "old/big/film=film"]);
-    assert_eq!(b.tree(), ["old/"]);
+    assert_eq!(a.tree(), ["old/", "old/big/", "old/big/film=film", "stays=x"]);
+    assert_eq!(b.tree(), ["old/", "stays=x"]);
 }
 
 #[test]

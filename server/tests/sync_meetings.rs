@@ -78,12 +78,12 @@ fn one_device_moves_what_the_other_edits() {
 
 #[test]
 fn one_device_takes_a_file_from_a_directory_that_the_other_deletes() {
-    assert_eq!(met("w d/f x; w d/g y", "rm -r d", "mv d/f f"), "f=x");
+    assert_eq!(met("w d/f x; w d/g y; w stays s", "rm -r d", "mv d/f f"), "f=x stays=s");
 }
 
 #[test]
 fn one_device_adds_to_a_directory_that_the_other_deletes() {
-    assert_eq!(met("w d/f x", "rm -r d", "w d/new z"), "d/ d/new=z");
+    assert_eq!(met("w d/f x; w stays s", "rm -r d", "w d/new z"), "d/ d/new=z stays=s");
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn an_edit_outlives_a_deletion_whichever_comes_first() {
 
 #[test]
 fn an_edit_outlives_the_deletion_of_its_directory() {
-    assert_eq!(met("w a/b/f x; w a/g y", "rm -r a", "w a/b/f z"), "a/ a/b/ a/b/f=z");
+    assert_eq!(met("w a/b/f x; w a/g y; w stays s", "rm -r a", "w a/b/f z"), "a/ a/b/ a/b/f=z stays=s");
 }
 
 #[test]
@@ -258,6 +258,20 @@ fn a_link_that_a_program_overwrites_is_gone() {
     assert_eq!(world.client().request("PUT", "/docs/page", &[], b"text").status, 200);
     agree(&[&a, &b]);
     assert_eq!(shown(&a), "page=text");
+}
+
+#[test]
+fn what_a_program_copies_is_a_link_or_may_be_run_as_before() {
+    let world = World::new();
+    let [a, b] = two_with(&world, "ln -s run link; printf x > run; chmod +x run");
+    for name in ["link", "run"] {
+        let source = format!("/docs/{name}");
+        let copied =
+            world.client().with_headers("PUT", &format!("{source}2"), &[("x-amz-copy-source", &source)], b"");
+        assert_eq!(copied.status, 200);
+    }
+    agree(&[&a, &b]);
+    assert_eq!(a.tree(), ["link2>run", "link>run", "run2=x*", "run=x*"]);
 }
 
 #[test]

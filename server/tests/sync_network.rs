@@ -217,6 +217,7 @@ fn a_line_that_was_dark_is_found_again() {
     near.wait();
     assert!(far.refused(&["sync", "wait", "--timeout", "3"]).contains("not"));
     eventually("it is seen that nobody answers", || far.run(&["sync", "status"]).contains("nobody answers"));
+    assert!(far.refused(&["sync", "wait", "--timeout", "1"]).starts_with("waiting: "));
     network.habits.dark.store(false, Ordering::Relaxed);
     agree(&[&near, &far]);
     assert!(near.has("written in the dark") && far.has("file"));

@@ -100,7 +100,7 @@ fn what_was_done_offline_before_a_right_went_is_kept_and_goes_nowhere() {
     bob.write("plan", "bob's again");
     team.alice.run(&["unshare", "docs/team", "bob"]);
     bob.start();
-    assert!(bob.refused(&["sync", "wait", "--timeout", "60"]).contains("or it is not yours"));
+    assert!(bob.refused(&["sync", "wait", "--timeout", "60"]).contains("no longer shared with you"));
     assert_eq!(tree(&bob), ["old=stays", "plan (copy)=bob's", "plan=bob's again"]);
     team.alice.wait();
     assert_eq!(team.alice.tree(), ["team/", "team/old=stays", "team/plan=first"]);

@@ -12,7 +12,7 @@ mod heads;
 mod link;
 mod names;
 mod parked;
-mod properties;
+pub(crate) mod properties;
 mod read;
 mod receipts;
 mod restore;
@@ -550,8 +550,13 @@ impl Session {
         let (name, base) = space.split_once('/').map_or((space, None), |(name, base)| (name, Some(base)));
         let (bucket, _) = self.door.s3.look(name, None).await?;
         let (who, principal) = self.signed()?;
-        let missing =
-            || Refused(failure(Code::NotFound, format!("there is no space {space}, or it is not yours")));
+        let missing = || {
+            let text = match space.rsplit_once('@').filter(|(_, node)| node.parse::<u64>().is_ok()) {
+                Some((name, _)) => format!("{name} is gone, or no longer shared with you"),
+                None => format!("there is no space {space}, or it is not yours"),
+            };
+            Refused(failure(Code::NotFound, text))
+        };
         let bucket = bucket.ok_or_else(missing)?;
         let mut shares = Vec::new();
         if principal.canonical() != Some(&bucket.config.owner) {

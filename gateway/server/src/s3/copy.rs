@@ -18,13 +18,15 @@ use super::{
     upload_checksums,
     versions::{parse_version, show, shown_version, written_version},
 };
-use crate::{engine::EngineError, upload::Incoming};
+use crate::{engine::EngineError, sync::properties, upload::Incoming};
 use futures::StreamExt;
 use holdfast_core::limits::PUT_BYTES_MAX;
 use holdfast_meta_raft_machine::{
     ask::{InlineBytes, LookedUp, Object},
     command::{Condition, NewContent, NewObject, Outcome, Precondition, Rejection},
-    records::{Bucket, Checksum, Content, ENCRYPTION, Extra, PLAIN_CHUNK, Version, VersionName, Versioning},
+    records::{
+        Bucket, Checksum, Content, ENCRYPTION, Extra, FILE, PLAIN_CHUNK, Version, VersionName, Versioning,
+    },
 };
 use hyper::HeaderMap;
 use s3s::{
@@ -204,6 +206,8 @@ pub async fn copy_object(
             parts: version.parts.clone(),
         };
         let mut extra = wanted.clone();
+        let file = object.extra.documents.get(FILE).and_then(|text| properties::of_copy(text));
+        extra.documents.extend(file.map(|text| (FILE.to_owned(), text)));
         if !replace_tags {
             extra.tags.clone_from(&object.extra.tags);
             source.check_tags(&scene, &object, &input.key)?;

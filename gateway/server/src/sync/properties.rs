@@ -38,6 +38,12 @@ pub(super) fn read(text: Option<&str>) -> Properties {
     Properties { mtime_ns, executable, link }
 }
 
+/// The document of a file's copy: it is a link, or may be run, as that, and is as new as the copy is.
+pub(crate) fn of_copy(text: &str) -> Option<String> {
+    let properties = Properties { mtime_ns: None, ..read(Some(text)) };
+    describe(&properties).filter(|_| properties.executable || properties.link)
+}
+
 impl Session {
     /// The change that gives a file another mode.
     pub(super) async fn marked(

@@ -85,7 +85,8 @@ impl Session {
         let shelf = writing.shelf;
         let sent = self.door.sent.by(&at.who);
         let wanted = asked.chunks.iter().map(|id| chunk_id(id)).collect::<Result<Vec<_>, _>>()?;
-        sent.arriving.written(&wanted).await;
+        // An upload that goes on may bring more and more of them, as of a file whose copy this asks about.
+        let _unknown_are_sent_again = timeout(2 * GATHERED_FOR, sent.arriving.written(&wanted)).await;
         sent.keep(shared).await?;
         let mut unknown: HashSet<ChunkId> =
             wanted.iter().copied().filter(|id| sent.find(shelf, *id).is_none()).collect();
