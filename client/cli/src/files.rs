@@ -275,7 +275,7 @@ pub async fn upload(api: &Api, from: &Path, to: &Place, alone: bool) -> Result<(
     };
     let put = Put { path: path.as_bytes().to_vec(), on, properties: Some(properties), ..put };
     let text = format!(
-        "{space}:{} is a directory, or was changed meanwhile: to put it there, write {space}:{}/",
+        "{space}:{} is a directory, is below a file, or was changed meanwhile: to put it into a directory, write {space}:{}/",
         to.path, to.path
     );
     commit(api, space, vec![Change::Put(put)], &text).await

@@ -115,9 +115,12 @@ async fn run(command: Command) -> Result<()> {
             let api = api()?;
             let Place { space, path } = Place::of(&api, &place).await?;
             match api.restore(&space, path.as_bytes(), version).await {
-                Err(error) if error.code() == Some(Code::NotFound) => plain(format!(
-                    "there is no file {space}/{path}, or no such version of it: a directory comes back with \"--at TIME\""
-                )),
+                Err(error) if error.code() == Some(Code::NotFound) => plain(match version {
+                    Some(version) => format!("{space}/{path} has no version {version}: see \"hf versions\""),
+                    None => {
+                        format!("there is no file {space}/{path}: a directory comes back with \"--at TIME\"")
+                    }
+                }),
                 done => done,
             }
         }

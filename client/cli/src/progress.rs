@@ -24,6 +24,13 @@ impl Waiting {
         Self(style.map_or_else(|_| bar.clone(), |style| bar.clone().with_style(style)))
     }
 
+    /// Says a line where there is no bar to show it.
+    pub fn say_without_terminal(&self, text: &str) {
+        if self.0.is_hidden() {
+            eprintln!("{text}");
+        }
+    }
+
     pub fn show(&self, roots: &[Shown]) {
         let left: u64 = roots.iter().map(|root| root.bytes_left + FILE * root.files_left).sum();
         // What comes meanwhile is added to what there was.

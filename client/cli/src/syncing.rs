@@ -287,7 +287,7 @@ async fn wait(home: &Home, patience: Duration) -> Result<()> {
         let before = asked.iter().find(|root| root.directory == shown.directory);
         before.map_or(1, |root| root.asked)
     };
-    let waiting = progress::Waiting::new();
+    let (waiting, mut has_said_why) = (progress::Waiting::new(), false);
     loop {
         let Some(now) = order(home, &Order::Status).await? else {
             return plain("the daemon has ended: start it with \"hf daemon\"");
@@ -310,6 +310,10 @@ async fn wait(home: &Home, patience: Duration) -> Result<()> {
         {
             let why = root.reason.as_deref().unwrap_or("it is paused: \"hf sync resume\"");
             return plain(format!("{}: {why}", root.directory));
+        }
+        if !has_said_why && let Some(root) = now.iter().find(|shown| shown.state == "offline") {
+            waiting.say_without_terminal(&format!("waiting: {}", root.reason.as_deref().unwrap_or_default()));
+            has_said_why = true;
         }
         if Instant::now() > until {
             let open = now.iter().find(|shown| !answered(shown) || !is_final(shown));

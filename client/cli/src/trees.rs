@@ -199,6 +199,7 @@ pub async fn fetch(api: &Api, from: &Place, to: &Path) -> Result<()> {
             let path = plain_name(&name.name).map(|plain| (below(directory, plain), here.join(plain)));
             let Some((there, path)) = path else {
                 let shown = name_of(&name.name);
+                let directory = if directory.is_empty() { &from.space } else { directory };
                 done.left_out.push(format!("{shown} in {directory} is no name of a file here"));
                 continue;
             };

@@ -85,7 +85,8 @@ impl Session {
         match self.door.s3.engine.run(command).await {
             Ok(_) => say(stream, Reply::Done(Done::default())).await,
             Err(crate::engine::EngineError::Rejected(Rejection::NoSuchKey)) => {
-                Ok(refuse(Code::NotFound, "there is no such directory, or it is not shared with that user")?)
+                let or = if writes.is_some() { "" } else { ", or it is not shared with that user" };
+                Ok(refuse(Code::NotFound, format!("there is no such directory{or}"))?)
             }
             Err(error) => Err(error.into()),
         }
