@@ -11,6 +11,9 @@ mod generated {
 #[expect(missing_docs, clippy::pedantic, reason = "generated; documented where it is written")]
 pub mod sync {
     include!(concat!(env!("OUT_DIR"), "/holdfast.sync.v1.rs"));
+
+    /// What devices put behind the name of what another has taken the place of, before a number and `)`.
+    pub const REPLACED_MARK: &[u8] = b" (replaced ";
 }
 
 mod link_error;

@@ -269,7 +269,7 @@ fn a_link_ends_with_its_time_or_its_downloads() {
     let brief = create(&a, &["docs/team/plan.txt", "--expires", "1s"]);
     common::eventually("it ends", || curl(&[&brief]).status == "404");
     assert!(!a.run(&["link", "list", "docs"]).contains("until"));
-    assert!(a.refused(&["link", "create", "docs/team", "--max-downloads", "0"]).contains("nowhere"));
+    assert!(a.refused(&["link", "create", "docs/team", "--max-downloads", "0"]).contains("at least"));
     // Nobody makes links to what is another's.
     assert!(a.refused(&["link", "create", "nobodys/file"]).contains("not yours"));
 }

@@ -464,3 +464,24 @@ fn who_restores_a_file_whose_name_a_directory_has_is_told_where_it_is() {
     a.wait();
     assert_eq!(a.tree(), ["notes=a file"]);
 }
+
+#[test]
+fn directories_that_a_restore_brought_back_go_with_one_to_a_moment_before_them() {
+    let (_world, a) = a_space_in(World::new(), &[]);
+    save(&a, &["stays"]);
+    let before = a_moment_between();
+    a.write("d/e/f", "comes and goes");
+    a.write("g/h/i", "so does this, and not its outer directory");
+    a.wait();
+    let meanwhile = a_moment_between();
+    for directory in ["g/h", "d"] {
+        fs::remove_dir_all(a.root.join(directory)).expect("it is there");
+        a.wait();
+    }
+    a.run(&["restore", "docs", "--at", &meanwhile]);
+    a.wait();
+    assert!(a.has("d/e/f"));
+    a.run(&["restore", "docs", "--at", &before]);
+    a.wait();
+    assert_eq!(a.tree(), ["file=stays"]);
+}

@@ -19,7 +19,7 @@ use crate::{
 use futures::future::select;
 use holdfast_client_sync::{Conflicts, Id, Part, Place, Side, Step, Tree, steps};
 use holdfast_core::ids::NodeId;
-use holdfast_proto::sync::failure::Code;
+use holdfast_proto::sync::{REPLACED_MARK, failure::Code};
 use std::{
     cell::Cell,
     collections::{BTreeMap, BTreeSet},
@@ -635,7 +635,7 @@ fn node_of(id: Id, made: &BTreeMap<Id, u64>) -> Option<u64> {
 /// what it is called in the trash.
 fn server_name(place: &Place) -> Vec<u8> {
     match place.as_aside() {
-        Some((number, name)) => [name, b" (replaced ", number, b")"].concat(),
+        Some((number, name)) => [name, REPLACED_MARK, number, b")"].concat(),
         None => place.name.clone(),
     }
 }

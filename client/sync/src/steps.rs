@@ -83,7 +83,8 @@ impl Place {
 /// The steps from the tree of one side to another. What is `held` is not edited.
 ///
 /// Nodes take their places from the root downwards, each as soon as its parent is there and its name free; what is removed
-/// goes last, deepest first: until then it is nowhere else, perhaps.
+/// goes last, deepest first: until then it is nowhere else, perhaps. On the server, files are edited and removed
+/// before they are taken to another directory: whom that is shared with is not to see what they were.
 pub fn steps(side: Side, from: &Tree, to: &Tree, held: &BTreeSet<Id>) -> Vec<Step> {
     let mut way = Way {
         side,
@@ -96,18 +97,33 @@ pub fn steps(side: Side, from: &Tree, to: &Tree, held: &BTreeSet<Id>) -> Vec<Ste
         inside_itself: Vec::new(),
         aside: 0,
     };
+    let is_carried = |id: Id| {
+        let goes = |id: Id| {
+            from.get(id).zip(to.get(id)).is_some_and(|(was, is)| was.place.parent != is.place.parent)
+        };
+        side == Side::Remote && (goes(id) || from.above(id).any(goes))
+    };
+    let mut last = Vec::new();
+    for (id, was) in from.iter() {
+        let Some(node) = to.get(id) else {
+            // One whose name another gets is there until that is.
+            if !was.kind.is_directory() && to.at(&was.place).is_none() && is_carried(id) {
+                way.remove(id);
+            }
+            continue;
+        };
+        if was.kind != node.kind && !held.contains(&id) {
+            let steps = if is_carried(id) { &mut way.steps } else { &mut last };
+            steps.push(Step::Edit { id, kind: node.kind.clone() });
+        }
+        if was.executable != node.executable {
+            last.push(Step::Mark { id, executable: node.executable });
+        }
+    }
     way.line_up();
     way.walk();
     way.remove_rest();
-    for (id, node) in to.iter() {
-        let Some(was) = from.get(id) else { continue };
-        if was.kind != node.kind && !held.contains(&id) {
-            way.steps.push(Step::Edit { id, kind: node.kind.clone() });
-        }
-        if was.executable != node.executable {
-            way.steps.push(Step::Mark { id, executable: node.executable });
-        }
-    }
+    way.steps.extend(last);
     way.steps
 }
 

@@ -12,6 +12,7 @@ mod heads;
 mod link;
 mod names;
 mod parked;
+mod past;
 pub(crate) mod properties;
 mod read;
 mod receipts;
@@ -551,8 +552,11 @@ impl Session {
         let (bucket, _) = self.door.s3.look(name, None).await?;
         let (who, principal) = self.signed()?;
         let missing = || {
-            let text = match space.rsplit_once('@').filter(|(_, node)| node.parse::<u64>().is_ok()) {
-                Some((name, _)) => format!("{name} is gone, or no longer shared with you"),
+            let text = match share::by_node(space) {
+                Some((name, _)) => format!(
+                    "{name} is gone, or no longer shared with you. Where it is shared anew, \"hf sync remove\" the directory \
+                     and \"hf sync add\" it again"
+                ),
                 None => format!("there is no space {space}, or it is not yours"),
             };
             Refused(failure(Code::NotFound, text))

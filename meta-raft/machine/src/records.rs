@@ -68,8 +68,9 @@ pub use cluster::{
 pub use people::{Account, Link, Share, Shares};
 pub use settings::{AdminToken, Job, Settings};
 pub use versions::{
-    ACL, BucketConfig, CONTENT, ENCRYPTION, EXPIRED, Extra, INITIATOR, LockMode, MADE, NOTIFICATION,
-    PLAIN_CHUNK, READERS, REPLICATION, Retention, STORAGE_CLASS, UNCOPIED, VersionName, Versioning,
+    ACL, BucketConfig, CONTENT, ENCRYPTION, ENDED_IN, EXPIRED, Extra, INITIATOR, LockMode, MADE,
+    NOTIFICATION, PLAIN_CHUNK, READERS, REPLICATION, Retention, STORAGE_CLASS, UNCOPIED, VersionName,
+    Versioning,
 };
 
 /// What the machine itself keeps between entries.

@@ -43,7 +43,7 @@ impl Unwritten {
 
 impl Drop for Unwritten {
     fn drop(&mut self) {
-        self.of.0.send_modify(|all| {
+        self.of.0.send_if_modified(|all| {
             for id in &self.ids {
                 if let Entry::Occupied(mut count) = all.entry(*id) {
                     *count.get_mut() -= 1;
@@ -56,6 +56,7 @@ impl Drop for Unwritten {
             if all.is_empty() {
                 all.shrink_to_fit();
             }
+            !self.ids.is_empty()
         });
     }
 }

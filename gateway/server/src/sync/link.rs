@@ -26,8 +26,11 @@ impl Session {
         let at = self.at_own(&asked.space).await?;
         let path = at.full(&asked.path);
         at.demand("s3:GetObject", Some(&path))?;
-        if path.len() > KEY_BYTES_MAX || asked.downloads == Some(0) {
-            refuse(Code::Malformed, "a path that is too long, or a link that leads nowhere")?;
+        if path.len() > KEY_BYTES_MAX {
+            refuse(Code::Malformed, "a path that is too long")?;
+        }
+        if asked.downloads == Some(0) {
+            refuse(Code::Invalid, "a link is good for one download at least")?;
         }
         if asked.until_ms.is_some_and(|until| until <= unix_ms()) {
             refuse(Code::Invalid, "the link would have ended already")?;

@@ -64,6 +64,9 @@ impl Session {
         let found = self.door.meta().ask(VersionsOf { bucket: at.bucket.bucket.id, wanted }).await?;
         let found = found.into_iter().next().flatten();
         let (version, extra) = found.filter(|(_, extra)| !extra.marker).ok_or_else(missing)?;
+        if self.is_hidden(at, path, &extra).await? {
+            return Err(missing());
+        }
         at.demand_object("s3:GetObjectVersion", path, &extra)?;
         Ok((version, extra))
     }

@@ -15,23 +15,20 @@ use crate::{
 use holdfast_client_link::Stream;
 use holdfast_core::ids::VersionId;
 use holdfast_meta_raft_machine::{
-    ask::{DocumentsOf, LookedUp, Object, VersionListing, VersionsOf},
+    ask::{DocumentsOf, LookedUp, Object, VersionsOf},
     command::{
         Command, Demand, Guarded, NewContent, NewObject, Outcome, Precondition, Rejection, TreeChange,
         VersionChange,
     },
-    list::{ListRequest, VersionItem, VersionShown},
-    records::{Content, ENCRYPTION, Extra, STORAGE_CLASS, VersionName, Versioning},
+    list::VersionShown,
+    records::{Content, ENCRYPTION, ENDED_IN, Extra, STORAGE_CLASS, VersionName, Versioning},
 };
 use holdfast_meta_raft_server::MetaError;
 use holdfast_proto::sync::{
-    self, Committed, Done, ListVersions, NameVersion, Restore, RestoreTo, Restored, Versions, failure::Code,
-    reply::Reply,
+    self, Committed, Done, ListVersions, NameVersion, REPLACED_MARK, Restore, RestoreTo, Restored, Versions,
+    failure::Code, reply::Reply,
 };
 use hyper::HeaderMap;
-
-/// Names, or versions, that are looked at for one answer.
-const PAGE: usize = 1000;
 
 /// Bytes of a version's name.
 const NAME_MAX: usize = 256;
@@ -39,9 +36,6 @@ const NAME_MAX: usize = 256;
 /// Files that one call makes what they were, at least, where there are so many; and those of one commit.
 const CHANGES: usize = 200;
 const AT_ONCE: usize = 100;
-
-/// What devices put behind the name of what another has taken the place of, before a number (docs/formats/sync-protocol.md).
-const REPLACED: &[u8] = b" (replaced ";
 
 /// Why a version cannot simply be there again; and bytes that are sealed for that while somebody waits.
 const UNSEALED: &str = "it was written before the space encrypted: S3's CopyObject writes it again";
@@ -72,16 +66,14 @@ impl Walk {
 struct Back {
     path: Vec<u8>,
     change: TreeChange,
-    /// The delete marker that hides the very version that is wanted: without it, the file is there again and takes no more room.
-    hidden_by: Option<VersionName>,
+    /// The version that is wanted, of a file that was deleted.
+    deleted: Option<VersionId>,
 }
 
 /// What a key has now, and what it had at a moment, which may be a marker.
 struct Then {
     newest: VersionShown,
     wanted: Option<VersionShown>,
-    /// What is right under the newest.
-    below: Option<VersionId>,
     /// Of all its versions: how many are behind the newest, and what the oldest is called.
     older: usize,
     oldest: VersionName,
@@ -115,29 +107,11 @@ impl Then {
 }
 
 impl Session {
-    /// A page of the versions of a space, behind a key and one of its versions.
-    pub(super) async fn history(
-        &self,
-        at: &At,
-        prefix: &[u8],
-        after: Vec<u8>,
-        marker: Option<VersionName>,
-    ) -> Result<(Vec<VersionShown>, bool), Refused> {
-        let wanted = ListRequest { prefix: prefix.to_vec(), after, max: PAGE, ..ListRequest::default() };
-        let question = VersionListing { bucket: at.bucket.bucket.id, wanted, after: marker };
-        let page = self.door.meta().ask(question).await?;
-        let versions = page.items.into_iter().filter_map(|item| match item {
-            VersionItem::Version(shown) => Some(shown),
-            VersionItem::CommonPrefix(_) => None,
-        });
-        Ok((versions.collect(), page.truncated))
-    }
-
     /// A version of a file that is no marker, by its number or the newest one.
     async fn find_version(&self, at: &At, path: &[u8], number: Option<u64>) -> Result<VersionShown, Refused> {
         let (mut after, mut marker) = (Vec::new(), None);
         loop {
-            let (shown, more) = self.history(at, path, after, marker).await?;
+            let (shown, more) = self.seen(at, path, after, marker).await?;
             let last = shown.last().filter(|last| more && last.key == path);
             let next = last.map(|last| (last.key.clone(), Some(last.name)));
             let mut mine = shown.into_iter().filter(|shown| shown.key == path && !shown.marker);
@@ -154,7 +128,7 @@ impl Session {
         at.demand("s3:GetObject", Some(&asked.path))?;
         let (mut mine, mut after, mut marker) = (Vec::new(), Vec::new(), None);
         while mine.len() < KEPT_MAX {
-            let (shown, more) = self.history(&at, &asked.path, after, marker).await?;
+            let (shown, more) = self.seen(&at, &asked.path, after, marker).await?;
             // What follows is of other files.
             let last = shown.last().filter(|last| more && last.key == asked.path).map(|last| last.name);
             mine.extend(shown.into_iter().filter(|shown| shown.key == asked.path));
@@ -200,45 +174,40 @@ impl Session {
         }
         let id = self.find_version(&at, &path, asked.version).await?.id;
         let change = self.again(&at, path.clone(), &newest, id, true).await?;
-        let hidden_by = match newest.extra.marker {
-            true => self.hides(&at, &path, &newest, id).await?,
-            false => None,
-        };
-        let outcomes = self.bring_back(&at, &Back { path, change, hidden_by }).await?;
+        let deleted = newest.extra.marker.then_some(id);
+        let outcomes = self.bring_back(&at, &Back { path, change, deleted }).await?;
         say(stream, Reply::Committed(Committed { outcomes })).await
     }
 
-    /// The name of a path's delete marker, where a version is right under it.
-    async fn hides(
-        &self,
-        at: &At,
-        path: &[u8],
-        marker: &Object,
-        id: VersionId,
-    ) -> Result<Option<VersionName>, Refused> {
-        let name = name_of(marker.version.id, &marker.extra);
-        let (below, _) = self.history(at, path, path.to_vec(), Some(name)).await?;
-        Ok(below.first().filter(|below| below.key == path && below.id == id).map(|_| name))
+    /// Brings one file back. Where its owner may store no more, the delete marker is taken away instead, if the very version that
+    /// is wanted is under it: that takes no more room.
+    async fn bring_back(&self, at: &At, back: &Back) -> Result<Vec<sync::Outcome>, Refused> {
+        let done = self.change_all(at, vec![back.change.clone()]).await;
+        if let (Err(EngineError::Rejected(Rejection::OverQuota)), Some(id)) = (&done, back.deleted)
+            && let Some(marker) = self.marker_over(at, &back.path, id).await?
+        {
+            let command = Command::DeleteVersion {
+                bucket: at.bucket.bucket.id,
+                key: back.path.clone(),
+                version: Some(marker),
+                precondition: Precondition::default(),
+                bypass: false,
+                owner: at.scene.writer(),
+                demand: Demand::None,
+            };
+            self.door.s3.engine.run(command).await?;
+            return Ok(Vec::new());
+        }
+        Ok(done?)
     }
 
-    /// Brings one file back. Where its owner may store no more, what hides it is taken away instead.
-    async fn bring_back(&self, at: &At, back: &Back) -> Result<Vec<sync::Outcome>, EngineError> {
-        match (self.change_all(at, vec![back.change.clone()]).await, back.hidden_by) {
-            (Err(EngineError::Rejected(Rejection::OverQuota)), Some(marker)) => {
-                let command = Command::DeleteVersion {
-                    bucket: at.bucket.bucket.id,
-                    key: back.path.clone(),
-                    version: Some(marker),
-                    precondition: Precondition::default(),
-                    bypass: false,
-                    owner: at.scene.writer(),
-                    demand: Demand::None,
-                };
-                self.door.s3.engine.run(command).await?;
-                Ok(Vec::new())
-            }
-            (done, _) => done,
-        }
+    /// The name of a path's delete marker, where a version is right under it.
+    async fn marker_over(&self, at: &At, path: &[u8], id: VersionId) -> Result<Option<VersionName>, Refused> {
+        let newest = self.newest(at, path).await?;
+        let name = name_of(newest.version.id, &newest.extra);
+        let (below, _) = self.history(at, path, path.to_vec(), Some(name)).await?;
+        let is_under = below.first().is_some_and(|below| below.key == path && below.id == id);
+        Ok((newest.extra.marker && is_under).then_some(name))
     }
 
     /// What a path has now, which may be a marker.
@@ -286,8 +255,10 @@ impl Session {
         let found = self.door.meta().ask(question).await?.into_iter().next().flatten();
         let (version, mut extra) = found.ok_or_else(missing)?;
         at.demand_object("s3:GetObjectVersion", &path, &extra)?;
-        // What was told of a copy elsewhere is not so of this one, nor what it was called.
-        extra.documents.retain(|name, _| !name.starts_with("replica") && name != VERSION_NAME);
+        // What was told of a copy elsewhere is not so of this one, nor what it was called, nor where it ended.
+        extra.documents.retain(|name, _| {
+            !name.starts_with("replica") && ![VERSION_NAME, ENDED_IN].contains(&name.as_str())
+        });
         let is_unsealed = at.bucket.encryption.is_some() && !extra.documents.contains_key(ENCRYPTION);
         if is_unsealed && !(long && version.bytes <= RESEALED_MAX) {
             return refuse(Code::Invalid, UNSEALED);
@@ -368,18 +339,22 @@ impl Session {
         let (rules, spacing_ms) = (lifecycle_of(&at.bucket.config), spacing_ms(&at.bucket.config));
         let mut is_any = !asked.after.is_empty() || bare.is_empty();
         let mut earlier = 0;
+        // The caller is told how far it is, and of no key beside its space by that.
+        let prefix = if bare.len() < at.base.len() { &at.base } else { &bare };
         let mut walk = Walk { after: asked.after, ..Walk::default() };
         let (mut changes, mut unknown) = (Vec::new(), 0);
         while changes.len() < CHANGES && !walk.ended {
-            for then in self.next_keys(&at, &bare, &mut walk, asked.at_ms).await? {
+            for then in self.next_keys(&at, prefix, &mut walk, asked.at_ms).await? {
                 if !is_in(&then.newest.key) {
                     continue;
                 }
                 is_any = true;
                 let may_be_gone = then.may_be_gone(&rules, spacing_ms, asked.at_ms);
                 let had_none = then.wanted.as_ref().is_none_or(|wanted| wanted.marker);
-                if may_be_gone && had_none && !then.newest.marker {
-                    // It may have been there: it is not taken away for having been saved often.
+                let would_go = had_none && !then.newest.marker;
+                if would_go && (may_be_gone || self.has_hidden(&at, &then.newest.key, then.older + 1).await?)
+                {
+                    // It may have been there: it is not taken away for having been saved often, or elsewhere.
                     unknown += 1;
                     continue;
                 }
@@ -413,16 +388,16 @@ impl Session {
     }
 
     /// Brings files back: together, or one by one where something is in the way of one. The paths of those that stay as they are.
-    async fn bring_all_back(&self, at: &At, some: &[Back]) -> Result<Vec<Vec<u8>>, EngineError> {
+    async fn bring_all_back(&self, at: &At, some: &[Back]) -> Result<Vec<Vec<u8>>, Refused> {
         let all = some.iter().map(|back| back.change.clone()).collect();
         match self.change_all(at, all).await {
             Err(EngineError::Rejected(Rejection::Overtaken { .. } | Rejection::OverQuota)) => {}
-            done => return done.map(|_| Vec::new()),
+            done => return Ok(done.map(|_| Vec::new())?),
         }
         let mut taken = Vec::new();
         for back in some {
             match self.bring_back(at, back).await {
-                Err(EngineError::Rejected(Rejection::Overtaken { .. })) => taken.push(back.path.clone()),
+                Err(Refused(failure)) if failure.code() == Code::Overtaken => taken.push(back.path.clone()),
                 done => drop(done?),
             }
         }
@@ -435,9 +410,10 @@ impl Session {
         let ends = path.iter().enumerate().filter(|(_, byte)| **byte == b'/').map(|(end, _)| end);
         let mut other = self.replaced(at, path, at_ms).await?;
         for end in ends.chain([path.len()]).filter(|end| *end >= at.base.len()) {
-            if other.is_none() {
-                other = self.gone_aside(at, path.split_at(end), at_ms).await?;
+            if other.is_some() {
+                break;
             }
+            other = self.gone_aside(at, path.split_at(end), at_ms).await?;
         }
         let Some(other) = other else { return Ok(()) };
         let other = String::from_utf8_lossy(&at.short(other)).into_owned();
@@ -449,7 +425,7 @@ impl Session {
 
     /// Where a file is that was there at a moment, and that another has been moved over since.
     async fn replaced(&self, at: &At, path: &[u8], at_ms: u64) -> Result<Option<Vec<u8>>, Refused> {
-        let (prefix, mut walk) = ([path, REPLACED].concat(), Walk::default());
+        let (prefix, mut walk) = ([path, REPLACED_MARK].concat(), Walk::default());
         let was_there = |then: &Then| {
             let is_file = matches!(numbered(&then.newest.key[prefix.len()..]), Some((_, [] | [b' ', ..])));
             is_file && then.newest.marker && then.wanted.as_ref().is_some_and(|wanted| !wanted.marker)
@@ -474,7 +450,7 @@ impl Session {
         let prefix = [directory, MARK].concat();
         let (mut after, mut marker, mut found) = (Vec::new(), None, None::<(u64, Vec<u8>)>);
         loop {
-            let (shown, more) = self.history(at, &prefix, after, marker).await?;
+            let (shown, more) = self.seen(at, &prefix, after, marker).await?;
             for deleted in
                 shown.iter().filter(|shown| shown.latest && shown.marker && shown.modified_ms > at_ms)
             {
@@ -502,7 +478,7 @@ impl Session {
         at_ms: u64,
     ) -> Result<Vec<Then>, Refused> {
         let marker = walk.marker.or((!walk.after.is_empty()).then_some(VersionName::BEHIND_ALL));
-        let (shown, truncated) = self.history(at, prefix, walk.after.clone(), marker).await?;
+        let (shown, truncated) = self.seen(at, prefix, walk.after.clone(), marker).await?;
         let mut done = Vec::new();
         for version in shown {
             (walk.after, walk.marker) = (version.key.clone(), Some(version.name));
@@ -510,10 +486,9 @@ impl Session {
                 walk.finish(&mut done);
                 let (newest, oldest) = (version.clone(), version.name);
                 let until_ms = version.modified_ms;
-                walk.open = Some(Then { newest, wanted: None, below: None, older: 0, oldest, until_ms });
+                walk.open = Some(Then { newest, wanted: None, older: 0, oldest, until_ms });
             } else if let Some(open) = &mut walk.open {
                 (open.older, open.oldest) = (open.older + 1, version.name);
-                open.below.get_or_insert(version.id);
             }
             let Some(open) = walk.open.as_mut().filter(|open| open.wanted.is_none()) else { continue };
             match version.modified_ms <= at_ms {
@@ -530,7 +505,7 @@ impl Session {
 
     /// The change by which a key has what it had, if it has something else.
     async fn back(&self, at: &At, then: Then) -> Result<Option<Back>, Refused> {
-        let Then { newest, wanted, below, .. } = then;
+        let Then { newest, wanted, .. } = then;
         let path = newest.key.clone();
         match wanted.filter(|wanted| !wanted.marker) {
             Some(wanted) if wanted.id == newest.id => Ok(None),
@@ -538,10 +513,10 @@ impl Session {
                 Ok(None)
             }
             Some(wanted) => {
-                let hidden_by = (newest.marker && below == Some(wanted.id)).then_some(newest.name);
+                let deleted = newest.marker.then_some(wanted.id);
                 let newest = self.newest(at, &path).await?;
                 let change = self.again(at, path.clone(), &newest, wanted.id, false).await?;
-                Ok(Some(Back { path, change, hidden_by }))
+                Ok(Some(Back { path, change, deleted }))
             }
             None if newest.marker => Ok(None),
             None => {
@@ -549,7 +524,7 @@ impl Session {
                 let newest = self.newest(at, &path).await?;
                 let on = (newest.version.node, newest.version.id);
                 let change = TreeChange::RemoveFile { path: path.clone(), on };
-                Ok(Some(Back { path, change, hidden_by: None }))
+                Ok(Some(Back { path, change, deleted: None }))
             }
         }
     }

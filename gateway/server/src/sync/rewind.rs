@@ -14,7 +14,7 @@ use holdfast_meta_raft_machine::{
     renames::{LINES, Rename},
 };
 use holdfast_proto::sync::{Move, RestoreTo, Restored, failure::Code, reply::Reply};
-use scope::{Astray, Scope, Step};
+use scope::{Astray, Scope};
 use std::time::{Duration, Instant};
 
 /// How often the caller hears how far it is, and is judged anew.
@@ -41,10 +41,11 @@ impl Session {
             )?);
         };
         // All is read first: what is taken back adds to the journal, which forgets its oldest lines for that.
-        let (steps, is_cut) = self.steps(stream, &at, Scope::new(path), asked.at_ms).await?;
+        let mut scope = Scope::new(at.share_around(&path), path);
+        let is_cut = self.read_back(stream, &at, &mut scope, asked.at_ms).await?;
         let (mut done, mut astray) = (Restored { is_cut, ..Restored::default() }, Astray::default());
         let (mut told, began) = (Instant::now(), (at.bucket.bucket.id, at.base.clone()));
-        for step in steps {
+        for step in scope.into_steps() {
             if told.elapsed() > TOLD_EVERY {
                 say(stream, Reply::Restored(std::mem::take(&mut done))).await?;
                 (at, told) = (self.at(&asked.space).await?, Instant::now());
@@ -59,16 +60,16 @@ impl Session {
         say(stream, Reply::Restored(done)).await
     }
 
-    /// What is to be taken back, and whether the journal may not go back far enough for all.
-    async fn steps(
+    /// Finds what is to be taken back. Whether the journal may not go back far enough for all.
+    async fn read_back(
         &self,
         stream: &mut Stream,
         at: &At,
-        mut scope: Scope,
+        scope: &mut Scope,
         since_ms: u64,
-    ) -> Result<(Vec<Step>, bool), Ended> {
+    ) -> Result<bool, Ended> {
         if self.door.s3.is_before(Command::DATES_RENAMES_SINCE).await? {
-            return Ok((Vec::new(), true));
+            return Ok(true);
         }
         let mut before = None;
         for _ in 0..JOURNAL_RECORDS_MAX.div_ceil(LINES) {
@@ -76,12 +77,12 @@ impl Session {
             let page = self.door.meta().ask(question).await?;
             let has_begun = page.renames.into_iter().any(|rename| scope.step_back(rename).is_break());
             if has_begun || page.before.is_none() {
-                return Ok((scope.steps, page.is_cut && !has_begun));
+                return Ok(page.is_cut && !has_begun);
             }
             before = page.before;
             say(stream, Reply::Restored(Restored::default())).await?;
         }
-        Ok((scope.steps, true))
+        Ok(true)
     }
 
     /// Whether anything was changed for it. What cannot have its name back is added to `taken`.

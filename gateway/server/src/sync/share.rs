@@ -34,6 +34,12 @@ pub(super) fn space_id(at: &At, directory: Option<NodeId>) -> u64 {
     }
 }
 
+/// What `name@NODE` is made of, as a shared directory is called wherever it is.
+pub(super) fn by_node(space: &str) -> Option<(&str, NodeId)> {
+    let (name, node) = space.rsplit_once('@')?;
+    Some((name, NodeId(node.parse().ok()?)))
+}
+
 impl Session {
     /// The caller at a space whose owner it is, which alone may share it.
     pub(super) async fn at_own(&self, space: &str) -> Result<At, Refused> {
@@ -116,18 +122,16 @@ impl Session {
         name: &str,
         shares: &[Kept],
     ) -> Result<Option<Vec<u8>>, Refused> {
-        let Some(node) = name.rsplit_once('@').and_then(|(_, node)| node.parse().ok()) else {
-            return Ok(None);
-        };
+        let Some((_, node)) = by_node(name) else { return Ok(None) };
         for share in shares {
-            if self.directory(bucket, &share.path).await? == Some(NodeId(node)) {
+            if self.directory(bucket, &share.path).await? == Some(node) {
                 return Ok(Some(share.path.clone()));
             }
         }
         Ok(None)
     }
 
-    async fn directory(&self, bucket: BucketId, path: &[u8]) -> Result<Option<NodeId>, Refused> {
+    pub(super) async fn directory(&self, bucket: BucketId, path: &[u8]) -> Result<Option<NodeId>, Refused> {
         let question = NamesAfter { bucket, base: path.to_vec(), after: Vec::new(), limit: 1 };
         Ok(self.door.meta().ask(question).await?.base)
     }

@@ -18,7 +18,7 @@ impl Session {
         let at = self.at(&asked.space).await?;
         // Behind all versions of the key that the page before ended with.
         let marker = (!asked.after.is_empty()).then_some(VersionName::BEHIND_ALL);
-        let (shown, truncated) = self.history(&at, &at.base, asked.after, marker).await?;
+        let (shown, truncated) = self.seen(&at, &at.base, asked.after, marker).await?;
         let after = shown.last().filter(|_| truncated).map(|last| last.key.clone());
         let deleted = shown
             .into_iter()

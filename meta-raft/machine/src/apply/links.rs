@@ -4,15 +4,25 @@ use super::{Step, Tx, names::LEAVES_ALONE};
 use crate::{
     command::{Outcome, Rejection},
     keys::{self, Tree},
-    records::{Link, Record},
+    query,
+    records::{Etag, Link, Record, Version},
 };
 use holdfast_core::{
-    ids::BucketId,
+    ids::{BucketId, NodeId},
     kv::{View, scan_prefix},
 };
 
 /// Links of one bucket.
 const LINKS_MAX: usize = 1000;
+
+/// The first cluster version in which links do not lead to what is written where their file was deleted.
+const ENDS_LINKS_OF_DELETED: u32 = 20;
+
+/// Some programs save a file by deleting it and writing it again, within so long.
+const SAVED_WITHIN_MS: u64 = 10_000;
+
+/// Delete markers under which a file is looked for: S3's clients may delete it again and again.
+const MARKERS_MAX: usize = 8;
 
 impl<V: View + ?Sized> Tx<'_, V> {
     pub(super) fn make_link(&mut self, bucket: BucketId, id: &[u8; 32], link: &Link) -> Step<Outcome> {
@@ -76,6 +86,33 @@ impl<V: View + ?Sized> Tx<'_, V> {
             }
         }
         Ok(())
+    }
+
+    /// Ends the links to a file that was deleted, as bytes with this `etag` get its name: unless it is saved so, or is restored as it
+    /// was last.
+    pub(super) fn end_links_of_deleted(
+        &mut self,
+        bucket: BucketId,
+        key: &[u8],
+        node: NodeId,
+        etag: Etag,
+    ) -> Step<()> {
+        // Who writes `d/` makes no directory another.
+        if self.header.cluster_version < ENDS_LINKS_OF_DELETED || key.ends_with(b"/") {
+            return Ok(());
+        }
+        let mut deleted_ms = self.wall_ms;
+        for (_, value) in scan_prefix(&self.kv, &keys::versions_of(bucket, node), MARKERS_MAX)? {
+            let version = Version::from_bytes(&value)?;
+            if query::extra(&self.kv, bucket, node, version.id)?.marker {
+                deleted_ms = version.modified_ms;
+            } else if version.etag == etag || self.wall_ms.abs_diff(deleted_ms) < SAVED_WITHIN_MS {
+                return Ok(());
+            } else {
+                break;
+            }
+        }
+        self.move_links(bucket, key, None)
     }
 
     pub(super) fn forget_links(&mut self, bucket: BucketId) -> Step<()> {

@@ -81,6 +81,12 @@ impl Walk {
         self.directories.last().map_or(NodeId::ROOT, |above| above.node)
     }
 
+    /// The directories on the way that exist, as [`ENDED_IN`](crate::records::ENDED_IN) has them.
+    pub(super) fn numbers(&self) -> String {
+        let numbers: Vec<String> = self.directories.iter().map(|above| above.node.0.to_string()).collect();
+        numbers.join(" ")
+    }
+
     /// The path of a directory on the way.
     fn path_to(&self, at: usize) -> Vec<u8> {
         self.directories[..=at].iter().flat_map(|above| above.component.clone()).collect()

@@ -11,9 +11,9 @@ use crate::{
     },
     keys::{self, Tree},
     records::{
-        ACL, Attributes, BucketUsage, Change, Checksum, Content, DirEntry, EXPIRED, Etag, Extra, LockMode,
-        MADE, Made, NOTIFICATION, PartSummary, REPLICATION, Record, Retention, STORAGE_CLASS, SegmentRef,
-        Summary, UNCOPIED, Version, VersionName, Versioning,
+        ACL, Attributes, BucketUsage, Change, Checksum, Content, DirEntry, ENDED_IN, EXPIRED, Etag, Extra,
+        LockMode, MADE, Made, NOTIFICATION, PartSummary, REPLICATION, Record, Retention, STORAGE_CLASS,
+        SegmentRef, Summary, UNCOPIED, Version, VersionName, Versioning,
     },
 };
 use holdfast_core::{
@@ -27,6 +27,9 @@ const TELLS_WHAT_WAS_MADE: u32 = 13;
 
 /// The first cluster version in which links to files end with them.
 const ENDS_LINKS: u32 = 13;
+
+/// The first cluster version in which versions say where they ended.
+const TELLS_WHERE_VERSIONS_END: u32 = 20;
 
 /// A version that is about to be committed, whose segments are referenced already.
 pub(super) struct Draft {
@@ -125,6 +128,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         let place = self.find(config.versioning, bucket, key)?;
         check(condition, place.live.file.as_ref().map(|(_, current)| current))?;
+        if let Some((node, _)) = &place.hidden.file {
+            self.end_links_of_deleted(bucket, key, *node, draft.etag)?;
+        }
         let node = self.make_room(config.versioning, bucket, &place, &mut usage)?;
         let default = config.default_retention.filter(|_| config.object_lock);
         let default = default.map(|(mode, ms)| Retention { mode, until_ms: self.wall_ms.saturating_add(ms) });
@@ -165,6 +171,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
         usage: &mut BucketUsage,
     ) -> Step<NodeId> {
         let Some((node, newest)) = place.newest() else { return Ok(self.next_node()) };
+        if versioning != Versioning::Off && place.live.file.is_some() {
+            self.end_version(bucket, (node, newest), &place.live)?;
+        }
         match versioning {
             Versioning::Off => self.drop_version(bucket, node, newest, usage)?,
             Versioning::Suspended => {
@@ -180,6 +189,21 @@ impl<V: View + ?Sized> Tx<'_, V> {
             }
         }
         Ok(node)
+    }
+
+    /// Has a version say in which directories it stopped being the file: whom one of them is shared with may see it, and nobody
+    /// to whom the file is moved later.
+    fn end_version(&mut self, bucket: BucketId, (node, id): (NodeId, VersionId), live: &Walk) -> Step<()> {
+        if self.header.cluster_version < TELLS_WHERE_VERSIONS_END {
+            return Ok(());
+        }
+        let mut extra = self.extra(bucket, node, id)?;
+        let numbers = live.numbers();
+        if extra.documents.get(ENDED_IN).map_or("", String::as_str) != numbers {
+            extra.documents.insert(ENDED_IN.to_owned(), numbers);
+            self.write(keys::extra(bucket, node, id), &extra);
+        }
+        Ok(())
     }
 
     fn write_version(
@@ -289,6 +313,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         };
         let summary = self.write_version(bucket, node, marker, &extra, &mut usage);
         let version = summary.version;
+        self.end_version(bucket, (node, version), &place.live)?;
         self.write_usage(bucket, &usage)?;
         self.journal(bucket, change, (node, version), place.live.last(), key)?;
         if place.live.file.is_some() {

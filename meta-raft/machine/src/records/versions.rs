@@ -90,6 +90,10 @@ pub const PLAIN_CHUNK: &str = "plain-chunk";
 /// The document of a version with very many chunks that has the name of its content, in hex: who lists it need not read them.
 pub const CONTENT: &str = "content";
 
+/// The document of a version that was replaced or deleted, and of a delete marker: the directories that the file was in then, from
+/// the outermost on, as the numbers of their nodes with spaces between. The root is not among them.
+pub const ENDED_IN: &str = "ended-in";
+
 /// The document of an upload that says who began it, by ARN.
 pub const INITIATOR: &str = "initiator";
 

@@ -16,8 +16,35 @@ pub struct Scope {
     now: Vec<u8>,
     /// What it was called before the line that was read last.
     then: Vec<u8>,
+    /// The same of the share that it is in: what happened in it elsewhere is no business of a guest's.
+    share: Vec<u8>,
     /// From the last to the first.
-    pub steps: Vec<Step>,
+    steps: Vec<Step>,
+    /// Directories that were made and removed again, as they would be called before the line that was read last. They take no
+    /// step; but files that were restored meanwhile have brought them back, of which no line tells.
+    passing: BTreeSet<Vec<u8>>,
+}
+
+/// Takes a directory, and what is in it, from a set of paths.
+fn take_inside(paths: &mut BTreeSet<Vec<u8>>, directory: &[u8]) -> Vec<Vec<u8>> {
+    let inside = paths.range(directory.to_vec()..).take_while(|path| path.starts_with(directory));
+    let inside: Vec<_> = inside.cloned().collect();
+    for path in &inside {
+        paths.remove(path);
+    }
+    inside
+}
+
+/// Calls those as they were before their directory came `from` one path `to` another.
+fn move_back(paths: &mut BTreeSet<Vec<u8>>, from: &[u8], to: &[u8]) {
+    for path in take_inside(paths, to) {
+        paths.insert([from, &path[to.len()..]].concat());
+    }
+}
+
+/// What removes directories that are given in order, from the innermost on.
+fn removals(directories: Vec<Vec<u8>>) -> impl Iterator<Item = Step> {
+    directories.into_iter().rev().map(Rename::Made).map(Step::Undo)
 }
 
 /// Whether `later` has taken back just what `earlier` did, as a restore before this one has.
@@ -33,8 +60,8 @@ fn is_inverse(later: &Rename, earlier: &Rename) -> bool {
 }
 
 impl Scope {
-    pub fn new(path: Vec<u8>) -> Self {
-        Self { now: path.clone(), then: path, steps: Vec::new() }
+    pub fn new(share: Vec<u8>, path: Vec<u8>) -> Self {
+        Self { now: path.clone(), then: path, share, steps: Vec::new(), passing: BTreeSet::new() }
     }
 
     /// Takes the next older line. It breaks at one before which the directory was not there.
@@ -47,6 +74,12 @@ impl Scope {
         let step = match rename {
             Rename::Moved { from, to, .. } if is_above(&to) => {
                 self.then = [&from, &self.then[to.len()..]].concat();
+                if let Some(rest) = self.share.strip_prefix(to.as_slice()) {
+                    self.share = [&from, rest].concat();
+                }
+                if !self.then.starts_with(&self.share) {
+                    return ControlFlow::Break(());
+                }
                 None
             }
             Rename::Moved { from: path, .. } | Rename::Made(path) if is_above(&path) => {
@@ -59,13 +92,41 @@ impl Scope {
             Rename::Made(path) => within(&path).map(Rename::Made).map(Step::Undo),
             Rename::Removed(path) => within(&path).map(Rename::Removed).map(Step::Undo),
         };
-        match (self.steps.last(), step) {
-            (Some(Step::Undo(later)), Some(Step::Undo(earlier))) if is_inverse(later, &earlier) => {
-                self.steps.pop();
-            }
-            (_, step) => self.steps.extend(step),
-        }
+        step.into_iter().for_each(|step| self.add(step));
         ControlFlow::Continue(())
+    }
+
+    /// All steps in the order in which they are taken. What has come and gone goes last.
+    pub fn into_steps(self) -> impl Iterator<Item = Step> {
+        self.steps.into_iter().chain(removals(self.passing.into_iter().collect()))
+    }
+
+    fn add(&mut self, step: Step) {
+        match &step {
+            Step::Undo(Rename::Moved { from, to, .. }) if to.ends_with(b"/") => {
+                take_inside(&mut self.passing, from);
+                move_back(&mut self.passing, from, to);
+            }
+            Step::Crossed(path) => drop(take_inside(&mut self.passing, path)),
+            Step::Undo(Rename::Removed(path)) => drop(self.passing.remove(path)),
+            Step::Undo(Rename::Moved { .. } | Rename::Made(_)) => {}
+        }
+        match (self.steps.last(), step) {
+            (Some(Step::Undo(later)), Step::Undo(earlier)) if is_inverse(later, &earlier) => {
+                self.steps.pop();
+                if let Rename::Made(path) = earlier {
+                    self.passing.insert(path);
+                }
+            }
+            (_, step) => {
+                // A directory goes when nothing is left in it.
+                if let Step::Undo(Rename::Made(path)) = &step {
+                    let inside = take_inside(&mut self.passing, path);
+                    self.steps.extend(removals(inside));
+                }
+                self.steps.push(step);
+            }
+        }
     }
 }
 
@@ -100,14 +161,9 @@ impl Astray {
         if !to.ends_with(b"/") {
             return;
         }
-        if !is_undone {
-            self.0.extend([from.to_vec(), to.to_vec()]);
-            return;
-        }
-        let inside = self.0.range(to.to_vec()..).take_while(|path| path.starts_with(to));
-        for path in inside.cloned().collect::<Vec<_>>() {
-            self.0.remove(&path);
-            self.0.insert([from, &path[to.len()..]].concat());
+        match is_undone {
+            true => move_back(&mut self.0, from, to),
+            false => self.0.extend([from.to_vec(), to.to_vec()]),
         }
     }
 }
@@ -123,7 +179,7 @@ mod tests {
 
     /// What is taken back in a directory, of renames that are given from the first to the last.
     fn undone(path: &str, renames: &[Rename]) -> Vec<Rename> {
-        let (mut scope, mut astray) = (Scope::new(path.into()), Astray::default());
+        let (mut scope, mut astray) = (Scope::new(Vec::new(), path.into()), Astray::default());
         let _has_begun = renames.iter().rev().try_for_each(|rename| scope.step_back(rename.clone()));
         let undo = |step| {
             astray.admit(step).inspect(|rename| {
@@ -160,6 +216,39 @@ mod tests {
             moved("c/", "p/e/b/"),
         ];
         assert_eq!(undone("p/", &renames), [moved("p/d/", "p/e/")]);
+    }
+
+    #[test]
+    fn directories_came_and_went_unless_one_was_there_before() {
+        let (made, removed) =
+            (|path: &str| Rename::Made(path.into()), |path: &str| Rename::Removed(path.into()));
+        let renames = [
+            moved("old/", "new/"),
+            removed("again/"),
+            moved("left/", "elsewhere/"),
+            made("again/"),
+            removed("again/"),
+            made("left/"),
+            removed("left/"),
+            made("new/d/"),
+            removed("new/d/"),
+        ];
+        let mut scope = Scope::new(Vec::new(), Vec::new());
+        assert!(renames.into_iter().rev().all(|rename| scope.step_back(rename).is_continue()));
+        assert_eq!(scope.passing, BTreeSet::from([b"old/d/".to_vec()]));
+    }
+
+    #[test]
+    fn a_guest_follows_a_directory_back_as_long_as_it_was_in_the_share() {
+        let renames = [
+            moved("own/fire bob", "own/a"),
+            moved("own/", "old/d/"),
+            moved("old/d/a", "old/d/b"),
+            moved("old/", "team/"),
+        ];
+        let mut scope = Scope::new("team/".into(), "team/d/".into());
+        assert!(renames.into_iter().rev().any(|rename| scope.step_back(rename).is_break()));
+        assert_eq!(scope.steps, [Step::Undo(moved("team/d/a", "team/d/b"))]);
     }
 
     #[test]

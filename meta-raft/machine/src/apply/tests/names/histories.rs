@@ -135,3 +135,39 @@ fn renames_are_told_from_the_last_to_the_first_since_the_cluster_dates_them() {
     assert_eq!(since(0), [Rename::Removed(to), moved, Rename::Made(from)]);
     assert_eq!(since(u64::MAX), []);
 }
+
+#[test]
+fn a_link_to_a_deleted_file_leads_to_its_save_and_its_restore_and_to_no_other_file() {
+    for (later_ms, bytes, leads) in
+        [(500, &b"saved"[..], true), (60_000, b"x", true), (60_000, b"another", false)]
+    {
+        let mut machine = Machine::new();
+        machine.run(0, Command::RaiseClusterVersion { version: CLUSTER_VERSION });
+        let change = ConfigChange::Versioning(Versioning::Enabled);
+        machine.run(0, Command::ConfigureBucket { bucket: BUCKET, change });
+        let (key, condition) = (b"scan.pdf".to_vec(), Condition::Always);
+        let put = |bytes: &[u8]| {
+            let object = NewObject { etag: Etag::Md5([bytes[0]; 16]), ..object(bytes) };
+            Command::PutObject { bucket: BUCKET, key: key.clone(), condition, object }
+        };
+        machine.run(1, put(b"x"));
+        let (path, creator, id) = (key.clone(), "alice".to_owned(), [1; 32]);
+        let link = crate::records::Link {
+            path,
+            creator,
+            created_ms: 0,
+            password: None,
+            until_ms: None,
+            downloads: None,
+        };
+        machine.run(1, Command::MakeLink { bucket: BUCKET, id, link: Box::new(link) });
+        machine.run(1, Command::DeleteObject { bucket: BUCKET, key: key.clone(), condition });
+        // Entries are stamped a millisecond apart.
+        machine.index += later_ms;
+        // To delete it once more makes no save of what comes then.
+        machine.run(1, Command::DeleteObject { bucket: BUCKET, key: key.clone(), condition });
+        machine.run(1, put(bytes));
+        let removed = machine.run(1, Command::RemoveLink { bucket: BUCKET, id });
+        assert_eq!(removed.accepted().is_ok(), leads, "{later_ms} ms later");
+    }
+}
