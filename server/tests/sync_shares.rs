@@ -4,7 +4,12 @@ mod common;
 
 use common::{
     devices::{Device, World, agree},
+    door::{call, code, pair, sign_in},
     eventually,
+};
+use holdfast_client_link::Connection;
+use holdfast_proto::sync::{
+    ListTrash, ReadManifest, VersionOf, call::Call as Asked, failure::Code, reply::Reply,
 };
 use std::fs;
 
@@ -260,4 +265,122 @@ fn an_editor_gives_a_directory_another_time_and_a_viewer_does_not() {
         team.alice.wait();
         assert_eq!(time(&team.alice, "team/dir"), then);
     }
+}
+
+/// The numbers of a file's versions that a device is shown, from the newest on.
+fn versions(device: &Device, place: &str) -> Vec<u64> {
+    let number = |line: &str| line.split_whitespace().next().and_then(|first| first.parse().ok());
+    device.run(&["versions", place]).lines().filter_map(number).collect()
+}
+
+#[tokio::test]
+async fn what_is_moved_into_a_share_comes_without_its_past_and_its_owner_keeps_that() {
+    let team = Team::new(&[("plan", "stays")]);
+    let (alice, bob) = (&team.alice, team.guest("bob", "editor"));
+    let save = |device: &Device, path, text| {
+        device.write(path, text);
+        device.wait();
+    };
+    save(alice, "own/offer", "what we would take");
+    save(alice, "own/salaries", "deleted before");
+    // The server hears of all three at once.
+    alice.run(&["sync", "pause"]);
+    fs::remove_file(alice.root.join("own/salaries")).expect("it is there");
+    alice.write("own/offer", "what we ask");
+    fs::rename(alice.root.join("own"), alice.root.join("team/deal")).expect("it is moved");
+    alice.run(&["sync", "resume"]);
+    alice.wait();
+    bob.wait();
+    save(&bob, "deal/offer", "what bob makes of it");
+    let all = versions(alice, "docs/team/deal/offer");
+    let [_, came, private] = all[..] else { panic!("{all:?}") };
+    assert_eq!(versions(&bob, "docs/team:deal/offer"), all[..2]);
+    assert!(alice.run(&["trash", "docs"]).contains("team/deal/salaries"));
+    assert_eq!(bob.run(&["trash", "docs/team"]), "");
+    let number = private.to_string();
+    for (refused, why) in [
+        (&["restore", "docs/team:deal/offer", "--version", &number][..], "has no version"),
+        (&["versions", "docs/team:deal/offer", "--version", &number, "--name", "mine"], "no such"),
+        (&["restore", "docs/team:deal/salaries"], "there is no file"),
+        (&["versions", "docs/team:deal/salaries"], "no such"),
+    ] {
+        let said = bob.refused(refused);
+        assert!(said.contains(why), "{refused:?}: {said}");
+    }
+    // Nor by its number, of whoever has a client of their own.
+    let connection = Connection::open(&team.world.sync, None, None).await.expect("it answers");
+    sign_in(&connection, pair(&connection, "bob").await).await;
+    let read =
+        |of| Asked::ReadManifest(ReadManifest { space: "docs/team".into(), path: "deal/offer".into(), of });
+    let Ok(Some(Reply::Manifest(now))) = call(&connection, read(None)).await else { panic!("bob reads it") };
+    let of = |version| now.node.map(|node| VersionOf { node, version });
+    assert!(call(&connection, read(of(came))).await.is_ok());
+    assert_eq!(code(&connection, read(of(private))).await, Some(Code::NotFound));
+    // What is done in the share is for all to take back.
+    fs::remove_file(bob.root.join("deal/offer")).expect("it is there");
+    bob.wait();
+    assert!(bob.run(&["trash", "docs/team"]).contains("deal/offer"));
+    bob.run(&["restore", "docs/team:deal/offer", "--version", &came.to_string()]);
+    bob.wait();
+    assert_eq!(bob.read("deal/offer"), "what we ask");
+}
+
+#[tokio::test]
+async fn neither_a_restore_to_a_moment_nor_the_end_of_a_page_tells_a_guest_of_what_was_elsewhere() {
+    let team = Team::new(&[("plan", "stays")]);
+    let (alice, bob, client) = (&team.alice, team.guest("bob", "editor"), team.world.client());
+    let key = |number: usize| format!("/docs/own/secret {number}");
+    (0..501).for_each(|number| client.put(&key(number), b"x"));
+    client.put("/docs/own/offer", b"what we would take");
+    alice.write("own/secret plan/x", "x");
+    alice.wait();
+    let then = std::time::SystemTime::now();
+    fs::remove_dir_all(alice.root.join("own/secret plan")).expect("it is there");
+    alice.wait();
+    (0..501).for_each(|number| client.delete(&key(number)));
+    client.put("/docs/own/offer", b"what we ask");
+    alice.run(&["mv", "docs/own", "docs/team/deal"]);
+    let connection = Connection::open(&team.world.sync, None, None).await.expect("it answers");
+    sign_in(&connection, pair(&connection, "bob").await).await;
+    let mut after = Some(Vec::new());
+    while let Some(behind) = after {
+        assert!(!String::from_utf8_lossy(&behind).contains("secret"));
+        let page =
+            call(&connection, Asked::ListTrash(ListTrash { space: "docs/team".into(), after: behind }));
+        let Ok(Some(Reply::Trash(page))) = page.await else { panic!("bob lists it") };
+        assert_eq!(page.deleted, []);
+        after = page.after;
+    }
+    let then = humantime::format_rfc3339_millis(then).to_string();
+    for place in ["docs/team", "docs/team:deal"] {
+        let said = bob.run(&["restore", place, "--at", &then]);
+        assert!(said.contains("1 others stay as they are"), "{said}");
+    }
+    bob.wait();
+    assert_eq!(bob.tree(), ["deal/", "deal/offer=what we ask", "plan=stays"]);
+}
+
+#[test]
+fn a_share_goes_with_its_directory_into_one_that_takes_its_name() {
+    let mut team = Team::new(&[("plan", "for bob")]);
+    let (bob, mut place) = (team.guest("bob", "viewer"), "team".to_owned());
+    for is_stopped in [false, true] {
+        if is_stopped {
+            team.alice.kill();
+        }
+        let at = |path: &str| team.alice.root.join(path);
+        team.alice.write("new/in/salaries", "not for bob");
+        fs::rename(at(&place), at("new/in/public")).expect("it is moved");
+        fs::rename(at("new"), at(&place)).expect("it is moved");
+        place += "/in/public";
+        if is_stopped {
+            team.alice.start();
+        }
+        team.alice.wait();
+        bob.wait();
+        assert_eq!(bob.tree(), ["plan=for bob"]);
+        assert!(team.alice.run(&["shares", "docs"]).contains(&format!("docs/{place}/")));
+    }
+    // As its owner would write it.
+    assert_eq!(bob.run(&["cat", &format!("docs:{place}/plan")]), "for bob");
 }

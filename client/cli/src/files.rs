@@ -68,8 +68,9 @@ impl Place {
             let spaces = api.spaces().await?.spaces;
             let is_own = spaces.iter().any(|known| known.name == space);
             // A directory that is shared has slashes in its name.
+            let slashed = format!("{space}/{path}");
             let shared = |name: &str| {
-                let rest = text.strip_prefix(name).filter(|_| name.contains('/') && !is_own)?;
+                let rest = slashed.strip_prefix(name).filter(|_| name.contains('/') && !is_own)?;
                 (rest.is_empty() || rest.starts_with(['/', ':'])).then_some(rest)
             };
             let found = spaces.iter().filter_map(|known| Some((&known.name, shared(&known.name)?)));

@@ -41,6 +41,8 @@ struct Scan<'a> {
     /// Nodes of which it will be known soon where they are, and what is to be looked at again for that.
     waited_for: BTreeSet<Id>,
     again: BTreeSet<Names>,
+    /// New directories in which known ones were looked for.
+    searched: BTreeSet<Names>,
     /// The file system that is looked at. What is mounted in it is another: nothing can be moved there in one step, and what
     /// it covers is not gone.
     device: Option<u64>,
@@ -89,6 +91,7 @@ impl<'a> Scan<'a> {
             scratch,
             waited_for: BTreeSet::new(),
             again: BTreeSet::new(),
+            searched: BTreeSet::new(),
         }
     }
 
@@ -143,10 +146,13 @@ impl<'a> Scan<'a> {
         }
         let path = self.store.path(&place)?;
         let above = self.disk.glance(&path[..path.len() - 1]);
-        if above.is_some_and(|above| self.is_elsewhere(&above)) || self.disk.is_covered(&path) {
-            // Where something is mounted, it is said why.
-            let above = self.store.local(place.parent)?;
-            return above.map_or(Ok(()), |local| self.scratch.ask(Look::Name(local.place)));
+        let known = self.store.local(place.parent)?;
+        let is_another = |above: Stat| {
+            self.is_elsewhere(&above) || known.as_ref().is_some_and(|known| !is_same(known, &above))
+        };
+        if above.is_some_and(is_another) || self.disk.is_covered(&path) {
+            // First it is to be known which directory that is. Where something is mounted, it is said why.
+            return known.map_or(Ok(()), |known| self.scratch.ask(Look::Name(known.place)));
         }
         // Editors and builds make and remove such names all the time: the next look at everything is soon enough for that.
         if place.name == ITSELF || !self.ignored.has(&path, false) {
@@ -175,12 +181,17 @@ impl<'a> Scan<'a> {
 
     fn list(&mut self, directory: Id, deep: bool) -> Result<()> {
         let names = self.store.disk_names(directory)?;
-        let place = self.store.local(directory)?.map(|local| local.place);
-        let stat = self.disk.glance(&names);
+        let (known, stat) = (self.store.local(directory)?, self.disk.glance(&names));
+        let is_another = known.as_ref().zip(stat).is_some_and(|(known, stat)| !is_same(known, &stat));
+        let place = known.map(|known| known.place);
         if let Some(place) = &place
             && stat.is_some_and(|stat| self.is_elsewhere(&stat))
         {
             return self.store.skip(place, MOUNTED);
+        }
+        // Who looks deep has looked at its name.
+        if let Some(place) = place.clone().filter(|_| is_another && !deep) {
+            return self.scratch.ask(Look::Name(place));
         }
         self.notice_time(directory, &names, stat)?;
         let Err(error) = self.compare(directory, &names, deep)? else {
@@ -437,6 +448,7 @@ impl<'a> Scan<'a> {
             Owner::Unsure => scratch.let_be(&one),
         })?;
         scratch.each_contested(|one| if self.is_save(&one)? { scratch.disown(&one) } else { Ok(()) })?;
+        scratch.each_contested(|one| if one.owner.is_none() { self.find_enclosed(&one) } else { Ok(()) })?;
         scratch.each_contested(|one| one.owner.map_or(Ok(()), |id| store.detach(id)))?;
         scratch.each_contested(|Contested { place, stat, owner, .. }| {
             let Some(id) = owner else { return Ok(()) };
@@ -462,6 +474,42 @@ impl<'a> Scan<'a> {
             Some((id @ Id::Known(_), old)) if old.class == Class::File => Ok(!self.scratch.is_awarded(id)?),
             Some(_) | None => Ok(false),
         }
+    }
+
+    /// Takes known directories from their places that are somewhere in a new one, before that is taken for the one whose name it
+    /// has: `mv team new/public; mv new team`. They are found there by and by, and keep their shares and links.
+    fn find_enclosed(&mut self, Contested { place, stat, .. }: &Contested) -> Result<()> {
+        if stat.class != Class::Directory {
+            return Ok(());
+        }
+        let path = self.store.path(place)?;
+        // Some disks make inodes up.
+        let is_new = self.store.local_at(place)?.is_none_or(|(_, known)| !known.info.looks_like(stat));
+        if !is_new || (1..path.len()).any(|end| self.searched.contains(&path[..end])) {
+            return Ok(());
+        }
+        self.searched.insert(path.clone());
+        let mut open: Vec<_> = self.disk.entries(&path).map(|entries| (path, entries)).into_iter().collect();
+        while let Some((names, entries)) = open.last_mut() {
+            let Some(Ok((name, stat))) = entries.next() else {
+                open.pop();
+                continue;
+            };
+            if stat.class != Class::Directory || self.is_elsewhere(&stat) {
+                continue;
+            }
+            let path = [names.as_slice(), &[name]].concat();
+            if self.ignored.has(&path, true) {
+                continue;
+            }
+            match self.owner(&stat, &path)? {
+                Owner::Moved(id, _) => self.store.detach(id)?,
+                Owner::Nobody | Owner::Unsure => {
+                    open.extend(self.disk.entries(&path).map(|entries| (path, entries)))
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Takes note of something that has a node's place, and is no node that was elsewhere.
