@@ -410,3 +410,35 @@ fn what_two_make_of_one_name_is_kept_apart_until_somebody_decides() {
     agree(&[&a, &b]);
     assert_eq!(a.tree().len(), 3);
 }
+
+#[test]
+fn a_directory_that_is_not_selected_is_not_kept_whenever_it_comes_unless_it_is_made_here() {
+    let world = World::new();
+    let ([a], mut b) = (world.devices(["laptop"]), world.device("desk"));
+    a.write("stays", "x");
+    a.write("old/one", "x");
+    a.wait();
+    b.run(&["sync", "add", "docs", &b.root.display().to_string(), "--without", "films", "--without", "mine"]);
+    b.start();
+    b.wait();
+    select(&b, "unselect", "old");
+    // What it was called last is what is left out.
+    fs::rename(a.root.join("old"), a.root.join("music")).expect("it is moved");
+    a.wait();
+    b.wait();
+    fs::remove_dir_all(a.root.join("music")).expect("it is there");
+    a.wait();
+    b.wait();
+    ["films/new/one", "music/two", "old/three"].into_iter().for_each(|path| a.write(path, "x"));
+    b.write("mine/four", "x");
+    [&a, &b, &b, &a].into_iter().for_each(Device::wait);
+    assert_eq!(b.tree(), ["mine/", "mine/four=x", "old/", "old/three=x", "stays=x"]);
+    assert!(a.has("mine/four") && a.has("films/new/one") && a.has("music/two"));
+    let status = b.run(&["sync", "status"]);
+    assert_eq!(
+        status.lines().skip(1).collect::<Vec<_>>(),
+        ["    films/: not selected", "    music/: not selected"]
+    );
+    let said = b.refused(&["sync", "select", &b.root.join("films/new").display().to_string()]);
+    assert!(said.contains("it is in films, which is not selected"), "{said}");
+}

@@ -446,6 +446,8 @@ fn who_deletes_by_and_by_is_asked_as_well() {
     }
     assert!(asked);
     assert!(b.tree().len() >= 5, "{:?}", b.tree());
+    let (said, left) = (a.refused(&["sync", "wait"]), b.tree().len());
+    assert!(said.contains(" more went in the last ten minutes"), "{left} are left: {said}");
     a.run(&["sync", "confirm"]);
     a.wait();
     // Whoever has them deleted here is asked, too.

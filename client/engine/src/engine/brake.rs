@@ -59,11 +59,26 @@ impl Engine {
             Side::Local => (before + self.store.count(side)?, "in the directory"),
         };
         let is_much = count >= all || count > BRAKE_MOST || count > BRAKE_FILES && count * BRAKE_SHARE > all;
-        Ok((in_any_case || is_much).then(|| {
-            format!(
-                "{count} of {all} files would be deleted {place}: if that is meant, \"hf sync confirm\", and \
-                 \"hf sync confirm --undo\" if they are to come back"
-            )
+        if !in_any_case && !is_much {
+            return Ok(None);
+        }
+        let asked = format!(
+            "{now} of {} files and directories would be deleted {place}: if that is meant, \"hf sync confirm\", and \
+             \"hf sync confirm --undo\" if they are to come back",
+            all - before
+        );
+        let kept = match (self.versioned, side) {
+            (true, _) => "\"hf trash\" lists them, and \"hf restore --at\" brings them back",
+            (false, Side::Local) => "they are in .holdfast/trash",
+            (false, Side::Remote) => {
+                "this bucket keeps no versions; other devices have them in .holdfast/trash"
+            }
+        };
+        Ok(Some(match before {
+            0 => asked,
+            _ => format!(
+                "{asked}. {before} more went in the last ten minutes, and do not come back by that: {kept}"
+            ),
         }))
     }
 

@@ -52,6 +52,9 @@ impl Engine {
             }
             self.store.set_life(&Life { cursor: Some(page.cursor), mark: page.mark, ..life })?;
             if page.cursor >= page.head {
+                if self.store.find_unselected()? {
+                    self.keep_unselected()?;
+                }
                 return self.store.keep();
             }
         }
@@ -98,7 +101,7 @@ impl Engine {
         match known == 0 || known == found || self.confirmed {
             true => Ok(()),
             false => Err(Error::Unconfirmed(format!(
-                "{} was deleted, and another space has its name: if all that is here is to go there, \"hf sync confirm\"",
+                "{} was deleted or renamed, and another space has its name: if all that is here is to go there, \"hf sync confirm\"",
                 self.root.space
             ))),
         }

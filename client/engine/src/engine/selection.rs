@@ -27,7 +27,14 @@ pub(super) fn reconcile(disk: &Disk, store: &Store) -> Result<()> {
     let known = store.unselected()?;
     match disk.unselected().map_err(at(disk.path()))? {
         Some(kept) => {
-            for (path, node) in kept.iter().filter(|(path, node)| !is_among(&known, path, **node)) {
+            for (path, node) in &kept {
+                // The database would take what it has there for made here, and so for selected.
+                let is_another = node.is_some() && !known.values().any(|known| known == node);
+                if is_among(&known, path, *node)
+                    && !(is_another && store.local_named(&names_in(path))?.is_some())
+                {
+                    continue;
+                }
                 tracing::warn!(path = %String::from_utf8_lossy(path), "it is not selected, and the database did not know");
                 store.unselect_unseen(path, *node)?;
             }
@@ -36,7 +43,7 @@ pub(super) fn reconcile(disk: &Disk, store: &Store) -> Result<()> {
                     tracing::warn!(%error, "it is selected, and the database does not know");
                 }
             }
-            store.find_unselected()
+            Ok(())
         }
         None if known.is_empty() => Ok(()),
         None => disk.keep_unselected(&known).map_err(at(disk.path())),
@@ -62,7 +69,13 @@ impl Engine {
         let path = names.join(&b'/');
         let mut unselected = self.store.unselected()?;
         if selected {
-            unselected.remove(&path);
+            let is_above = |above: &&Vec<u8>| path.starts_with(&[above.as_slice(), b"/"].concat());
+            if let (None, Some(above)) = (unselected.remove(&path), unselected.keys().find(is_above)) {
+                let above = shown(&names_in(above));
+                return plain(format!(
+                    "it is in {above}, which is not selected: select that, and unselect the rest of it"
+                ));
+            }
         } else {
             unselected.entry(path).or_default();
         }

@@ -63,11 +63,15 @@ impl Store {
         }
         self.others_at(id, before.as_ref())?;
         let was_hidden = self.unselected_above(id)?.0;
+        let directory_goes = now.is_none() && before.as_ref().is_some_and(|before| before.file.is_none());
+        if directory_goes && was_hidden {
+            self.note_last_name(id)?;
+        }
         match now {
             Some(remote) => self.put_remote(id, remote)?,
             None => drop(self.execute("DELETE FROM remote WHERE id = ?", params![number(id)])?),
         }
-        if now.is_none() && before.as_ref().is_some_and(|before| before.file.is_none()) {
+        if directory_goes {
             self.forget_directory_time(id)?;
         }
         self.mark(id)?;

@@ -140,12 +140,13 @@ impl Store {
 
     /// Writes down what the directories are called now: another may have got the name of one.
     fn rename_unselected(&self) -> Result<()> {
+        // Of one that is gone the path is left out still.
+        self.execute("UPDATE unselected SET id = NULL WHERE id NOT IN (SELECT id FROM remote)", &[])?;
         let ids = self.ids("SELECT id FROM unselected WHERE id IS NOT NULL", &[])?;
         let now: Vec<(Id, Option<Names>)> =
             ids.into_iter().map(|id| Ok((id, self.remote_names(id)?))).collect::<Result<_>>()?;
         self.execute("DELETE FROM unselected WHERE id IS NOT NULL", &[])?;
         for (id, names) in now {
-            // One that is gone is not missed.
             let Some(names) = names else { continue };
             let values = params![names.join(&b'/'), number(id)];
             self.execute("INSERT OR REPLACE INTO unselected VALUES (?, ?)", values)?;
@@ -155,8 +156,11 @@ impl Store {
 
     /// Has a directory not be selected that the server may not be known to have.
     pub fn unselect_unseen(&self, path: &[u8], node: Option<NodeId>) -> Result<()> {
-        let node = node.map(|node| number(Id::Known(node)));
-        self.execute("INSERT OR IGNORE INTO unselected VALUES (?, ?)", params![path, node])?;
+        let id = match node {
+            Some(node) => Some(Id::Known(node)),
+            None => self.remote_directory(&names_in(path))?,
+        };
+        self.unselect(path, id)?;
         self.count_unselected()?;
         self.keep_durably()
     }
@@ -183,21 +187,41 @@ impl Store {
         self.count_unselected()
     }
 
-    /// Finds the nodes of what is known by its path alone. It is done when all names have been read, and before anything
-    /// is made of them.
-    pub fn find_unselected(&self) -> Result<()> {
+    /// Writes down what a directory is called that is about to go from the server, if it is not selected: another may get the name.
+    pub(super) fn note_last_name(&self, id: Id) -> Result<()> {
+        let Some(names) = self.remote_names(id)? else { return Ok(()) };
+        let sql = "UPDATE OR IGNORE unselected SET path = ? WHERE id = ?";
+        self.execute(sql, params![names.join(&b'/'), number(id)]).map(drop)
+    }
+
+    /// Finds the nodes of what is known by its path alone, or whose node has gone; what somebody has made here is wanted here, and
+    /// selected from now on. Whether there were any. It is done when the server was heard to the end, before anything is made of
+    /// that, and is kept with that.
+    pub fn find_unselected(&self) -> Result<bool> {
         if self.unselected.get() == 0 {
-            return Ok(());
+            return Ok(false);
         }
-        let sql = "SELECT path FROM unselected WHERE id IS NULL";
+        let sql = "SELECT path FROM unselected WHERE NOT EXISTS (SELECT 1 FROM remote WHERE remote.id = unselected.id)
+            AND NOT EXISTS (SELECT 1 FROM local WHERE local.id = unselected.id)";
+        let mut is_any = false;
         for path in self.database.all(sql, &[], |row| row.get::<Vec<u8>>(0))? {
-            let Some(id) = self.remote_directory(&names_in(&path))? else { continue };
-            self.execute("UPDATE unselected SET id = ? WHERE path = ?", params![number(id), path])?;
-            self.mark(id)?;
-            self.mark_inside(Side::Remote, id)?;
+            let names = names_in(&path);
+            let Some(id) = self.remote_directory(&names)? else { continue };
+            match self.local_named(&names)? == Some(id) {
+                true => drop(self.execute("DELETE FROM unselected WHERE path = ?", params![path])?),
+                false => self.unselect(&path, Some(id))?,
+            }
+            is_any = true;
         }
-        // It is kept with the list, when that is known to be of one moment.
-        Ok(())
+        self.count_unselected()?;
+        Ok(is_any)
+    }
+
+    fn unselect(&self, path: &[u8], id: Option<Id>) -> Result<()> {
+        self.execute("INSERT OR REPLACE INTO unselected VALUES (?, ?)", params![path, id.map(number)])?;
+        let Some(id) = id else { return Ok(()) };
+        self.mark(id)?;
+        self.mark_inside(Side::Remote, id)
     }
 
     /// Open nodes about which nothing is to be done but to take them off the disk.
