@@ -288,3 +288,38 @@ fn a_link_that_a_large_file_overwrites_is_gone_though_the_download_is_interrupte
     assert_eq!(world.client().list("docs", ""), ["film"]);
     assert!(a.root.join("film").symlink_metadata().expect("it is there").is_file());
 }
+
+#[test]
+fn more_names_than_one_commit_has_are_replaced_and_exchanged_at_once() {
+    let world = World::new();
+    let [mut a, b] = world.devices(["laptop", "desk"]);
+    shell(
+        &a,
+        "for d in old new files staged ring gone; do mkdir $d; for n in {1..600}; do echo $d $n >$d/$n; done; done",
+    );
+    shell(&a, "touch -d yesterday */*; mkdir stays; touch stays/{1..2000}");
+    agree(&[&a, &b]);
+    a.kill();
+    shell(&a, "rm -r old; mv new old; mv staged/* files; rm -r gone; w gone file");
+    shell(&a, "cd ring; mv 1 first; for n in {2..600}; do mv $n $((n - 1)); done; mv first 600");
+    let wanted = a.tree();
+    a.start();
+    agree(&[&a, &b]);
+    assert_eq!(b.tree(), wanted);
+}
+
+#[test]
+fn what_is_put_back_while_its_deletion_is_asked_about_is_what_it_was() {
+    let world = World::new();
+    let [a, b] = world.devices(["laptop", "desk"]);
+    shell(&a, "w stays x; for n in {1..80}; do w d/e/$n $n; done");
+    agree(&[&a, &b]);
+    a.run(&["link", "create", "docs/d"]);
+    shell(&a, "mv d ../away");
+    assert!(a.refused(&["sync", "wait"]).contains("hf sync confirm"));
+    shell(&a, "mv ../away d");
+    agree(&[&a, &b]);
+    assert_eq!(a.run(&["trash", "docs"]), "");
+    assert_eq!(a.run(&["versions", "docs/d/e/1"]).lines().count(), 1);
+    assert!(a.run(&["link", "list", "docs"]).contains("d/"));
+}

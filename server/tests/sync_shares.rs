@@ -283,9 +283,12 @@ async fn what_is_moved_into_a_share_comes_without_its_past_and_its_owner_keeps_t
     };
     save(alice, "own/offer", "what we would take");
     save(alice, "own/salaries", "deleted before");
-    // The server hears of all three at once.
+    save(alice, "own/notes", "replaced before");
+    // The server hears of all that at once.
     alice.run(&["sync", "pause"]);
     fs::remove_file(alice.root.join("own/salaries")).expect("it is there");
+    fs::remove_file(alice.root.join("own/notes")).expect("it is there");
+    alice.write("own/notes/public", "x");
     alice.write("own/offer", "what we ask");
     fs::rename(alice.root.join("own"), alice.root.join("team/deal")).expect("it is moved");
     alice.run(&["sync", "resume"]);

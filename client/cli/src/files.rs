@@ -508,7 +508,7 @@ pub async fn restore_to(api: &Api, text: &str, at: &str) -> Result<()> {
     }
     if unknown > 0 {
         say!(
-            "{unknown} others stay as they are: what they were then is kept no more, or was written before the space encrypted (\"hf restore --version\" brings that back)"
+            "{unknown} others stay as they are: what they were then is kept no more, is not shared with you, or was written before the space encrypted (\"hf restore --version\" brings that back)"
         );
     }
     for path in &taken {

@@ -631,7 +631,7 @@ fn node_of(id: Id, made: &BTreeMap<Id, u64>) -> Option<u64> {
     }
 }
 
-/// What the server calls the last name of a place. One that is aside is seen by nobody, unless it is deleted there: then it is
+/// What the server calls the last name of a place. One that is aside is hardly seen by anybody, unless it is deleted there: then it is
 /// what it is called in the trash.
 fn server_name(place: &Place) -> Vec<u8> {
     match place.as_aside() {

@@ -12,7 +12,7 @@ use crate::{
     store::{Contested, Look, PAGE, Scratch, Store},
     system::{Class, Names, Stat},
 };
-use holdfast_client_sync::{Id, Place};
+use holdfast_client_sync::{Base, Id, Kind, Place, Side};
 use std::{
     collections::{BTreeSet, VecDeque},
     io,
@@ -43,6 +43,8 @@ struct Scan<'a> {
     again: BTreeSet<Names>,
     /// New directories in which known ones were looked for.
     searched: BTreeSet<Names>,
+    /// Nothing is deleted on the server until somebody has said that it is meant.
+    is_asking: bool,
     /// The file system that is looked at. What is mounted in it is another: nothing can be moved there in one step, and what
     /// it covers is not gone.
     device: Option<u64>,
@@ -55,7 +57,7 @@ struct Scan<'a> {
 pub fn scan(disk: &Disk, ignored: &Ignored, store: &Store) -> Result<BTreeSet<Names>> {
     let scratch = store.scratch()?;
     scratch.ask(Look::Directory { id: Id::Root, deep: true })?;
-    Scan::new(disk, ignored, store, &scratch).run()
+    Scan::new(disk, ignored, store, &scratch)?.run()
 }
 
 /// Looks at what has these names, and at what is in `directories`.
@@ -70,7 +72,7 @@ pub fn scan_some(
     directories: &BTreeSet<Names>,
 ) -> Result<BTreeSet<Names>> {
     let scratch = store.scratch()?;
-    let scan = Scan::new(disk, ignored, store, &scratch);
+    let scan = Scan::new(disk, ignored, store, &scratch)?;
     for names in names {
         scan.nearest(names)?.map_or(Ok(()), |look| scratch.ask(look))?;
     }
@@ -81,9 +83,9 @@ pub fn scan_some(
 }
 
 impl<'a> Scan<'a> {
-    fn new(disk: &'a Disk, ignored: &'a Ignored, store: &'a Store, scratch: &'a Scratch<'a>) -> Self {
+    fn new(disk: &'a Disk, ignored: &'a Ignored, store: &'a Store, scratch: &'a Scratch<'a>) -> Result<Self> {
         let own = disk.stat(&[INTERNAL.to_vec()]).ok().flatten();
-        Self {
+        Ok(Self {
             disk,
             ignored,
             store,
@@ -92,7 +94,8 @@ impl<'a> Scan<'a> {
             waited_for: BTreeSet::new(),
             again: BTreeSet::new(),
             searched: BTreeSet::new(),
-        }
+            is_asking: store.brake(Side::Remote)?.holds,
+        })
     }
 
     /// What of a path is to be looked at: all that is in the directory, or else the first place on the way to it where no
@@ -428,14 +431,33 @@ impl<'a> Scan<'a> {
     }
 
     fn made(&mut self, place: Place, stat: &Stat) -> Result<()> {
-        let id = self.store.fresh()?;
+        let (id, content) = match self.put_back(&place, stat.class)? {
+            Some((id, kind)) => (id, kind.content().map(|content| content.0)),
+            None => (self.store.fresh()?, None),
+        };
         let executable = self.disk.executable(stat, false);
-        self.store.put_local(id, &Local { executable, ..Local::found(place, stat) })?;
+        self.store.put_local(id, &Local { content, executable, ..Local::found(place, stat) })?;
         self.store.mark(id)?;
         if stat.class == Class::Directory {
             self.scratch.ask(Look::Directory { id, deep: true })?;
         }
         Ok(())
+    }
+
+    /// The node that was at a place, and what it was, while it is asked whether its deletion is meant: who puts it back says no.
+    fn put_back(&self, place: &Place, class: Class) -> Result<Option<(Id, Kind)>> {
+        let found = if self.is_asking { self.store.remote_at(place)? } else { None };
+        let Some(id) = found else { return Ok(None) };
+        let Some(Base { place: Some(was), kind: Some(kind), .. }) = self.store.base(id)? else {
+            return Ok(None);
+        };
+        let is_alike = matches!(
+            (&kind, class),
+            (Kind::Directory, Class::Directory)
+                | (Kind::File { .. }, Class::File)
+                | (Kind::Link { .. }, Class::Link)
+        );
+        Ok((is_alike && was == *place && self.store.local(id)?.is_none()).then_some((id, kind)))
     }
 
     /// Says of what has the names of other nodes which nodes it is: first those that were moved there, so that names can be

@@ -83,8 +83,10 @@ impl Place {
 /// The steps from the tree of one side to another. What is `held` is not edited.
 ///
 /// Nodes take their places from the root downwards, each as soon as its parent is there and its name free; what is removed
-/// goes last, deepest first: until then it is nowhere else, perhaps. On the server, files are edited and removed
-/// before they are taken to another directory: whom that is shared with is not to see what they were.
+/// goes last, deepest first: until then it is nowhere else, perhaps.
+///
+/// On the server two things come sooner. Files are edited and removed before they are taken to another directory: whom that is
+/// shared with is not to see what they were. And what is aside goes on as soon as it can: all steps until then are one commit.
 pub fn steps(side: Side, from: &Tree, to: &Tree, held: &BTreeSet<Id>) -> Vec<Step> {
     let mut way = Way {
         side,
@@ -106,8 +108,11 @@ pub fn steps(side: Side, from: &Tree, to: &Tree, held: &BTreeSet<Id>) -> Vec<Ste
     let mut last = Vec::new();
     for (id, was) in from.iter() {
         let Some(node) = to.get(id) else {
-            // One whose name another gets is there until that is.
-            if !was.kind.is_directory() && to.at(&was.place).is_none() && is_carried(id) {
+            if !was.kind.is_directory() && is_carried(id) {
+                // The file that gets its name does not get its history.
+                if to.at(&was.place).is_some() {
+                    way.put_aside(id);
+                }
                 way.remove(id);
             }
             continue;
@@ -122,7 +127,7 @@ pub fn steps(side: Side, from: &Tree, to: &Tree, held: &BTreeSet<Id>) -> Vec<Ste
     }
     way.line_up();
     way.walk();
-    way.remove_rest();
+    way.remove_rest(Id::Root);
     way.steps.extend(last);
     way.steps
 }
@@ -165,8 +170,13 @@ impl Way<'_> {
                 self.settle(id);
             }
             let Some((place, id)) = self.for_place.pop_first() else { break };
-            self.clear(&place);
-            self.queue.push_back(id);
+            match (self.now.at(&place), self.side) {
+                (Some(holder), Side::Remote) => self.replace(holder, id),
+                (holder, _) => {
+                    holder.into_iter().for_each(|holder| self.put_aside(holder));
+                    self.queue.push_back(id);
+                }
+            }
         }
         let stuck = self.for_parent.len() + self.inside_itself.len();
         assert!(stuck == 0, "every node of a tree comes to its place");
@@ -176,6 +186,9 @@ impl Way<'_> {
     fn settle(&mut self, id: Id) {
         let Some(node) = self.to.get(id) else { return };
         let before = self.now.get(id).map(|node| node.place.clone());
+        if before.as_ref() == Some(&node.place) {
+            return;
+        }
         let outcome = match &before {
             Some(_) => self.now.relocate(id, node.place.clone()),
             None => self.now.insert(id, node.clone()),
@@ -202,9 +215,26 @@ impl Way<'_> {
         }
     }
 
-    /// Gets a place free whose owner waits for another itself, or is to go: that goes last, when nothing in it stays.
-    fn clear(&mut self, place: &Place) {
-        let Some(id) = self.now.at(place) else { return };
+    /// Gives a node the place of its `holder`, which is aside for as few steps as may be.
+    fn replace(&mut self, holder: Id, id: Id) {
+        let goes = !self.to.contains(holder);
+        if goes {
+            self.remove_rest(holder);
+        }
+        self.put_aside(holder);
+        self.settle(id);
+        if !goes {
+            let way: Vec<Id> = std::iter::once(holder).chain(self.to.above(holder)).collect();
+            return way.into_iter().rev().for_each(|id| self.settle(id));
+        }
+        self.remove_rest(holder);
+        if self.now.children(holder).next().is_none() {
+            self.remove(holder);
+        }
+    }
+
+    /// Gets the place of a node free that waits for another itself, or is to go.
+    fn put_aside(&mut self, id: Id) {
         let Some(before) = self.now.get(id).map(|node| node.place.clone()) else { return };
         let place = loop {
             self.aside += 1;
@@ -226,14 +256,21 @@ impl Way<'_> {
         self.steps.push(Step::Remove { id });
     }
 
-    fn remove_rest(&mut self) {
-        let (mut open, mut goes) = (vec![Id::Root], Vec::new());
+    /// Removes what is to go of a directory, but for directories with something in them that is still to leave.
+    fn remove_rest(&mut self, directory: Id) {
+        let (mut open, mut goes) = (vec![directory], Vec::new());
         while let Some(id) = open.pop() {
-            if id != Id::Root && !self.to.contains(id) {
+            if id != directory && !self.to.contains(id) {
                 goes.push(id);
             }
-            open.extend(self.now.children(id).map(|(_, id)| id));
+            // What stays in a directory that goes has its turn with all the rest.
+            let inside = self.now.children(id).map(|(_, id)| id);
+            open.extend(inside.filter(|id| directory == Id::Root || !self.to.contains(*id)));
         }
-        goes.into_iter().rev().for_each(|id| self.remove(id));
+        for id in goes.into_iter().rev() {
+            if self.now.children(id).next().is_none() {
+                self.remove(id);
+            }
+        }
     }
 }

@@ -382,6 +382,23 @@ fn nothing_goes_before_all_that_stays_has_its_place() {
 }
 
 #[test]
+fn on_the_server_nothing_is_aside_for_steps_that_it_does_not_wait_for() {
+    for (from, to, longest) in [
+        ("1 d/ 2 d/a=x 3 d/b=x 4 e/ 5 z=x", "4 d/", 2),
+        ("1 a=x 2 b=x 3 c=x 4 d=x", "3 a=x 4 b=x", 2),
+        ("1 d/", "100 d/ 101 d/a=x 102 d/b=x 103 d/in/ 1 d/in/old/", 3),
+    ] {
+        let way = steps(Side::Remote, &tree(from), &tree(to), &Default::default());
+        for (at, step) in way.iter().enumerate() {
+            let Step::Move { id, to } = step else { continue };
+            let goes_on =
+                |step: &Step| matches!(step, Step::Move { id: it, .. } | Step::Remove { id: it } if it == id);
+            assert!(!to.is_aside() || way[at + 1..].iter().take(longest).any(goes_on), "{way:?}");
+        }
+    }
+}
+
+#[test]
 fn what_a_killed_client_left_aside_is_found() {
     let aside = |tree: &mut Tree, id: u64, name: &str| {
         let place = Place { parent: Id::Root, name: format!("\0{}\0{name}", 1).into() };

@@ -24,6 +24,9 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) const BATCH: usize = 400;
 const BATCH_BYTES: u64 = 64 << 20;
 
+/// Changes in one commit while something is aside: the server takes no more.
+const BATCH_MAX: usize = 512;
+
 /// Bytes that are on their way and not staged: the server remembers no more than 2^20 chunks of a device.
 const UNDER_WAY_MAX: u64 = 240 << 30;
 
@@ -198,6 +201,10 @@ impl Engine {
                 }
                 Ok(None) => {}
                 Err((names, error)) => self.note(id_of(&step), &names, &error),
+            }
+            if batch.changes.len() == BATCH_MAX {
+                // Others see what it is called meanwhile, and it keeps that name if the rest is never committed.
+                batch.aside.clear();
             }
             let full = batch.changes.len() >= BATCH || batch.bytes >= BATCH_BYTES || large.is_some();
             if full && batch.aside.is_empty() && !self.flush(&mut batch, becoming).await? {
@@ -537,7 +544,7 @@ impl Engine {
             }
             (None, _) => None,
         };
-        let name = node.place.name.clone();
+        let name = server_name(&node.place);
         self.state.names.insert(outcome.node, Remote { parent, name, file });
         if matches!(change.change, Some(Change::Put(_))) {
             self.state.cut.remove(&id);

@@ -13,8 +13,7 @@ use holdfast_core::ids::NodeId;
 use std::io;
 
 /// Why something stays that is where nothing is selected.
-const UNSYNCED: &str =
-    "it was changed, and is in a directory that is not selected here: select that, or move it elsewhere";
+const UNSYNCED: &str = "it was changed, and is in a directory that is not selected here: select that, by the name that it has now, or move it elsewhere";
 
 /// Whether a directory is among others: it may have got another name since, or have become another node of the server's.
 fn is_among(others: &Unselected, path: &[u8], node: Option<NodeId>) -> bool {
