@@ -40,9 +40,13 @@ impl Means {
         }
     }
 
-    /// What the eldest version of a file above one, or above none, holds.
+    /// What the eldest version of a file above one, or since it was made, holds.
     async fn content_above(&self, path: &[u8], node: u64, on: Option<u64>) -> Result<Option<[u8; 32]>> {
         let versions = self.api.versions(&self.space, path).await?;
+        // What is made where a file was deleted goes on with that one's versions.
+        let on = on.or_else(|| {
+            versions.iter().filter(|version| version.deleted).map(|version| version.version).max()
+        });
         let above = |version: &Version| {
             version.node == node && !version.deleted && on.is_none_or(|on| version.version > on)
         };
