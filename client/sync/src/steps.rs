@@ -85,8 +85,7 @@ impl Place {
 /// Nodes take their places from the root downwards, each as soon as its parent is there and its name free; what is removed
 /// goes last, deepest first: until then it is nowhere else, perhaps.
 ///
-/// On the server two things come sooner. Files are edited and removed before they are taken to another directory: whom that is
-/// shared with is not to see what they were. And what is aside goes on as soon as it can: all steps until then are one commit.
+/// On the server, what is aside goes on as soon as it can: all steps until then are one commit.
 pub fn steps(side: Side, from: &Tree, to: &Tree, held: &BTreeSet<Id>) -> Vec<Step> {
     let mut way = Way {
         side,
@@ -99,36 +98,18 @@ pub fn steps(side: Side, from: &Tree, to: &Tree, held: &BTreeSet<Id>) -> Vec<Ste
         inside_itself: Vec::new(),
         aside: 0,
     };
-    let is_carried = |id: Id| {
-        let goes = |id: Id| {
-            from.get(id).zip(to.get(id)).is_some_and(|(was, is)| was.place.parent != is.place.parent)
-        };
-        side == Side::Remote && (goes(id) || from.above(id).any(goes))
-    };
-    let mut last = Vec::new();
-    for (id, was) in from.iter() {
-        let Some(node) = to.get(id) else {
-            if !was.kind.is_directory() && is_carried(id) {
-                // The file that gets its name does not get its history.
-                if to.at(&was.place).is_some() {
-                    way.put_aside(id);
-                }
-                way.remove(id);
-            }
-            continue;
-        };
-        if was.kind != node.kind && !held.contains(&id) {
-            let steps = if is_carried(id) { &mut way.steps } else { &mut last };
-            steps.push(Step::Edit { id, kind: node.kind.clone() });
-        }
-        if was.executable != node.executable {
-            last.push(Step::Mark { id, executable: node.executable });
-        }
-    }
     way.line_up();
     way.walk();
     way.remove_rest(Id::Root);
-    way.steps.extend(last);
+    for (id, node) in to.iter() {
+        let Some(was) = from.get(id) else { continue };
+        if was.kind != node.kind && !held.contains(&id) {
+            way.steps.push(Step::Edit { id, kind: node.kind.clone() });
+        }
+        if was.executable != node.executable {
+            way.steps.push(Step::Mark { id, executable: node.executable });
+        }
+    }
     way.steps
 }
 

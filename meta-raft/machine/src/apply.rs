@@ -6,6 +6,7 @@
 
 mod chunks;
 mod collect;
+mod ends;
 mod hosts;
 mod journal;
 mod links;
@@ -75,6 +76,8 @@ struct Tx<'a, V: ?Sized> {
     /// The leader's wall clock, for what people see. Grace periods use the header's clock.
     wall_ms: u64,
     index: u64,
+    /// Of the command that is being applied.
+    moved: ends::Moved,
 }
 
 /// Applies the entry at `index` to `view`. An entry without commands only moves the index.
@@ -129,7 +132,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             0 => wall_ms,
             clock_ms => clock_ms + entry.map_or(0, |entry| entry.elapsed_ms.min(CLOCK_STEP_MAX_MS)),
         };
-        Ok(Self { kv, header, wall_ms, index })
+        Ok(Self { kv, header, wall_ms, index, moved: ends::Moved::default() })
     }
 
     /// One command, whose writes stay only if it is not rejected.
@@ -143,6 +146,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             }
         }
         self.kv.mark();
+        self.moved = ends::Moved::default();
         let header = self.header.clone();
         let outcome = match self.command(request.command) {
             Ok(outcome) => outcome,

@@ -273,6 +273,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
             return Err(Rejection::BadKey.into());
         }
         self.keep_above(bucket, from)?;
+        let left = self.walk(Tree::Live, bucket, split(from).0)?;
+        self.moved.note(node, &left);
         self.detach(bucket, Tree::Live, from, &name)?;
         let parent = self.attach(bucket, Tree::Live, to, &entry)?;
         let version = match &entry {

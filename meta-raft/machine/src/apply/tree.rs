@@ -81,10 +81,9 @@ impl Walk {
         self.directories.last().map_or(NodeId::ROOT, |above| above.node)
     }
 
-    /// The directories on the way that exist, as [`ENDED_IN`](crate::records::ENDED_IN) has them.
-    pub(super) fn numbers(&self) -> String {
-        let numbers: Vec<String> = self.directories.iter().map(|above| above.node.0.to_string()).collect();
-        numbers.join(" ")
+    /// The directories on the way that exist, from the outermost on.
+    pub(super) fn nodes(&self) -> impl Iterator<Item = NodeId> {
+        self.directories.iter().map(|above| above.node)
     }
 
     /// The path of a directory on the way.

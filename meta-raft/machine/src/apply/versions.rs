@@ -11,9 +11,9 @@ use crate::{
     },
     keys::{self, Tree},
     records::{
-        ACL, Attributes, BucketUsage, Change, Checksum, Content, DirEntry, ENDED_IN, EXPIRED, Etag, Extra,
-        LockMode, MADE, Made, NOTIFICATION, PartSummary, REPLICATION, Record, Retention, STORAGE_CLASS,
-        SegmentRef, Summary, UNCOPIED, Version, VersionName, Versioning,
+        ACL, Attributes, BucketUsage, Change, Checksum, Content, DirEntry, EXPIRED, Etag, Extra, LockMode,
+        MADE, Made, NOTIFICATION, PartSummary, REPLICATION, Record, Retention, STORAGE_CLASS, SegmentRef,
+        Summary, UNCOPIED, Version, VersionName, Versioning,
     },
 };
 use holdfast_core::{
@@ -27,9 +27,6 @@ const TELLS_WHAT_WAS_MADE: u32 = 13;
 
 /// The first cluster version in which links to files end with them.
 const ENDS_LINKS: u32 = 13;
-
-/// The first cluster version in which versions say where they ended.
-const TELLS_WHERE_VERSIONS_END: u32 = 20;
 
 /// A version that is about to be committed, whose segments are referenced already.
 pub(super) struct Draft {
@@ -189,21 +186,6 @@ impl<V: View + ?Sized> Tx<'_, V> {
             }
         }
         Ok(node)
-    }
-
-    /// Has a version say in which directories it stopped being the file: whom one of them is shared with may see it, and nobody
-    /// to whom the file is moved later.
-    fn end_version(&mut self, bucket: BucketId, (node, id): (NodeId, VersionId), live: &Walk) -> Step<()> {
-        if self.header.cluster_version < TELLS_WHERE_VERSIONS_END {
-            return Ok(());
-        }
-        let mut extra = self.extra(bucket, node, id)?;
-        let numbers = live.numbers();
-        if extra.documents.get(ENDED_IN).map_or("", String::as_str) != numbers {
-            extra.documents.insert(ENDED_IN.to_owned(), numbers);
-            self.write(keys::extra(bucket, node, id), &extra);
-        }
-        Ok(())
     }
 
     fn write_version(

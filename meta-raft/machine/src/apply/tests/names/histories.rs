@@ -171,3 +171,28 @@ fn a_link_to_a_deleted_file_leads_to_its_save_and_its_restore_and_to_no_other_fi
         assert_eq!(removed.accepted().is_ok(), leads, "{later_ms} ms later");
     }
 }
+
+#[test]
+fn what_ends_in_the_command_that_moves_it_ends_where_it_was_both_times() {
+    for is_one_command in [true, false] {
+        let mut machine = Machine::new();
+        machine.run(0, Command::RaiseClusterVersion { version: CLUSTER_VERSION });
+        let change = ConfigChange::Versioning(Versioning::Enabled);
+        machine.run(0, Command::ConfigureBucket { bucket: BUCKET, change });
+        let first = vec![make(b"all/"), make(b"all/team/"), make(b"all/own/"), put(b"all/own/file")];
+        let Outcome::Changed(made) = machine.run(1, all_of(BUCKET, first)) else { panic!("it is made") };
+        let on = (made[3].node, made[3].version.expect("a file"));
+        let changes = [
+            TreeChange::Move { node: made[2].node, from: b"all/own/".into(), to: b"all/team/own/".into() },
+            TreeChange::Move { node: on.0, from: b"all/team/own/file".into(), to: b"all/team/file".into() },
+            TreeChange::RemoveFile { path: b"all/team/file".into(), on },
+        ];
+        for some in changes.chunks(if is_one_command { 3 } else { 1 }) {
+            assert!(machine.run(1, all_of(BUCKET, some.to_vec())).accepted().is_ok());
+        }
+        let extra = query::extra(&machine.store, BUCKET, on.0, on.1).expect("memory reads");
+        let (all, team) = (made[0].node.0, made[1].node.0);
+        let wanted = if is_one_command { format!("{all}") } else { format!("{all} {team}") };
+        assert_eq!(extra.documents[crate::records::ENDED_IN], wanted);
+    }
+}

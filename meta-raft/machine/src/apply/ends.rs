@@ -1,0 +1,63 @@
+//! In which directories versions stopped being their file: whom one of those is shared with may see them, and nobody to whom the
+//! file is moved later. See docs/adr/0014.
+
+use super::{Step, Tx, tree::Walk};
+use crate::{keys, query, records::ENDED_IN};
+use holdfast_core::{
+    ids::{BucketId, NodeId, VersionId},
+    kv::View,
+};
+use std::collections::BTreeMap;
+
+/// The first cluster version in which versions say so.
+const TELLS_WHERE_VERSIONS_END: u32 = 20;
+
+/// What one command has moved so far, each with the directories that it was in before.
+///
+/// A device that was offline does not know whether a file was edited before it was moved, or after. So what ends in the command
+/// that moves it ends in the directories that it was in both times.
+#[derive(Default)]
+pub(super) struct Moved(BTreeMap<NodeId, Vec<NodeId>>);
+
+impl Moved {
+    /// Takes note of a node that is about to leave the directory at the end of a walk.
+    pub fn note(&mut self, node: NodeId, from: &Walk) {
+        let before = self.all_along(node, from);
+        self.0.insert(node, before);
+    }
+
+    /// Those of the directories on the way to a node that it has been in since the command began.
+    fn all_along(&self, node: NodeId, walk: &Walk) -> Vec<NodeId> {
+        let mut directories = Vec::new();
+        for next in walk.nodes().chain([node]) {
+            if let Some(before) = self.0.get(&next) {
+                directories.retain(|directory| before.contains(directory));
+            }
+            directories.push(next);
+        }
+        directories.pop();
+        directories
+    }
+}
+
+impl<V: View + ?Sized> Tx<'_, V> {
+    /// Has a version say that it ends where a walk does.
+    pub(super) fn end_version(
+        &mut self,
+        bucket: BucketId,
+        (node, id): (NodeId, VersionId),
+        live: &Walk,
+    ) -> Step<()> {
+        if self.header.cluster_version < TELLS_WHERE_VERSIONS_END {
+            return Ok(());
+        }
+        let numbers: Vec<String> =
+            self.moved.all_along(node, live).iter().map(|node| node.0.to_string()).collect();
+        let (numbers, mut extra) = (numbers.join(" "), query::extra(&self.kv, bucket, node, id)?);
+        if extra.documents.get(ENDED_IN).map_or("", String::as_str) != numbers {
+            extra.documents.insert(ENDED_IN.to_owned(), numbers);
+            self.write(keys::extra(bucket, node, id), &extra);
+        }
+        Ok(())
+    }
+}
