@@ -323,3 +323,29 @@ fn what_is_put_back_while_its_deletion_is_asked_about_is_what_it_was() {
     assert_eq!(a.run(&["versions", "docs/d/e/1"]).lines().count(), 1);
     assert!(a.run(&["link", "list", "docs"]).contains("d/"));
 }
+
+#[test]
+fn who_is_killed_in_a_ring_of_renames_leaves_no_name_of_its_own() {
+    let world = World::new();
+    let [mut a, mut b] = world.devices(["laptop", "desk"]);
+    shell(&a, "mkdir ring; cd ring; for n in {1..1500}; do echo $n >$n; done; touch -d yesterday *");
+    agree(&[&a, &b]);
+    a.kill();
+    b.kill();
+    shell(&a, "cd ring; mv 1 first; for n in {2..1500}; do mv $n $((n - 1)); done; mv first 1500");
+    let (wanted, client) = (a.tree(), world.client());
+    // The middle of the ring comes in neither the first commit nor the last, and is far from both ends of the steps on a disk.
+    a.start();
+    eventually("the middle is there", || client.request("GET", "/docs/ring/750", &[], b"").body == b"751\n");
+    a.kill();
+    a.start();
+    a.wait();
+    b.start();
+    eventually("the middle is here", || {
+        fs::read(b.root.join("ring/750")).is_ok_and(|bytes| bytes == b"751\n")
+    });
+    b.kill();
+    b.start();
+    agree(&[&a, &b]);
+    assert_eq!(b.tree(), wanted);
+}

@@ -8,7 +8,10 @@ use crate::{
     saying::say,
     syncing::inside,
 };
-use holdfast_client_engine::error::{Result, plain};
+use holdfast_client_engine::{
+    error::{Result, plain},
+    store::LISTED_MAX,
+};
 
 pub async fn run(home: &Home, command: Option<ConflictsCommand>) -> Result<()> {
     match command {
@@ -31,6 +34,12 @@ async fn list(home: &Home) -> Result<()> {
         return plain("no daemon runs: start it with \"hf daemon\"");
     };
     for root in shown {
+        if root.conflicts.len().max(root.copies.len()) >= LISTED_MAX as usize {
+            eprintln!(
+                "{} may have more than the first {LISTED_MAX}: others are listed as these go",
+                root.directory
+            );
+        }
         for path in root.conflicts {
             say!("{}/{path}: kept apart until \"hf conflicts resolve\"", root.directory);
         }

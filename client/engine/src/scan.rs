@@ -431,11 +431,12 @@ impl<'a> Scan<'a> {
     }
 
     fn made(&mut self, place: Place, stat: &Stat) -> Result<()> {
-        let (id, content) = match self.put_back(&place, stat.class)? {
-            Some((id, kind)) => (id, kind.content().map(|content| content.0)),
-            None => (self.store.fresh()?, None),
+        let (id, base) = match self.put_back(&place, stat.class)? {
+            Some(known) => known,
+            None => (self.store.fresh()?, Base::default()),
         };
-        let executable = self.disk.executable(stat, false);
+        let content = base.kind.and_then(|kind| kind.content()).map(|content| content.0);
+        let executable = self.disk.executable(stat, base.executable.unwrap_or_default());
         self.store.put_local(id, &Local { content, executable, ..Local::found(place, stat) })?;
         self.store.mark(id)?;
         if stat.class == Class::Directory {
@@ -445,19 +446,18 @@ impl<'a> Scan<'a> {
     }
 
     /// The node that was at a place, and what it was, while it is asked whether its deletion is meant: who puts it back says no.
-    fn put_back(&self, place: &Place, class: Class) -> Result<Option<(Id, Kind)>> {
+    fn put_back(&self, place: &Place, class: Class) -> Result<Option<(Id, Base)>> {
         let found = if self.is_asking { self.store.remote_at(place)? } else { None };
         let Some(id) = found else { return Ok(None) };
-        let Some(Base { place: Some(was), kind: Some(kind), .. }) = self.store.base(id)? else {
-            return Ok(None);
-        };
+        let base = self.store.base(id)?.unwrap_or_default();
         let is_alike = matches!(
-            (&kind, class),
-            (Kind::Directory, Class::Directory)
-                | (Kind::File { .. }, Class::File)
-                | (Kind::Link { .. }, Class::Link)
+            (&base.kind, class),
+            (Some(Kind::Directory), Class::Directory)
+                | (Some(Kind::File { .. }), Class::File)
+                | (Some(Kind::Link { .. }), Class::Link)
         );
-        Ok((is_alike && was == *place && self.store.local(id)?.is_none()).then_some((id, kind)))
+        Ok((is_alike && base.place.as_ref() == Some(place) && self.store.local(id)?.is_none())
+            .then_some((id, base)))
     }
 
     /// Says of what has the names of other nodes which nodes it is: first those that were moved there, so that names can be

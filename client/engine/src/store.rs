@@ -44,7 +44,7 @@ pub const PAGE: usize = 1024;
 const CUTS_MAX: i64 = 100_000;
 
 /// Problems that are listed one by one.
-const LISTED_MAX: i64 = 1000;
+pub const LISTED_MAX: i64 = 1000;
 
 /// The tables that have some of the attributes of nodes: what both sides had alike, and what the server was asked for.
 const SYNCED: &str = "synced";

@@ -54,7 +54,7 @@ impl Engine {
         let Some(at) = self.store.local_named(names)? else {
             return plain(format!("there is no {}", shown(names)));
         };
-        if !self.store.left()?.iter().any(|(id, why)| *id == at && why == HELD) {
+        if self.store.why(at)?.as_deref() != Some(HELD) {
             return plain(format!("nobody has to decide about {}", shown(names)));
         }
         let (here, there) = (self.store.local(at)?, self.store.seen(at)?.unwrap_or_default());

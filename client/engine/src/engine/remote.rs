@@ -11,7 +11,7 @@ use crate::{
     system::Names,
 };
 use holdfast_client_sync::{
-    Base, Content, Id, Kind, Node, Place, Side, Step, Tree, is_copy_of, start_of_copies,
+    Base, Content, Id, Kind, Node, Place, Side, Step, Tree, Trees, is_copy_of, start_of_copies,
 };
 use holdfast_core::ids::{ChunkId, NodeId};
 use holdfast_proto::sync::{
@@ -59,6 +59,15 @@ impl Batch {
             all.aside.extend(part.aside);
         }
         all
+    }
+
+    /// Whether the `rest` of the steps takes on all that is aside in a tree: some that it waits for may have been left out.
+    fn goes_on(&self, tree: &Tree, rest: &[Step]) -> bool {
+        let mut tree = tree.clone();
+        for step in rest {
+            let _left_out = step.carry_out(&mut tree);
+        }
+        self.aside.iter().all(|id| tree.get(*id).is_none_or(|node| !node.place.is_aside()))
     }
 
     fn add(&mut self, step: Step, change: NameChange) {
@@ -136,7 +145,7 @@ impl Engine {
         let mut number = 1;
         loop {
             let aside = place.aside(Side::Remote, number);
-            let named = Place { parent: aside.parent, name: server_name(&aside) };
+            let named = named(&aside);
             if self.store.ids_at(&named)?.is_empty() && self.store.local_at(&named)?.is_none() {
                 return Ok(aside);
             }
@@ -148,7 +157,8 @@ impl Engine {
         let mut batch = Batch::default();
         // What large files hold that are still on their way: as long as that is so, the server keeps it where it was.
         let (mut coming, mut is_kept) = (BTreeSet::new(), false);
-        for step in steps {
+        let mut steps = steps.into_iter();
+        while let Some(step) = steps.next() {
             let place = match &step {
                 Step::Create { node, .. } => Some(node.place.clone()),
                 Step::Edit { id, .. } | Step::Remove { id } => {
@@ -202,8 +212,8 @@ impl Engine {
                 Ok(None) => {}
                 Err((names, error)) => self.note(id_of(&step), &names, &error),
             }
-            if batch.changes.len() == BATCH_MAX {
-                // Others see what it is called meanwhile, and it keeps that name if the rest is never committed.
+            if batch.changes.len() == BATCH_MAX && batch.goes_on(&becoming.tree, steps.as_slice()) {
+                // Others see what it is called meanwhile.
                 batch.aside.clear();
             }
             let full = batch.changes.len() >= BATCH || batch.bytes >= BATCH_BYTES || large.is_some();
@@ -406,7 +416,17 @@ impl Engine {
             tracing::debug!(?step, ?outcome, "a step on the server");
             self.committed(step, change, outcome, becoming);
         }
+        steps.iter().try_for_each(|step| self.agree_if_aside(id_of(step)))?;
         Ok(true)
+    }
+
+    /// Has the name of what a commit has left aside count as agreed: it is nobody's rename, and gives way to what was done here.
+    fn agree_if_aside(&mut self, id: Id) -> Result<()> {
+        let Trees { remote, synced, .. } = &mut self.state.trees;
+        let Some(node) = remote.get(id).filter(|node| node.place.is_aside()) else { return Ok(()) };
+        let base = synced.entry(id).or_default();
+        base.place = Some(named(&node.place));
+        self.store.set_base(id, Some(base))
     }
 
     /// Finds what of a batch it is that cannot be: it keeps nothing else from being. Whether to go on.
@@ -553,6 +573,11 @@ impl Engine {
     }
 }
 
+/// A place as the server calls it.
+fn named(place: &Place) -> Place {
+    Place { parent: place.parent, name: server_name(place) }
+}
+
 /// What of each node steps have the server take over from the disk. What else it has of them may be nowhere here yet.
 fn asked_for(steps: &[Step], marked: &BTreeMap<Id, bool>) -> BTreeMap<Id, Base> {
     let mut asked: BTreeMap<Id, Base> = BTreeMap::new();
@@ -560,7 +585,7 @@ fn asked_for(steps: &[Step], marked: &BTreeMap<Id, bool>) -> BTreeMap<Id, Base> 
         let of = asked.entry(id_of(step)).or_default();
         match step {
             Step::Create { node, .. } => *of = Base::from(node.clone()),
-            Step::Move { to, .. } => of.place = Some(to.clone()),
+            Step::Move { to, .. } => of.place = Some(named(to)),
             Step::Edit { id, kind } => {
                 of.kind = Some(kind.clone());
                 of.executable = marked.get(id).copied();

@@ -1,7 +1,13 @@
 //! Changes of the disk that are under way: whoever is stopped before they are written down must not take them for what the user
 //! did, and undo on the server what others have done since.
 
-use super::{Engine, Root, directory_times::stirred_by, local::needs_file, remote::id_of};
+use super::{
+    Engine, Root,
+    directory_times::stirred_by,
+    left::{note_aside, put_back},
+    local::needs_file,
+    remote::id_of,
+};
 use crate::{
     disk::{Disk, Temporary},
     error::{Error, Result, at},
@@ -62,6 +68,7 @@ fn removed_from(step: &Step, tree: &Tree) -> Option<Place> {
 
 /// Writes down what has come of what was under way when somebody was stopped.
 pub(super) fn take_up(disk: &Disk, store: &Store) -> Result<()> {
+    let aside = note_aside(disk, store)?;
     for doing in store.begun()? {
         match &doing.node {
             Some(node) => find(disk, store, &doing, node)?,
@@ -69,6 +76,7 @@ pub(super) fn take_up(disk: &Disk, store: &Store) -> Result<()> {
         }
     }
     store.each_detached(|id| store.miss(id))?;
+    put_back(disk, store, aside)?;
     store.end()?;
     store.keep()
 }

@@ -207,6 +207,12 @@ impl Store {
         self.database.all(sql, params![LISTED_MAX], |row| Ok((id_of(row.get(0)?), row.get(1)?)))
     }
 
+    /// Why a node is not synced, where that is known.
+    pub fn why(&self, id: Id) -> Result<Option<String>> {
+        let sql = "SELECT why FROM open WHERE id = ? AND why IS NOT NULL";
+        self.database.first(sql, params![number(id)], |row| row.get(0))
+    }
+
     /// How many things are not synced, of which it is known why.
     pub fn problems(&self) -> Result<usize> {
         let sql = "SELECT (SELECT count(*) FROM open WHERE why IS NOT NULL) + (SELECT count(*) FROM skipped)";

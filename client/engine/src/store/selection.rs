@@ -9,7 +9,7 @@ use crate::{
     params,
     sql::Row,
     state::{Unselected, names_in, shown},
-    system::Names,
+    system::{Class, Names},
 };
 use holdfast_client_sync::{Id, Place, Side};
 use holdfast_core::ids::NodeId;
@@ -207,7 +207,8 @@ impl Store {
         for path in self.database.all(sql, &[], |row| row.get::<Vec<u8>>(0))? {
             let names = names_in(&path);
             let Some(id) = self.remote_directory(&names)? else { continue };
-            match self.local_named(&names)? == Some(id) {
+            let here = self.local_named(&names)?.map_or(Ok(None), |here| self.local(here))?;
+            match here.is_some_and(|here| here.class == Class::Directory) {
                 true => drop(self.execute("DELETE FROM unselected WHERE path = ?", params![path])?),
                 false => self.unselect(&path, Some(id))?,
             }
