@@ -349,3 +349,21 @@ fn who_is_killed_in_a_ring_of_renames_leaves_no_name_of_its_own() {
     agree(&[&a, &b]);
     assert_eq!(b.tree(), wanted);
 }
+
+#[test]
+fn directories_of_long_names_change_places_though_names_with_dots_are_ignored() {
+    let world = World::new();
+    let [a, b] = world.devices(["laptop", "desk"]);
+    let names = "long=$(printf %0240d 0); one=a$long; two=b$long";
+    shell(&a, &format!("{names}; w .hfignore $'.*\\n!.hfignore\\n/build/\\n'; w $one/file 1; w $two/file 2"));
+    agree(&[&a, &b]);
+    a.run(&["sync", "pause"]);
+    shell(&a, &format!("{names}; mv $one between; mv $two $one; mv between $two"));
+    a.run(&["sync", "resume"]);
+    agree(&[&a, &b]);
+    // Nothing stays hidden where nobody syncs any more.
+    b.run(&["sync", "pause"]);
+    b.write(".holdfast/aside/-1-plan", "on its way");
+    b.run(&["sync", "remove", &b.root.display().to_string()]);
+    assert_eq!(b.read("recovered-1-plan"), "on its way");
+}

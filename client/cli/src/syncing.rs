@@ -13,6 +13,7 @@ use crate::{
 };
 use holdfast_client_engine::{
     disk::Disk,
+    engine::recover_all,
     error::{Result, at, plain},
     ignored::Ignored,
     server::Server,
@@ -71,12 +72,16 @@ pub async fn run(home: &Home, command: SyncCommand) -> Result<()> {
     }
 }
 
-/// Removes what had come of files, once nobody syncs a directory any more.
+/// Removes what had come of files, and shows what was on its way to another name, once nobody syncs a directory any more.
 fn clear(directory: &Path) {
     // Another hf may go on with it.
     if let Ok(Some(_held)) = hold(directory) {
         for file in std::fs::read_dir(directory.join(".holdfast/tmp")).into_iter().flatten().flatten() {
             let _gone = std::fs::remove_file(file.path());
+        }
+        if let Err(error) = Linux::open(directory).and_then(|linux| recover_all(&Disk::new(Arc::new(linux))))
+        {
+            eprintln!("files of yours may be left in {}/.holdfast/aside: {error}", directory.display());
         }
     }
 }

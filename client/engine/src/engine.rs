@@ -55,6 +55,7 @@ use age::recognize;
 pub use conflicts::Keep;
 pub use dirty::{Called, Dirty, ITSELF};
 use left::bring_back;
+pub use left::recover_all;
 pub use memory::LEAST_MIB;
 pub(crate) use transfers::Transfers;
 pub use under_way::put_down;

@@ -1,7 +1,7 @@
 //! What of a directory is not synced by its name.
 
 use crate::{
-    disk::Disk,
+    disk::{Disk, INTERNAL},
     error::{Result, at},
     state::shown,
     store::Store,
@@ -93,6 +93,8 @@ impl Ignored {
     /// nobody looks into that.
     fn by(&self, names: &[Vec<u8>], is_directory: bool) -> Option<&str> {
         let mut path = PathBuf::from("/");
+        // What is aside is not ignored for being there, by `.*`.
+        let own = if names.first().is_some_and(|first| first == INTERNAL) { 3 } else { 0 };
         names.iter().enumerate().find_map(|(at, name)| {
             #[cfg(unix)]
             path.push(<std::ffi::OsStr as std::os::unix::ffi::OsStrExt>::from_bytes(name));
@@ -100,7 +102,7 @@ impl Ignored {
             #[cfg(not(unix))]
             path.push(&*String::from_utf8_lossy(name));
             match self.patterns.matched(&path, is_directory || at + 1 < names.len()) {
-                Match::Ignore(pattern) => Some(pattern.original()),
+                Match::Ignore(pattern) => (at >= own).then(|| pattern.original()),
                 Match::None | Match::Whitelist(_) => None,
             }
         })

@@ -287,9 +287,9 @@ pub fn disk_names(tree: &Tree, id: Id) -> Names {
 
 /// Where a place aside is on the disk.
 pub fn aside_names(place: &Place) -> Names {
-    let name: Vec<u8> = place.name.iter().map(|byte| if *byte == 0 { b'-' } else { *byte }).collect();
-    let tail = name[name.len().saturating_sub(200)..].to_vec();
-    vec![INTERNAL.to_vec(), b"aside".to_vec(), tail]
+    let name: Vec<u8> =
+        place.name.iter().take(200).map(|byte| if *byte == 0 { b'-' } else { *byte }).collect();
+    vec![INTERNAL.to_vec(), b"aside".to_vec(), name]
 }
 
 /// A path as people read it.

@@ -30,6 +30,10 @@ pub fn note_aside(disk: &Disk, store: &Store) -> Result<Vec<(Id, Place)>> {
             continue;
         };
         for (id, local) in store.by_inode(stat.inode, stat.device)? {
+            // Another name of the same file may have gone.
+            if disk.glance(&store.disk_names(id)?).is_some_and(|home| home.inode == stat.inode) {
+                continue;
+            }
             let (was, place) = (local.place.clone(), local.place.aside(Side::Local, number));
             if local.class == stat.class && aside_names(&place) == names && store.local_at(&place)?.is_none()
             {
@@ -57,12 +61,9 @@ pub fn put_back(disk: &Disk, store: &Store, noted: Vec<(Id, Place)>) -> Result<(
 
 /// Brings back what is aside and not known to be: to where it was, or else to where it is seen.
 pub fn bring_back(disk: &Disk, store: &Store) -> Result<()> {
-    for (from, stat) in left(disk) {
-        let owners = store.by_inode(stat.inode, stat.device)?;
-        if owners.iter().any(|(_, local)| local.place.is_aside() && aside_names(&local.place) == from) {
-            continue;
-        }
-        let home = match owners.into_iter().next() {
+    let known: Vec<Names> = store.aside()?.iter().map(|(_, local)| aside_names(&local.place)).collect();
+    for (from, stat) in left(disk).into_iter().filter(|(from, _)| !known.contains(from)) {
+        let home = match store.by_inode(stat.inode, stat.device)?.into_iter().next() {
             Some((id, local)) if !local.place.is_aside() => Some(store.disk_names(id)?),
             Some(_) | None => None,
         };
@@ -72,6 +73,14 @@ pub fn bring_back(disk: &Disk, store: &Store) -> Result<()> {
         }
     }
     Ok(())
+}
+
+/// Takes all that is aside to where it is seen, in a directory that nobody syncs any more.
+///
+/// # Errors
+/// Where something cannot be moved.
+pub fn recover_all(disk: &Disk) -> std::io::Result<()> {
+    left(disk).iter().try_for_each(|(from, _)| recover(disk, from))
 }
 
 /// Takes what was left aside to where it is seen.

@@ -174,7 +174,7 @@ impl Engine {
         let (Some(local), Some(base)) = (self.store.local(id)?, self.store.base(id)?) else {
             return Ok(false);
         };
-        let is_moved = base.place.is_some_and(|place| place != local.place);
+        let is_moved = !local.place.is_aside() && base.place.is_some_and(|place| place != local.place);
         Ok(is_moved && self.store.unselected_above(id)? == (true, false))
     }
 
