@@ -6,7 +6,7 @@ use common::{
     devices::{Device, World, agree},
     eventually,
 };
-use std::fs;
+use std::{fs, io::Write};
 
 /// Two devices on the space docs that have both changed one file, and hear of it now.
 fn both_edit(world: &World, strategy: &str) -> [Device; 2] {
@@ -441,4 +441,24 @@ fn a_directory_that_is_not_selected_is_not_kept_whenever_it_comes_unless_it_is_m
     );
     let said = b.refused(&["sync", "select", &b.root.join("films/new").display().to_string()]);
     assert!(said.contains("it is in films, which is not selected"), "{said}");
+}
+
+#[test]
+fn what_is_ignored_stays_so_while_its_patterns_are_being_saved() {
+    let world = World::new();
+    let [a, b] = world.devices(["laptop", "desk"]);
+    a.write(".hfignore", "secret\n");
+    a.write("films/one", "text");
+    agree(&[&a, &b]);
+    a.write("secret", "text");
+    a.wait();
+    let mut emptied = fs::File::create(a.root.join(".hfignore")).expect("it is opened");
+    // To unselect, the daemon looks at everything.
+    let refusal = a.refused(&["sync", "unselect", &a.root.join("films").display().to_string()]);
+    assert!(refusal.contains(".hfignore is being changed"), "{refusal}");
+    emptied.write_all(b"secret\n").expect("it is written");
+    drop(emptied);
+    a.wait();
+    b.wait();
+    assert!(!b.has("secret"));
 }

@@ -134,6 +134,11 @@ impl Hub {
         self.soil(|dirty| *dirty = Dirty::All);
     }
 
+    /// What nobody has looked at yet.
+    pub fn dirty(&self) -> Dirty {
+        self.dirty.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
     /// What is dirty, and the last question that is answered when it has been looked at.
     pub fn take(&self) -> (Dirty, u64) {
         // What happens from now on is another matter.

@@ -7,10 +7,12 @@ use notify::{
 };
 use std::{
     ffi::OsStr,
-    fs, io,
+    fs::{self, File, FileTimes},
+    io,
     os::unix::ffi::OsStrExt,
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Condvar, Mutex, PoisonError},
+    time::{Duration, SystemTime},
 };
 
 /// File systems that other hosts or processes change without the kernel's knowing, by their numbers in `statfs(2)`: NFS, three of
@@ -36,6 +38,42 @@ pub enum Heard {
     Changed(Names),
     /// Something has, and nobody knows what.
     Anything,
+    /// What an [`Echo`] waits for.
+    Echo,
+}
+
+/// Waits until all is heard that has happened in a directory so far. The system tells of things in their order: so something is
+/// done that nobody else does, and waited for, as Watchman does with its cookies.
+#[derive(Clone)]
+pub struct Echo {
+    internal: PathBuf,
+    is_heard: Arc<(Mutex<bool>, Condvar)>,
+}
+
+impl Echo {
+    /// Where the directory is not watched, none comes.
+    const PATIENCE: Duration = Duration::from_millis(250);
+
+    pub fn new(directory: &Path) -> Self {
+        Self { internal: directory.join(OsStr::from_bytes(INTERNAL)), is_heard: Arc::default() }
+    }
+
+    pub fn wait(&self) {
+        let (is_heard, changed) = &*self.is_heard;
+        let mut is_heard = is_heard.lock().unwrap_or_else(PoisonError::into_inner);
+        *is_heard = false;
+        let now = SystemTime::now();
+        let times = FileTimes::new().set_accessed(now).set_modified(now);
+        if File::open(&self.internal).and_then(|internal| internal.set_times(times)).is_ok() {
+            drop(changed.wait_timeout_while(is_heard, Self::PATIENCE, |is_heard| !*is_heard));
+        }
+    }
+
+    pub fn hear(&self) {
+        let (is_heard, changed) = &*self.is_heard;
+        *is_heard.lock().unwrap_or_else(PoisonError::into_inner) = true;
+        changed.notify_all();
+    }
 }
 
 /// Directories that are not watched yet: the watched one itself where something was not heard.
@@ -177,7 +215,11 @@ fn hear(root: &Path, event: &Event, unwatched: &Unwatched, tell: &dyn Fn(Heard))
         let mut names: Names = inside.iter().map(|name| name.as_bytes().to_vec()).collect();
         match names.first() {
             None => tell(Heard::Anything),
-            Some(first) if first == INTERNAL => {}
+            Some(first) if first == INTERNAL => {
+                if matches!(event.kind, EventKind::Modify(ModifyKind::Metadata(_))) {
+                    tell(Heard::Echo);
+                }
+            }
             Some(_) => {
                 if may_be_new {
                     unwatched.add(path);

@@ -508,6 +508,10 @@ impl Disk {
         let (file, _) = self.read(names)?;
         if !self.modeless.load(Ordering::Relaxed) {
             file.mark(executable)?;
+            // What a power cut takes back would be taken for the user's doing.
+            if self.is_alone() {
+                file.sync()?;
+            }
         }
         file.stat()
     }

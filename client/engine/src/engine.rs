@@ -7,11 +7,8 @@ use crate::{
     disk::Disk,
     driver::Driver,
     error::{Error, Result, at, plain},
-    ignored::{Ignored, has_patterns},
-    scan::{scan, scan_some},
     server::Server,
     sql::Database,
-    staging::StagedFrom,
     state::{Info, State, key_of, shown},
     store::{Left, Store},
     system::{Names, System},
@@ -21,7 +18,6 @@ use holdfast_client_sync::{Conflicts, Id, Part, Place, Side, Step, Tree, steps};
 use holdfast_core::ids::NodeId;
 use holdfast_proto::sync::{REPLACED_MARK, failure::Code};
 use std::{
-    cell::Cell,
     collections::{BTreeMap, BTreeSet},
     path::Path,
     pin::pin,
@@ -40,8 +36,10 @@ mod hear;
 mod heirs;
 mod left;
 mod local;
+mod looking;
 mod memory;
 mod notes;
+mod pace;
 mod remote;
 mod selection;
 mod send;
@@ -57,48 +55,10 @@ pub use dirty::{Called, Dirty, ITSELF};
 use left::bring_back;
 pub use left::recover_all;
 pub use memory::LEAST_MIB;
+pub use pace::Pace;
 pub(crate) use transfers::Transfers;
 pub use under_way::put_down;
 use under_way::take_up;
-
-/// Open nodes that are merged together.
-const PART: usize = 2000;
-
-/// How much is done at a time.
-#[derive(Debug, Clone, Copy)]
-pub struct Pace {
-    /// Changes of the directory that are prepared together: who is stopped before they have their places begins with them again.
-    pub window: usize,
-    /// Where there are more deletions, they go some at a time.
-    pub deletions: u64,
-    /// What takes more nodes to be merged waits until they have gone.
-    pub beside_deletions: usize,
-    /// How long a pass goes on while there may be something new on either side.
-    pub pass_ns: u64,
-    /// The same where it is known that there is, at least.
-    pub slice_ns: u64,
-    /// Files of so many bytes go their way beside all others.
-    pub large_bytes: u64,
-    /// Files of so many bytes are read beside all others.
-    pub slow_bytes: u64,
-    /// Which files go segment by segment.
-    pub staged: StagedFrom,
-}
-
-impl Default for Pace {
-    fn default() -> Self {
-        Self {
-            window: 512,
-            deletions: 512,
-            beside_deletions: 8 * PART,
-            pass_ns: 60 * 1_000_000_000,
-            slice_ns: 500_000_000,
-            large_bytes: 8 << 20,
-            slow_bytes: 256 << 20,
-            staged: StagedFrom::default(),
-        }
-    }
-}
 
 /// What a pass came to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -173,8 +133,7 @@ pub struct Engine {
     /// When the directory got older last, and whether it was changed since.
     grown_ns: i64,
     pub is_young: bool,
-    /// What was ignored when that was looked at last.
-    ignored: Cell<Option<u64>>,
+    looks: looking::Looks,
     /// Directories that could not be made when that was tried last: nothing is fetched for them.
     unmade: BTreeSet<Id>,
     /// Files that the disk did not let another take the place of. They are removed first: to move the other to and fro would
@@ -239,7 +198,7 @@ impl Engine {
             began_ns: 0,
             looked_ns: 0,
             counted_ns: 0,
-            ignored: Cell::new(None),
+            looks: looking::Looks::default(),
             unmade: BTreeSet::new(),
             unreplaced: BTreeSet::new(),
             merged_max: usize::MAX,
@@ -375,7 +334,7 @@ impl Engine {
             if error.is_passing() {
                 self.store.undo()?;
                 if self.store.life()?.cursor.is_some() {
-                    self.look()?;
+                    self.look(true)?;
                 }
             }
             return Err(error);
@@ -384,7 +343,10 @@ impl Engine {
         self.find_answers().await?;
         self.store.forget_unheard()?;
         self.store.link(awoke_ns)?;
-        self.look()?;
+        if !self.look(true)? {
+            self.waits = false;
+            return Ok(Passed::Again);
+        }
         self.began_ns = self.means.disk.now_ns();
         self.looked_ns = self.began_ns.abs_diff(awoke_ns);
         self.withdraw()?;
@@ -436,9 +398,9 @@ impl Engine {
     /// Merges what is open, part by part, for as long as a pass lasts.
     async fn merge_due(&mut self, pass: i64) -> Result<()> {
         // What is new here does not wait for all that is to come.
-        self.merge_some(&self.store.due_here(pass, PART)?, pass, self.merged_max).await?;
+        self.merge_some(&self.store.due_here(pass, self.pace.part)?, pass, self.merged_max).await?;
         loop {
-            let due = self.store.due(pass, PART)?;
+            let due = self.store.due(pass, self.pace.part)?;
             // What only the server has gets its turn, however long that took.
             self.merge_some(&due, pass, self.merged_max).await?;
             if due.is_empty() || self.is_late() {
@@ -539,55 +501,6 @@ impl Engine {
         }
         self.take_note(ids, pass)?;
         done.and(timed)
-    }
-
-    fn look(&mut self) -> Result<()> {
-        let dirty = std::mem::take(&mut self.dirty);
-        let (disk, store) = (&self.means.disk, &self.store);
-        disk.look_anew();
-        // What is ignored is another by now, perhaps.
-        let is_of_patterns = |names: &Names| matches!(names.as_slice(), [name] if has_patterns(name));
-        let none = BTreeSet::new();
-        let some = match &dirty {
-            Dirty::Nothing => Some((&none, &none)),
-            Dirty::Some { names, directories } => {
-                (!names.iter().any(is_of_patterns)).then_some((names, directories))
-            }
-            Dirty::All => None,
-        };
-        let look = || {
-            let ignored = Ignored::read(disk, some.is_some().then_some(store))?;
-            if some.is_none() && self.ignored.get() != Some(ignored.hash) {
-                self.call_back(&ignored)?;
-                self.ignored.set(Some(ignored.hash));
-            }
-            match some {
-                Some((names, directories)) => scan_some(disk, &ignored, store, names, directories),
-                None => scan(disk, &ignored, store),
-            }
-        };
-        match look() {
-            Ok(again) => again.into_iter().for_each(|names| self.dirty.add(names)),
-            Err(error) => {
-                self.dirty = dirty;
-                return Err(error);
-            }
-        }
-        self.store.keep()
-    }
-
-    /// Has what was removed here while it was ignored come back, where it is not ignored any more. What could not be
-    /// synced is tried again: it may have waited for that.
-    fn call_back(&self, ignored: &Ignored) -> Result<()> {
-        self.store.retry()?;
-        self.store.each_let_gone(|id| {
-            let names = self.store.remote_names(id)?;
-            let is_directory = self.store.remote(id)?.is_some_and(|remote| remote.file.is_none());
-            if names.is_some_and(|names| !ignored.has(&names, is_directory)) && !self.store.is_hidden(id)? {
-                self.store.mark(id)?;
-            }
-            Ok(())
-        })
     }
 
     /// Says what is wrong with a file, or has it looked at again where it was changed meanwhile.

@@ -10,7 +10,7 @@ use crate::{
 use holdfast_client_sync::{is_copy_of, stem_of};
 use ignore::{Match, gitignore::Gitignore};
 use std::{
-    collections::hash_map::DefaultHasher,
+    collections::{BTreeSet, hash_map::DefaultHasher},
     hash::{Hash, Hasher},
     io::{self, ErrorKind, Read},
     path::PathBuf,
@@ -45,6 +45,10 @@ pub struct Ignored {
     pub hash: u64,
     /// Some are about paths, and not about names wherever they are.
     pub by_path: bool,
+    /// The lines that they are made of.
+    pub lines: BTreeSet<String>,
+    /// Somebody has a file of them open to write to it.
+    pub is_written: bool,
 }
 
 impl Ignored {
@@ -64,17 +68,19 @@ impl Ignored {
         // What the file says itself comes last, and counts more than what its copies say.
         files.retain(|name| name != IGNORE_FILE && has_patterns(name));
         files.push(IGNORE_FILE.to_vec());
-        let mut by_path = false;
+        let (mut by_path, mut is_written, mut lines) = (false, false, BTreeSet::new());
         let (mut builder, mut hasher) = (ignore::gitignore::GitignoreBuilder::new("/"), DefaultHasher::new());
         for pattern in LITTER {
             let _is_one = builder.add_line(None, pattern).is_ok();
         }
         for name in files {
             let names = [name];
-            let text = patterns(disk, &names).map_err(at(shown(&names)))?;
+            let (text, has_writers) = patterns(disk, &names).map_err(at(shown(&names)))?;
+            is_written |= has_writers;
             text.hash(&mut hasher);
             // One letter that is none takes no other line with it.
             for line in String::from_utf8_lossy(&text).lines() {
+                lines.insert(line.to_owned());
                 by_path |= line.trim_end().trim_end_matches('/').contains('/');
                 if let Err(error) = builder.add_line(None, line) {
                     tracing::warn!(line, %error, "a pattern is none");
@@ -82,7 +88,7 @@ impl Ignored {
             }
         }
         let patterns = builder.build().unwrap_or_else(|_| Gitignore::empty());
-        Ok(Self { patterns, hash: hasher.finish(), by_path })
+        Ok(Self { patterns, hash: hasher.finish(), by_path, lines, is_written })
     }
 
     pub fn has(&self, names: &[Vec<u8>], is_directory: bool) -> bool {
@@ -138,13 +144,18 @@ impl Ignored {
     }
 }
 
-fn patterns(disk: &Disk, names: &[Vec<u8>]) -> io::Result<Vec<u8>> {
+/// What a file of patterns says, and whether somebody is writing to it.
+fn patterns(disk: &Disk, names: &[Vec<u8>]) -> io::Result<(Vec<u8>, bool)> {
     let mut text = Vec::new();
     match disk.stat(names)?.map(|stat| stat.class) {
-        Some(Class::File) => drop(Reading::new(&*disk.read(names)?.0).read_to_end(&mut text)?),
+        Some(Class::File) => {
+            let (file, _) = disk.read(names)?;
+            Reading::new(&*file).read_to_end(&mut text)?;
+            return Ok((text, file.has_writers()));
+        }
         // It came from elsewhere, perhaps, and must not keep what takes it away from coming.
         Some(class) => tracing::warn!(?class, path = shown(names), "it is no file, and has no patterns"),
         None => {}
     }
-    Ok(text)
+    Ok((text, false))
 }

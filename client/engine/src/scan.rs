@@ -5,30 +5,28 @@
 
 use crate::{
     disk::{Disk, INTERNAL},
-    engine::ITSELF,
+    engine::{Dirty, ITSELF},
     error::{Error, Result},
     ignored::Ignored,
     state::{Info, Local, shown},
-    store::{Contested, Look, PAGE, Scratch, Store},
+    store::{Look, Scratch, Store},
     system::{Class, Names, Stat},
 };
-use holdfast_client_sync::{Base, Id, Kind, Place, Side};
-use std::{
-    collections::{BTreeSet, VecDeque},
-    io,
-};
+use holdfast_client_sync::{Id, Place, Side};
+use identity::Owner;
+use known::Known;
+use std::{collections::BTreeSet, io};
+
+mod identity;
+mod known;
 
 /// What is behind the name of what was made where a directory is not selected, before its closing bracket; and how many
 /// such names are tried.
 const UNSELECTED: &str = " (made here, not the one that is not selected";
 const ASIDE_NAMES: u32 = 1000;
 
-/// How long a file that was moved to such a name as editors give to what they replace is waited for: another may take its
-/// place yet.
-const REPLACED_NS: u64 = 3_000_000_000;
-
-/// A file that is moved over another so soon after it was written is that one's next version.
-const SAVED_NS: u64 = 60_000_000_000;
+/// Inodes that are remembered of what is gone.
+pub const GONE_MAX: usize = 10_000;
 
 /// Why a directory is not looked into that another file system is mounted at.
 pub const MOUNTED: &str = "another disk is mounted here: what is on it is not synced";
@@ -38,9 +36,9 @@ struct Scan<'a> {
     ignored: &'a Ignored,
     store: &'a Store,
     scratch: &'a Scratch<'a>,
-    /// Nodes of which it will be known soon where they are, and what is to be looked at again for that.
+    /// Nodes of which it will be known soon where they are.
     waited_for: BTreeSet<Id>,
-    again: BTreeSet<Names>,
+    scanned: Scanned,
     /// New directories in which known ones were looked for.
     searched: BTreeSet<Names>,
     /// Nothing is deleted on the server until somebody has said that it is meant.
@@ -50,34 +48,31 @@ struct Scan<'a> {
     device: Option<u64>,
 }
 
-/// Looks at the whole directory; what has to be looked at again soon.
+/// What a scan leaves to others.
+#[derive(Default)]
+pub struct Scanned {
+    /// What has to be looked at again soon.
+    pub again: BTreeSet<Names>,
+    /// The inodes of what was not found, the first [`GONE_MAX`].
+    pub gone: BTreeSet<u64>,
+}
+
+/// Looks at what is `dirty`.
 ///
 /// # Errors
 /// Where the root cannot be read, or the store.
-pub fn scan(disk: &Disk, ignored: &Ignored, store: &Store) -> Result<BTreeSet<Names>> {
-    let scratch = store.scratch()?;
-    scratch.ask(Look::Directory { id: Id::Root, deep: true })?;
-    Scan::new(disk, ignored, store, &scratch)?.run()
-}
-
-/// Looks at what has these names, and at what is in `directories`.
-///
-/// # Errors
-/// As [`scan`].
-pub fn scan_some(
-    disk: &Disk,
-    ignored: &Ignored,
-    store: &Store,
-    names: &BTreeSet<Names>,
-    directories: &BTreeSet<Names>,
-) -> Result<BTreeSet<Names>> {
+pub fn scan(disk: &Disk, ignored: &Ignored, store: &Store, dirty: &Dirty) -> Result<Scanned> {
     let scratch = store.scratch()?;
     let scan = Scan::new(disk, ignored, store, &scratch)?;
-    for names in names {
-        scan.nearest(names)?.map_or(Ok(()), |look| scratch.ask(look))?;
-    }
-    for names in directories {
-        scratch.ask(scan.directory(names)?)?;
+    match dirty {
+        Dirty::Nothing => {}
+        Dirty::Some { names, directories } => {
+            for names in names {
+                scan.nearest(names)?.map_or(Ok(()), |look| scratch.ask(look))?;
+            }
+            directories.iter().try_for_each(|names| scratch.ask(scan.directory(names)?))?;
+        }
+        Dirty::All => scratch.ask(Look::Directory { id: Id::Root, deep: true })?,
     }
     scan.run()
 }
@@ -92,7 +87,7 @@ impl<'a> Scan<'a> {
             device: own.map(|stat| stat.device),
             scratch,
             waited_for: BTreeSet::new(),
-            again: BTreeSet::new(),
+            scanned: Scanned::default(),
             searched: BTreeSet::new(),
             is_asking: store.brake(Side::Remote)?.holds,
         })
@@ -121,7 +116,7 @@ impl<'a> Scan<'a> {
         }))
     }
 
-    fn run(mut self) -> Result<BTreeSet<Names>> {
+    fn run(mut self) -> Result<Scanned> {
         // Nobody says when something changes that is aside, and somebody may have done something in it on its way there.
         for (id, local) in self.store.aside()? {
             if local.class == Class::Directory {
@@ -131,13 +126,16 @@ impl<'a> Scan<'a> {
         }
         loop {
             while let Some(look) = self.scratch.take_look()? {
+                let (Look::Name(Place { parent: id, .. }) | Look::Directory { id, .. }) = look;
                 match look {
+                    // It was found to be gone since that was asked for, and has no path any more.
+                    _ if id != Id::Root && self.store.local(id)?.is_none() => {}
                     Look::Name(place) => self.name(place)?,
                     Look::Directory { id, deep } => self.list(id, deep)?,
                 }
             }
             if !self.settle()? && !self.bury()? {
-                return self.scratch.clear().map(|()| self.again);
+                return self.scratch.clear().map(|()| self.scanned);
             }
         }
     }
@@ -355,207 +353,17 @@ impl<'a> Scan<'a> {
         self.store.mark(id)
     }
 
-    /// The node that was moved to where this is, it seems: it has the same inode, looks the same, and is not where it was.
-    fn owner(&mut self, stat: &Stat, path: &[Vec<u8>]) -> Result<Owner> {
-        for (id, local) in self.store.by_inode(stat.inode, stat.device)? {
-            // An inode is used again, soon perhaps: only a file that looks the same was moved, and a directory that was made
-            // when that one was.
-            let same = local.class == stat.class
-                && match stat.class {
-                    // Where nobody knows when, something must still be in it.
-                    Class::Directory if stat.born_ns == 0 => self.is_around(id, path)?,
-                    Class::Directory => local.info.mtime_ns == stat.born_ns,
-                    Class::File | Class::Link | Class::Other => local.info.is_but_moved(stat),
-                };
-            if !same {
-                continue;
-            }
-            let before = self.store.disk_names(id)?;
-            let there = self.disk.stat(&before).ok().flatten();
-            // It is where it was, though it may have been given another inode: one that is no other file's.
-            let stays = match &there {
-                Some(there) if (there.inode, there.device) == (stat.inode, stat.device) => true,
-                Some(there) if there.class == local.class && local.info.looks_like(there) => {
-                    let holders = self.store.by_inode(there.inode, there.device)?;
-                    !holders.iter().any(|(other, known)| *other != id && known.info.is_but_moved(there))
-                }
-                Some(_) | None => false,
-            };
-            if stays {
-                continue;
-            }
-            let is_replaced = stat.class == Class::File
-                && !local.place.is_aside()
-                && path.last().is_some_and(|name| is_of_replaced(name));
-            match there {
-                // Editors keep what they replace, for a while or for good. The file with its history is the new one.
-                Some(_) if is_replaced => {}
-                None if is_replaced && self.disk.now_ns().abs_diff(stat.ctime_ns) < REPLACED_NS => {
-                    self.waited_for.insert(id);
-                    self.again.extend([before, path.to_vec()]);
-                    return Ok(Owner::Unsure);
-                }
-                Some(_) | None => return Ok(Owner::Moved(id, local)),
-            }
-        }
-        Ok(Owner::Nobody)
-    }
-
-    /// Whether anything in a directory is what was in a node.
-    fn is_around(&self, id: Id, path: &[Vec<u8>]) -> Result<bool> {
-        for (name, stat) in self.disk.entries(path).into_iter().flatten().map_while(io::Result::ok) {
-            let known = self.store.local_at(&Place { parent: id, name })?;
-            if known.is_some_and(|(_, local)| is_same(&local, &stat)) {
-                return Ok(true);
-            }
-        }
-        Ok(false)
-    }
-
-    fn moved(&mut self, id: Id, local: Local, place: Place, stat: &Stat) -> Result<()> {
-        if self.store.is_in(place.parent, id)? {
-            // What is above it was moved as well, and is found where it is now by and by.
-            return self.made(place, stat);
-        }
-        // The same inode, time and length prove nothing: somebody may have written to it, and file systems without inodes make
-        // them up anew whenever they are mounted. It is read again, but for what is in a directory that was moved.
-        let unread = local.unread || stat.class != Class::Directory;
-        let (info, executable) = (Info::of(stat), self.disk.executable(stat, local.executable));
-        self.store.put_local(id, &Local { place, info, executable, unread, ..local })?;
-        self.store.mark(id)?;
-        if stat.class == Class::Directory {
-            // Whatever happened in it while nobody knew where it was.
-            self.scratch.ask(Look::Directory { id, deep: true })?;
-        }
-        Ok(())
-    }
-
-    fn made(&mut self, place: Place, stat: &Stat) -> Result<()> {
-        let (id, base) = match self.put_back(&place, stat.class)? {
-            Some(known) => known,
-            None => (self.store.fresh()?, Base::default()),
-        };
-        let content = base.kind.and_then(|kind| kind.content()).map(|content| content.0);
-        let executable = self.disk.executable(stat, base.executable.unwrap_or_default());
-        self.store.put_local(id, &Local { content, executable, ..Local::found(place, stat) })?;
-        self.store.mark(id)?;
-        if stat.class == Class::Directory {
-            self.scratch.ask(Look::Directory { id, deep: true })?;
-        }
-        Ok(())
-    }
-
-    /// The node that was at a place, and what it was, while it is asked whether its deletion is meant: who puts it back says no.
-    fn put_back(&self, place: &Place, class: Class) -> Result<Option<(Id, Base)>> {
-        let found = if self.is_asking { self.store.remote_at(place)? } else { None };
-        let Some(id) = found else { return Ok(None) };
-        let base = self.store.base(id)?.unwrap_or_default();
-        let is_alike = matches!(
-            (&base.kind, class),
-            (Some(Kind::Directory), Class::Directory)
-                | (Some(Kind::File { .. }), Class::File)
-                | (Some(Kind::Link { .. }), Class::Link)
-        );
-        Ok((is_alike && base.place.as_ref() == Some(place) && self.store.local(id)?.is_none())
-            .then_some((id, base)))
-    }
-
-    /// Says of what has the names of other nodes which nodes it is: first those that were moved there, so that names can be
-    /// exchanged; what is left was written anew. Whether there was any.
-    fn settle(&mut self) -> Result<bool> {
-        let (scratch, store) = (self.scratch, self.store);
-        scratch.each_contested(|one| match self.owner(&one.stat, &store.path(&one.place)?)? {
-            Owner::Moved(id, _) => scratch.award(&one, id),
-            Owner::Nobody => Ok(()),
-            Owner::Unsure => scratch.let_be(&one),
-        })?;
-        scratch.each_contested(|one| if self.is_save(&one)? { scratch.disown(&one) } else { Ok(()) })?;
-        scratch.each_contested(|one| if one.owner.is_none() { self.find_enclosed(&one) } else { Ok(()) })?;
-        scratch.each_contested(|one| one.owner.map_or(Ok(()), |id| store.detach(id)))?;
-        scratch.each_contested(|Contested { place, stat, owner, .. }| {
-            let Some(id) = owner else { return Ok(()) };
-            if let Some((before, _)) = store.local_at(&place)? {
-                store.detach(before)?;
-            }
-            store.local(id)?.map_or(Ok(()), |local| self.moved(id, local, place, &stat))
-        })?;
-        scratch.each_contested(|one| match one.owner {
-            Some(_) => Ok(()),
-            None => self.written_anew(one.place, &one.stat),
-        })?;
-        scratch.end_contests()
-    }
-
-    /// Whether a file was written to be moved over one of the server's, it seems. That it was seen by its first name is chance:
-    /// the node that has the history and the links stays, and this one's is deleted.
-    fn is_save(&self, Contested { place, stat, owner, .. }: &Contested) -> Result<bool> {
-        if owner.is_none() || stat.class != Class::File || stat.ctime_ns.abs_diff(stat.mtime_ns) >= SAVED_NS {
-            return Ok(false);
-        }
-        match self.store.local_at(place)? {
-            Some((id @ Id::Known(_), old)) if old.class == Class::File => Ok(!self.scratch.is_awarded(id)?),
-            Some(_) | None => Ok(false),
-        }
-    }
-
-    /// Takes known directories from their places that are somewhere in a new one, before that is taken for the one whose name it
-    /// has: `mv team new/public; mv new team`. They are found there by and by, and keep their shares and links.
-    fn find_enclosed(&mut self, Contested { place, stat, .. }: &Contested) -> Result<()> {
-        if stat.class != Class::Directory {
-            return Ok(());
-        }
-        let path = self.store.path(place)?;
-        // Some disks make inodes up.
-        let is_new = self.store.local_at(place)?.is_none_or(|(_, known)| !known.info.looks_like(stat));
-        if !is_new || (1..path.len()).any(|end| self.searched.contains(&path[..end])) {
-            return Ok(());
-        }
-        self.searched.insert(path.clone());
-        let mut open: Vec<_> = self.disk.entries(&path).map(|entries| (path, entries)).into_iter().collect();
-        while let Some((names, entries)) = open.last_mut() {
-            let Some(Ok((name, stat))) = entries.next() else {
-                open.pop();
-                continue;
-            };
-            if stat.class != Class::Directory || self.is_elsewhere(&stat) {
-                continue;
-            }
-            let path = [names.as_slice(), &[name]].concat();
-            if self.ignored.has(&path, true) {
-                continue;
-            }
-            match self.owner(&stat, &path)? {
-                Owner::Moved(id, _) => self.store.detach(id)?,
-                Owner::Nobody | Owner::Unsure => {
-                    open.extend(self.disk.entries(&path).map(|entries| (path, entries)))
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// Takes note of something that has a node's place, and is no node that was elsewhere.
-    fn written_anew(&mut self, place: Place, stat: &Stat) -> Result<()> {
-        match self.store.local_at(&place)? {
-            // Editors write another file in its place.
-            Some((id, local)) if local.class == stat.class => {
-                let unread = stat.class != Class::Directory;
-                let executable = self.disk.executable(stat, local.executable);
-                self.store.put_local(id, &Local { info: Info::of(stat), executable, unread, ..local })?;
-                self.store.mark(id)?;
-                if unread { Ok(()) } else { self.scratch.ask(Look::Directory { id, deep: true }) }
-            }
-            Some((before, _)) => {
-                self.store.detach(before)?;
-                self.made(place, stat)
-            }
-            None => self.made(place, stat),
+    /// Takes note that a node's inode was found nowhere.
+    fn miss(&mut self, local: &Local) {
+        if self.scanned.gone.len() < GONE_MAX {
+            self.scanned.gone.insert(local.info.inode);
         }
     }
 
     /// Forgets what is gone, after one more look. Whether that look has found anything.
     fn bury(&mut self) -> Result<bool> {
-        self.scratch.take_missing(|id| {
+        let (scratch, store) = (self.scratch, self.store);
+        scratch.take_missing(|id| {
             let local = self.store.local(id)?.filter(|_| !self.waited_for.contains(&id));
             let Some(local) = local else { return Ok(()) };
             let names = self.store.disk_names(id)?;
@@ -566,6 +374,7 @@ impl<'a> Scan<'a> {
                 }
                 Ok(None) => {
                     tracing::debug!(path = shown(&names), "gone");
+                    self.miss(&local);
                     self.store.prune_local(id)
                 }
                 // It is somewhere else by now, or came back.
@@ -574,65 +383,20 @@ impl<'a> Scan<'a> {
             }
         })?;
         if !self.scratch.has_looks() {
-            self.store.each_detached(|id| self.store.prune_local(id))?;
+            store.each_detached(|id| {
+                store.local(id)?.inspect(|local| self.miss(local));
+                store.prune_local(id)
+            })?;
         }
         Ok(self.scratch.has_looks())
     }
 }
 
-/// What is known in a directory, gone through by name beside what is listed there.
-struct Known<'a> {
-    store: &'a Store,
-    scratch: &'a Scratch<'a>,
-    directory: Id,
-    page: VecDeque<(Id, Local)>,
-    /// The last name that was read; `None` when there are no more.
-    after: Option<Vec<u8>>,
-}
-
-impl<'a> Known<'a> {
-    fn new(store: &'a Store, scratch: &'a Scratch<'a>, directory: Id) -> Self {
-        Self { store, scratch, directory, page: VecDeque::new(), after: Some(Vec::new()) }
-    }
-
-    /// Goes on to a name that is listed, or to the end, and misses all that is before it. What has that name.
-    fn pass_to(&mut self, name: Option<&Vec<u8>>) -> Result<Option<(Id, Local)>> {
-        loop {
-            if self.page.is_empty()
-                && let Some(after) = &self.after
-            {
-                self.page = self.store.local_behind(self.directory, after)?.into();
-                self.after = self.page.get(PAGE - 1).map(|(_, last)| last.place.name.clone());
-            }
-            let is_due = |(_, local): &mut (Id, Local)| name.is_none_or(|name| local.place.name <= *name);
-            let Some((id, local)) = self.page.pop_front_if(is_due) else { return Ok(None) };
-            if name == Some(&local.place.name) {
-                return Ok(Some((id, local)));
-            }
-            // What is aside is elsewhere on the disk, and looked at each time.
-            if !local.place.is_aside() {
-                self.scratch.note_missing(id, Some(self.directory))?;
-            }
-        }
-    }
-}
-
-/// Which node something is that has a name which none had, or another.
-enum Owner {
-    Moved(Id, Local),
-    Nobody,
-    /// That is seen in a moment.
-    Unsure,
-}
-
-/// Whether a name is such as editors give to what they replace: `~name`, `name~`, `name.bak`, `~WRL0001.tmp`.
-fn is_of_replaced(name: &[u8]) -> bool {
-    let ends =
-        |end: &[u8]| name.len() > end.len() && name[name.len() - end.len()..].eq_ignore_ascii_case(end);
-    name.starts_with(b"~") || [&b"~"[..], b".bak", b".tmp"].into_iter().any(ends)
-}
-
-/// Whether it is the file that was looked at last, changed perhaps.
-fn is_same(local: &Local, stat: &Stat) -> bool {
-    (local.info.inode, local.info.device) == (stat.inode, stat.device) && local.class == stat.class
+/// Whether it is the file that was looked at last, changed perhaps. A directory that is made anew often gets the inode of the one
+/// before: when it was made tells them apart, and is what it is known by once it is moved.
+pub(crate) fn is_same(local: &Local, stat: &Stat) -> bool {
+    let is_as_old = stat.class != Class::Directory || local.info.mtime_ns == stat.born_ns;
+    (local.info.inode, local.info.device) == (stat.inode, stat.device)
+        && local.class == stat.class
+        && is_as_old
 }

@@ -169,6 +169,12 @@ fn moved_with(side: &Tree, other: &Tree, synced: &BTreeMap<Id, Base>, id: Id) ->
     side.above(id).take_while(|above| !other.contains(*above)).any(|above| went(&above))
 }
 
+/// Whether nobody has moved a local node since both sides agreed. What is aside was taken there by an engine, and its directory may
+/// have gone since.
+fn is_in_place(base: &Base, node: &Node) -> bool {
+    base.place.as_ref().is_some_and(|place| *place == node.place || node.place.is_aside())
+}
+
 impl Work<'_> {
     /// A node as it was when both sides agreed, if it was one of this class.
     fn base(&self, id: Id, like: &Node) -> Base {
@@ -223,8 +229,12 @@ impl Work<'_> {
 
     /// Whether a local file or link is all that it was when both sides agreed.
     fn is_as_synced(&self, id: Id, node: &Node) -> bool {
-        let now = || Base::from(Node { place: self.place_here(id, node), ..node.clone() });
-        !node.kind.is_directory() && self.trees.synced.get(&id).is_some_and(|base| *base == now())
+        let Some(base) = self.trees.synced.get(&id).filter(|_| !node.kind.is_directory()) else {
+            return false;
+        };
+        is_in_place(base, node)
+            && base.kind.as_ref() == Some(&node.kind)
+            && base.executable == Some(node.executable)
     }
 
     /// Makes a local node one of the client's own.
@@ -258,8 +268,7 @@ impl Work<'_> {
             }
             // Deleted there, or never there: what was changed here since, or is not known to have been there, is new.
             None => {
-                let place = self.place_here(id, node);
-                let unchanged = base.kind.as_ref() == Some(&node.kind) && base.place == Some(place);
+                let unchanged = base.kind.as_ref() == Some(&node.kind) && is_in_place(&base, node);
                 let Trees { local, remote, synced, .. } = &self.trees;
                 !unchanged || moved_with(local, remote, synced, id)
             }

@@ -5,7 +5,7 @@ use crate::{
     api::Api,
     database::Root,
     hub::{Hub, Tasks},
-    watching::{Heard, Watching},
+    watching::{Echo, Heard, Watching},
 };
 use async_trait::async_trait;
 use holdfast_client_engine::{
@@ -92,6 +92,7 @@ fn begin_anew(trees: &Path) -> Result<()> {
 /// What an engine has of the daemon while it works.
 struct Attending {
     hub: Arc<Hub>,
+    echo: Echo,
     cursor: watch::Sender<Option<u64>>,
     show: watch::Sender<Shown>,
 }
@@ -105,6 +106,11 @@ impl Driver for Attending {
     async fn until_called(&self) {
         let mut called = self.hub.called.subscribe();
         let _never_closed = called.wait_for(|called| *called != Called::No).await.is_err();
+    }
+
+    fn touched(&self) -> Dirty {
+        self.echo.wait();
+        self.hub.dirty()
     }
 
     fn heard(&self, cursor: Option<u64>) {
@@ -149,7 +155,8 @@ async fn keep_in_sync(
     let _held = hold(&root.directory)?;
     let linux = Linux::open(&root.directory).map_err(at(&root.directory))?;
     let (cursor, read_to) = watch::channel(None);
-    let driver = Arc::new(Attending { hub: hub.clone(), cursor, show: show.clone() });
+    let echo = Echo::new(&root.directory);
+    let driver = Arc::new(Attending { hub: hub.clone(), echo: echo.clone(), cursor, show: show.clone() });
     let (trees, server) = (sqlite::open(&root.trees)?, Arc::new(api.clone()));
     let mut engine = Engine::open(root.synced.clone(), Arc::new(linux), trees, server, driver)?;
     engine.limit_memory(memory_mib()?)?;
@@ -157,6 +164,7 @@ async fn keep_in_sync(
     let mut watching = Watching::new(engine.path(), move |what| match what {
         Heard::Changed(names) => heard.touch(names),
         Heard::Anything => heard.all(),
+        Heard::Echo => echo.hear(),
     });
     let listening = listen(api.clone(), root.synced.space.clone(), read_to, hub.clone());
     let _listener = Aborted(tokio::spawn(listening));

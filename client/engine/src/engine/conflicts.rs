@@ -1,6 +1,6 @@
 //! Conflicts that no merge decides: those that wait for somebody, and those that are too large.
 
-use super::{Engine, PART};
+use super::Engine;
 use crate::{
     error::{Error, Result, plain},
     state::shown,
@@ -97,7 +97,7 @@ impl Engine {
                 Ok(())
             })?;
             let free = self.place_for_copy(&names, true)?;
-            if size <= PART || self.would_show(&names, &free) {
+            if size <= self.pace.part || self.would_show(&names, &free) {
                 continue;
             }
             match self.means.disk.relocate(&names, &free) {

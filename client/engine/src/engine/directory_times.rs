@@ -4,7 +4,7 @@
 //! Before names are changed in one, that is written down ([`Store::stir`](crate::store::Store::stir)), so that whoever is stopped
 //! in between does not take its own doing for the user's.
 
-use super::{Engine, Passed, remote::BATCH};
+use super::{Engine, Passed};
 use crate::{
     disk::ALONE,
     error::{Result, at},
@@ -44,9 +44,9 @@ impl Engine {
     pub(super) async fn change_directory_times(&mut self) -> Result<Passed> {
         let mut after = Id::Root;
         loop {
-            let due = self.store.directory_times_due(after, BATCH)?;
+            let due = self.store.directory_times_due(after, self.pace.commit)?;
             let Some((last, _)) = due.last() else { return Ok(Passed::Done) };
-            if after != Id::Root && due.len() == BATCH && self.is_late() {
+            if after != Id::Root && due.len() == self.pace.commit && self.is_late() {
                 return Ok(Passed::Again);
             }
             after = *last;

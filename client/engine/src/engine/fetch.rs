@@ -252,6 +252,10 @@ impl Means {
         if Content(content_of(listed.chunks.iter().copied())) != wanted.content {
             return Err(Error::Damaged(format!("the server's list of the chunks of {path}")));
         }
+        // A short one is one chunk, which has come already and was not what its name says.
+        if wanted.file.link && wanted.file.bytes <= ChunkerProfile::V1.min() as u64 {
+            return Err(Error::Damaged(format!("what was received of {path}")));
+        }
         if wanted.file.link {
             return plain(format!("{path} is a link that is longer than links can be"));
         }

@@ -20,12 +20,8 @@ use holdfast_proto::sync::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Changes in one commit, and bytes of files in it.
-pub(super) const BATCH: usize = 400;
+/// Bytes of files in one commit.
 const BATCH_BYTES: u64 = 64 << 20;
-
-/// Changes in one commit while something is aside: the server takes no more.
-const BATCH_MAX: usize = 512;
 
 /// Bytes that are on their way and not staged: the server remembers no more than 2^20 chunks of a device.
 const UNDER_WAY_MAX: u64 = 240 << 30;
@@ -212,11 +208,13 @@ impl Engine {
                 Ok(None) => {}
                 Err((names, error)) => self.note(id_of(&step), &names, &error),
             }
-            if batch.changes.len() == BATCH_MAX && batch.goes_on(&becoming.tree, steps.as_slice()) {
+            if batch.changes.len() == self.pace.commit_max && batch.goes_on(&becoming.tree, steps.as_slice())
+            {
                 // Others see what it is called meanwhile.
                 batch.aside.clear();
             }
-            let full = batch.changes.len() >= BATCH || batch.bytes >= BATCH_BYTES || large.is_some();
+            let full =
+                batch.changes.len() >= self.pace.commit || batch.bytes >= BATCH_BYTES || large.is_some();
             if full && batch.aside.is_empty() && !self.flush(&mut batch, becoming).await? {
                 return Ok(());
             }

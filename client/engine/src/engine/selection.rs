@@ -5,12 +5,12 @@ use crate::{
     disk::{ALONE, Disk},
     error::{Error, Result, at, plain},
     state::{Local, Unselected, names_in, shown},
-    store::Store,
+    store::{Doing, Store},
     system::{Class, Names},
 };
-use holdfast_client_sync::{Id, Side};
+use holdfast_client_sync::{Id, Kind, Side};
 use holdfast_core::ids::NodeId;
-use std::io;
+use std::{cmp::Reverse, io};
 
 /// Why something stays that is where nothing is selected.
 const UNSYNCED: &str = "it was changed, and is in a directory that is not selected here: select that, by the name that it has now, or move it elsewhere";
@@ -58,7 +58,9 @@ impl Engine {
         if !selected {
             // What happened there until now counts.
             self.dirty = Dirty::All;
-            self.look()?;
+            if !self.look(false)? {
+                return plain(".hfignore is being changed: say it again in a moment");
+            }
             if self.has_unsent_deletion(names)? {
                 return plain(
                     "something was deleted there, and is not yet on the server: wait for that (\"hf sync wait\"), and say it again",
@@ -122,51 +124,55 @@ impl Engine {
             }
         }
         hidden.retain(|id| self.store.is_hidden(*id).unwrap_or(true));
-        // Whoever is stopped from here on finds less on the disk than is known: it must not be taken for deleted when it is
-        // selected again.
-        for id in &hidden {
-            let Some(local) = self.store.local(*id)? else { continue };
-            self.store.stir(Side::Local, [local.place.parent])?;
-            if self.need_not_stay(*id, &local)? {
-                self.store.set_base(*id, None)?;
-            }
-        }
-        self.store.keep_durably()?;
-        self.means.disk.together(hidden.len() > ALONE);
-        let done = self.withdraw_all(hidden);
-        self.means.disk.together(false);
-        // What is written down as gone is so after a power cut, too.
-        self.means.disk.settle().map_err(at(self.means.disk.path()))?;
-        done.and_then(|()| self.store.keep())
-    }
-
-    fn withdraw_all(&mut self, hidden: Vec<Id>) -> Result<()> {
-        let mut directories = Vec::new();
+        // Files go first, and then directories from the innermost on.
+        let mut ordered = Vec::with_capacity(hidden.len());
         for id in hidden {
-            match self.store.local(id)? {
-                Some(local) if local.class == Class::Directory => {
-                    directories.push((self.store.disk_names(id)?, id))
-                }
-                Some(local) => self.withdraw_file(id, &local)?,
+            match self.store.local(id)?.map(|local| local.class) {
+                Some(Class::Directory) => ordered.push((Reverse(self.store.disk_names(id)?.len()), id)),
+                Some(_) => ordered.push((Reverse(usize::MAX), id)),
                 None => self.forget(id)?,
             }
         }
-        // What is deeper goes first.
-        directories.sort_by_key(|(names, _)| std::cmp::Reverse(names.len()));
-        for (names, id) in directories {
-            let is_empty = !self.store.has_inside(Side::Local, id)?;
-            let goes = is_empty && self.store.unselected_above(id)?.0;
-            let removed = if goes { self.means.disk.remove_directory(&names) } else { Ok(()) };
-            match removed {
-                Ok(()) if goes => self.withdrawn(id)?,
-                Err(error) if error.kind() == io::ErrorKind::NotFound => self.withdrawn(id)?,
-                // The server does not have it there, and nothing in it would bring it up again.
-                Ok(()) if is_empty => self.store.leave(id, self.store.life()?.pass, false, Some(UNSYNCED))?,
-                // It goes when what is in it has gone.
-                Ok(()) | Err(_) => self.store.close(id)?,
-            }
+        ordered.sort_unstable();
+        for some in ordered.chunks(self.pace.part) {
+            self.withdraw_some(&some.iter().map(|(_, id)| *id).collect::<Vec<_>>())?;
         }
-        Ok(())
+        self.store.keep()
+    }
+
+    fn withdraw_some(&mut self, hidden: &[Id]) -> Result<()> {
+        // Whoever is stopped from here on finds less on the disk than is known: it must not be taken for deleted when it is
+        // selected again. What is still there keeps its base, and so goes if the server deletes it.
+        for id in hidden {
+            self.store.stir(Side::Local, self.store.local(*id)?.map(|local| local.place.parent))?;
+        }
+        self.store.begin(&hidden.iter().map(|id| Doing::removal(*id)).collect::<Vec<_>>())?;
+        self.store.keep_durably()?;
+        self.means.disk.together(hidden.len() > ALONE);
+        let done = hidden.iter().try_for_each(|&id| match self.store.local(id)? {
+            Some(local) if local.class == Class::Directory => self.withdraw_directory(id),
+            Some(local) => self.withdraw_file(id, &local),
+            None => Ok(()),
+        });
+        self.means.disk.together(false);
+        // What is written down as gone is so after a power cut, too.
+        self.means.disk.settle().map_err(at(self.means.disk.path()))?;
+        done.and_then(|()| self.store.end()).and_then(|()| self.store.keep())
+    }
+
+    fn withdraw_directory(&mut self, id: Id) -> Result<()> {
+        let is_empty = !self.store.has_inside(Side::Local, id)?;
+        let goes = is_empty && (self.store.unselected_above(id)?.0 || self.deleted_there(id)?.is_some());
+        let removed =
+            if goes { self.means.disk.remove_directory(&self.store.disk_names(id)?) } else { Ok(()) };
+        match removed {
+            Ok(()) if goes => self.withdrawn(id),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => self.withdrawn(id),
+            // The server does not have it there, and nothing in it would bring it up again.
+            Ok(()) if is_empty => self.store.leave(id, self.store.life()?.pass, false, Some(UNSYNCED)),
+            // It goes when what is in it has gone.
+            Ok(()) | Err(_) => self.store.close(id),
+        }
     }
 
     /// Whether somebody has moved something out of where nothing is selected, which the server does not know yet.
@@ -196,20 +202,23 @@ impl Engine {
         Ok(())
     }
 
-    /// Whether something is what the server has where nothing is selected.
-    fn need_not_stay(&self, id: Id, local: &Local) -> Result<bool> {
-        let server = self.store.remote(id)?.and_then(|remote| remote.file);
-        let same = server.is_some_and(|file| file.content.is_some() && file.content == local.content);
-        let same = local.class == Class::Directory || same && !local.unread;
-        Ok(same && self.store.unselected_above(id)?.0)
+    /// What a node was when both sides agreed, if the server has deleted it since.
+    fn deleted_there(&self, id: Id) -> Result<Option<Kind>> {
+        let base = if self.store.remote(id)?.is_none() { self.store.base(id)? } else { None };
+        Ok(base.and_then(|base| base.kind))
     }
 
+    /// Takes a file off the disk that is what the server has where nothing is selected, or what it had there until it was deleted.
     fn withdraw_file(&mut self, id: Id, local: &Local) -> Result<()> {
-        let names = self.store.disk_names(id)?;
-        if !self.need_not_stay(id, local)? {
+        let (names, is_there) = (self.store.disk_names(id)?, self.store.unselected_above(id)?.0);
+        let synced = match is_there {
+            true => self.store.remote(id)?.and_then(|remote| remote.file?.content),
+            false => self.deleted_there(id)?.and_then(|kind| Some(kind.content()?.0)),
+        };
+        if synced.is_none() || synced != local.content || local.unread {
             return self.store.leave(id, self.store.life()?.pass, false, Some(UNSYNCED));
         }
-        match self.take_off(&names, local) {
+        match self.take_off(&names, local, is_there || self.versioned) {
             Ok(true) => self.withdrawn(id),
             // It is looked at again, and then it is known what it is.
             Ok(false) => {
@@ -223,25 +232,21 @@ impl Engine {
         }
     }
 
-    /// Removes a file if it is what it was. Whether it was.
-    fn take_off(&self, names: &Names, local: &Local) -> io::Result<bool> {
+    /// Removes a file if it is what it was, to the trash unless the server `keeps` it. Whether it was.
+    fn take_off(&self, names: &Names, local: &Local, keeps: bool) -> io::Result<bool> {
         let disk = &self.means.disk;
         if disk.stat(names)?.is_none() {
             return Ok(true);
         }
-        disk.remove_file(names, &local.info, true)
+        disk.remove_file(names, &local.info, keeps)
     }
 
-    /// Takes note that something is off the disk, and of the directory above it, where that was all.
+    /// Takes note that something is off the disk. The directory above it has its turn, where that was all.
     fn withdrawn(&self, id: Id) -> Result<()> {
-        let above = self.store.local(id)?.map(|local| local.place.parent);
+        let above = self.store.local(id)?.map_or(Id::Root, |local| local.place.parent);
         self.forget(id)?;
-        let Some(above) = above.filter(|above| *above != Id::Root) else { return Ok(()) };
-        let goes = self.store.unselected_above(above)?.0 && !self.store.has_inside(Side::Local, above)?;
-        if goes && self.means.disk.remove_directory(&self.store.disk_names(above)?).is_ok() {
-            return self.withdrawn(above);
-        }
-        Ok(())
+        let goes = self.store.is_hidden(above)? && !self.store.has_inside(Side::Local, above)?;
+        if goes { self.store.mark(above) } else { Ok(()) }
     }
 
     /// What is not on the disk is not deleted by that: nothing is known of it.

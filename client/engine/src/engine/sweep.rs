@@ -4,7 +4,7 @@
 //! it, goes there too, from the innermost on. What is left in the end is merged. So many that they would not fit into
 //! memory have been asked about: then all else is done first, but for what would take them into its merge.
 
-use super::{Engine, PART};
+use super::Engine;
 use crate::{
     error::{Error, Result, at},
     state::State,
@@ -55,7 +55,7 @@ impl Engine {
         }
         for side in [Side::Remote, Side::Local] {
             loop {
-                let due = self.store.deleted_beyond(side, pass, PART)?;
+                let due = self.store.deleted_beyond(side, pass, self.pace.part)?;
                 if due.is_empty() {
                     break;
                 }
@@ -91,7 +91,7 @@ impl Engine {
         }
         let (mut after, mut halvings) = (Id::Root, 0);
         loop {
-            let others = self.store.due_beside_deletions(pass, after, PART)?;
+            let others = self.store.due_beside_deletions(pass, after, self.pace.part)?;
             let Some(last) = others.last() else { break };
             after = *last;
             let mut open = vec![others.as_slice()];

@@ -2,10 +2,11 @@
 //!
 //! They are no part of the trees. When both sides agree about all else of a file, one takes the other's time.
 
-use super::{Engine, key, remote::BATCH};
+use super::{Engine, key};
 use crate::{
     error::{Error, Result},
     state::{Info, disk_names, shown},
+    system::Stat,
 };
 use holdfast_client_sync::{Id, Kind, Side, Times};
 use holdfast_core::ids::NodeId;
@@ -54,7 +55,7 @@ impl Engine {
         self.means.disk.together(here.len() > crate::disk::ALONE);
         here.into_iter().for_each(|(id, mtime_ns)| self.touch_here(id, mtime_ns));
         self.means.disk.together(false);
-        for some in there.chunks(BATCH) {
+        for some in there.chunks(self.pace.commit) {
             self.touch_there(some).await?;
         }
         Ok(())
@@ -63,10 +64,14 @@ impl Engine {
     fn touch_here(&mut self, id: Id, mtime_ns: i64) {
         let names = disk_names(&self.state.trees.local, id);
         let known = self.state.infos.get(&id).map(|info| Info { racy: false, ..*info });
-        match self.means.disk.touch(&names, |stat| known == Some(Info::of(stat)), mtime_ns) {
+        let is_known = |stat: &Stat| known == Some(Info::of(stat));
+        match self.means.disk.touch(&names, is_known, mtime_ns) {
             // The time that was set hides whoever wrote in that instant: it is read again.
             Ok(stat) => drop(self.state.infos.insert(id, Info::unknown(&stat))),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            Err(error)
+                if error.kind() == io::ErrorKind::NotFound
+                    || !self.means.disk.glance(&names).as_ref().is_some_and(is_known) =>
+            {
                 return self.note(id, &names, &Error::Changed(shown(&names)));
             }
             // It is somebody else's, or the disk keeps no times.

@@ -11,12 +11,13 @@ use super::{
 use crate::{
     disk::{Disk, Temporary},
     error::{Error, Result, at},
+    scan::is_same,
     sql::Database,
     state::{Info, Local, shown},
     store::{Agreed, Doing, Store},
     system::{Class, System},
 };
-use holdfast_client_sync::{Id, Kind, Node, Place, Side, Step, Tree};
+use holdfast_client_sync::{Id, Kind, Place, Side, Step, Tree};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -52,7 +53,7 @@ impl Engine {
             doing.push(Doing { id, node, agreed: Agreed::by(step), inode });
             if !is_aside && matches!(step, Step::Move { to, .. } if was_left.as_ref() == Some(to)) {
                 // What is moved over another has neither name for a moment: who finds it so fetches it again.
-                doing.push(Doing { id, node: None, agreed: Agreed::default(), inode });
+                doing.push(Doing::removal(id));
             }
         }
         self.store.stir(Side::Local, stirred)?;
@@ -69,16 +70,38 @@ fn removed_from(step: &Step, tree: &Tree) -> Option<Place> {
 /// Writes down what has come of what was under way when somebody was stopped.
 pub(super) fn take_up(disk: &Disk, store: &Store) -> Result<()> {
     let aside = note_aside(disk, store)?;
-    for doing in store.begun()? {
-        match &doing.node {
-            Some(node) => find(disk, store, &doing, node)?,
-            None => bury(disk, store, doing.id)?,
-        }
-    }
+    let (sought, goes): (Vec<_>, Vec<_>) = store.begun()?.into_iter().partition(|doing| doing.node.is_some());
+    find_all(disk, store, sought)?;
     store.each_detached(|id| store.miss(id))?;
+    goes.iter().try_for_each(|doing| bury(disk, store, doing.id))?;
     put_back(disk, store, aside)?;
     store.end()?;
     store.keep()
+}
+
+/// Writes down those steps that were carried out.
+fn find_all(disk: &Disk, store: &Store, mut sought: Vec<Doing>) -> Result<()> {
+    // A file that was moved and then replaced is found as the new one alone.
+    let mut so_far = BTreeMap::<Id, Agreed>::new();
+    for doing in &mut sought {
+        let agreed = so_far.entry(doing.id).or_default();
+        *agreed = agreed.and(doing.agreed);
+        doing.agreed = *agreed;
+    }
+    // A later step may have moved the directory that an earlier one was in: that is found first, then.
+    loop {
+        let (count, mut left) = (sought.len(), Vec::<Doing>::new());
+        for doing in sought {
+            match find(disk, store, &doing)? {
+                true => left.retain(|earlier| earlier.id != doing.id),
+                false => left.push(doing),
+            }
+        }
+        if left.len() == count {
+            return Ok(());
+        }
+        sought = left;
+    }
 }
 
 fn bury(disk: &Disk, store: &Store, id: Id) -> Result<()> {
@@ -91,15 +114,15 @@ fn bury(disk: &Disk, store: &Store, id: Id) -> Result<()> {
     Ok(())
 }
 
-fn find(disk: &Disk, store: &Store, doing: &Doing, node: &Node) -> Result<()> {
-    let Doing { id, agreed, inode, .. } = *doing;
-    let parent = node.place.parent;
-    if parent != Id::Root && store.local(parent)?.is_none() {
-        return Ok(());
+/// Whether a step was carried out, as far as that can be seen by now.
+fn find(disk: &Disk, store: &Store, doing: &Doing) -> Result<bool> {
+    let Doing { id, agreed, inode, node: Some(ref node) } = *doing else { return Ok(false) };
+    let (parent, names) = (store.local(node.place.parent)?, store.path(&node.place)?);
+    if parent.is_none() && node.place.parent != Id::Root {
+        return Ok(false);
     }
-    let names = store.path(&node.place)?;
     let Some(stat) = disk.stat(&names).map_err(|error| Error::File(shown(&names), error))? else {
-        return Ok(());
+        return Ok(false);
     };
     let class = match node.kind {
         Kind::Directory => Class::Directory,
@@ -107,8 +130,19 @@ fn find(disk: &Disk, store: &Store, doing: &Doing, node: &Node) -> Result<()> {
         Kind::Link { .. } => Class::Link,
     };
     let is_marked = !agreed.executable || disk.executable(&stat, node.executable) == node.executable;
-    if stat.class != class || ![0, stat.inode].contains(&inode) || !is_marked {
-        return Ok(());
+    let is_it = match inode {
+        // Nobody knew that of a directory which was to be made: but it is in the right one, and none that was there before.
+        0 => {
+            let is_above =
+                |parent| disk.glance(&names[..names.len() - 1]).is_some_and(|above| is_same(parent, &above));
+            let was_there = |(other, was): &(Id, Local)| *other != id && is_same(was, &stat);
+            parent.as_ref().is_none_or(is_above)
+                && !store.by_inode(stat.inode, stat.device)?.iter().any(was_there)
+        }
+        _ => inode == stat.inode,
+    };
+    if stat.class != class || !is_it || !is_marked || store.is_in(node.place.parent, id)? {
+        return Ok(false);
     }
     if let Some((other, _)) = store.local_at(&node.place)?.filter(|(other, _)| *other != id) {
         // It was to leave that place before, and may be found at another.
@@ -120,7 +154,7 @@ fn find(disk: &Disk, store: &Store, doing: &Doing, node: &Node) -> Result<()> {
     if let Id::Known(_) = id {
         store.set_base(id, Some(&agreed.with(store.base(id)?, node)))?;
     }
-    store.mark(id)
+    store.mark(id).map(|()| true)
 }
 
 /// Writes down what an engine has done that was stopped: what happens to its directory from now on is the user's doing.

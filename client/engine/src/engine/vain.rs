@@ -94,7 +94,6 @@ impl Pace {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::PART;
 
     #[test]
     fn a_backlog_is_worked_off_in_linear_time_however_often_the_pass_is_called_away() {
@@ -106,7 +105,8 @@ mod tests {
             while open > 0 {
                 let counted_ns = open * COUNTING_NS;
                 let allowed_ns = Pace::default().allowed_ns(Called::ForSome, 0, counted_ns);
-                let settled = (allowed_ns.saturating_sub(counted_ns) / SETTLING_NS).max(PART as u64);
+                let settled =
+                    (allowed_ns.saturating_sub(counted_ns) / SETTLING_NS).max(Pace::default().part as u64);
                 open = open.saturating_sub(settled);
                 counting_ns += counted_ns;
             }

@@ -17,6 +17,12 @@ pub struct Doing {
     pub inode: u64,
 }
 
+impl Doing {
+    pub fn removal(id: Id) -> Self {
+        Self { id, node: None, agreed: Agreed::default(), inode: 0 }
+    }
+}
+
 /// Attributes of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Agreed {
@@ -34,6 +40,17 @@ impl Agreed {
             Step::Edit { .. } => Self { kind: true, ..Self::default() },
             Step::Mark { .. } => Self { executable: true, ..Self::default() },
             Step::Remove { .. } => Self::default(),
+        }
+    }
+
+    /// Those of both.
+    #[must_use]
+    pub fn and(self, other: Self) -> Self {
+        let Self { place, kind, executable } = other;
+        Self {
+            place: self.place || place,
+            kind: self.kind || kind,
+            executable: self.executable || executable,
         }
     }
 

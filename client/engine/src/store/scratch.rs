@@ -16,7 +16,7 @@ pub(super) const TABLES: &str = "
     CREATE TEMP TABLE contested (
         parent INTEGER NOT NULL, name BLOB NOT NULL, class INTEGER NOT NULL, inode INTEGER NOT NULL,
         device INTEGER NOT NULL, size INTEGER NOT NULL, mtime INTEGER NOT NULL, ctime INTEGER NOT NULL,
-        executable INTEGER NOT NULL, owner INTEGER UNIQUE
+        executable INTEGER NOT NULL, owner INTEGER UNIQUE, UNIQUE (parent, name)
     ) STRICT;
     CREATE TEMP TABLE missing (id INTEGER PRIMARY KEY, listed_in INTEGER) STRICT;
     CREATE INDEX temp.missing_listed ON missing (listed_in);
@@ -153,7 +153,7 @@ impl Scratch<'_> {
         if taken.is_ok() { take(page, true) } else { Ok(taken) }
     }
 
-    /// Takes note of something whose name another node had.
+    /// Takes note of something whose name another node had. What was there at an earlier look is no longer.
     pub fn contest(&self, place: &Place, stat: &Stat) -> Result<()> {
         let values = params![
             number(place.parent),
@@ -166,7 +166,9 @@ impl Scratch<'_> {
             stat.ctime_ns,
             stat.executable
         ];
-        self.store.execute("INSERT INTO contested VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, NULL)", values).map(drop)
+        self.store
+            .execute("INSERT OR REPLACE INTO contested VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, NULL)", values)
+            .map(drop)
     }
 
     /// Goes through all that is contested, in the order in which it was found.
@@ -206,6 +208,11 @@ impl Scratch<'_> {
     /// Has nothing become of a contested place.
     pub fn let_be(&self, contested: &Contested) -> Result<()> {
         self.store.execute("DELETE FROM contested WHERE rowid = ?", params![contested.row]).map(drop)
+    }
+
+    /// Forgets the contested places that nodes were moved to. Whether there were any.
+    pub fn end_awarded(&self) -> Result<bool> {
+        Ok(self.store.execute("DELETE FROM contested WHERE owner IS NOT NULL", &[])? > 0)
     }
 
     /// Forgets all that is contested. Whether anything was.

@@ -1,7 +1,7 @@
 //! What the server was asked to have, until it is known whether it does: an answer may be lost, or whoever waits for it.
 
 use super::{ASKED, Store, id_of, kind_number, kind_of, number};
-use crate::{error::Result, params};
+use crate::{error::Result, params, state::Remote};
 use holdfast_client_sync::{Base, Id, Kind, Node};
 use holdfast_core::ids::NodeId;
 
@@ -45,29 +45,16 @@ impl Store {
         if self.local(id)?.is_none() && self.base(id)?.is_none() {
             self.recognise_fresh(id, node)?;
         }
-        let Some(asked) = self.part(ASKED, id)? else { return Ok(()) };
-        let mut base = self.base(id)?.unwrap_or_default();
-        if asked.place.as_ref() == Some(&node.place) {
-            base.place = asked.place;
-        }
-        if asked.executable == Some(node.executable) {
-            base.executable = asked.executable;
-        }
-        let other = asked.kind.as_ref().is_some_and(|kind| *kind != node.kind);
-        if !other && asked.kind.is_some() {
-            base.kind = asked.kind;
-        }
+        let Some(mut asked) = self.part(ASKED, id)? else { return Ok(()) };
+        let base = self.base(id)?.unwrap_or_default();
+        let base = Base {
+            place: asked.place.take_if(|place| *place == node.place).or(base.place),
+            kind: asked.kind.take_if(|kind| *kind == node.kind).or(base.kind),
+            executable: asked.executable.take_if(|is| *is == node.executable).or(base.executable),
+        };
         self.set_base(id, Some(&base))?;
-        match other {
-            // It may have been so before somebody else's came.
-            true => self
-                .execute(
-                    "UPDATE asked SET parent = NULL, name = NULL, executable = NULL WHERE id = ?",
-                    params![number(id)],
-                )
-                .map(drop),
-            false => self.answered(id),
-        }
+        // The rest may be of a later commit, or in a new directory that is heard of later, or was so before somebody else's came.
+        if asked == Base::default() { self.answered(id) } else { self.put_part(ASKED, id, &asked) }
     }
 
     /// Forgets what the server was to have that is gone here, and that it does not have: all that it has was heard of.
@@ -85,7 +72,14 @@ impl Store {
         let found: Option<i64> = self.database.first(sql, values, |row| row.get(0))?;
         let Some(fresh) = found else { return Ok(()) };
         self.call(id_of(fresh), id)?;
-        self.set_base(id, Some(&Base::from(node.clone())))
+        self.set_base(id, Some(&Base::from(node.clone())))?;
+        let sql = "SELECT id FROM asked CROSS JOIN remote USING (id, parent, name) WHERE parent = ?";
+        for early in self.ids(sql, params![number(id)])? {
+            if let Some(Ok(node)) = self.remote(early)?.as_ref().map(Remote::node) {
+                self.recognise(early, &node)?;
+            }
+        }
+        Ok(())
     }
 
     /// Contents that the server was asked for and does not have, in files that have other versions by now than those that they

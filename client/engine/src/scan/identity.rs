@@ -1,0 +1,239 @@
+//! Which node something on the disk is, whose name none had or another: one that was moved there, one that was written anew, or a
+//! new one.
+
+use super::{Scan, is_same};
+use crate::{
+    error::Result,
+    state::{Info, Local},
+    store::{Contested, Look},
+    system::{Class, Names, Stat},
+};
+use holdfast_client_sync::{Base, Id, Kind, Place};
+use std::io;
+
+/// How long a file that was moved to such a name as editors give to what they replace is waited for: another may take its
+/// place yet.
+const REPLACED_NS: u64 = 3_000_000_000;
+
+/// A file that is moved over another so soon after it was written is that one's next version.
+const SAVED_NS: u64 = 60_000_000_000;
+
+/// Which node something is that has a name which none had, or another.
+pub(super) enum Owner {
+    Moved(Id, Local),
+    Nobody,
+    /// That is seen in a moment.
+    Unsure,
+}
+
+/// Whether a name is such as editors give to what they replace: `~name`, `name~`, `name.bak`, `~WRL0001.tmp`.
+fn is_of_replaced(name: &[u8]) -> bool {
+    let ends =
+        |end: &[u8]| name.len() > end.len() && name[name.len() - end.len()..].eq_ignore_ascii_case(end);
+    name.starts_with(b"~") || [&b"~"[..], b".bak", b".tmp"].into_iter().any(ends)
+}
+
+impl Scan<'_> {
+    /// The node that was moved to where this is, it seems: it has the same inode, looks the same, and is not where it was.
+    pub(super) fn owner(&mut self, stat: &Stat, path: &[Vec<u8>]) -> Result<Owner> {
+        for (id, local) in self.store.by_inode(stat.inode, stat.device)? {
+            // An inode is used again, soon perhaps: only a file that looks the same was moved, and a directory that was made
+            // when that one was.
+            let same = local.class == stat.class
+                && match stat.class {
+                    // Where nobody knows when, something must still be in it.
+                    Class::Directory if stat.born_ns == 0 => self.is_around(id, path)?,
+                    Class::Directory => local.info.mtime_ns == stat.born_ns,
+                    Class::File | Class::Link | Class::Other => local.info.is_but_moved(stat),
+                };
+            if !same {
+                continue;
+            }
+            let before = self.store.disk_names(id)?;
+            let there = self.disk.stat(&before).ok().flatten();
+            // It is where it was, though it may have been given another inode: one that is no other file's.
+            let stays = match &there {
+                Some(there) if (there.inode, there.device) == (stat.inode, stat.device) => true,
+                Some(there) if there.class == local.class && local.info.looks_like(there) => {
+                    let holders = self.store.by_inode(there.inode, there.device)?;
+                    !holders.iter().any(|(other, known)| *other != id && known.info.is_but_moved(there))
+                }
+                Some(_) | None => false,
+            };
+            if stays {
+                continue;
+            }
+            let is_replaced = stat.class == Class::File
+                && !local.place.is_aside()
+                && path.last().is_some_and(|name| is_of_replaced(name));
+            match there {
+                // Editors keep what they replace, for a while or for good. The file with its history is the new one.
+                Some(_) if is_replaced => {}
+                None if is_replaced && self.disk.now_ns().abs_diff(stat.ctime_ns) < REPLACED_NS => {
+                    self.waited_for.insert(id);
+                    self.scanned.again.extend([before, path.to_vec()]);
+                    return Ok(Owner::Unsure);
+                }
+                Some(_) | None => return Ok(Owner::Moved(id, local)),
+            }
+        }
+        Ok(Owner::Nobody)
+    }
+
+    /// Whether anything in a directory is what was in a node.
+    fn is_around(&self, id: Id, path: &[Vec<u8>]) -> Result<bool> {
+        for (name, stat) in self.disk.entries(path).into_iter().flatten().map_while(io::Result::ok) {
+            let known = self.store.local_at(&Place { parent: id, name })?;
+            if known.is_some_and(|(_, local)| is_same(&local, &stat)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    pub(super) fn moved(&mut self, id: Id, local: Local, place: Place, stat: &Stat) -> Result<()> {
+        if self.store.is_in(place.parent, id)? {
+            // What is above it was moved as well, and is found where it is now by and by.
+            return self.made(place, stat);
+        }
+        // The same inode, time and length prove nothing: somebody may have written to it, and file systems without inodes make
+        // them up anew whenever they are mounted. It is read again, but for what is in a directory that was moved.
+        let unread = local.unread || stat.class != Class::Directory;
+        let (info, executable) = (Info::of(stat), self.disk.executable(stat, local.executable));
+        self.store.put_local(id, &Local { place, info, executable, unread, ..local })?;
+        self.store.mark(id)?;
+        if stat.class == Class::Directory {
+            // Whatever happened in it while nobody knew where it was.
+            self.scratch.ask(Look::Directory { id, deep: true })?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn made(&mut self, place: Place, stat: &Stat) -> Result<()> {
+        let (id, base) = match self.put_back(&place, stat.class)? {
+            Some(known) => known,
+            None => (self.store.fresh()?, Base::default()),
+        };
+        let content = base.kind.and_then(|kind| kind.content()).map(|content| content.0);
+        let executable = self.disk.executable(stat, base.executable.unwrap_or_default());
+        self.store.put_local(id, &Local { content, executable, ..Local::found(place, stat) })?;
+        self.store.mark(id)?;
+        if stat.class == Class::Directory {
+            self.scratch.ask(Look::Directory { id, deep: true })?;
+        }
+        Ok(())
+    }
+
+    /// The node that was at a place, and what it was, while it is asked whether its deletion is meant: who puts it back says no.
+    fn put_back(&self, place: &Place, class: Class) -> Result<Option<(Id, Base)>> {
+        let found = if self.is_asking { self.store.remote_at(place)? } else { None };
+        let Some(id) = found else { return Ok(None) };
+        let base = self.store.base(id)?.unwrap_or_default();
+        let is_alike = matches!(
+            (&base.kind, class),
+            (Some(Kind::Directory), Class::Directory)
+                | (Some(Kind::File { .. }), Class::File)
+                | (Some(Kind::Link { .. }), Class::Link)
+        );
+        Ok((is_alike && base.place.as_ref() == Some(place) && self.store.local(id)?.is_none())
+            .then_some((id, base)))
+    }
+
+    /// Says of what has the names of other nodes which nodes it is: first those that were moved there, so that names can be
+    /// exchanged; what is left was written anew. Whether there was any.
+    pub(super) fn settle(&mut self) -> Result<bool> {
+        let (scratch, store) = (self.scratch, self.store);
+        scratch.each_contested(|one| match self.owner(&one.stat, &store.path(&one.place)?)? {
+            Owner::Moved(id, _) => scratch.award(&one, id),
+            Owner::Nobody => Ok(()),
+            Owner::Unsure => scratch.let_be(&one),
+        })?;
+        scratch.each_contested(|one| if self.is_save(&one)? { scratch.disown(&one) } else { Ok(()) })?;
+        scratch.each_contested(|one| if one.owner.is_none() { self.find_enclosed(&one) } else { Ok(()) })?;
+        scratch.each_contested(|one| one.owner.map_or(Ok(()), |id| store.detach(id)))?;
+        scratch.each_contested(|Contested { place, stat, owner, .. }| {
+            let Some(id) = owner else { return Ok(()) };
+            if let Some((before, _)) = store.local_at(&place)? {
+                store.detach(before)?;
+            }
+            store.local(id)?.map_or(Ok(()), |local| self.moved(id, local, place, &stat))
+        })?;
+        // Those that had the other names may be found yet, in what was moved.
+        if scratch.end_awarded()? {
+            return Ok(true);
+        }
+        scratch.each_contested(|one| self.written_anew(one.place, &one.stat))?;
+        scratch.end_contests()
+    }
+
+    /// Whether a file was written to be moved over one of the server's, it seems. That it was seen by its first name is chance:
+    /// the node that has the history and the links stays, and this one's is deleted.
+    fn is_save(&self, Contested { place, stat, owner, .. }: &Contested) -> Result<bool> {
+        if owner.is_none() || stat.class != Class::File || stat.ctime_ns.abs_diff(stat.mtime_ns) >= SAVED_NS {
+            return Ok(false);
+        }
+        match self.store.local_at(place)? {
+            Some((id @ Id::Known(_), old)) if old.class == Class::File => Ok(!self.scratch.is_awarded(id)?),
+            Some(_) | None => Ok(false),
+        }
+    }
+
+    /// Takes known directories from their places that are somewhere in a new one, before that is taken for the one whose name it
+    /// has: `mv team new/public; mv new team`. They are found there by and by, and keep their shares and links.
+    fn find_enclosed(&mut self, Contested { place, stat, .. }: &Contested) -> Result<()> {
+        if stat.class != Class::Directory {
+            return Ok(());
+        }
+        let path = self.store.path(place)?;
+        // Some disks make inodes up.
+        let is_new = self.store.local_at(place)?.is_none_or(|(_, known)| !known.info.looks_like(stat));
+        if !is_new || (1..=path.len()).any(|end| self.searched.contains(&path[..end])) {
+            return Ok(());
+        }
+        self.searched.insert(path.clone());
+        let enter = |path: Names, id| self.disk.entries(&path).map(|entries| (path, id, entries));
+        let mut open: Vec<_> = enter(path, None).into_iter().collect();
+        while let Some((names, above, entries)) = open.last_mut() {
+            let Some(Ok((name, stat))) = entries.next() else {
+                open.pop();
+                continue;
+            };
+            let (path, above) = ([names.as_slice(), std::slice::from_ref(&name)].concat(), *above);
+            if stat.class != Class::Directory || self.is_elsewhere(&stat) || self.ignored.has(&path, true) {
+                continue;
+            }
+            let Owner::Moved(id, local) = self.owner(&stat, &path)? else {
+                open.extend(enter(path, None));
+                continue;
+            };
+            // Most have only gone along with the one that they are in.
+            if above.is_none_or(|parent| local.place != Place { parent, name }) {
+                self.store.detach(id)?;
+            }
+            open.extend(enter(path, Some(id)));
+        }
+        Ok(())
+    }
+
+    /// Takes note of something that has a node's place, and is no node that was elsewhere.
+    fn written_anew(&mut self, place: Place, stat: &Stat) -> Result<()> {
+        match self.store.local_at(&place)? {
+            // Editors write another file in its place.
+            Some((id, local)) if local.class == stat.class => {
+                let unread = stat.class != Class::Directory;
+                if !unread {
+                    self.miss(&local);
+                }
+                let executable = self.disk.executable(stat, local.executable);
+                self.store.put_local(id, &Local { info: Info::of(stat), executable, unread, ..local })?;
+                self.store.mark(id)?;
+                if unread { Ok(()) } else { self.scratch.ask(Look::Directory { id, deep: true }) }
+            }
+            Some((before, _)) => {
+                self.store.detach(before)?;
+                self.made(place, stat)
+            }
+            None => self.made(place, stat),
+        }
+    }
+}
