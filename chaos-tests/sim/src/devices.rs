@@ -5,11 +5,13 @@
 //! hold the same, another look changes nothing, and every content that nobody took away is in a version, on a device or in a
 //! local trash.
 
+pub mod alone;
 mod cluster;
 mod files;
 mod hints;
 pub mod letters;
 pub mod mysteries;
+mod paces;
 mod people;
 pub mod saves;
 pub mod upheavals;
@@ -23,12 +25,13 @@ use holdfast_client_engine::{
     Dirty, Engine, Keep, Pace, Passed, Root,
     disk::{Disk, INTERNAL},
     error::{Error, Result},
-    staging::StagedFrom,
     state::shown,
     strategy,
     system::Names,
 };
 use holdfast_client_platform::sqlite;
+use holdfast_client_sync::are_zones_apart;
+use paces::{is_cramped, pace_of};
 use people::{People, Story};
 use std::{
     collections::BTreeSet,
@@ -55,6 +58,13 @@ const UNSELECTED: &str = ".holdfast/unselected";
 /// The names of a path.
 fn names(path: &str) -> Names {
     path.split('/').map(|name| name.as_bytes().to_vec()).collect()
+}
+
+/// How a tree is not the one that is `wanted`.
+fn difference(tree: &[String], wanted: &[String]) -> String {
+    let lacks: Vec<_> = wanted.iter().filter(|line| !tree.contains(line)).collect();
+    let more: Vec<_> = tree.iter().filter(|line| !wanted.contains(line)).collect();
+    format!("lacks {lacks:?} and has {more:?}")
 }
 
 /// A bug that a run plants, to see that the oracles would find it.
@@ -236,26 +246,8 @@ impl Device {
         }
     }
 
-    /// What people see: directories, files, links.
     fn tree(&self) -> Vec<String> {
-        let mut state = self.files.state();
-        let mut lines = Vec::new();
-        for (names, body) in state.below(&[]) {
-            let path = String::from_utf8_lossy(&names.join(&b'/')).into_owned();
-            if names[0] == INTERNAL {
-                continue;
-            }
-            lines.push(match body {
-                Body::Directory(_) => format!("{path}/"),
-                Body::Link(target) => format!("{path}>{}", String::from_utf8_lossy(&target)),
-                Body::File(bytes) => {
-                    let run = if state.is_executable(&names) { "*" } else { "" };
-                    format!("{path}={}{run}", String::from_utf8_lossy(&bytes))
-                }
-            });
-        }
-        lines.sort();
-        lines
+        people::tree(&mut self.files.state())
     }
 }
 
@@ -276,7 +268,7 @@ struct World {
 impl World {
     fn new(seed: u64, conflicts: &str) -> Self {
         let (mut rng, story) = (Rng::new(seed), Story::default());
-        let people = Arc::new(Mutex::new(People::new(rng.fork(), story.clone())));
+        let people = Arc::new(Mutex::new(People::new(rng.fork(), story.clone(), is_cramped(seed))));
         let cluster = Arc::new(Mutex::new(Cluster::new(rng.fork(), story.clone())));
         // In memory, where there is such a directory: a disk would take most of the time.
         let databases = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir());
@@ -284,20 +276,8 @@ impl World {
         // Times as on ext4, on network file systems, on memory cards.
         let tick_ns = [4_000_000, 1, 1_000_000_000, 2_000_000_000][rng.below(4) as usize];
         let knows_births = rng.below(4) > 0;
-        // Some do little at a time.
-        let from = |every: u64| if seed.is_multiple_of(every) { u64::MAX } else { 4 };
-        let staged = StagedFrom { new: from(8), edited: from(4) };
-        let some = Pace {
-            window: 4,
-            deletions: 1,
-            beside_deletions: 6,
-            pass_ns: 0,
-            slice_ns: 0,
-            large_bytes: 2,
-            slow_bytes: 3,
-            staged,
-        };
-        let pace = if seed.is_multiple_of(2) { some } else { Pace::default() };
+        let pace = pace_of(seed);
+        cluster.lock().unwrap_or_else(PoisonError::into_inner).changes_max = pace.commit_max;
         let mut devices = Vec::new();
         for name in DEVICES {
             let skew_ns = (rng.below(7_200_000_000_000) as i64) - 3_600_000_000_000;
@@ -312,6 +292,7 @@ impl World {
             };
             let door = Door { cluster: cluster.clone(), device: name.to_owned(), files: files.clone() };
             devices.push(Device {
+                bell: Arc::new(Bell::new(files.clone())),
                 files,
                 door,
                 root,
@@ -323,7 +304,6 @@ impl World {
                 confirms: true,
                 pace,
                 hints: None,
-                bell: Arc::default(),
                 older: Vec::new(),
             });
         }
@@ -483,14 +463,15 @@ impl World {
     /// From then on all engines look until nothing changes any more.
     fn settle(&mut self) {
         self.end_faults();
-        for _ in 0..ROUNDS_MAX {
+        for round in 0..ROUNDS_MAX {
             let before = self.moved();
             for at in 0..self.devices.len() {
                 if !self.look(at) {
                     return;
                 }
             }
-            if self.moved() == before {
+            // The first may end transfers that were damaged before.
+            if self.moved() == before && round > 0 {
                 return;
             }
         }
@@ -543,14 +524,14 @@ impl World {
         for (at, name) in DEVICES.iter().enumerate() {
             let tree = self.devices[at].tree();
             if tree != server {
-                let lacks: Vec<_> = server.iter().filter(|line| !tree.contains(line)).collect();
-                let more: Vec<_> = tree.iter().filter(|line| !server.contains(line)).collect();
-                self.violate(format!("{name} lacks {lacks:?} and has {more:?}"));
+                self.violate(format!("{name} {}", difference(&tree, &server)));
             }
             let times = if self.keeps_times { Vec::new() } else { self.cluster().times() };
             for (path, there) in times {
                 let here = self.devices[at].files.state().modified_ns(&names(&path)).unwrap_or(there);
-                if here != there {
+                // A disk of whole seconds may be FAT, whose times follow the zone.
+                let is_coarse = here % 1_000_000_000 == 0;
+                if here != there && !(is_coarse && are_zones_apart(here, there)) {
                     self.violate(format!("{name} has {path} of {here}, and the server of {there}"));
                 }
             }

@@ -129,6 +129,19 @@ fn unselecting_refusals_backups_and_emptied_directories_lose_nothing() {
 }
 
 #[test]
+fn devices_that_only_follow_change_nothing_and_directories_keep_their_nodes() {
+    let (mut kills, mut upheavals) = (0, 0);
+    for seed in seeds(60) {
+        let report = devices::alone::run(seed);
+        assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
+        assert_eq!(report, devices::alone::run(seed), "seed {seed} is not deterministic");
+        (kills, upheavals) = (kills + report.kills, upheavals + report.upheavals);
+    }
+    println!("{kills} engines killed, {upheavals} changes of selection");
+    assert!(kills > 100 && upheavals > 10);
+}
+
+#[test]
 fn what_is_seen_of_a_file_can_be_explained() {
     let mut kills = 0;
     for seed in seeds(150) {

@@ -74,6 +74,8 @@ pub struct Cluster {
     pub lost_answers: usize,
     /// How many in a hundred questions or answers are lost.
     pub loss: u64,
+    /// Changes in one commit.
+    pub changes_max: usize,
     pub planted: Planted,
     rng: Rng,
     story: Story,
@@ -97,6 +99,7 @@ impl Cluster {
             fetched: BTreeMap::new(),
             lost_answers: 0,
             loss: 0,
+            changes_max: usize::MAX,
             planted: Planted::Nothing,
             rng,
             story,
@@ -201,9 +204,9 @@ impl Cluster {
         lines
     }
 
-    /// Which file has a path.
-    pub fn node(&self, path: &[u8]) -> Option<NodeId> {
-        query::entry(&self.store, BUCKET, path).expect("memory reads").map(|(node, _)| node)
+    /// Which node has each path.
+    pub fn nodes(&self) -> BTreeMap<String, NodeId> {
+        self.paths().into_iter().map(|(path, named)| (path, named.node)).collect()
     }
 
     fn bytes(&self, node: NodeId, version: VersionId) -> Option<Vec<u8>> {
@@ -232,6 +235,7 @@ impl Cluster {
     }
 
     fn commit(&mut self, device: &str, changes: Vec<NameChange>) -> Result<Vec<Told>> {
+        assert!(changes.len() <= self.changes_max, "{device} commits {} changes", changes.len());
         let brings = |change: &NameChange| matches!(change.change, Some(name_change::Change::Put(_)));
         // A quota stops only what takes room.
         let is_meant = |code: &&Code| **code != Code::Quota || changes.iter().any(brings);

@@ -1,9 +1,10 @@
 //! The server's notifications, which are hints: they are lost, come twice, and overtake each other. A device that has nothing to
 //! do sleeps until one comes, something is touched on its disk, or it has listened in vain for long enough.
 
+use super::files::Files;
 use crate::Rng;
 use async_trait::async_trait;
-use holdfast_client_engine::{driver::Driver, engine::Called, store::Left, system::yield_now};
+use holdfast_client_engine::{Dirty, driver::Driver, engine::Called, store::Left, system::yield_now};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Turns that a device sleeps at most.
@@ -52,26 +53,38 @@ impl Hints {
     }
 }
 
-/// Whether a hint has come since a pass began.
-#[derive(Default)]
-pub struct Bell(AtomicBool);
+/// Whether a hint has come since a pass began, and what was touched on the disk.
+pub struct Bell {
+    rings: AtomicBool,
+    files: Files,
+}
 
 impl Bell {
+    pub fn new(files: Files) -> Self {
+        Self { rings: AtomicBool::new(false), files }
+    }
+
     pub fn set(&self, rings: bool) {
-        self.0.store(rings, Ordering::Relaxed);
+        self.rings.store(rings, Ordering::Relaxed);
     }
 }
 
 #[async_trait]
 impl Driver for Bell {
     fn called(&self) -> Called {
-        if self.0.load(Ordering::Relaxed) { Called::ForSome } else { Called::No }
+        if self.rings.load(Ordering::Relaxed) { Called::ForSome } else { Called::No }
     }
 
     async fn until_called(&self) {
         while self.called() == Called::No {
             yield_now().await;
         }
+    }
+
+    fn touched(&self) -> Dirty {
+        let mut dirty = Dirty::Nothing;
+        self.files.state().touched.iter().for_each(|names| dirty.add(names.clone()));
+        dirty
     }
 
     fn heard(&self, _: Option<u64>) {}

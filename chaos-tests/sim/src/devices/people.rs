@@ -1,6 +1,11 @@
 //! What people do to their files, and what of it must be found in the end.
 
-use super::files::{Body, State};
+mod rearranging;
+
+use super::{
+    difference,
+    files::{Body, State},
+};
 use crate::Rng;
 use holdfast_client_engine::{disk::INTERNAL, system::Names};
 use std::{
@@ -18,6 +23,11 @@ pub struct People {
     /// Contents that somebody moved, perhaps to where they had been before.
     pub shifted: BTreeSet<Vec<u8>>,
     pub deeds: usize,
+    /// They also do things of several steps to whole directories.
+    rearrange: bool,
+    /// Where they work at one device alone: how they left it last, and how they found it where that was another.
+    pub left: Option<Vec<String>>,
+    pub surprise: Option<String>,
     story: Story,
 }
 
@@ -48,9 +58,37 @@ pub fn seen(state: &State) -> Vec<(Names, Body)> {
     all
 }
 
+/// The same in words: directories, files, links.
+pub fn tree(state: &mut State) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (names, body) in seen(state) {
+        let path = String::from_utf8_lossy(&names.join(&b'/')).into_owned();
+        lines.push(match body {
+            Body::Directory(_) => format!("{path}/"),
+            Body::Link(target) => format!("{path}>{}", String::from_utf8_lossy(&target)),
+            Body::File(bytes) => {
+                let run = if state.is_executable(&names) { "*" } else { "" };
+                format!("{path}={}{run}", String::from_utf8_lossy(&bytes))
+            }
+        });
+    }
+    lines.sort();
+    lines
+}
+
 impl People {
-    pub fn new(rng: Rng, story: Story) -> Self {
-        Self { rng, written: 0, owed: BTreeSet::new(), shifted: BTreeSet::new(), deeds: 0, story }
+    pub fn new(rng: Rng, story: Story, rearrange: bool) -> Self {
+        Self {
+            rng,
+            written: 0,
+            owed: BTreeSet::new(),
+            shifted: BTreeSet::new(),
+            deeds: 0,
+            rearrange,
+            left: None,
+            surprise: None,
+            story,
+        }
     }
 
     fn pick<'a, T>(&mut self, from: &'a [T]) -> Option<&'a T> {
@@ -110,7 +148,27 @@ impl People {
 
     /// Somebody does something.
     pub fn act(&mut self, state: &mut State) {
+        if self.left.is_none() {
+            return self.do_something(state);
+        }
+        self.look_around(state);
+        self.do_something(state);
+        self.left = Some(tree(state));
+    }
+
+    /// Takes note of what is not as they `left` it.
+    pub fn look_around(&mut self, state: &mut State) {
+        let now = tree(state);
+        if let Some(left) = self.left.as_ref().filter(|left| **left != now) {
+            self.surprise.get_or_insert(format!("by itself {} {}", state.name, difference(&now, left)));
+        }
+    }
+
+    fn do_something(&mut self, state: &mut State) {
         state.set_times_back();
+        if self.rearrange && self.rng.chance(20) {
+            return self.rearrange(state);
+        }
         let all = seen(state);
         let files: Vec<Names> = all
             .iter()
@@ -131,15 +189,10 @@ impl People {
                     self.write(state, &names);
                 }
             }
-            5 => {
-                let done = state.add_directory(&goal);
-                self.tell(state, "a directory is made", &goal, &done);
-            }
+            5 => self.make_directory(state, &goal),
             6 => {
                 if let Some(names) = self.pick(&files).cloned() {
-                    self.take(state, &names);
-                    let done = state.remove(&names);
-                    self.tell(state, "somebody removes", &names, &done);
+                    self.remove(state, &names);
                 }
             }
             7 | 8 => {
@@ -181,12 +234,21 @@ impl People {
             }
             _ => {
                 if !directory.is_empty() {
-                    self.take(state, &directory);
-                    let done = state.remove(&directory);
-                    self.tell(state, "somebody removes all of", &directory, &done);
+                    self.remove(state, &directory);
                 }
             }
         }
+    }
+
+    fn make_directory(&mut self, state: &mut State, names: &[Vec<u8>]) {
+        let done = state.add_directory(names);
+        self.tell(state, "a directory is made", names, &done);
+    }
+
+    fn remove(&mut self, state: &mut State, names: &[Vec<u8>]) {
+        self.take(state, names);
+        let done = state.remove(names);
+        self.tell(state, "somebody removes", names, &done);
     }
 
     fn shift(&mut self, state: &mut State, from: &[Vec<u8>], to: &[Vec<u8>]) {

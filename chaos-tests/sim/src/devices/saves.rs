@@ -1,17 +1,14 @@
 //! Programs that save a file in several steps, and an engine that looks at it between any two of them.
 
-use super::{Dirty, Report, Turn, World, names};
+use super::{Report, Turn, World, names};
 
 const AT: usize = 0;
 
 impl World {
     /// Has the engine hear of what was touched, and do a pass.
     fn see(&mut self) {
-        let device = &mut self.devices[AT];
-        let mut dirty = Dirty::Nothing;
-        std::mem::take(&mut device.files.state().touched).into_iter().for_each(|names| dirty.add(names));
-        device.notify(dirty);
-        while matches!(device.turn(), Turn::Goes) {}
+        self.tell_all(AT);
+        while matches!(self.devices[AT].turn(), Turn::Goes) {}
     }
 
     /// What is there goes out of the way, another file is written in its place, and the old one goes if it is not kept.
@@ -34,7 +31,7 @@ pub fn run(seed: u64) -> Report {
     let files = world.devices[AT].files.clone();
     files.state().write_over(&names("report"), b"0").expect("a disk writes");
     world.settle();
-    let node = world.cluster().node(b"report");
+    let node = world.cluster().nodes().remove("report");
     for (aside, text, keeps) in [
         ("~WRL0001.tmp", "1", false),
         ("report~", "2", true),
@@ -43,7 +40,7 @@ pub fn run(seed: u64) -> Report {
     ] {
         world.save(aside, text, keeps);
         world.settle();
-        let now = world.cluster().node(b"report");
+        let now = world.cluster().nodes().remove("report");
         if now != node {
             world.violate(format!("after {aside} the report is {now:?}, and not {node:?}"));
         }

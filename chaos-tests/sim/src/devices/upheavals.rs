@@ -51,7 +51,7 @@ impl World {
     }
 
     /// Has one more directory be not selected, or all be selected again.
-    fn change_selection(&mut self, at: usize) {
+    pub(super) fn change_selection(&mut self, at: usize) {
         // A daemon does that between two passes.
         for _ in 0..BETWEEN {
             if self.devices[at].engine.is_none() && self.devices[at].is_up {
@@ -136,7 +136,7 @@ impl World {
     }
 
     /// All is selected again, and nobody is refused.
-    fn calm_down(&mut self) {
+    pub(super) fn calm_down(&mut self) {
         self.cluster().refused.clear();
         self.end_faults();
         for at in 0..DEVICES.len() {

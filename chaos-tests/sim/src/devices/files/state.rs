@@ -33,6 +33,8 @@ pub(super) struct Inode {
     pub(super) body: Body,
     pub(super) mtime_ns: i64,
     born_ns: i64,
+    /// Tells it from all others that had its number.
+    generation: u64,
     pub(super) ctime_ns: i64,
     pub(super) executable: bool,
     pub(super) has_name: bool,
@@ -43,7 +45,7 @@ impl Inode {
     /// A file's bytes are again what was synced of them, if anything was.
     fn set_back(&mut self, synced: Option<&Self>) {
         let Body::File(bytes) = &mut self.body else { return };
-        match synced.map(|inode| &inode.body) {
+        match synced.filter(|inode| inode.generation == self.generation).map(|inode| &inode.body) {
             Some(Body::File(synced)) => bytes.clone_from(synced),
             _ => bytes.clear(),
         }
@@ -68,6 +70,7 @@ pub struct State {
     durable: Option<BTreeMap<u64, Inode>>,
     unused: BTreeSet<u64>,
     next: u64,
+    made: u64,
     pub(super) now_ns: i64,
     pub(super) tick_ns: i64,
     device: u64,
@@ -119,6 +122,7 @@ impl State {
             body: Body::Directory(BTreeMap::new()),
             mtime_ns: 0,
             born_ns: 0,
+            generation: 0,
             ctime_ns: 0,
             executable: false,
             has_name: true,
@@ -129,6 +133,7 @@ impl State {
             durable: None,
             unused: BTreeSet::new(),
             next: ROOT + 1,
+            made: 0,
             // In the year 2026.
             now_ns: 1_780_000_000_000_000_000,
             tick_ns,
@@ -166,11 +171,13 @@ impl State {
         // The lowest that is free, as ext4 does.
         let number = self.unused.pop_first().unwrap_or(self.next);
         self.next = self.next.max(number + 1);
+        self.made += 1;
         let now = self.stamp();
         let inode = Inode {
             body,
             mtime_ns: now,
             born_ns: now,
+            generation: self.made,
             ctime_ns: now,
             executable: false,
             has_name: true,
@@ -315,6 +322,13 @@ impl State {
     pub fn look(&mut self, names: &[Vec<u8>]) -> Option<Body> {
         let number = self.resolve(names).ok()?;
         Some(self.inodes.get(&number)?.body.clone())
+    }
+
+    /// Which of all that this disk ever held has a path.
+    pub fn generation(&mut self, names: &[Vec<u8>]) -> io::Result<u64> {
+        let (parent, name) = self.parent(names)?;
+        let number = self.find(parent, name)?;
+        Ok(self.inode(number)?.generation)
     }
 
     pub fn is_executable(&mut self, names: &[Vec<u8>]) -> bool {
@@ -467,7 +481,7 @@ impl State {
         self.durable = Some(now);
     }
 
-    pub(super) fn sync_all(&mut self) {
+    pub fn sync_all(&mut self) {
         if let Some(durable) = &mut self.durable {
             durable.clone_from(&self.inodes);
         }
