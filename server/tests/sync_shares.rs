@@ -387,3 +387,18 @@ fn a_share_goes_with_its_directory_into_one_that_takes_its_name() {
     // As its owner would write it.
     assert_eq!(bob.run(&["cat", &format!("docs:{place}/plan")]), "for bob");
 }
+
+#[test]
+fn one_share_too_many_is_refused_in_plain_words() {
+    let team = Team::new(&[("plan", "the plan")]);
+    team.world.operate(&["user", "create", "bob", "--password-stdin"]);
+    for number in 0..=100 {
+        team.alice.write(&format!("team/{number}/file"), "text");
+    }
+    team.alice.wait();
+    (0..100).for_each(|number| team.share(&format!("team/{number}"), "bob", "viewer"));
+    let said = team.alice.refused(&["share", "docs/team/100", "bob", "--role", "viewer"]);
+    assert!(said.contains("as many shares") && said.contains("hf unshare"), "{said}");
+    team.alice.run(&["unshare", "docs/team/0", "bob"]);
+    team.share("team/100", "bob", "viewer");
+}

@@ -1,6 +1,7 @@
 //! Directories that users share with each other.
 
 use super::{Answer, At, Refused, Session, refuse, say};
+use crate::engine::EngineError;
 use holdfast_client_link::Stream;
 use holdfast_core::{
     ids::{BucketId, NodeId},
@@ -90,9 +91,14 @@ impl Session {
         let command = Command::Share { bucket, path, user: asked.user, writes };
         match self.door.s3.engine.run(command).await {
             Ok(_) => say(stream, Reply::Done(Done::default())).await,
-            Err(crate::engine::EngineError::Rejected(Rejection::NoSuchKey)) => {
+            Err(EngineError::Rejected(Rejection::NoSuchKey)) => {
                 let or = if writes.is_some() { "" } else { ", or it is not shared with that user" };
                 Ok(refuse(Code::NotFound, format!("there is no such directory{or}"))?)
+            }
+            Err(EngineError::Rejected(Rejection::TooLarge)) => {
+                let text = "the space has as many guests as it may, or this guest as many shares of it: \"hf unshare\" some, \
+                    or share a directory above them";
+                Ok(refuse(Code::Invalid, text)?)
             }
             Err(error) => Err(error.into()),
         }
