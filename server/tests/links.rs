@@ -219,6 +219,24 @@ fn a_link_with_a_password_opens_to_who_has_both() {
 }
 
 #[test]
+fn who_guesses_at_a_links_password_is_shut_out_and_nobody_else() {
+    let (_world, a) = a_space();
+    let made = feed(a.command(&["link", "create", "docs/team", "--password"]), PASSWORD);
+    let url = String::from_utf8(made.stdout).expect("text").trim().to_owned();
+    let say = |from: &str, password: &str| {
+        curl(&["--interface", from, "--data-urlencode", &format!("password={password}"), &url])
+    };
+    for guess in 0..10 {
+        assert_eq!(say("127.0.0.2", &format!("guess {guess}")).status, "403");
+    }
+    // Nor does it learn that it was right.
+    let refused = say("127.0.0.2", PASSWORD);
+    assert!(refused.status == "429" && refused.header("retry-after").is_some(), "{}", refused.status);
+    assert!(refused.text().contains("too many wrong passwords") && refused.header("set-cookie").is_none());
+    assert_eq!(say("127.0.0.3", PASSWORD).status, "303");
+}
+
+#[test]
 fn a_download_goes_on_from_where_it_broke_as_long_as_the_link_is_there() {
     let (_world, a) = a_space();
     let all = common::noise(6, 40 << 20);

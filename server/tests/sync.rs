@@ -337,6 +337,29 @@ fn whole_directories_are_copied_and_deleted_without_a_synced_one() {
 }
 
 #[test]
+fn who_guesses_at_a_users_password_is_shut_out_and_a_code_lets_the_user_in() {
+    let world = World::new();
+    let laptop = world.device("laptop");
+    let login = |user: &str, way: &str, secret: &str| {
+        let mut login = laptop.command(&["login", &world.sync, "--user", user, way]);
+        login.env("HF_HOME", world.dir.path().join("other"));
+        let output = feed(login, secret);
+        (output.status.success(), String::from_utf8_lossy(&output.stderr).into_owned())
+    };
+    // Whether there is such a user does not show.
+    for user in ["alice", "nobody"] {
+        for guess in 0..10 {
+            let (_, said) = login(user, "--password-stdin", &format!("guess {guess}"));
+            assert!(said.contains("name is wrong, or the password"), "{said}");
+        }
+        let (is_in, said) = login(user, "--password-stdin", PASSWORD);
+        assert!(!is_in && said.contains("too many wrong passwords") && !said.contains("port"), "{said}");
+    }
+    let code = laptop.run(&["devices", "code"]);
+    assert!(login("alice", "--code-stdin", code.split_whitespace().next().expect("a code")).0);
+}
+
+#[test]
 fn a_revoked_device_and_a_stranger_get_nothing() {
     let world = World::new();
     let [a, b] = world.devices(["laptop", "desk"]);

@@ -201,7 +201,7 @@ async fn login(
     let host = || rustix::system::uname().nodename().to_string_lossy().into_owned();
     let name = device.unwrap_or_else(host);
     let account = match api::pair(server, user, secret, &name, known).await {
-        Err(error) if error.is_passing() => {
+        Err(error) if error.is_broken_link() => {
             return plain(format!(
                 "{error}. Devices sync at a port of their own, which the server says when it starts"
             ));

@@ -12,6 +12,7 @@ mod clock;
 mod digest;
 mod download;
 mod engine;
+mod guesses;
 mod http;
 mod iam;
 pub mod identity;

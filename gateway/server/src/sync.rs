@@ -27,6 +27,7 @@ mod trash;
 
 use crate::{
     engine::EngineError,
+    guesses::Guesses,
     identity::{IdentityError, Who},
     s3::{BucketView, S3Door, Scene},
 };
@@ -104,6 +105,7 @@ pub struct SyncDoor {
     /// What addresses of links begin with.
     url: String,
     passwords: Arc<Semaphore>,
+    guesses: Guesses,
     waiting: Arc<Semaphore>,
     strangers: Arc<Semaphore>,
     seats: Seats<IpAddr>,
@@ -371,6 +373,7 @@ impl SyncDoor {
             epoch,
             url,
             passwords: Arc::new(Semaphore::new(PASSWORDS_AT_ONCE)),
+            guesses: Guesses::default(),
             waiting: Arc::new(Semaphore::new(PASSWORDS_WAITING)),
             strangers: Arc::new(Semaphore::new(STRANGERS_MAX)),
             seats: Seats::new(STRANGERS_OF_ONE),

@@ -9,6 +9,7 @@ use super::{
 use crate::{
     clock::unix_ms,
     engine::EngineError,
+    guesses::{Guesses, too_many},
     identity::{Who, devices},
     s3::{BucketView, Encryption, S3Door, Scene, if_range},
     seal::Seal,
@@ -35,15 +36,22 @@ use hyper::{
 };
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, percent_encode};
 use s3s::dto;
-use std::{fmt::Write as _, io, net::IpAddr, ops::Range, sync::Arc, time::Duration};
+use std::{
+    fmt::Write as _,
+    io,
+    net::IpAddr,
+    ops::Range,
+    sync::Arc,
+    time::{Duration, Instant},
+};
 use tokio::{sync::Semaphore, time::timeout};
 
 /// What paths of links begin with: no bucket has such a name. `BUCKET/SECRET` follows, and a path.
 pub const PREFIX: &str = "/-/links/";
 
-/// Passwords that are checked at once, and of one address: each takes memory, and guessing is to be slow.
-const GUESSES: usize = 2;
-const GUESSES_OF_ONE: usize = 1;
+/// Passwords that are checked at once, and of one address: each takes memory.
+const CHECKS: usize = 2;
+const CHECKS_OF_ONE: usize = 1;
 
 /// Bytes of a form, and how long it may take to come.
 const FORM_BYTES_MAX: usize = 4 << 10;
@@ -62,8 +70,9 @@ const KNOWN_FOR: u32 = 3600;
 #[derive(Clone)]
 pub struct Links {
     door: S3Door,
-    guesses: Arc<Semaphore>,
+    checks: Arc<Semaphore>,
     of_one: Seats<IpAddr>,
+    guesses: Guesses,
 }
 
 /// A path below [`PREFIX`], taken apart.
@@ -159,6 +168,13 @@ fn ask_password(asked: &Asked<'_>, wrong: bool) -> Response<s3s::Body> {
     page(StatusCode::FORBIDDEN, "A password is needed", &form)
 }
 
+fn come_back(wait: Duration) -> Response<s3s::Body> {
+    let text = format!("<p>For this link {}.</p>", too_many(wait));
+    let mut response = page(StatusCode::TOO_MANY_REQUESTS, "Not now", &text);
+    response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from(wait.as_secs() + 1));
+    response
+}
+
 /// What a browser is known by that has said the password: it depends on what only this side knows.
 fn token(asked: &Asked<'_>, hash: &str) -> blake3::Hash {
     blake3::keyed_hash(blake3::hash(hash.as_bytes()).as_bytes(), &asked.secret)
@@ -188,7 +204,8 @@ fn size(bytes: u64) -> String {
 
 impl Links {
     pub fn new(door: S3Door) -> Self {
-        Self { door, guesses: Arc::new(Semaphore::new(GUESSES)), of_one: Seats::new(GUESSES_OF_ONE) }
+        let (checks, of_one) = (Arc::new(Semaphore::new(CHECKS)), Seats::new(CHECKS_OF_ONE));
+        Self { door, checks, of_one, guesses: Guesses::default() }
     }
 
     /// Answers a request for a path below [`PREFIX`].
@@ -208,7 +225,7 @@ impl Links {
             && !is_known(&asked, request.headers(), hash)
         {
             return match *request.method() {
-                Method::POST => self.take_password(request, &asked, hash, peer).await,
+                Method::POST => self.take_password(request, &asked, (found.id, hash), peer).await,
                 _ => ask_password(&asked, false),
             };
         }
@@ -257,7 +274,7 @@ impl Links {
         &self,
         request: Request<RequestBody>,
         asked: &Asked<'_>,
-        hash: &str,
+        (id, hash): ([u8; 32], &str),
         peer: Peer,
     ) -> Response<s3s::Body> {
         let body = timeout(FORM_TIMEOUT, Limited::new(request.into_body(), FORM_BYTES_MAX).collect()).await;
@@ -266,18 +283,22 @@ impl Links {
         let Some(seat) = self.of_one.take(address_of(peer.address)) else { return slow_down() };
         let given = form_urlencoded::parse(&body).find(|(name, _)| name == "password");
         let (given, kept) = (given.map(|(_, value)| value.into_owned()).unwrap_or_default(), hash.to_owned());
-        let Ok(Ok(turn)) = timeout(FORM_TIMEOUT, self.guesses.clone().acquire_owned()).await else {
+        let Ok(Ok(turn)) = timeout(FORM_TIMEOUT, self.checks.clone().acquire_owned()).await else {
             return slow_down();
         };
+        let (guesses, guesser) = (self.guesses.clone(), (id, address_of(peer.address)));
         // It goes on where whoever asks is gone: so does what it takes.
         let check = move || {
             let _while_it_lasts = (seat, turn);
-            devices::verify_hash(&kept, &given)
+            guesses.check(guesser, Instant::now(), || devices::verify_hash(&kept, &given))
         };
-        let checked = tokio::task::spawn_blocking(check).await;
-        if !checked.unwrap_or(false) {
-            tracing::warn!(address = %peer.address, bucket = asked.bucket, "a wrong password for a link");
-            return ask_password(asked, true);
+        match tokio::task::spawn_blocking(check).await.unwrap_or(Ok(false)) {
+            Ok(true) => {}
+            Ok(false) => {
+                tracing::warn!(address = %peer.address, bucket = asked.bucket, "a wrong password for a link");
+                return ask_password(asked, true);
+            }
+            Err(wait) => return come_back(wait),
         }
         let secure = if peer.is_secure() { "; Secure" } else { "" };
         let cookie = format!(

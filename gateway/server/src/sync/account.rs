@@ -4,6 +4,7 @@ use super::{Answer, Refused, Session, Signed, refuse, say, share::role};
 use crate::{
     clock::unix_ms,
     engine::EngineError,
+    guesses::too_many,
     identity::{IdentityError, change::change, devices},
     lifecycle::{KEPT_MAX, SPACING},
     s3::{BY_SYSTEM, BucketNames, Scene, remove_bucket},
@@ -22,7 +23,7 @@ use holdfast_proto::sync::{
 };
 use s3s::validation::NameValidation;
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc, time::Instant};
 
 /// Versions that a space keeps of each file, at most.
 const VERSIONS_MAX: u32 = KEPT_MAX as u32;
@@ -132,15 +133,25 @@ impl Session {
         let (name, Pair { password, code: given, .. }) = (asked.user.clone(), asked.clone());
         let code = identities.codes.get(&name).filter(|_| !given.is_empty()).cloned();
         let by = code.clone();
+        let guesses = door.guesses.clone();
+        let guesser = (*blake3::hash(name.as_bytes()).as_bytes(), address_of(self.address));
         // It goes on where whoever asks is gone: so does what it takes.
         let checked = tokio::task::spawn_blocking(move || {
             let _while_it_lasts = (waiting, seat, turn);
             match given.is_empty() {
-                true => devices::verify(user.as_ref(), &password),
-                false => devices::verify_code(user.as_ref(), code.as_ref(), &given, unix_ms()),
+                true => guesses.check(guesser, Instant::now(), || devices::verify(user.as_ref(), &password)),
+                // Nobody guesses a code in its time: it lets in a user whose password others are guessing at.
+                false => Ok(devices::verify_code(user.as_ref(), code.as_ref(), &given, unix_ms())),
             }
         });
-        if !checked.await.unwrap_or(false) {
+        let wait = |wait| {
+            let text = format!(
+                "{}, or with a code from \"hf devices code\" or whoever runs the server",
+                too_many(wait)
+            );
+            refuse(Code::Busy, text)
+        };
+        if !checked.await.unwrap_or(Ok(false)).or_else(wait)? {
             tracing::warn!(user = name, address = %self.address, "a device was not paired");
             refuse(Code::NotSignedIn, "the user's name is wrong, or the password or code")?;
         }
