@@ -10,6 +10,7 @@ mod cluster;
 mod files;
 mod hints;
 pub mod letters;
+pub mod moments;
 pub mod mysteries;
 mod paces;
 mod people;

@@ -172,6 +172,15 @@ fn slow_saves_keep_a_files_history() {
     }
 }
 
+#[test]
+fn what_is_done_at_the_worst_moment_keeps_its_history_and_its_secrets() {
+    for seed in seeds(60) {
+        let report = devices::moments::run(seed);
+        assert_eq!(report, devices::moments::run(seed), "seed {seed} is not deterministic");
+        assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
+    }
+}
+
 fn caught(name: &str, first: u64, mut violated: impl FnMut(u64) -> bool) {
     // The seed that is known to find it; where the simulator has changed, another may.
     let seed = std::iter::once(first).chain(0..200).find(|&seed| violated(seed));

@@ -15,7 +15,7 @@ use holdfast_client_engine::{
     disk::Disk,
     engine::recover_all,
     error::{Result, at, plain},
-    ignored::Ignored,
+    ignored::{Ignored, PatternFiles},
     server::Server,
     state::shown as shown_names,
     store::Store,
@@ -276,7 +276,9 @@ async fn status(home: &Home, json: bool) -> Result<()> {
 fn ignored(home: &Home, directory: &Path) -> Result<()> {
     let (root, below) = inside(home, directory)?;
     let disk = Disk::new(Arc::new(Linux::open(&root).map_err(at(&root))?));
-    for (names, pattern) in Ignored::read(&disk, None)?.list(&disk, below)? {
+    for (names, pattern) in
+        Ignored::by_lines(PatternFiles::find(&disk)?.read(&disk)?.lines).list(&disk, below)?
+    {
         say!("{}: {pattern}", shown_names(&names));
     }
     Ok(())

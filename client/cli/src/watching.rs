@@ -47,25 +47,28 @@ pub enum Heard {
 #[derive(Clone)]
 pub struct Echo {
     internal: PathBuf,
+    /// Whether the last one has come.
     is_heard: Arc<(Mutex<bool>, Condvar)>,
 }
 
 impl Echo {
-    /// Where the directory is not watched, none comes.
-    const PATIENCE: Duration = Duration::from_millis(250);
+    /// It comes behind all else, of which there may be much. Where the last one never came, the directory is not watched.
+    const PATIENCE: Duration = Duration::from_secs(3);
+    const PATIENCE_UNHEARD: Duration = Duration::from_millis(50);
 
     pub fn new(directory: &Path) -> Self {
-        Self { internal: directory.join(OsStr::from_bytes(INTERNAL)), is_heard: Arc::default() }
+        let is_heard = Arc::new((Mutex::new(true), Condvar::new()));
+        Self { internal: directory.join(OsStr::from_bytes(INTERNAL)), is_heard }
     }
 
     pub fn wait(&self) {
         let (is_heard, changed) = &*self.is_heard;
         let mut is_heard = is_heard.lock().unwrap_or_else(PoisonError::into_inner);
-        *is_heard = false;
+        let patience = if std::mem::take(&mut *is_heard) { Self::PATIENCE } else { Self::PATIENCE_UNHEARD };
         let now = SystemTime::now();
         let times = FileTimes::new().set_accessed(now).set_modified(now);
         if File::open(&self.internal).and_then(|internal| internal.set_times(times)).is_ok() {
-            drop(changed.wait_timeout_while(is_heard, Self::PATIENCE, |is_heard| !*is_heard));
+            drop(changed.wait_timeout_while(is_heard, patience, |is_heard| !*is_heard));
         }
     }
 
@@ -231,6 +234,30 @@ fn hear(root: &Path, event: &Event, unwatched: &Unwatched, tell: &dyn Fn(Heard))
                 }
                 tell(Heard::Changed(names));
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn after_an_echo_all_is_heard_that_happened_before() {
+        let root = tempfile::tempdir().expect("a directory");
+        fs::create_dir(root.path().join(OsStr::from_bytes(INTERNAL))).expect("it is made");
+        let (echo, (tell, heard)) = (Echo::new(root.path()), std::sync::mpsc::channel());
+        let answer = echo.clone();
+        let _watching = Watching::new(root.path(), move |what| match what {
+            Heard::Changed(names) => drop(tell.send(names)),
+            Heard::Anything => {}
+            Heard::Echo => answer.hear(),
+        });
+        for round in 0..200 {
+            let name = format!("{round}");
+            fs::write(root.path().join(&name), "text").expect("it is written");
+            echo.wait();
+            assert!(heard.try_iter().any(|names| names == [name.as_bytes()]), "round {round}");
         }
     }
 }

@@ -34,6 +34,7 @@ mod dirty;
 mod fetch;
 mod hear;
 mod heirs;
+mod ignoring;
 mod left;
 mod local;
 mod looking;
@@ -133,7 +134,9 @@ pub struct Engine {
     /// When the directory got older last, and whether it was changed since.
     grown_ns: i64,
     pub is_young: bool,
-    looks: looking::Looks,
+    rules: ignoring::Rules,
+    /// Looks in a row that did not count.
+    taken_back: u32,
     /// Directories that could not be made when that was tried last: nothing is fetched for them.
     unmade: BTreeSet<Id>,
     /// Files that the disk did not let another take the place of. They are removed first: to move the other to and fro would
@@ -173,6 +176,7 @@ impl Engine {
         let means = Means { api, disk: Arc::new(disk), space: root.space.clone() };
         Ok(Self {
             root,
+            rules: ignoring::Rules::of(&store)?,
             store,
             state: State::default(),
             means,
@@ -198,7 +202,7 @@ impl Engine {
             began_ns: 0,
             looked_ns: 0,
             counted_ns: 0,
-            looks: looking::Looks::default(),
+            taken_back: 0,
             unmade: BTreeSet::new(),
             unreplaced: BTreeSet::new(),
             merged_max: usize::MAX,

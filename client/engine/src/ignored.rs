@@ -4,14 +4,11 @@ use crate::{
     disk::{Disk, INTERNAL},
     error::{Result, at},
     state::shown,
-    store::Store,
     system::{Class, Names, Reading},
 };
-use holdfast_client_sync::{is_copy_of, stem_of};
+use holdfast_client_sync::is_copy_of;
 use ignore::{Match, gitignore::Gitignore};
 use std::{
-    collections::{BTreeSet, hash_map::DefaultHasher},
-    hash::{Hash, Hasher},
     io::{self, ErrorKind, Read},
     path::PathBuf,
 };
@@ -38,57 +35,70 @@ pub fn has_patterns(name: &[u8]) -> bool {
     name == IGNORE_FILE || is_copy_of(name, IGNORE_FILE, false)
 }
 
-/// What is not synced of a directory.
-pub struct Ignored {
-    patterns: Gitignore,
-    /// The same for the same patterns.
-    pub hash: u64,
-    /// Some are about paths, and not about names wherever they are.
-    pub by_path: bool,
-    /// The lines that they are made of.
-    pub lines: BTreeSet<String>,
-    /// Somebody has a file of them open to write to it.
+/// The files that have a directory's patterns.
+#[derive(Default)]
+pub struct PatternFiles {
+    copies: Vec<Vec<u8>>,
+}
+
+/// What they say at a moment.
+pub struct Patterns {
+    /// In their order, without comments.
+    pub lines: Vec<String>,
+    /// Somebody has one of the files open to write to it.
     pub is_written: bool,
 }
 
-impl Ignored {
-    /// Reads the patterns of a directory. Those that are none are left out. What is in the root is what a store knows, or listed.
-    ///
+impl PatternFiles {
     /// # Errors
-    /// Where they cannot be read: nobody knows then what is not to be synced.
-    pub fn read(disk: &Disk, known: Option<&Store>) -> Result<Self> {
-        let mut files = match known {
-            Some(store) => store.names_in_root(stem_of(IGNORE_FILE, false))?,
-            None => {
-                let (names, _) = disk.names(&[]).map_err(at(disk.path()))?;
-                let names = names.filter(|name| !name.as_ref().is_ok_and(|name| !has_patterns(name)));
-                names.collect::<io::Result<_>>().map_err(at(disk.path()))?
-            }
-        };
+    /// Where the root cannot be listed.
+    pub fn find(disk: &Disk) -> Result<Self> {
+        let (names, _) = disk.names(&[]).map_err(at(disk.path()))?;
+        let is_other = |name: &Vec<u8>| name == IGNORE_FILE || !has_patterns(name);
+        let copies = names.filter(|name| !name.as_ref().is_ok_and(is_other));
+        let mut copies: Vec<_> = copies.collect::<io::Result<_>>().map_err(at(disk.path()))?;
+        copies.sort();
+        Ok(Self { copies })
+    }
+
+    /// # Errors
+    /// Where one cannot be read: nobody knows then what is not to be synced.
+    pub fn read(&self, disk: &Disk) -> Result<Patterns> {
+        let mut patterns = Patterns { lines: Vec::new(), is_written: false };
         // What the file says itself comes last, and counts more than what its copies say.
-        files.retain(|name| name != IGNORE_FILE && has_patterns(name));
-        files.push(IGNORE_FILE.to_vec());
-        let (mut by_path, mut is_written, mut lines) = (false, false, BTreeSet::new());
-        let (mut builder, mut hasher) = (ignore::gitignore::GitignoreBuilder::new("/"), DefaultHasher::new());
-        for pattern in LITTER {
-            let _is_one = builder.add_line(None, pattern).is_ok();
-        }
-        for name in files {
+        for name in self.copies.iter().cloned().chain([IGNORE_FILE.to_vec()]) {
             let names = [name];
-            let (text, has_writers) = patterns(disk, &names).map_err(at(shown(&names)))?;
-            is_written |= has_writers;
-            text.hash(&mut hasher);
+            let (text, has_writers) = text_of(disk, &names).map_err(at(shown(&names)))?;
+            patterns.is_written |= has_writers;
             // One letter that is none takes no other line with it.
-            for line in String::from_utf8_lossy(&text).lines() {
-                lines.insert(line.to_owned());
-                by_path |= line.trim_end().trim_end_matches('/').contains('/');
-                if let Err(error) = builder.add_line(None, line) {
-                    tracing::warn!(line, %error, "a pattern is none");
-                }
+            let text = String::from_utf8_lossy(&text);
+            let lines = text.lines().filter(|line| !line.starts_with('#') && !line.trim_end().is_empty());
+            patterns.lines.extend(lines.map(str::to_owned));
+        }
+        Ok(patterns)
+    }
+}
+
+/// What is not synced of a directory.
+pub struct Ignored {
+    patterns: Gitignore,
+    /// Some are about paths, and not about names wherever they are.
+    pub by_path: bool,
+    /// What they are made of.
+    pub lines: Vec<String>,
+}
+
+impl Ignored {
+    /// What these lines name, and litter. Those that are no patterns are left out.
+    pub fn by_lines(lines: Vec<String>) -> Self {
+        let mut builder = ignore::gitignore::GitignoreBuilder::new("/");
+        for line in LITTER.into_iter().chain(lines.iter().map(String::as_str)) {
+            if let Err(error) = builder.add_line(None, line) {
+                tracing::warn!(line, %error, "a pattern is none");
             }
         }
-        let patterns = builder.build().unwrap_or_else(|_| Gitignore::empty());
-        Ok(Self { patterns, hash: hasher.finish(), by_path, lines, is_written })
+        let by_path = lines.iter().any(|line| line.trim_end().trim_end_matches('/').contains('/'));
+        Self { patterns: builder.build().unwrap_or_else(|_| Gitignore::empty()), by_path, lines }
     }
 
     pub fn has(&self, names: &[Vec<u8>], is_directory: bool) -> bool {
@@ -145,13 +155,15 @@ impl Ignored {
 }
 
 /// What a file of patterns says, and whether somebody is writing to it.
-fn patterns(disk: &Disk, names: &[Vec<u8>]) -> io::Result<(Vec<u8>, bool)> {
+fn text_of(disk: &Disk, names: &[Vec<u8>]) -> io::Result<(Vec<u8>, bool)> {
     let mut text = Vec::new();
     match disk.stat(names)?.map(|stat| stat.class) {
         Some(Class::File) => {
             let (file, _) = disk.read(names)?;
+            // One may finish, or begin, while it is read.
+            let had_writers = file.has_writers();
             Reading::new(&*file).read_to_end(&mut text)?;
-            return Ok((text, file.has_writers()));
+            return Ok((text, had_writers || file.has_writers()));
         }
         // It came from elsewhere, perhaps, and must not keep what takes it away from coming.
         Some(class) => tracing::warn!(?class, path = shown(names), "it is no file, and has no patterns"),

@@ -26,7 +26,7 @@ const UNSELECTED: &str = " (made here, not the one that is not selected";
 const ASIDE_NAMES: u32 = 1000;
 
 /// Inodes that are remembered of what is gone.
-pub const GONE_MAX: usize = 10_000;
+const GONE_MAX: usize = 10_000;
 
 /// Why a directory is not looked into that another file system is mounted at.
 pub const MOUNTED: &str = "another disk is mounted here: what is on it is not synced";
@@ -53,7 +53,7 @@ struct Scan<'a> {
 pub struct Scanned {
     /// What has to be looked at again soon.
     pub again: BTreeSet<Names>,
-    /// The inodes of what was not found, the first [`GONE_MAX`].
+    /// The inodes of what was not found, as many as are remembered.
     pub gone: BTreeSet<u64>,
 }
 
@@ -354,10 +354,17 @@ impl<'a> Scan<'a> {
     }
 
     /// Takes note that a node's inode was found nowhere.
-    fn miss(&mut self, local: &Local) {
+    fn note_gone(&mut self, id: Id) -> Result<()> {
         if self.scanned.gone.len() < GONE_MAX {
-            self.scanned.gone.insert(local.info.inode);
+            self.scanned.gone.extend(self.store.local(id)?.map(|local| local.info.inode));
         }
+        Ok(())
+    }
+
+    /// Forgets a node that was found nowhere, and what was in it: any of that may have been moved out before.
+    fn lose(&mut self, id: Id) -> Result<()> {
+        let store = self.store;
+        store.prune(id, |id| self.note_gone(id).and_then(|()| store.mark(id)))
     }
 
     /// Forgets what is gone, after one more look. Whether that look has found anything.
@@ -374,8 +381,7 @@ impl<'a> Scan<'a> {
                 }
                 Ok(None) => {
                     tracing::debug!(path = shown(&names), "gone");
-                    self.miss(&local);
-                    self.store.prune_local(id)
+                    self.lose(id)
                 }
                 // It is somewhere else by now, or came back.
                 Ok(Some(_)) => self.scratch.ask_again(local.place),
@@ -383,10 +389,7 @@ impl<'a> Scan<'a> {
             }
         })?;
         if !self.scratch.has_looks() {
-            store.each_detached(|id| {
-                store.local(id)?.inspect(|local| self.miss(local));
-                store.prune_local(id)
-            })?;
+            store.each_detached(|id| self.lose(id))?;
         }
         Ok(self.scratch.has_looks())
     }

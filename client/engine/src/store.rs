@@ -6,6 +6,7 @@ mod deleted;
 mod directory_times;
 mod doing;
 mod open;
+mod patterns;
 mod remote;
 mod schema;
 mod scratch;
@@ -320,13 +321,6 @@ impl Store {
         )
     }
 
-    /// The names in the root that begin so.
-    pub fn names_in_root(&self, prefix: &[u8]) -> Result<Vec<Vec<u8>>> {
-        let found = self.inside(Side::Local, Id::Root, prefix)?;
-        let name = |id| Ok(self.local(id)?.map(|local| local.place.name));
-        found.into_iter().filter_map(|id| name(id).transpose()).collect()
-    }
-
     /// Local nodes that are aside.
     pub fn aside(&self) -> Result<Vec<(Id, Local)>> {
         self.locals("parent = 0 AND name >= x'00' AND name < x'01'", &[])
@@ -397,16 +391,16 @@ impl Store {
         self.execute("DELETE FROM skipped WHERE parent = ?", params![number(id)]).map(drop)
     }
 
-    /// Forgets a local node and all that is in it; what becomes of each, `then` says.
-    fn prune(&self, id: Id, then: impl Fn(Id) -> Result<()>) -> Result<()> {
+    /// Forgets a local node and all that is in it. `first` sees each while it is still known.
+    pub fn prune(&self, id: Id, mut first: impl FnMut(Id) -> Result<()>) -> Result<()> {
         let mut open = vec![id];
         while let Some(&id) = open.last() {
             let sql = "SELECT id FROM local WHERE parent = ? LIMIT ?";
             let inside = self.ids(sql, params![number(id), PAGE])?;
             if inside.is_empty() {
                 open.pop();
+                first(id)?;
                 self.remove_local(id)?;
-                then(id)?;
             }
             open.extend(inside);
         }

@@ -32,7 +32,7 @@ pub fn start_of_copies(name: &[u8], is_directory: bool) -> Vec<u8> {
 }
 
 /// What a name and all its copies begin with.
-pub fn stem_of(name: &[u8], is_directory: bool) -> &[u8] {
+fn stem_of(name: &[u8], is_directory: bool) -> &[u8] {
     unmarked(name, is_directory).0
 }
 

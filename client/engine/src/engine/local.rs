@@ -5,7 +5,6 @@ use crate::{
     databases::check_closed,
     disk::{ALONE, Temporary},
     error::{Error, Result, plain},
-    ignored::Ignored,
     names::Rules,
     scan::MOUNTED,
     state::{Info, aside_names, disk_names, shown},
@@ -263,34 +262,12 @@ impl Engine {
     /// Whether something is there that is not synced.
     fn is_unsynced(&self, names: &Names) -> bool {
         let Ok(Some(stat)) = self.means.disk.stat(names) else { return false };
-        let ignored = || Ignored::read(&self.means.disk, Some(&self.store));
-        stat.class == Class::Other
-            || ignored().is_ok_and(|ignored| ignored.has(names, stat.class == Class::Directory))
-    }
-
-    /// Whether something in a directory is ignored for its path, and would be synced from where the directory is to go.
-    pub(super) fn would_show(&self, here: &Names, goal: &Names) -> bool {
-        let ignored = Ignored::read(&self.means.disk, Some(&self.store));
-        let Some(ignored) = ignored.ok().filter(|ignored| ignored.by_path) else { return false };
-        let below = |top: &Names, inside: &Names| [top.as_slice(), inside].concat();
-        let mut open = vec![Names::new()];
-        while let Some(inside) = open.pop() {
-            let entries = self.means.disk.entries(&below(here, &inside));
-            for (name, stat) in entries.into_iter().flatten().map_while(io::Result::ok) {
-                let (path, is_directory) = (below(&inside, &vec![name]), stat.class == Class::Directory);
-                match ignored.has(&below(here, &path), is_directory) {
-                    true if !ignored.has(&below(goal, &path), is_directory) => return true,
-                    false if is_directory => open.push(path),
-                    true | false => {}
-                }
-            }
-        }
-        false
+        stat.class == Class::Other || self.rules.ignored.has(names, stat.class == Class::Directory)
     }
 
     /// Whether nothing is in a directory but what is not synced.
     fn has_unsynced_alone(&self, names: &Names) -> bool {
-        let Ok(ignored) = Ignored::read(&self.means.disk, Some(&self.store)) else { return false };
+        let ignored = &self.rules.ignored;
         let device = self.means.disk.device().ok();
         let is_unsynced = |(name, stat): (Vec<u8>, Stat)| {
             let path = [names.as_slice(), &[name]].concat();

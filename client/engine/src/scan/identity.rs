@@ -222,7 +222,7 @@ impl Scan<'_> {
             Some((id, local)) if local.class == stat.class => {
                 let unread = stat.class != Class::Directory;
                 if !unread {
-                    self.miss(&local);
+                    self.note_gone(id)?;
                 }
                 let executable = self.disk.executable(stat, local.executable);
                 self.store.put_local(id, &Local { info: Info::of(stat), executable, unread, ..local })?;

@@ -61,6 +61,7 @@ pub const SCHEMA: &str = "
     CREATE TABLE IF NOT EXISTS brake (
         there INTEGER PRIMARY KEY, leftovers INTEGER NOT NULL, holds INTEGER NOT NULL DEFAULT 0
     ) STRICT;
+    CREATE TABLE IF NOT EXISTS patterns (number INTEGER PRIMARY KEY, line TEXT NOT NULL) STRICT;
     PRAGMA user_version = 6;
 ";
 
