@@ -16,12 +16,15 @@ struct Allowance {
     pause: Duration,
 }
 
-/// One address alone uses up less than all get back, and so shuts nobody else out.
+/// For one password. One address alone uses up less than all get back, and so shuts nobody else out.
 const OF_ONE: Allowance = Allowance { burst: 10, pause: Duration::from_secs(5 * 60) };
 const OF_ALL: Allowance = Allowance { burst: 100, pause: Duration::from_secs(60) };
 
-/// What a password opens, as a hash, and who guesses at it: one address, or all together.
-type Guesser = ([u8; 32], Option<IpAddr>);
+/// For all passwords together: whoever tries a few for each user finds somebody's.
+const AT_ANY: Allowance = Allowance { burst: 100, pause: Duration::from_secs(60) };
+
+/// What a password opens, as a hash, and who guesses at it; `None` for all.
+type Guesser = (Option<[u8; 32]>, Option<IpAddr>);
 
 /// The wrong guesses that still count. There are no more than can be checked while one does.
 #[derive(Clone, Default)]
@@ -41,7 +44,8 @@ impl Guesses {
         now: Instant,
         is_right: impl FnOnce() -> bool,
     ) -> Result<bool, Duration> {
-        let guessers = [((what, Some(from)), OF_ONE), ((what, None), OF_ALL)];
+        let guessers =
+            [((Some(what), Some(from)), OF_ONE), ((Some(what), None), OF_ALL), ((None, Some(from)), AT_ANY)];
         let lock = || self.forgiven.lock().unwrap_or_else(PoisonError::into_inner);
         let wait = |(guesser, allowance): &(Guesser, Allowance)| {
             let owed = lock().get(guesser)?.saturating_duration_since(now);
@@ -98,7 +102,14 @@ mod tests {
         let (guesses, begun) = (Guesses::default(), Instant::now());
         assert_eq!(guess_for_a_day(&guesses, 50, begun), 100 + 24 * 60 - 1);
         assert_eq!(guesses.check(from(0), begun + Duration::from_secs(26 * 3600), || false), Ok(false));
-        assert_eq!(guesses.forgiven.lock().expect("nobody failed").len(), 2);
+        assert_eq!(guesses.forgiven.lock().expect("nobody failed").len(), 3);
+    }
+
+    #[test]
+    fn one_address_has_few_guesses_at_many_passwords() {
+        let (guesses, now, (_, address)) = (Guesses::default(), Instant::now(), from(0));
+        let checked = (0..=255).filter(|user| guesses.check(([*user; 32], address), now, || false).is_ok());
+        assert_eq!(checked.count(), 100);
     }
 
     #[test]
