@@ -360,6 +360,17 @@ fn who_guesses_at_a_users_password_is_shut_out_and_a_code_lets_the_user_in() {
 }
 
 #[test]
+fn who_logs_in_again_is_told_how_to_revoke_the_key_of_before() {
+    let world = World::new();
+    let laptop = world.device("laptop");
+    let login = ["login", &world.sync, "--user", "alice", "--password-stdin", "--device", "laptop"];
+    let said = String::from_utf8(feed(laptop.command(&login), PASSWORD).stdout).expect("text");
+    let command = said.split('"').nth(1).and_then(|command| command.strip_prefix("hf ")).expect("it is said");
+    laptop.run(&command.split(' ').collect::<Vec<_>>());
+    assert_eq!(laptop.run(&["devices"]).matches("laptop").count(), 1);
+}
+
+#[test]
 fn a_revoked_device_and_a_stranger_get_nothing() {
     let world = World::new();
     let [a, b] = world.devices(["laptop", "desk"]);

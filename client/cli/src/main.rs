@@ -196,7 +196,7 @@ async fn login(
     let before = home.account().ok().filter(|old| old.server == server);
     let known = match fingerprint {
         Some(given) => Some(given.parse()?),
-        None => before.map(|old| old.fingerprint()).transpose()?,
+        None => before.as_ref().map(|old| old.fingerprint()).transpose()?,
     };
     let host = || rustix::system::uname().nodename().to_string_lossy().into_owned();
     let name = device.unwrap_or_else(host);
@@ -223,5 +223,13 @@ async fn login(
     let _none_runs = daemon::order(home, &daemon::Order::Reload).await;
     say!("This device is now one of {user}'s, as {name}");
     say!("The server's fingerprint is {}", account.fingerprint()?);
+    // It may be another machine's, from which this one was copied.
+    if let Some(old) = before.filter(|old| old.user == user && !is_other) {
+        say!(
+            "The key that it had before, as {}, is good until \"hf devices revoke {}\"",
+            old.name,
+            old.device
+        );
+    }
     Ok(())
 }
