@@ -289,8 +289,8 @@ def measure_large(world, address, s3, args, devices):
 
     say(f"a page of 4 KiB changed in {mib} MiB of SQLite", one.cost(page), "64 KiB")
     say(f"1 byte inserted at the front of {mib} MiB", one.cost(insert), "two chunks (2048 KiB)")
-    # In turns, for what a machine does in a minute differs by more than the two.
-    mib, rounds, up, down = min(mib, 512), 4, dict.fromkeys(TRANSPORTS, 0), dict.fromkeys(TRANSPORTS, 0)
+    # In turns, for what a machine does in a minute differs by more than the two; and each as often first as last.
+    mib, rounds, up, down = min(mib, 512), 2 * len(TRANSPORTS), dict.fromkeys(TRANSPORTS, 0), dict.fromkeys(TRANSPORTS, 0)
     for transport in up:
         device = Device(world, transport, address, TRANSPORTS[transport])
         devices.append(device)
@@ -299,7 +299,8 @@ def measure_large(world, address, s3, args, devices):
         device.start()
         device.wait()
     for turn in range(rounds):
-        for device in devices[-len(TRANSPORTS) :]:
+        first = turn % len(TRANSPORTS)
+        for device in (devices[-len(TRANSPORTS) :] * 2)[first : first + len(TRANSPORTS)]:
             noise(world / "next", mib, f"{device.name} {turn}")
             begun = time.perf_counter()
             (world / "next").rename(device.root / f"next-{turn}")
