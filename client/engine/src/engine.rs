@@ -7,6 +7,7 @@ use crate::{
     disk::Disk,
     driver::Driver,
     error::{Error, Result, at, plain},
+    ignored::IGNORE_FILE,
     server::Server,
     sql::Database,
     state::{Info, State, key_of, shown},
@@ -401,13 +402,19 @@ impl Engine {
 
     /// Merges what is open, part by part, for as long as a pass lasts.
     async fn merge_due(&mut self, pass: i64) -> Result<()> {
+        let patterns = self.patterns_due()?;
+        self.merge_some(&patterns, pass, self.merged_max).await?;
+        if patterns.iter().any(|id| !self.late.contains(id)) {
+            self.dirty.add(vec![IGNORE_FILE.to_vec()]);
+            return Ok(());
+        }
         // What is new here does not wait for all that is to come.
         self.merge_some(&self.store.due_here(pass, self.pace.part)?, pass, self.merged_max).await?;
         loop {
             let due = self.store.due(pass, self.pace.part)?;
             // What only the server has gets its turn, however long that took.
             self.merge_some(&due, pass, self.merged_max).await?;
-            if due.is_empty() || self.is_late() {
+            if due.is_empty() || self.is_late() || !self.patterns_hold() {
                 return Ok(());
             }
         }
@@ -473,6 +480,10 @@ impl Engine {
         let mut here = steps(Side::Local, &self.state.trees.local, &merged.tree, &merged.held);
         for some in [&mut there, &mut here] {
             some.retain(|step| !unread(&remote::id_of(step)));
+        }
+        if self.keep_secrets(&there)? {
+            self.state = State::default();
+            return self.store.keep();
         }
         self.hold_back(&mut there, &mut here)?;
         self.spare_unseen(&mut here)?;

@@ -1,8 +1,13 @@
 //! What people do at the worst moment: when an engine has been told what to look at and has not looked yet, or has looked and not
 //! sent yet. Chance finds these seldom, and real daemons cannot be made to meet them.
 
-use super::{Report, Turn, World, files::Files, names};
+use super::{
+    Report, Turn, World,
+    files::{Files, State},
+    names,
+};
 use holdfast_client_engine::Dirty;
+use std::io;
 
 const AT: usize = 0;
 
@@ -23,6 +28,19 @@ impl World {
         dirty.add(names(path));
         self.devices[AT].notify(dirty);
         while matches!(self.devices[AT].turn(), Turn::Goes) {}
+    }
+
+    fn pass_over_all(&mut self) {
+        self.devices[AT].notify(Dirty::All);
+        self.pass_over("stays");
+    }
+
+    fn check_server(&mut self, wanted: &[&str]) {
+        let mut tree = self.cluster().tree();
+        tree.retain(|line| line != "stays=");
+        if tree != wanted {
+            self.violate(format!("the server has {tree:?}"));
+        }
     }
 
     /// The server has no version with the secret in it, and the device has it still.
@@ -71,8 +89,107 @@ impl World {
         self.tell_all(AT);
         self.check_secret("keys/deep/key");
         self.check_secret("settings");
-        if !self.cluster().tree().contains(&"settings=harmless".to_owned()) {
-            self.violate("what was synced before it was ignored did not stay".to_owned());
+        self.check_server(&[".hfignore=keys/\nsettings\n", "settings=harmless"]);
+        // Nobody else has changed anything: nothing is a conflict.
+        write(&files, ".hfignore", "");
+        self.settle();
+        self.check_server(&[".hfignore=", "keys/", "keys/deep/", "keys/deep/key=secret", "settings=secret"]);
+    }
+
+    fn ignore_what_was_moved_and_not_sent(&mut self) {
+        let files = self.begin_with(&[("example", "harmless"), ("papers/one", "a paper")]);
+        self.cluster().loss = 100;
+        files.state().add_directory(&names("private")).expect("a disk makes directories");
+        files.state().move_over(&names("papers"), &names("private/papers")).expect("a disk renames");
+        files.state().move_over(&names("example"), &names("key")).expect("a disk renames");
+        self.pass_over_all();
+        write(&files, "key", "secret");
+        self.pass_over_all();
+        write(&files, ".hfignore", "key\nprivate/\n");
+        self.pass_over_all();
+        self.check_secret("key");
+        self.check_server(&[
+            ".hfignore=key\nprivate/\n",
+            "example=harmless",
+            "papers/",
+            "papers/one=a paper",
+        ]);
+    }
+
+    fn ignore_what_was_sent_and_not_answered(&mut self) {
+        let files = self.begin_with(&[]);
+        write(&files, "notes", "harmless");
+        self.tell_all(AT);
+        // As often the answer as the question.
+        self.cluster().loss = 50;
+        while !self.cluster().nodes().contains_key("notes") {
+            self.devices[AT].turn();
+        }
+        self.devices[AT].kill();
+        self.cluster().loss = 100;
+        write(&files, ".hfignore", "notes\n");
+        self.pass_over_all();
+        self.settle();
+        self.check_server(&[".hfignore=notes\n", "notes=harmless"]);
+    }
+
+    /// A file was synced before it was ignored. It is written to here, and something else happens to it elsewhere.
+    fn write_to_what_is_ignored(&mut self, elsewhere: impl Fn(&mut State) -> io::Result<()>, then: &[&str]) {
+        let files = self.begin_with(&[("work/key", "harmless")]);
+        write(&files, ".hfignore", "key\n");
+        write(&files, "work/key", "secret");
+        // Before the other device hears of the pattern.
+        elsewhere(&mut self.devices[AT + 1].files.state()).expect("a disk does that");
+        self.look(AT + 1);
+        self.check_secret("work/key");
+        self.check_server(&[&[".hfignore=key\n"], then].concat());
+        let engine = self.devices[AT].engine.as_ref().expect("it is at rest");
+        let (_, problems) = engine.problems().expect("the database");
+        let is_told = problems.get("work/key").is_some_and(|why| why.contains("ignored"));
+        if is_told != then.contains(&"work/key=another") {
+            self.violate(format!("these are listed: {problems:?}"));
+        }
+    }
+
+    fn write_here_and_there(&mut self) {
+        let write = |disk: &mut State| disk.write_over(&names("work/key"), b"another");
+        self.write_to_what_is_ignored(write, &["work/", "work/key=another"]);
+    }
+
+    fn write_here_and_rename_there(&mut self) {
+        let rename = |disk: &mut State| disk.move_over(&names("work/key"), &names("work/open"));
+        self.write_to_what_is_ignored(rename, &["work/", "work/open=harmless"]);
+    }
+
+    fn write_here_and_remove_there(&mut self) {
+        self.write_to_what_is_ignored(|disk| disk.remove(&names("work/key")), &["work/"]);
+    }
+
+    fn write_here_and_remove_its_directory_there(&mut self) {
+        // The directory comes back, as for any edit in it.
+        self.write_to_what_is_ignored(|disk| disk.remove(&names("work")), &["work/"]);
+    }
+
+    fn move_what_waits_to_where_it_is_ignored(&mut self) {
+        let files = self.begin_with(&[(".hfignore", "/b/key\n"), ("a/one", "1")]);
+        self.cluster().loss = 100;
+        write(&files, "a/key", "secret");
+        self.pass_over_all();
+        files.state().move_over(&names("a"), &names("b")).expect("a disk renames");
+        self.tell_all(AT);
+        self.check_secret("b/key");
+    }
+
+    /// Patterns keep things from leaving, not from coming.
+    fn write_there_again_and_again(&mut self) {
+        self.begin_with(&[("log", "0")]);
+        write(&self.devices[AT].files, ".hfignore", "log\n.hfignore\n");
+        for text in ["1", "2", "3"] {
+            write(&self.devices[AT + 1].files, "log", text);
+            self.settle();
+            if !self.devices[AT].tree().contains(&format!("log={text}")) {
+                self.violate(format!("version {text} has not come"));
+            }
         }
     }
 
@@ -93,12 +210,49 @@ impl World {
         self.check_secret("key");
     }
 
+    fn ignore_what_is_being_sent(&mut self) {
+        let files = self.begin_with(&[]);
+        (0..20).for_each(|number| write(&files, &format!("build/{number}"), "secret"));
+        self.tell_all(AT);
+        while self.cluster().nodes().len() == 1 {
+            self.devices[AT].turn();
+        }
+        write(&files, ".hfignore", "build/\n");
+        let sent = self.cluster().nodes().len();
+        self.settle();
+        if self.cluster().nodes().len() > sent + 1 {
+            self.violate("it went on after it was ignored".to_owned());
+        }
+    }
+
+    fn come_back_to_a_space_that_ignores_more(&mut self) {
+        let files = self.begin_with(&[]);
+        write(&self.devices[AT + 1].files, ".hfignore", "key\n");
+        self.look(AT + 1);
+        write(&files, "key", "secret");
+        self.tell_all(AT);
+        self.check_secret("key");
+    }
+
+    fn remove_from_what_is_ignored_and_ignore_it_no_more(&mut self) {
+        let files = self.begin_with(&[("build/one", "1"), ("build/sub/two", "2")]);
+        write(&files, ".hfignore", "build/\n");
+        self.settle();
+        ["build/one", "build/sub"]
+            .iter()
+            .for_each(|path| files.state().remove(&names(path)).expect("a disk removes"));
+        write(&files, ".hfignore", "");
+        self.settle();
+        self.check_server(&[".hfignore=", "build/", "build/one=1", "build/sub/", "build/sub/two=2"]);
+        self.check();
+    }
+
     /// A comment is no pattern: nothing waits for it to come back.
     fn change_a_comment(&mut self) {
         let files = self.begin_with(&[(".hfignore", "# Monday\nkey\n")]);
         write(&files, ".hfignore", "# Tuesday\nkey\n");
         self.pass_over(".hfignore");
-        if !self.cluster().contents.contains(&b"# Tuesday\nkey\n"[..]) {
+        if self.devices[AT].engine.as_ref().is_none_or(|engine| engine.dirty != Dirty::Nothing) {
             self.violate("another comment holds all up".to_owned());
         }
     }
@@ -121,8 +275,20 @@ pub fn run(seed: u64) -> Report {
         World::ignore_and_write_unheard,
         World::start_while_patterns_are_saved,
         World::change_a_comment,
+        World::ignore_what_is_being_sent,
+        World::come_back_to_a_space_that_ignores_more,
+        World::remove_from_what_is_ignored_and_ignore_it_no_more,
+        World::ignore_what_was_moved_and_not_sent,
+        World::ignore_what_was_sent_and_not_answered,
+        World::write_here_and_there,
+        World::write_here_and_rename_there,
+        World::write_here_and_remove_there,
+        World::write_here_and_remove_its_directory_there,
+        World::move_what_waits_to_where_it_is_ignored,
+        World::write_there_again_and_again,
     ];
     let mut world = World::new(seed, "copy");
-    moments[seed as usize % moments.len()](&mut world);
+    // Odd seeds and even ones have other limits.
+    moments[seed as usize / 2 % moments.len()](&mut world);
     world.report()
 }

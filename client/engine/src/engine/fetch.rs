@@ -236,7 +236,11 @@ impl Means {
             };
             self.download(wanted).receive(&[Range { start: 0, end: bytes }], take).await?;
         }
-        Ok(Some(data).filter(is_it))
+        match is_it(&data) {
+            // Nobody cuts a link otherwise.
+            false if wanted.file.link => Err(Error::Damaged(format!("what was received of {path}"))),
+            is_it => Ok(is_it.then_some(data)),
+        }
     }
 
     fn write_single(&self, file: RemoteFile, data: &[u8]) -> io::Result<Temporary> {
@@ -251,10 +255,6 @@ impl Means {
         let listed = self.api.manifest(&self.space, &wanted.key, Some(wanted.of)).await?;
         if Content(content_of(listed.chunks.iter().copied())) != wanted.content {
             return Err(Error::Damaged(format!("the server's list of the chunks of {path}")));
-        }
-        // A short one is one chunk, which has come already and was not what its name says.
-        if wanted.file.link && wanted.file.bytes <= ChunkerProfile::V1.min() as u64 {
-            return Err(Error::Damaged(format!("what was received of {path}")));
         }
         if wanted.file.link {
             return plain(format!("{path} is a link that is longer than links can be"));

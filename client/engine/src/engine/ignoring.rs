@@ -1,15 +1,16 @@
 //! When patterns count. A new one does at once, also for what waits to be sent. One that is gone counts a little longer: a program
 //! that saves their file empties it first, or takes it away, and what is sent in that moment cannot be called back.
 
-use super::Engine;
+use super::{Dirty, Engine};
 use crate::{
     disk::{Disk, INTERNAL},
     error::Result,
-    ignored::{Ignored, PatternFiles, Patterns},
+    ignored::{IGNORE_FILE, Ignored, PatternFiles, Patterns, has_patterns},
+    state::{Info, Local, disk_names},
     store::Store,
     system::{Class, Names},
 };
-use holdfast_client_sync::Id;
+use holdfast_client_sync::{Base, Id, Side, Step, Times};
 use std::{collections::BTreeSet, io};
 
 /// How long a pattern must be gone until it counts as removed; and the same while somebody has its file open to write to it.
@@ -58,6 +59,7 @@ impl Engine {
     /// Reads the patterns anew. Whether they count yet: nothing is to be looked at until they do.
     pub(super) fn follow_patterns(&mut self) -> Result<bool> {
         let disk = &self.means.disk;
+        disk.look_anew();
         self.rules.files = PatternFiles::find(disk)?;
         let Some(patterns) = self.rules.others(disk)? else {
             self.rules.lacking = None;
@@ -69,31 +71,96 @@ impl Engine {
             return Ok(false);
         }
         let ignored = Ignored::by_lines(patterns.lines);
-        self.store.each_open_here(|id| self.keep_back(id, &ignored))?;
+        self.go_over(Id::Root, &[], &ignored)?;
         self.call_back(&ignored)?;
         self.store.set_patterns(&ignored.lines)?;
         self.store.keep()?;
-        self.rules.ignored = ignored;
+        (self.rules.ignored, self.dirty) = (ignored, Dirty::All);
         Ok(true)
     }
 
-    /// Takes a node out of what is to be sent, if it is new or was written to, and is `ignored` from now on. It stays on the disk.
-    fn keep_back(&self, id: Id, ignored: &Ignored) -> Result<()> {
-        let Some(local) = self.store.local(id)? else { return Ok(()) };
-        let (names, is_directory) = (self.store.disk_names(id)?, local.class == Class::Directory);
-        let is_aside = names.first().is_some_and(|first| first == INTERNAL);
-        if is_aside || !ignored.has(&names, is_directory) || self.rules.ignored.has(&names, is_directory) {
-            return Ok(());
+    /// Whether the patterns are still those by which all was looked at. Else nothing more is to be committed until it is again.
+    pub(super) fn patterns_hold(&mut self) -> bool {
+        let hold = matches!(self.rules.others(&self.means.disk), Ok(None));
+        if !hold {
+            self.dirty.add(vec![IGNORE_FILE.to_vec()]);
         }
-        let base = self.store.base(id)?.unwrap_or_default();
-        let synced = base.kind.and_then(|kind| kind.content()).map(|content| content.0);
-        let is_written = !is_directory && (local.unread || local.content != synced);
-        match id {
-            // As if the pattern had been there first: what was moved into it is gone for others.
-            Id::Fresh(_) => self.store.prune_local(id),
-            Id::Known(_) if is_written && base.place == Some(local.place) => self.store.let_go(id),
-            Id::Known(_) | Id::Root => Ok(()),
+        hold
+    }
+
+    /// The files of patterns that the space has others of. They come first, and so count for all that this device brings.
+    pub(super) fn patterns_due(&self) -> Result<Vec<Id>> {
+        let mut due = Vec::new();
+        for id in self.store.inside(Side::Remote, Id::Root, IGNORE_FILE)? {
+            let there =
+                self.store.seen(id)?.unwrap_or_default().filter(|there| has_patterns(&there.place.name));
+            let synced = self.store.base(id)?.and_then(|base| base.kind);
+            if there.is_some_and(|there| Some(there.kind) != synced) && self.store.is_marked(id)? {
+                due.push(id);
+            }
         }
+        Ok(due)
+    }
+
+    /// Takes files out of a merge whose steps would bring their bytes to the server though they are ignored: they were read before
+    /// that, or because the server has changed them. Whether there were any: the merge is void then.
+    pub(super) fn keep_secrets(&self, there: &[Step]) -> Result<bool> {
+        let mut found = false;
+        for (id, _) in there.iter().filter_map(Step::brings) {
+            let names = disk_names(&self.state.trees.local, id);
+            if names.first().is_some_and(|first| first != INTERNAL) && self.rules.ignored.has(&names, false) {
+                self.keep_secret(id)?;
+                found = true;
+            }
+        }
+        Ok(found)
+    }
+
+    fn keep_secret(&self, id: Id) -> Result<()> {
+        let (base, local) = (self.store.base(id)?, self.store.local(id)?);
+        let unchanged = self.store.seen(id)?.unwrap_or_default().map(Base::from) == base;
+        let file = self.store.remote(id)?.and_then(|remote| remote.file).filter(|_| unchanged);
+        let Some((file, local)) = file.zip(local).filter(|(file, local)| file.content != local.content)
+        else {
+            // From now on it is any ignored file, and what the server has is another.
+            return self.store.let_go(id).and_then(|()| self.store.mark(id));
+        };
+        // It counts as what was synced, which it builds on when it is ignored no more. As it never looks the same, nothing
+        // takes its place before it is read again.
+        let info = Info { racy: true, ..local.info };
+        self.store.set_times(id, Times { here: info.mtime_ns, there: file.mtime_ns })?;
+        self.store.put_local(id, &Local { content: file.content, info, unread: false, ..local })
+    }
+
+    /// Has what is known in a directory, however deep, go by what is `ignored` from now on.
+    fn go_over(&self, directory: Id, above: &[Vec<u8>], ignored: &Ignored) -> Result<()> {
+        let mut page = self.store.local_behind(directory, b"")?;
+        while let Some(after) = page.last().map(|(_, last)| last.place.name.clone()) {
+            for (id, local) in page.into_iter().filter(|(_, local)| !local.place.is_aside()) {
+                let names = [above, std::slice::from_ref(&local.place.name)].concat();
+                let is_directory = local.class == Class::Directory;
+                match (self.rules.ignored.has(&names, is_directory), ignored.has(&names, is_directory)) {
+                    (false, true) if self.store.is_unsettled(id)? => self.keep_back(id, &local)?,
+                    // Nobody has looked there meanwhile. What was removed while it was ignored is not deleted.
+                    (true, false) if matches!(self.means.disk.stat(&names), Ok(None)) => {
+                        self.store.let_go(id)?
+                    }
+                    _ => {}
+                }
+                if is_directory {
+                    self.go_over(id, &names, ignored)?;
+                }
+            }
+            page = self.store.local_behind(directory, &after)?;
+        }
+        Ok(())
+    }
+
+    /// Has the server not hear of a name that is new. Both sides keep what they have.
+    fn keep_back(&self, id: Id, local: &Local) -> Result<()> {
+        let place = self.store.base(id)?.and_then(|base| base.place);
+        let stays = place.is_some_and(|place| place == local.place || local.class == Class::Directory);
+        if stays { Ok(()) } else { self.store.let_go(id) }
     }
 
     /// Has what was removed here while it was ignored come back, where it is not ignored any more. What could not be
@@ -110,15 +177,22 @@ impl Engine {
         })
     }
 
-    /// Whether something in a directory is ignored for its path, and would be synced from where the directory is to go: by the
-    /// patterns that count, or by those that are about to.
+    /// Whether something in a directory is ignored, and would be synced from where the directory is to go: by the patterns that
+    /// count, or by those that are about to.
     pub(super) fn would_show(&self, here: &Names, goal: &Names) -> bool {
-        let disk = &self.means.disk;
-        let coming = self.rules.others(disk).ok().flatten().map(|patterns| Ignored::by_lines(patterns.lines));
-        coming
-            .iter()
-            .chain([&self.rules.ignored])
-            .any(|ignored| ignored.by_path && shows(disk, ignored, here, goal))
+        self.by_any_patterns(|ignored| {
+            (ignored.by_path || ignored.has(here, true)) && shows(&self.means.disk, ignored, here, goal)
+        })
+    }
+
+    /// The same of a file.
+    pub(super) fn would_show_file(&self, here: &Names, goal: &Names) -> bool {
+        self.by_any_patterns(|ignored| ignored.has(here, false) && !ignored.has(goal, false))
+    }
+
+    fn by_any_patterns(&self, holds: impl Fn(&Ignored) -> bool) -> bool {
+        let others = self.rules.others(&self.means.disk).ok().flatten();
+        holds(&self.rules.ignored) || others.is_some_and(|others| holds(&Ignored::by_lines(others.lines)))
     }
 }
 

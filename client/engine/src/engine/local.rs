@@ -24,7 +24,7 @@ pub(super) const UNMADE: &str = "its directory cannot be made here";
 const UNNAMEABLE: &str = "this disk takes only names that Windows takes: rename it on another device";
 
 /// Why something does not come whose name something has that is not synced.
-const OCCUPIED: &str = "something that is not synced has its name here: rename one of them";
+const OCCUPIED: &str = "something that is ignored, or not synced, has its name here: rename or remove one of them, or ignore it no more";
 
 /// Bytes of files that are prepared together.
 const WINDOW_BYTES: u64 = 256 << 20;
@@ -364,18 +364,26 @@ impl Engine {
                 Ok(Some(as_written(&written, &placed, self.means.disk.now_ns())))
             }
             (Step::Move { .. }, Some(here), Some(goal)) => {
-                if self.state.trees.local.is_directory(id) && self.would_show(&here, &goal) {
-                    let text = "has another name elsewhere, and holds what .hfignore leaves out by its path: add the new path there";
+                let is_directory = self.state.trees.local.is_directory(id);
+                if is_directory && self.would_show(&here, &goal) {
+                    let text = "has another name elsewhere, and holds what .hfignore leaves out: add the new path there";
                     return plain(format!("{} {text}", shown(&here)));
                 }
                 let known = self.known(id, &here);
+                // What is ignored is not looked at: first it is to be known what it holds.
+                if !is_directory && known.is_none() && self.would_show_file(&here, &goal) {
+                    return Err(changed());
+                }
                 let moved = self.means.disk.relocate(&here, &goal).map_err(failed)?;
-                let is_directory = self.state.trees.local.is_directory(id);
                 Ok(Some(match moved {
                     Some(moved) if is_directory && moved.class == Class::Directory => Info::of(&moved),
                     Some(moved) => as_known(known, &moved, self.means.disk.now_ns()),
                     None => Info::gone(info),
                 }))
+            }
+            // Nothing was fetched for it. No look reads it again where it is ignored.
+            (Step::Edit { .. }, Some(_), _) if ready.is_none() && info.is_some_and(|info| info.racy) => {
+                Err(changed())
             }
             (Step::Edit { .. }, Some(here), _) => {
                 let temporary = ready.as_ref().ok_or_else(not_fetched)?;

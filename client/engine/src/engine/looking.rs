@@ -16,6 +16,9 @@ const TAKEN_BACK_MAX: u32 = 4;
 impl Engine {
     /// Looks at what is dirty. Whether that counts: else it is dirty still. Only who `can_wait` has it taken back for a rename.
     pub(super) fn look(&mut self, can_wait: bool) -> Result<bool> {
+        if may_touch_patterns(&self.dirty) && !self.follow_patterns()? {
+            return Ok(false);
+        }
         self.store.keep()?;
         let dirty = std::mem::take(&mut self.dirty);
         let looked = self.look_at(&dirty, can_wait);
@@ -31,12 +34,8 @@ impl Engine {
     }
 
     fn look_at(&mut self, dirty: &Dirty, can_wait: bool) -> Result<bool> {
-        self.means.disk.look_anew();
-        let is_whole = may_touch_patterns(dirty);
-        if is_whole && !self.follow_patterns()? {
-            return Ok(false);
-        }
-        let (disk, dirty) = (&self.means.disk, if is_whole { &Dirty::All } else { dirty });
+        let disk = &self.means.disk;
+        disk.look_anew();
         let Scanned { again, gone } = scan(disk, &self.rules.ignored, &self.store, dirty)?;
         if self.rules.others(disk)?.is_some() {
             self.dirty = Dirty::All;
@@ -72,7 +71,7 @@ impl Engine {
     }
 }
 
-/// Whether what is ignored may be something else after this. Everything is looked at then.
+/// Whether what is ignored may be something else after this.
 fn may_touch_patterns(dirty: &Dirty) -> bool {
     let is_of_patterns = |names: &Names| matches!(names.as_slice(), [name] if has_patterns(name));
     match dirty {

@@ -390,6 +390,8 @@ impl Engine {
             Ok(is_sent.then(|| told.into_iter().map(|told| told.change).collect()))
         };
         let told = match sent.await {
+            // That may have taken long.
+            Ok(Some(_)) if !self.patterns_hold() => return Ok(false),
             Ok(Some(told)) => told,
             // It is committed when all of it is there.
             Ok(None) => return Ok(true),

@@ -85,7 +85,7 @@ fn find_all(disk: &Disk, store: &Store, mut sought: Vec<Doing>) -> Result<()> {
     let mut so_far = BTreeMap::<Id, Agreed>::new();
     for doing in &mut sought {
         let agreed = so_far.entry(doing.id).or_default();
-        *agreed = agreed.and(doing.agreed);
+        *agreed = agreed.union(doing.agreed);
         doing.agreed = *agreed;
     }
     // A later step may have moved the directory that an earlier one was in: that is found first, then.

@@ -43,9 +43,8 @@ impl Agreed {
         }
     }
 
-    /// Those of both.
     #[must_use]
-    pub fn and(self, other: Self) -> Self {
+    pub fn union(self, other: Self) -> Self {
         let Self { place, kind, executable } = other;
         Self {
             place: self.place || place,

@@ -1,6 +1,6 @@
 //! What not all trees agree about yet, and what is not synced at all, and why.
 
-use super::{LISTED_MAX, PAGE, Store, id_of, number};
+use super::{LISTED_MAX, Store, id_of, number};
 use crate::{
     error::Result,
     params,
@@ -90,18 +90,6 @@ impl Store {
             AND NOT EXISTS (SELECT 1 FROM synced WHERE synced.id = remote.id)
             AND NOT EXISTS (SELECT 1 FROM open WHERE open.id = remote.id)";
         self.each(sql, &[], then)
-    }
-
-    /// Goes through the open nodes that the directory has, a page at a time: `then` may open and close others.
-    pub fn each_open_here(&self, mut then: impl FnMut(Id) -> Result<()>) -> Result<()> {
-        let sql = "SELECT id FROM open CROSS JOIN local USING (id) WHERE id > ? ORDER BY id LIMIT ?";
-        let mut after = Id::Root;
-        loop {
-            let page = self.ids(sql, params![number(after), PAGE])?;
-            let Some(last) = page.last() else { return Ok(()) };
-            after = *last;
-            page.into_iter().try_for_each(&mut then)?;
-        }
     }
 
     /// Some open nodes that were not looked at in this pass.
