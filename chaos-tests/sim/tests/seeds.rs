@@ -174,7 +174,7 @@ fn slow_saves_keep_a_files_history() {
 
 #[test]
 fn what_is_done_at_the_worst_moment_keeps_its_history_and_its_secrets() {
-    for seed in seeds(272) {
+    for seed in seeds(396) {
         let report = devices::moments::run(seed);
         assert_eq!(report, devices::moments::run(seed), "seed {seed} is not deterministic");
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);

@@ -7,7 +7,6 @@ use crate::{
     disk::Disk,
     driver::Driver,
     error::{Error, Result, at, plain},
-    ignored::IGNORE_FILE,
     server::Server,
     sql::Database,
     state::{Info, State, key_of, shown},
@@ -135,7 +134,7 @@ pub struct Engine {
     /// When the directory got older last, and whether it was changed since.
     grown_ns: i64,
     pub is_young: bool,
-    rules: ignoring::Rules,
+    in_force: ignoring::InForce,
     /// Looks in a row that did not count.
     taken_back: u32,
     /// Directories that could not be made when that was tried last: nothing is fetched for them.
@@ -177,7 +176,7 @@ impl Engine {
         let means = Means { api, disk: Arc::new(disk), space: root.space.clone() };
         Ok(Self {
             root,
-            rules: ignoring::Rules::of(&store)?,
+            in_force: ignoring::InForce::of(&store)?,
             store,
             state: State::default(),
             means,
@@ -366,6 +365,11 @@ impl Engine {
         self.store.set_life(&life)?;
         self.set_left(self.store.to_do()?);
         self.counted_ns = self.means.disk.now_ns().abs_diff(self.began_ns);
+        if self.merge_patterns(life.pass).await? {
+            // What was confirmed is still to be done.
+            self.waits = false;
+            return self.store.keep().map(|()| Passed::Again);
+        }
         if self.sweep(life.pass).await? {
             match self.merge_due(life.pass).await {
                 Err(Error::OutOfMemory) if self.keep_apart()? => {}
@@ -380,7 +384,7 @@ impl Engine {
             self.store.is_unsettled(id).unwrap_or(true) && !self.store.is_hidden(id).unwrap_or(false)
         };
         self.means.disk.remove_partials(is_awaited);
-        self.let_go()?;
+        self.let_go_of_transfers()?;
         self.count_deleted((there, here))?;
         self.store.keep()?;
         if self.store.is_open()? {
@@ -402,12 +406,6 @@ impl Engine {
 
     /// Merges what is open, part by part, for as long as a pass lasts.
     async fn merge_due(&mut self, pass: i64) -> Result<()> {
-        let patterns = self.patterns_due()?;
-        self.merge_some(&patterns, pass, self.merged_max).await?;
-        if patterns.iter().any(|id| !self.late.contains(id)) {
-            self.dirty.add(vec![IGNORE_FILE.to_vec()]);
-            return Ok(());
-        }
         // What is new here does not wait for all that is to come.
         self.merge_some(&self.store.due_here(pass, self.pace.part)?, pass, self.merged_max).await?;
         loop {
@@ -434,7 +432,7 @@ impl Engine {
     }
 
     /// Lets go of large files on their way that are other ones by now, or that nobody waits for.
-    fn let_go(&self) -> Result<()> {
+    fn let_go_of_transfers(&self) -> Result<()> {
         let mut ways = self.transfers.ways();
         for id in ways.here.ids() {
             let now = self.store.remote(id)?.and_then(|remote| remote.file);
@@ -481,7 +479,7 @@ impl Engine {
         for some in [&mut there, &mut here] {
             some.retain(|step| !unread(&remote::id_of(step)));
         }
-        if self.keep_secrets(&there)? {
+        if self.keep_secrets(&there, &merged.held)? {
             self.state = State::default();
             return self.store.keep();
         }

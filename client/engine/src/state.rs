@@ -38,7 +38,8 @@ pub struct Info {
     /// See [`Stat::dated_ns`].
     pub mtime_ns: i64,
     pub ctime_ns: i64,
-    /// It was looked at within a tick of its last change: another one may have looked the same.
+    /// It was looked at within a tick of its last change: another one may have looked the same. Or it is ignored, and holds
+    /// other bytes than are written down. Either way it is read before anything is done to it.
     pub racy: bool,
 }
 

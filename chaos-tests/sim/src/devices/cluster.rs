@@ -77,6 +77,8 @@ pub struct Cluster {
     /// Changes in one commit.
     pub changes_max: usize,
     pub planted: Planted,
+    /// Happens when chunks come next, before their sender hears so.
+    pub during_upload: Option<Box<dyn FnOnce() + Send>>,
     rng: Rng,
     story: Story,
 }
@@ -93,6 +95,7 @@ impl Cluster {
             sent: HashMap::new(),
             staged: HashMap::new(),
             contents: BTreeSet::new(),
+            during_upload: None,
             had: BTreeMap::new(),
             again: BTreeMap::new(),
             commits: 0,
@@ -174,6 +177,11 @@ impl Cluster {
             file: named.file.map(show_file),
             mtime_ns,
         }
+    }
+
+    /// How many chunks all devices have sent, committed or not.
+    pub fn chunks_sent(&self) -> usize {
+        self.sent.values().map(HashMap::len).sum()
     }
 
     /// The bytes of chunks that a device has sent, one behind another.
@@ -615,6 +623,7 @@ impl Sending for Upward<'_> {
         let Self { door, chunks } = *self;
         let take = |cluster: &mut Cluster| {
             cluster.sent.entry(door.device.clone()).or_default().extend(chunks);
+            cluster.during_upload.take().into_iter().for_each(|happen| happen());
             Ok(())
         };
         door.call(take).await

@@ -6,7 +6,7 @@ use super::{
     files::{Files, State},
     names,
 };
-use holdfast_client_engine::Dirty;
+use holdfast_client_engine::{Dirty, Pace};
 use std::io;
 
 const AT: usize = 0;
@@ -170,6 +170,27 @@ impl World {
         self.write_to_what_is_ignored(|disk| disk.remove(&names("work")), &["work/"]);
     }
 
+    fn write_here_and_write_and_rename_there(&mut self) {
+        let both = |disk: &mut State| {
+            disk.write_over(&names("work/key"), b"another")?;
+            disk.move_over(&names("work/key"), &names("work/open"))
+        };
+        self.write_to_what_is_ignored(both, &["work/", "work/open=another"]);
+    }
+
+    fn ignore_what_is_about_to_be_renamed(&mut self) {
+        let files = self.begin_with(&[("key", "harmless")]);
+        let other = self.devices[AT + 1].files.clone();
+        other.state().move_over(&names("key"), &names("open")).expect("a disk renames");
+        self.look(AT + 1);
+        write(&files, "key", "secret");
+        // A large file would have its new name before it is sent, and no pattern would be about it.
+        self.devices[AT].pace = Pace::default();
+        self.cluster().during_upload = Some(Box::new(move || write(&files, ".hfignore", "key\n")));
+        self.tell_all(AT);
+        self.check_secret("key");
+    }
+
     fn move_what_waits_to_where_it_is_ignored(&mut self) {
         let files = self.begin_with(&[(".hfignore", "/b/key\n"), ("a/one", "1")]);
         self.cluster().loss = 100;
@@ -212,15 +233,20 @@ impl World {
 
     fn ignore_what_is_being_sent(&mut self) {
         let files = self.begin_with(&[]);
-        (0..20).for_each(|number| write(&files, &format!("build/{number}"), "secret"));
+        (0..20).for_each(|number| write(&files, &format!("build/{number}"), &format!("secret {number}")));
         self.tell_all(AT);
         while self.cluster().nodes().len() == 1 {
             self.devices[AT].turn();
         }
         write(&files, ".hfignore", "build/\n");
-        let sent = self.cluster().nodes().len();
+        let sent = |world: &Self| {
+            let cluster = world.cluster();
+            cluster.nodes().len() + cluster.chunks_sent()
+        };
+        let before = sent(self);
         self.settle();
-        if self.cluster().nodes().len() > sent + 1 {
+        // The file of patterns, and its chunk.
+        if sent(self) > before + 2 {
             self.violate("it went on after it was ignored".to_owned());
         }
     }
@@ -232,6 +258,46 @@ impl World {
         write(&files, "key", "secret");
         self.tell_all(AT);
         self.check_secret("key");
+    }
+
+    fn come_back_to_a_space_that_has_renamed_its_patterns(&mut self) {
+        let files = self.begin_with(&[(".gitignore", "key\n")]);
+        let other = self.devices[AT + 1].files.clone();
+        other.state().move_over(&names(".gitignore"), &names(".hfignore")).expect("a disk renames");
+        self.look(AT + 1);
+        write(&files, "key", "secret");
+        self.tell_all(AT);
+        self.check_secret("key");
+    }
+
+    /// One answer is enough, and the patterns come first all the same.
+    fn confirm_in_a_space_that_ignores_more(&mut self) {
+        let paths: Vec<String> = (0..60).map(|number| format!("old/{number}")).collect();
+        let files = self.begin_with(&paths.iter().map(|path| (path.as_str(), "")).collect::<Vec<_>>());
+        write(&self.devices[AT + 1].files, ".hfignore", "key\n");
+        self.look(AT + 1);
+        files.state().remove(&names("old")).expect("a disk removes");
+        write(&files, "key", "secret");
+        self.tell_all(AT);
+        self.devices[AT].confirmed = true;
+        while self.cluster().nodes().contains_key("old") {
+            if let Turn::Passed(Err(error)) = self.devices[AT].turn() {
+                return self.violate(error.to_string());
+            }
+        }
+        self.devices.iter_mut().for_each(|device| device.confirmed = true);
+        self.check_secret("key");
+    }
+
+    /// As it would have been with a server in reach.
+    fn remove_what_is_ignored_afterwards(&mut self) {
+        let files = self.begin_with(&[("build/one", "1")]);
+        self.cluster().loss = 100;
+        files.state().remove(&names("build")).expect("a disk removes");
+        self.pass_over_all();
+        write(&files, ".hfignore", "build/\n");
+        self.settle();
+        self.check_server(&[".hfignore=build/\n"]);
     }
 
     fn remove_from_what_is_ignored_and_ignore_it_no_more(&mut self) {
@@ -286,9 +352,15 @@ pub fn run(seed: u64) -> Report {
         World::write_here_and_remove_its_directory_there,
         World::move_what_waits_to_where_it_is_ignored,
         World::write_there_again_and_again,
+        World::write_here_and_write_and_rename_there,
+        World::ignore_what_is_about_to_be_renamed,
+        World::come_back_to_a_space_that_has_renamed_its_patterns,
+        World::confirm_in_a_space_that_ignores_more,
+        World::remove_what_is_ignored_afterwards,
     ];
-    let mut world = World::new(seed, "copy");
     // Odd seeds and even ones have other limits.
-    moments[seed as usize / 2 % moments.len()](&mut world);
+    let (round, moment) = (seed as usize / 2 / moments.len(), seed as usize / 2 % moments.len());
+    let mut world = World::new(seed, ["copy", "manual", "last-writer"][round % 3]);
+    moments[moment](&mut world);
     world.report()
 }

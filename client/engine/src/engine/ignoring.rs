@@ -3,14 +3,14 @@
 
 use super::{Dirty, Engine};
 use crate::{
-    disk::{Disk, INTERNAL},
-    error::Result,
+    disk::Disk,
+    error::{Error, Result},
     ignored::{IGNORE_FILE, Ignored, PatternFiles, Patterns, has_patterns},
     state::{Info, Local, disk_names},
     store::Store,
     system::{Class, Names},
 };
-use holdfast_client_sync::{Base, Id, Side, Step, Times};
+use holdfast_client_sync::{Base, Id, Side, Step, Times, Trees};
 use std::{collections::BTreeSet, io};
 
 /// How long a pattern must be gone until it counts as removed; and the same while somebody has its file open to write to it.
@@ -18,14 +18,14 @@ const REMOVED_NS: u64 = 2_000_000_000;
 const WRITTEN_NS: u64 = 60_000_000_000;
 
 /// The patterns that count.
-pub(super) struct Rules {
+pub(super) struct InForce {
     pub ignored: Ignored,
     files: PatternFiles,
     /// Those of them that their files lack, and since when.
     lacking: Option<(Vec<String>, i64)>,
 }
 
-impl Rules {
+impl InForce {
     /// As they were when the directory was synced last.
     pub fn of(store: &Store) -> Result<Self> {
         Ok(Self {
@@ -60,12 +60,12 @@ impl Engine {
     pub(super) fn follow_patterns(&mut self) -> Result<bool> {
         let disk = &self.means.disk;
         disk.look_anew();
-        self.rules.files = PatternFiles::find(disk)?;
-        let Some(patterns) = self.rules.others(disk)? else {
-            self.rules.lacking = None;
+        self.in_force.files = PatternFiles::find(disk)?;
+        let Some(patterns) = self.in_force.others(disk)? else {
+            self.in_force.lacking = None;
             return Ok(true);
         };
-        if !self.rules.may_become(&patterns, disk.now_ns()) {
+        if !self.in_force.may_become(&patterns, disk.now_ns()) {
             // Nobody has confirmed what is deleted until then.
             self.confirmed = false;
             return Ok(false);
@@ -75,40 +75,49 @@ impl Engine {
         self.call_back(&ignored)?;
         self.store.set_patterns(&ignored.lines)?;
         self.store.keep()?;
-        (self.rules.ignored, self.dirty) = (ignored, Dirty::All);
+        (self.in_force.ignored, self.dirty) = (ignored, Dirty::All);
         Ok(true)
     }
 
     /// Whether the patterns are still those by which all was looked at. Else nothing more is to be committed until it is again.
     pub(super) fn patterns_hold(&mut self) -> bool {
-        let hold = matches!(self.rules.others(&self.means.disk), Ok(None));
+        let hold = matches!(self.in_force.others(&self.means.disk), Ok(None));
         if !hold {
             self.dirty.add(vec![IGNORE_FILE.to_vec()]);
         }
         hold
     }
 
-    /// The files of patterns that the space has others of. They come first, and so count for all that this device brings.
-    pub(super) fn patterns_due(&self) -> Result<Vec<Id>> {
+    /// Merges the files of patterns that the space has others of. They come first, and so count for all that this device brings.
+    /// Whether any has come: all is to be looked at by it then.
+    pub(super) async fn merge_patterns(&mut self, pass: i64) -> Result<bool> {
         let mut due = Vec::new();
         for id in self.store.inside(Side::Remote, Id::Root, IGNORE_FILE)? {
             let there =
                 self.store.seen(id)?.unwrap_or_default().filter(|there| has_patterns(&there.place.name));
-            let synced = self.store.base(id)?.and_then(|base| base.kind);
-            if there.is_some_and(|there| Some(there.kind) != synced) && self.store.is_marked(id)? {
+            if there.is_some() && there.map(Base::from) != self.store.base(id)? && self.store.is_marked(id)? {
                 due.push(id);
             }
         }
-        Ok(due)
+        match self.merge_some(&due, pass, self.merged_max).await {
+            // It is part of something large, which is taken apart first.
+            Err(Error::OutOfMemory) => return Ok(false),
+            merged => merged?,
+        }
+        let has_come = due.iter().any(|id| !self.late.contains(id));
+        if has_come {
+            self.dirty.add(vec![IGNORE_FILE.to_vec()]);
+        }
+        Ok(has_come)
     }
 
-    /// Takes files out of a merge whose steps would bring their bytes to the server though they are ignored: they were read before
-    /// that, or because the server has changed them. Whether there were any: the merge is void then.
-    pub(super) fn keep_secrets(&self, there: &[Step]) -> Result<bool> {
+    /// Takes ignored files out of a merge that would bring their bytes to the server, or hold them until somebody decides: they
+    /// were read before they were ignored, or because the server has changed them. Whether there were any: the merge is void then.
+    pub(super) fn keep_secrets(&self, there: &[Step], held: &BTreeSet<Id>) -> Result<bool> {
+        let brought = there.iter().filter_map(Step::brings).map(|(id, _)| id);
         let mut found = false;
-        for (id, _) in there.iter().filter_map(Step::brings) {
-            let names = disk_names(&self.state.trees.local, id);
-            if names.first().is_some_and(|first| first != INTERNAL) && self.rules.ignored.has(&names, false) {
+        for id in brought.chain(held.difference(&self.state.unread).copied()) {
+            if self.in_force.ignored.has(&disk_names(&self.state.trees.local, id), false) {
                 self.keep_secret(id)?;
                 found = true;
             }
@@ -139,7 +148,7 @@ impl Engine {
             for (id, local) in page.into_iter().filter(|(_, local)| !local.place.is_aside()) {
                 let names = [above, std::slice::from_ref(&local.place.name)].concat();
                 let is_directory = local.class == Class::Directory;
-                match (self.rules.ignored.has(&names, is_directory), ignored.has(&names, is_directory)) {
+                match (self.in_force.ignored.has(&names, is_directory), ignored.has(&names, is_directory)) {
                     (false, true) if self.store.is_unsettled(id)? => self.keep_back(id, &local)?,
                     // Nobody has looked there meanwhile. What was removed while it was ignored is not deleted.
                     (true, false) if matches!(self.means.disk.stat(&names), Ok(None)) => {
@@ -156,7 +165,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Has the server not hear of a name that is new. Both sides keep what they have.
+    /// Has the server not hear of what is new, or of a file's new name. Both sides keep what they have.
     fn keep_back(&self, id: Id, local: &Local) -> Result<()> {
         let place = self.store.base(id)?.and_then(|base| base.place);
         let stays = place.is_some_and(|place| place == local.place || local.class == Class::Directory);
@@ -185,14 +194,19 @@ impl Engine {
         })
     }
 
-    /// The same of a file.
-    pub(super) fn would_show_file(&self, here: &Names, goal: &Names) -> bool {
-        self.by_any_patterns(|ignored| ignored.has(here, false) && !ignored.has(goal, false))
+    /// The same of a file that has bytes of its own, or may have: what is ignored is not looked at.
+    pub(super) fn would_show_file(&self, id: Id, here: &Names, goal: &Names) -> bool {
+        let Trees { remote, local, synced, .. } = &self.state.trees;
+        let kind = local.get(id).map(|node| &node.kind);
+        let is_there = kind == remote.get(id).map(|node| &node.kind)
+            || kind == synced.get(&id).and_then(|base| base.kind.as_ref());
+        let is_public = is_there && self.known(id, here).is_some();
+        !is_public && self.by_any_patterns(|ignored| ignored.has(here, false) && !ignored.has(goal, false))
     }
 
     fn by_any_patterns(&self, holds: impl Fn(&Ignored) -> bool) -> bool {
-        let others = self.rules.others(&self.means.disk).ok().flatten();
-        holds(&self.rules.ignored) || others.is_some_and(|others| holds(&Ignored::by_lines(others.lines)))
+        let others = self.in_force.others(&self.means.disk).ok().flatten();
+        holds(&self.in_force.ignored) || others.is_some_and(|others| holds(&Ignored::by_lines(others.lines)))
     }
 }
 

@@ -154,7 +154,7 @@ impl Engine {
     }
 
     /// What is known of a file, if it still is that. What is moved or marked is another by that: it is looked at just before.
-    fn known(&self, id: Id, names: &Names) -> Option<Info> {
+    pub(super) fn known(&self, id: Id, names: &Names) -> Option<Info> {
         let now = self.means.disk.stat(names).ok().flatten()?;
         self.state.infos.get(&id).copied().filter(|info| info.is(&now))
     }
@@ -262,12 +262,12 @@ impl Engine {
     /// Whether something is there that is not synced.
     fn is_unsynced(&self, names: &Names) -> bool {
         let Ok(Some(stat)) = self.means.disk.stat(names) else { return false };
-        stat.class == Class::Other || self.rules.ignored.has(names, stat.class == Class::Directory)
+        stat.class == Class::Other || self.in_force.ignored.has(names, stat.class == Class::Directory)
     }
 
     /// Whether nothing is in a directory but what is not synced.
     fn has_unsynced_alone(&self, names: &Names) -> bool {
-        let ignored = &self.rules.ignored;
+        let ignored = &self.in_force.ignored;
         let device = self.means.disk.device().ok();
         let is_unsynced = |(name, stat): (Vec<u8>, Stat)| {
             let path = [names.as_slice(), &[name]].concat();
@@ -370,8 +370,7 @@ impl Engine {
                     return plain(format!("{} {text}", shown(&here)));
                 }
                 let known = self.known(id, &here);
-                // What is ignored is not looked at: first it is to be known what it holds.
-                if !is_directory && known.is_none() && self.would_show_file(&here, &goal) {
+                if !is_directory && self.would_show_file(id, &here, &goal) {
                     return Err(changed());
                 }
                 let moved = self.means.disk.relocate(&here, &goal).map_err(failed)?;

@@ -36,8 +36,8 @@ impl Engine {
     fn look_at(&mut self, dirty: &Dirty, can_wait: bool) -> Result<bool> {
         let disk = &self.means.disk;
         disk.look_anew();
-        let Scanned { again, gone } = scan(disk, &self.rules.ignored, &self.store, dirty)?;
-        if self.rules.others(disk)?.is_some() {
+        let Scanned { again, gone } = scan(disk, &self.in_force.ignored, &self.store, dirty)?;
+        if self.in_force.others(disk)?.is_some() {
             self.dirty = Dirty::All;
             return Ok(false);
         }
@@ -58,7 +58,7 @@ impl Engine {
             let found = is_name.then(|| self.means.disk.glance(names)).flatten();
             found.is_some_and(|stat| match stat.class {
                 // Builds make such directories all the time.
-                Class::Directory => !self.rules.ignored.has(names, true),
+                Class::Directory => !self.in_force.ignored.has(names, true),
                 Class::File | Class::Link | Class::Other => gone.contains(&stat.inode),
             })
         };

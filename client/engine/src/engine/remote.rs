@@ -376,6 +376,9 @@ impl Engine {
         if changes.is_empty() {
             return Ok(true);
         }
+        if !self.patterns_hold() {
+            return Ok(false);
+        }
         // What is aside and does not get to where it goes stays where it is: all of it is thought about again.
         if !aside.is_empty() {
             for id in steps.iter().map(id_of) {
