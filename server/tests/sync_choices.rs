@@ -189,6 +189,24 @@ fn what_was_changed_stays_where_nothing_is_selected() {
 }
 
 #[test]
+fn what_was_only_touched_leaves_and_what_was_changed_keeps_its_deleted_directory() {
+    let mut world = World::new();
+    let [a, b] = world.devices(["laptop", "desk"]);
+    ["old/big/touched", "old/big/changed", "stays"].iter().for_each(|path| a.write(path, "text"));
+    agree(&[&a, &b]);
+    world.server.take().expect("it runs").kill();
+    b.write("old/big/touched", "text");
+    b.write("old/big/changed", "the only copy");
+    select(&b, "unselect", "old/big");
+    fs::remove_dir_all(a.root.join("old")).expect("it is there");
+    world.start();
+    a.wait();
+    assert!(b.refused(&["sync", "wait", "--timeout", "60"]).contains("not synced"));
+    assert!(b.run(&["sync", "status"]).contains("was deleted elsewhere, and stays"));
+    assert_eq!(b.tree(), ["old/", "old/big/", "old/big/changed=the only copy", "stays=text"]);
+}
+
+#[test]
 fn what_was_moved_out_of_a_directory_before_that_was_unselected_is_new_where_it_is() {
     let mut world = World::new();
     let [a, b] = world.devices(["laptop", "desk"]);
@@ -206,6 +224,75 @@ fn what_was_moved_out_of_a_directory_before_that_was_unselected_is_new_where_it_
     a.wait();
     let films = ["films/", "films/two=another", "films/x/", "films/x/one=film"];
     assert_eq!(a.tree(), [&films[..], &["x/", "x/one=film", "x/report=text"]].concat());
+}
+
+/// `desk` keeps no `archive`, and is away while `project` is taken apart and the rest of it goes there.
+fn archive_a_project(world: &World, meanwhile: impl Fn(&Device)) -> [Device; 2] {
+    let [a, mut b] = world.devices(["laptop", "desk"]);
+    for path in [
+        "project/docs/manual",
+        "project/docs/deep/index",
+        "project/readme",
+        "project/code",
+        "loose/note",
+        "archive/old",
+    ] {
+        a.write(path, "text");
+    }
+    agree(&[&a, &b]);
+    select(&b, "unselect", "archive");
+    b.wait();
+    b.kill();
+    let moves = [
+        ("project/docs", "docs"),
+        ("project/readme", "readme"),
+        ("loose", "docs/loose"),
+        ("project", "archive/project"),
+    ];
+    for (from, to) in moves {
+        fs::rename(a.root.join(from), a.root.join(to)).expect("it is moved");
+    }
+    a.wait();
+    meanwhile(&b);
+    b.start();
+    [a, b]
+}
+
+#[test]
+fn what_others_take_out_of_a_directory_before_they_move_it_to_where_nothing_is_selected_is_kept() {
+    let world = World::new();
+    let [a, b] = archive_a_project(&world, |_| {});
+    let all = a.tree();
+    b.wait();
+    assert_eq!(b.tree(), all[4..]);
+    select(&b, "select", "archive");
+    agree(&[&a, &b]);
+    assert_eq!(a.tree(), all);
+}
+
+#[test]
+fn what_was_changed_here_and_taken_out_by_others_waits_for_its_old_directory_to_be_selected() {
+    let world = World::new();
+    let [a, b] = archive_a_project(&world, |b| b.write("project/docs/manual", "the only copy"));
+    assert!(b.refused(&["sync", "wait", "--timeout", "60"]).contains("not synced"));
+    assert!(b.run(&["sync", "status"]).contains("project/docs/manual: it was changed"));
+    assert_eq!([b.read("docs/deep/index"), b.read("docs/loose/note")], ["text", "text"]);
+    select(&b, "select", "archive");
+    agree(&[&a, &b]);
+    assert_eq!(a.read("docs/manual"), "the only copy");
+}
+
+#[test]
+fn a_directory_that_is_moved_to_where_nothing_is_selected_is_a_copy_there() {
+    let world = World::new();
+    let into =
+        |b: &Device| fs::rename(b.root.join("loose"), b.root.join("project/loose")).expect("it is moved");
+    let [a, b] = archive_a_project(&world, into);
+    assert!(b.refused(&["sync", "wait", "--timeout", "60"]).contains("not synced"));
+    assert_eq!([b.read("project/loose/note"), b.read("docs/loose/note")], ["text", "text"]);
+    select(&b, "select", "archive");
+    agree(&[&a, &b]);
+    assert_eq!([a.read("archive/project/loose/note"), a.read("docs/loose/note")], ["text", "text"]);
 }
 
 #[test]

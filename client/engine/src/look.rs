@@ -178,7 +178,11 @@ impl<'a> Looked<'a> {
         None
     }
 
-    fn read(&self, id: Id, local: &mut Local) -> Result<()> {
+    /// Finds what a file holds and writes that down; or else takes note of why not, or not yet.
+    ///
+    /// # Errors
+    /// Where the database fails.
+    pub fn read(&self, id: Id, local: &mut Local) -> Result<()> {
         let is_later = self.waited_for.borrow().contains(&id) || self.coming.borrow().contains(&id);
         if is_later || self.unread.borrow().contains_key(&id) {
             return Ok(());

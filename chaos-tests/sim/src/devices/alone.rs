@@ -25,8 +25,8 @@ impl World {
         known.collect()
     }
 
-    /// Something happens, while the person is at the device `desk`.
-    fn event_alone(&mut self, desk: usize) {
+    /// Something happens, while the person is at the device `desk`. Where it `is_choosy`, the others often keep only a part.
+    fn event_alone(&mut self, desk: usize, is_choosy: bool) {
         let at = self.pick();
         match self.rng.below(100) {
             0..=5 => {
@@ -50,6 +50,7 @@ impl World {
                 self.devices[at].files.state().weather.room = room;
             }
             11 if at != desk && self.rng.chance(30) => self.change_selection(at),
+            12..=16 if at != desk && is_choosy => self.change_selection(at),
             _ => {
                 self.tell_all(at);
                 self.turn(at);
@@ -67,7 +68,7 @@ impl World {
     }
 
     /// The person works at a device, `hastily` also between any two steps of its engine, and all settle.
-    fn work_at(&mut self, desk: usize, hastily: bool) {
+    fn work_at(&mut self, desk: usize, hastily: bool, is_choosy: bool) {
         let (files, before) = (self.devices[desk].files.clone(), self.directories(desk));
         // There is always something to rearrange.
         for path in ["a", "a/b", "a/b/c", "a/d", "b", "b/a", "c"] {
@@ -77,7 +78,7 @@ impl World {
         self.cluster().loss = self.rng.below(3);
         files.state().weather.visits = if hastily { self.rng.below(30) } else { 0 };
         for _ in 0..self.rng.below(EVENTS) {
-            self.event_alone(desk);
+            self.event_alone(desk, is_choosy);
         }
         self.calm_down();
         self.devices.iter().for_each(|device| device.files.state().sync_all());
@@ -105,7 +106,7 @@ pub fn run(seed: u64) -> Report {
     for _ in 0..ROUNDS {
         let desk = world.pick();
         world.story.tell("all", &format!("agree, and the person is at {}", super::DEVICES[desk]));
-        world.work_at(desk, seed % 5 < 2);
+        world.work_at(desk, seed % 5 < 2, seed % 7 < 3);
         if world.report.violation.is_some() {
             break;
         }

@@ -69,6 +69,12 @@ impl Engine {
             return Ok(Merged::Doubted(doubted));
         }
         let Some(mut part) = part else { return Ok(Merged::TooLarge) };
+        // What is not selected is in a part for being where something else was: it looks gone, and is not.
+        for id in part.ids.clone() {
+            if self.store.is_hidden(id)? {
+                part.ids.remove(&id);
+            }
+        }
         let trees = std::mem::take(&mut part.merged.trees);
         let mut state = State { cut: std::mem::take(cut), trees, ..State::default() };
         state.unread.extend(waited_for.into_inner());

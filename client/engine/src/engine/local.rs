@@ -407,7 +407,7 @@ impl Engine {
                         Ok(()) => Ok(None),
                         Err(error)
                             if error.kind() == io::ErrorKind::DirectoryNotEmpty
-                                && self.has_unsynced_alone(&here) =>
+                                && (self.has_unsynced_alone(&here) || self.has_leftovers(id)?) =>
                         {
                             let text =
                                 "was deleted elsewhere, and stays for what is in it that is not synced";

@@ -4,13 +4,14 @@ use super::{Dirty, Engine};
 use crate::{
     disk::{ALONE, Disk},
     error::{Error, Result, at, plain},
+    look::Looked,
     state::{Local, Unselected, names_in, shown},
     store::{Doing, Store},
     system::{Class, Names},
 };
-use holdfast_client_sync::{Id, Kind, Side};
+use holdfast_client_sync::{Id, Side};
 use holdfast_core::ids::NodeId;
-use std::{cmp::Reverse, io};
+use std::{cmp::Reverse, collections::BTreeMap, io};
 
 /// Why something stays that is where nothing is selected.
 const UNSYNCED: &str = "it was changed, and is in a directory that is not selected here: select that, by the name that it has now, or move it elsewhere";
@@ -119,7 +120,7 @@ impl Engine {
             return Ok(());
         }
         for id in &hidden {
-            if self.has_left(*id)? {
+            if self.has_crossed(*id)? {
                 self.make_anew(*id)?;
             }
         }
@@ -151,7 +152,7 @@ impl Engine {
         self.means.disk.together(hidden.len() > ALONE);
         let done = hidden.iter().try_for_each(|&id| match self.store.local(id)? {
             Some(local) if local.class == Class::Directory => self.withdraw_directory(id),
-            Some(local) => self.withdraw_file(id, &local),
+            Some(local) => self.withdraw_file(id, local),
             None => Ok(()),
         });
         self.means.disk.together(false);
@@ -161,13 +162,19 @@ impl Engine {
     }
 
     fn withdraw_directory(&mut self, id: Id) -> Result<()> {
-        let is_empty = !self.store.has_inside(Side::Local, id)?;
-        let goes = is_empty && (self.store.unselected_above(id)?.0 || self.deleted_there(id)?.is_some());
+        let (is_empty, is_wanted) = (!self.store.has_inside(Side::Local, id)?, self.is_wanted(id)?);
+        let was_synced = self.store.base(id)?.is_some_and(|base| base.kind.is_some());
+        let goes = is_empty && (was_synced || self.store.remote(id)?.is_some());
         let removed =
             if goes { self.means.disk.remove_directory(&self.store.disk_names(id)?) } else { Ok(()) };
         match removed {
             Ok(()) if goes => self.withdrawn(id),
             Err(error) if error.kind() == io::ErrorKind::NotFound => self.withdrawn(id),
+            // What the server has in it needs a directory that merges see. This one counts as deleted there.
+            Ok(()) | Err(_) if is_wanted => {
+                let base = self.store.base(id)?;
+                self.store.set_base(self.renumber(id)?, base.as_ref())
+            }
             // The server does not have it there, and nothing in it would bring it up again.
             Ok(()) if is_empty => self.store.leave(id, self.store.life()?.pass, false, Some(UNSYNCED)),
             // It goes when what is in it has gone.
@@ -175,25 +182,44 @@ impl Engine {
         }
     }
 
-    /// Whether somebody has moved something out of where nothing is selected, which the server does not know yet.
-    fn has_left(&self, id: Id) -> Result<bool> {
-        let (Some(local), Some(base)) = (self.store.local(id)?, self.store.base(id)?) else {
-            return Ok(false);
-        };
-        let is_moved = !local.place.is_aside() && base.place.is_some_and(|place| place != local.place);
-        Ok(is_moved && self.store.unselected_above(id)? == (true, false))
+    /// Whether the server has a node where it is selected. Here it may be where nothing is: others have taken it out of a
+    /// directory that went there. It is taken off the disk then like all else, and comes anew.
+    fn is_wanted(&self, id: Id) -> Result<bool> {
+        Ok(self.store.remote(id)?.is_some() && !self.store.unselected_above(id)?.0)
     }
 
-    /// Has something be new where it is, with what is in it: what the server has stays where it is not selected.
+    /// Whether a directory holds, however deep, what has stayed where nothing is selected: no merge sees that.
+    pub(super) fn has_leftovers(&self, directory: Id) -> Result<bool> {
+        for id in self.store.inside(Side::Local, directory, b"")? {
+            if self.store.is_hidden(id)? || self.has_leftovers(id)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Whether somebody has moved a node here, which the server does not know yet.
+    fn is_moved(&self, id: Id, local: &Local) -> Result<bool> {
+        let was = self.store.base(id)?.and_then(|base| base.place);
+        Ok(!local.place.is_aside() && was.is_some_and(|place| place != local.place))
+    }
+
+    /// Whether that has taken it out of where nothing is selected, or a directory into there.
+    fn has_crossed(&self, id: Id) -> Result<bool> {
+        let Some(local) = self.store.local(id)? else { return Ok(false) };
+        let has_crossed = match self.store.unselected_above(id)? {
+            (true, false) => true,
+            (false, true) => local.class == Class::Directory && self.is_wanted(id)?,
+            (true, true) | (false, false) => false,
+        };
+        Ok(has_crossed && self.is_moved(id, &local)?)
+    }
+
+    /// Has something be new where it is, with what is in it: what the server has stays where it is.
     fn make_anew(&self, id: Id) -> Result<()> {
-        let fresh = self.store.fresh()?;
-        self.store.call(id, fresh)?;
-        self.store.mark(fresh)?;
-        self.store.set_base(id, None)?;
-        self.store.answered(id)?;
-        self.store.close(id)?;
-        for inside in self.store.inside(Side::Local, fresh, b"")? {
-            match self.store.unselected_above(inside)?.0 {
+        let is_wanted = self.is_wanted(id)?;
+        for inside in self.store.inside(Side::Local, self.renumber(id)?, b"")? {
+            match self.store.remote(inside)?.is_some() && self.is_wanted(inside)? == is_wanted {
                 true => self.make_anew(inside)?,
                 // It came from elsewhere.
                 false => self.store.mark(inside)?,
@@ -202,23 +228,31 @@ impl Engine {
         Ok(())
     }
 
-    /// What a node was when both sides agreed, if the server has deleted it since.
-    fn deleted_there(&self, id: Id) -> Result<Option<Kind>> {
-        let base = if self.store.remote(id)?.is_none() { self.store.base(id)? } else { None };
-        Ok(base.and_then(|base| base.kind))
+    /// Has a local node be another than the server's. What it is called now.
+    fn renumber(&self, id: Id) -> Result<Id> {
+        let fresh = self.store.fresh()?;
+        self.store.call(id, fresh)?;
+        self.forget(id).map(|()| fresh)
     }
 
-    /// Takes a file off the disk that is what the server has where nothing is selected, or what it had there until it was deleted.
-    fn withdraw_file(&mut self, id: Id, local: &Local) -> Result<()> {
-        let (names, is_there) = (self.store.disk_names(id)?, self.store.unselected_above(id)?.0);
-        let synced = match is_there {
-            true => self.store.remote(id)?.and_then(|remote| remote.file?.content),
-            false => self.deleted_there(id)?.and_then(|kind| Some(kind.content()?.0)),
+    /// Takes a file off the disk that is what the server has where nothing is selected, or what it had there until it was deleted
+    /// or taken elsewhere.
+    fn withdraw_file(&mut self, id: Id, mut local: Local) -> Result<()> {
+        let names = self.store.disk_names(id)?;
+        let there = self.store.remote(id)?.and_then(|remote| remote.file?.content);
+        let synced = match self.store.unselected_above(id)?.0 {
+            true => there,
+            false if self.is_wanted(id)? && self.is_moved(id, &local)? => None,
+            false => self.store.base(id)?.and_then(|base| Some(base.kind?.content()?.0)),
         };
+        if synced.is_some() && local.unread && !self.read_hidden(id, &mut local)? {
+            self.late.insert(id);
+            return Ok(());
+        }
         if synced.is_none() || synced != local.content || local.unread {
             return self.store.leave(id, self.store.life()?.pass, false, Some(UNSYNCED));
         }
-        match self.take_off(&names, local, is_there || self.versioned) {
+        match self.take_off(&names, &local, there == synced || self.versioned) {
             Ok(true) => self.withdrawn(id),
             // It is looked at again, and then it is known what it is.
             Ok(false) => {
@@ -230,6 +264,14 @@ impl Engine {
                 self.store.leave(id, self.store.life()?.pass, false, Some(&why))
             }
         }
+    }
+
+    /// Reads a file that no merge will: it may only have been touched. Whether that has ended, well or not.
+    fn read_hidden(&self, id: Id, local: &mut Local) -> Result<bool> {
+        let beside = (&*self.transfers, self.pace.slow_bytes);
+        let looked = Looked::new(&self.store, &self.means.disk, BTreeMap::new(), &self.others, beside);
+        looked.read(id, local)?;
+        Ok(looked.coming.into_inner().is_empty())
     }
 
     /// Removes a file if it is what it was, to the trash unless the server `keeps` it. Whether it was.
@@ -249,11 +291,11 @@ impl Engine {
         if goes { self.store.mark(above) } else { Ok(()) }
     }
 
-    /// What is not on the disk is not deleted by that: nothing is known of it.
+    /// What is not on the disk is not deleted by that: nothing is known of it, and it comes if it is wanted.
     fn forget(&self, id: Id) -> Result<()> {
         self.store.remove_local(id)?;
         self.store.set_base(id, None)?;
         self.store.answered(id)?;
-        self.store.close(id)
+        if self.is_wanted(id)? { self.store.mark(id) } else { self.store.close(id) }
     }
 }

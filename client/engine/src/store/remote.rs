@@ -81,10 +81,11 @@ impl Store {
         self.others_at(id, now)?;
         // What is in a directory is to be seen or not as the directory is.
         let held = |remote: Option<&Remote>| remote.is_some_and(|remote| remote.node().is_ok());
-        if held(before.as_ref()) != held(now) || was_hidden != self.unselected_above(id)?.0 {
+        let has_crossed = was_hidden != self.unselected_above(id)?.0;
+        if held(before.as_ref()) != held(now) || has_crossed {
             self.mark_inside(Side::Remote, id)?;
         }
-        Ok(())
+        if has_crossed { self.mark_inside(Side::Local, id) } else { Ok(()) }
     }
 
     fn put_remote(&self, id: Id, remote: &Remote) -> Result<()> {
