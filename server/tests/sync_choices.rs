@@ -189,18 +189,25 @@ fn what_was_changed_stays_where_nothing_is_selected() {
 }
 
 #[test]
-fn what_was_only_touched_leaves_and_what_was_changed_keeps_its_deleted_directory() {
+fn what_was_only_touched_or_is_outdated_leaves_and_what_was_changed_keeps_its_deleted_directory() {
     let mut world = World::new();
-    let [a, b] = world.devices(["laptop", "desk"]);
-    ["old/big/touched", "old/big/changed", "stays"].iter().for_each(|path| a.write(path, "text"));
+    let [a, mut b] = world.devices(["laptop", "desk"]);
+    ["old/big/touched", "old/big/changed", "new/outdated", "archive/old", "stays"]
+        .iter()
+        .for_each(|path| a.write(path, "text"));
     agree(&[&a, &b]);
     world.server.take().expect("it runs").kill();
     b.write("old/big/touched", "text");
     b.write("old/big/changed", "the only copy");
     select(&b, "unselect", "old/big");
+    select(&b, "unselect", "archive");
+    b.kill();
     fs::remove_dir_all(a.root.join("old")).expect("it is there");
+    a.write("new/outdated", "newer");
+    fs::rename(a.root.join("new"), a.root.join("archive/new")).expect("it is moved");
     world.start();
     a.wait();
+    b.start();
     assert!(b.refused(&["sync", "wait", "--timeout", "60"]).contains("not synced"));
     assert!(b.run(&["sync", "status"]).contains("was deleted elsewhere, and stays"));
     assert_eq!(b.tree(), ["old/", "old/big/", "old/big/changed=the only copy", "stays=text"]);
@@ -236,6 +243,7 @@ fn archive_a_project(world: &World, meanwhile: impl Fn(&Device)) -> [Device; 2] 
         "project/code",
         "loose/note",
         "archive/old",
+        "done/other",
     ] {
         a.write(path, "text");
     }
@@ -247,7 +255,8 @@ fn archive_a_project(world: &World, meanwhile: impl Fn(&Device)) -> [Device; 2] 
         ("project/docs", "docs"),
         ("project/readme", "readme"),
         ("loose", "docs/loose"),
-        ("project", "archive/project"),
+        ("project", "done/project"),
+        ("done", "archive/done"),
     ];
     for (from, to) in moves {
         fs::rename(a.root.join(from), a.root.join(to)).expect("it is moved");
@@ -264,7 +273,7 @@ fn what_others_take_out_of_a_directory_before_they_move_it_to_where_nothing_is_s
     let [a, b] = archive_a_project(&world, |_| {});
     let all = a.tree();
     b.wait();
-    assert_eq!(b.tree(), all[4..]);
+    assert_eq!(b.tree(), all[6..]);
     select(&b, "select", "archive");
     agree(&[&a, &b]);
     assert_eq!(a.tree(), all);
@@ -280,6 +289,7 @@ fn what_was_changed_here_and_taken_out_by_others_waits_for_its_old_directory_to_
     select(&b, "select", "archive");
     agree(&[&a, &b]);
     assert_eq!(a.read("docs/manual"), "the only copy");
+    assert!(!a.has("archive/done/project/docs/manual"));
 }
 
 #[test]
@@ -292,7 +302,27 @@ fn a_directory_that_is_moved_to_where_nothing_is_selected_is_a_copy_there() {
     assert_eq!([b.read("project/loose/note"), b.read("docs/loose/note")], ["text", "text"]);
     select(&b, "select", "archive");
     agree(&[&a, &b]);
-    assert_eq!([a.read("archive/project/loose/note"), a.read("docs/loose/note")], ["text", "text"]);
+    assert_eq!([a.read("archive/done/project/loose/note"), a.read("docs/loose/note")], ["text", "text"]);
+}
+
+#[test]
+fn what_takes_the_name_of_what_has_stayed_where_nothing_is_selected_gets_another() {
+    let world = World::new();
+    let [a, mut b] = archive_a_project(&world, |_| {});
+    b.wait();
+    b.write("docs/deep/litter.swp", "keeps its directory");
+    select(&b, "unselect", "docs/deep");
+    b.wait();
+    b.kill();
+    for (from, to) in [("docs/deep", "elsewhere"), ("docs/loose", "docs/deep")] {
+        fs::rename(b.root.join(from), b.root.join(to)).expect("it is moved");
+    }
+    b.start();
+    b.wait();
+    a.wait();
+    assert!(a.has("docs/deep/index"));
+    assert_eq!(a.tree().iter().filter(|line| line.ends_with("/note=text")).count(), 1);
+    assert!(!a.has("docs/loose"), "{:?}", a.tree());
 }
 
 #[test]

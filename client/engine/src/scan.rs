@@ -175,7 +175,9 @@ impl<'a> Scan<'a> {
 
     /// Takes note of when a directory was modified.
     fn notice_time(&self, id: Id, names: &[Vec<u8>], stat: Option<Stat>) -> Result<()> {
-        let is_synced = |stat: &Stat| stat.class == Class::Directory && !self.ignored.has(names, true);
+        let is_aside = names.first().is_some_and(|first| first == INTERNAL);
+        let is_synced =
+            |stat: &Stat| stat.class == Class::Directory && !is_aside && !self.ignored.has(names, true);
         stat.filter(is_synced)
             .map_or(Ok(()), |stat| self.store.notice_directory_time(id, Some(stat.mtime_ns)))
     }
@@ -259,9 +261,14 @@ impl<'a> Scan<'a> {
     }
 
     /// Gives another name to what was made where the server has a directory that is not selected here. Whether it was.
-    fn steps_aside(&mut self, place: &Place, path: &[Vec<u8>]) -> Result<bool> {
-        let is_known = self.store.local_at(place)?.is_some() || self.store.is_hidden(place.parent)?;
-        if is_known || self.store.hidden_at(place)?.is_none() {
+    fn steps_aside(&mut self, place: &Place, path: &[Vec<u8>], stat: &Stat) -> Result<bool> {
+        if self.store.hidden_at(place)?.is_none() || self.store.is_hidden(place.parent)? {
+            return Ok(false);
+        }
+        // What has stayed of that directory keeps its name, and so does what had it first.
+        if let Some((id, local)) = self.store.local_at(place)?
+            && (is_same(&local, stat) || !self.store.is_hidden(id)?)
+        {
             return Ok(false);
         }
         for number in 1..ASIDE_NAMES {
@@ -273,6 +280,7 @@ impl<'a> Scan<'a> {
             match self.disk.relocate(path, &goal) {
                 Ok(_) => {
                     self.scratch.ask(Look::Name(Place { parent: place.parent, name }))?;
+                    self.scratch.ask_again(place.clone())?;
                     return Ok(true);
                 }
                 Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
@@ -307,7 +315,7 @@ impl<'a> Scan<'a> {
         if self.ignored.has(path, stat.class == Class::Directory) {
             return Ok(());
         }
-        if self.steps_aside(&place, path)? {
+        if self.steps_aside(&place, path, &stat)? {
             return Ok(());
         }
         let Some((id, local)) = self.store.local_at(&place)? else {

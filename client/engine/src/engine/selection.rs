@@ -11,7 +11,11 @@ use crate::{
 };
 use holdfast_client_sync::{Id, Side};
 use holdfast_core::ids::NodeId;
-use std::{cmp::Reverse, collections::BTreeMap, io};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+    io,
+};
 
 /// Why something stays that is where nothing is selected.
 const UNSYNCED: &str = "it was changed, and is in a directory that is not selected here: select that, by the name that it has now, or move it elsewhere";
@@ -115,10 +119,17 @@ impl Engine {
 
     /// Takes what is not selected off the disk, as far as it is what the server has. The rest stays, and is listed.
     pub(super) fn withdraw(&mut self) -> Result<()> {
-        let mut hidden = self.store.hidden()?;
-        if hidden.is_empty() {
+        let open: BTreeSet<Id> = self.store.hidden()?.into_iter().collect();
+        if open.is_empty() {
             return Ok(());
         }
+        // What is in a directory here is hidden with it, wherever the server has it.
+        for id in &open {
+            if self.store.local(*id)?.is_some_and(|local| !open.contains(&local.place.parent)) {
+                self.store.mark_inside(Side::Local, *id)?;
+            }
+        }
+        let mut hidden = self.store.hidden()?;
         for id in &hidden {
             if self.has_crossed(*id)? {
                 self.make_anew(*id)?;
@@ -170,10 +181,11 @@ impl Engine {
         match removed {
             Ok(()) if goes => self.withdrawn(id),
             Err(error) if error.kind() == io::ErrorKind::NotFound => self.withdrawn(id),
-            // What the server has in it needs a directory that merges see. This one counts as deleted there.
+            // What the server has in it needs a directory that merges see. By its base, this one goes when it is empty.
             Ok(()) | Err(_) if is_wanted => {
-                let base = self.store.base(id)?;
-                self.store.set_base(self.renumber(id)?, base.as_ref())
+                let (base, fresh) = (self.store.base(id)?, self.renumber(id)?);
+                self.store.set_base(fresh, base.as_ref())?;
+                self.store.close(fresh)
             }
             // The server does not have it there, and nothing in it would bring it up again.
             Ok(()) if is_empty => self.store.leave(id, self.store.life()?.pass, false, Some(UNSYNCED)),
@@ -235,24 +247,21 @@ impl Engine {
         self.forget(id).map(|()| fresh)
     }
 
-    /// Takes a file off the disk that is what the server has where nothing is selected, or what it had there until it was deleted
-    /// or taken elsewhere.
+    /// Takes a file off the disk that is what the server has where nothing is selected, or what both had when they last agreed.
     fn withdraw_file(&mut self, id: Id, mut local: Local) -> Result<()> {
         let names = self.store.disk_names(id)?;
         let there = self.store.remote(id)?.and_then(|remote| remote.file?.content);
-        let synced = match self.store.unselected_above(id)?.0 {
-            true => there,
-            false if self.is_wanted(id)? && self.is_moved(id, &local)? => None,
-            false => self.store.base(id)?.and_then(|base| Some(base.kind?.content()?.0)),
-        };
-        if synced.is_some() && local.unread && !self.read_hidden(id, &mut local)? {
+        let base = self.store.base(id)?.and_then(|base| Some(base.kind?.content()?.0));
+        // Who has put it here is to say what becomes of it.
+        let may_go = there.or(base).is_some() && !(self.is_wanted(id)? && self.is_moved(id, &local)?);
+        if may_go && local.unread && !self.read_hidden(id, &mut local)? {
             self.late.insert(id);
             return Ok(());
         }
-        if synced.is_none() || synced != local.content || local.unread {
+        if !may_go || local.unread || local.content.is_none() || ![there, base].contains(&local.content) {
             return self.store.leave(id, self.store.life()?.pass, false, Some(UNSYNCED));
         }
-        match self.take_off(&names, &local, there == synced || self.versioned) {
+        match self.take_off(&names, &local, there == local.content || self.versioned) {
             Ok(true) => self.withdrawn(id),
             // It is looked at again, and then it is known what it is.
             Ok(false) => {

@@ -81,11 +81,10 @@ impl Store {
         self.others_at(id, now)?;
         // What is in a directory is to be seen or not as the directory is.
         let held = |remote: Option<&Remote>| remote.is_some_and(|remote| remote.node().is_ok());
-        let has_crossed = was_hidden != self.unselected_above(id)?.0;
-        if held(before.as_ref()) != held(now) || has_crossed {
+        if held(before.as_ref()) != held(now) || was_hidden != self.unselected_above(id)?.0 {
             self.mark_inside(Side::Remote, id)?;
         }
-        if has_crossed { self.mark_inside(Side::Local, id) } else { Ok(()) }
+        Ok(())
     }
 
     fn put_remote(&self, id: Id, remote: &Remote) -> Result<()> {
@@ -121,7 +120,7 @@ impl Store {
     }
 
     /// Marks all that a side has in a directory, however deep.
-    pub(super) fn mark_inside(&self, side: Side, id: Id) -> Result<()> {
+    pub fn mark_inside(&self, side: Side, id: Id) -> Result<()> {
         if !self.has_inside(side, id)? {
             return Ok(());
         }

@@ -222,8 +222,7 @@ impl Store {
         self.execute("INSERT OR REPLACE INTO unselected VALUES (?, ?)", params![path, id.map(number)])?;
         let Some(id) = id else { return Ok(()) };
         self.mark(id)?;
-        self.mark_inside(Side::Remote, id)?;
-        self.mark_inside(Side::Local, id)
+        self.mark_inside(Side::Remote, id)
     }
 
     /// Open nodes about which nothing is to be done but to take them off the disk.
