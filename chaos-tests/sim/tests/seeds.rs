@@ -115,8 +115,8 @@ fn devices_come_to_agree_and_nothing_is_lost() {
 #[test]
 fn unselecting_refusals_backups_and_emptied_directories_lose_nothing() {
     let mut upheavals = [0; devices::upheavals::KINDS];
-    // In the last, a move waited for ever for the reading of a file that had been given up.
-    for seed in seeds(60).chain([629]) {
+    // Those beyond have each found a fault that the others did not.
+    for seed in seeds(60).chain([384, 629, 647, 2753]) {
         let report = devices::upheavals::run(seed);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
         assert_eq!(report, devices::upheavals::run(seed), "seed {seed} is not deterministic");
@@ -131,7 +131,8 @@ fn unselecting_refusals_backups_and_emptied_directories_lose_nothing() {
 #[test]
 fn devices_that_only_follow_change_nothing_and_directories_keep_their_nodes() {
     let (mut kills, mut upheavals) = (0, 0);
-    for seed in seeds(60) {
+    // Those beyond have found faults in what leaves a disk when it is not selected.
+    for seed in seeds(60).chain([217, 254, 335, 450, 898]) {
         let report = devices::alone::run(seed);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
         assert_eq!(report, devices::alone::run(seed), "seed {seed} is not deterministic");

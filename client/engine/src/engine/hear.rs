@@ -110,6 +110,8 @@ impl Engine {
     pub(super) fn begin_anew(&mut self) -> Result<()> {
         self.dirty = Dirty::All;
         self.store.forget()?;
+        // Who is stopped now must not read there of nodes that may be others.
+        self.keep_unselected()?;
         // Nobody knows any more where it was to go.
         bring_back(&self.means.disk, &self.store)
     }
