@@ -1,5 +1,6 @@
 //! The command line.
 
+mod examples;
 mod users;
 
 pub use users::{
@@ -13,11 +14,12 @@ use holdfast_gateway_server::s3::{STANDARD, STORAGE_CLASSES};
 use holdfast_meta_raft_machine::records::Job;
 use std::{net::SocketAddr, path::PathBuf, time::Duration};
 
-/// Where a system in one process keeps everything, and an operator's identity is, unless somebody says otherwise.
+/// Default data directory of a single-host server.
 pub const DATA: &str = "./data";
+/// Default directory of the operator identity.
 pub const OPERATOR: &str = "./operator";
 
-/// How long an admin token may be good: ten years.
+/// Longest lifetime of an admin token: ten years.
 const TOKEN_LIFE_MAX: Duration = Duration::from_secs(10 * 366 * 24 * 60 * 60);
 
 fn token_life(text: &str) -> Result<Duration, String> {
@@ -25,9 +27,10 @@ fn token_life(text: &str) -> Result<Duration, String> {
     if life <= TOKEN_LIFE_MAX { Ok(life) } else { Err("a token is good for ten years at most".to_owned()) }
 }
 
-/// Holdfast: a durable, deduplicating, erasure-coded object store.
+/// Holdfast: a self-hosted S3 object store and file sync server
 #[derive(Debug, Parser)]
 #[command(name = "holdfast", version, propagate_version = true, arg_required_else_help = true)]
+#[command(after_help = examples::HOLDFAST)]
 pub struct Args {
     #[command(subcommand)]
     pub command: Command,
@@ -37,66 +40,80 @@ pub struct Args {
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Runs a whole system in one process, for trying it out and for a single host
+    /// Run a complete server in one process, without a configuration file
+    ///
+    /// The first start creates the data directory, the devices in it and, unless you pass one, the root
+    /// access key. The key is saved in DIR/credentials.toml. The server prints "ready s3=http://..." on
+    /// standard output when it accepts requests.
+    #[command(after_help = examples::DEV)]
     Dev(DevArgs),
-    /// Runs the roles that a configuration file names
+    /// Run a single-host server or a cluster host from a configuration file
+    ///
+    /// A file with the key "roles" configures a cluster host. A file without it configures a complete server
+    /// in one process. Invalid values are reported together, with line numbers.
+    #[command(after_help = examples::SERVER)]
     Server(ServerArgs),
-    /// Makes a cluster, and lets hosts into it
-    #[command(subcommand)]
+    /// Create a cluster, join tokens and recovery keys
+    #[command(subcommand, after_help = examples::CLUSTER)]
     Cluster(FoundCommand),
     #[command(flatten)]
     Operator(OperatorCommand),
     #[command(flatten)]
     Users(UsersCommand),
-    /// Brings back a cluster whose metadata is lost, from its devices or from one member that is left
+    /// Restore lost metadata from the devices or from one surviving member
+    ///
+    /// --from-devices rebuilds the metadata from its backup in the storage pool. Changes from about the last
+    /// second before the loss may be missing. --force-survivor makes one stopped metadata member continue
+    /// alone. Changes that only the other members had are lost.
+    #[command(after_help = examples::RECOVER)]
     Recover(RecoverArgs),
-    /// Lets garbage collection go on after the auditor stopped it, and what it found was looked into
+    /// Resume garbage collection on a stopped single-host server
+    ///
+    /// Garbage collection stops when the audit finds a wrong reference count. Investigate the cause first.
+    /// The audit runs again at the next start. For a cluster, use "holdfast job resume-collection".
     ResumeCollection(ResumeArgs),
 }
 
-/// Runs metadata, devices and gateway in one process.
-///
-/// The first start makes the data directory, the devices in it and, unless given, a key pair, which is printed once and
-/// kept in DIR/credentials.toml. When the system serves, one line "ready s3=http://..." is printed on standard output.
+/// Arguments of `holdfast dev`.
 #[derive(Debug, ClapArgs)]
 pub struct DevArgs {
-    /// Where everything is kept
+    /// Directory for metadata, keys and devices
     #[arg(long, value_name = "DIR", default_value = DATA)]
     pub data: PathBuf,
-    /// Where S3 is served
+    /// Listen address for S3
     #[arg(long, value_name = "ADDR:PORT", default_value = "127.0.0.1:9000")]
     pub s3: SocketAddr,
-    /// Where devices sync, over QUIC [default: the port of S3 plus 2]
+    /// Listen address for sync clients, UDP and TCP [default: the S3 port plus 2]
     #[arg(long, value_name = "ADDR:PORT")]
     pub sync: Option<SocketAddr>,
-    /// A domain under which buckets are hosts, as BUCKET.NAME, and their websites, as BUCKET.s3-website.NAME
+    /// Domain for BUCKET.NAME (S3) and BUCKET.s3-website.NAME (websites); can be repeated
     #[arg(long = "domain", value_name = "NAME", default_value = "localhost")]
     pub domains: Vec<String>,
-    /// Speaks TLS with this certificate, as PEM; it is read again when it changes
+    /// Serve S3 over HTTPS with this PEM certificate; reloaded when the file changes
     #[arg(long, value_name = "FILE", requires = "tls_key")]
     pub tls_cert: Option<PathBuf>,
-    /// The certificate's key, as PEM
+    /// PEM private key for --tls-cert
     #[arg(long, value_name = "FILE", requires = "tls_cert")]
     pub tls_key: Option<PathBuf>,
-    /// What addresses of links begin with, where others reach the door by another name [default: where S3 is served]
+    /// Base URL of public links [default: the S3 listen address]
     #[arg(long, value_name = "URL", value_parser = crate::config::url)]
     pub public_url: Option<String>,
-    /// Encrypts what is written to buckets that do not say how, with the system's key, as AWS does
+    /// Encrypt new objects with SSE-S3 in buckets that have no default encryption
     #[arg(long)]
     pub encrypt: bool,
-    /// Where Prometheus metrics are served, at /metrics
+    /// Listen address for Prometheus metrics, served at /metrics
     #[arg(long, value_name = "ADDR:PORT", default_value = "127.0.0.1:9001")]
     pub metrics: SocketAddr,
-    /// How many devices the data is spread over: directories DIR/devices/dev-0 and on
+    /// Number of devices, created as DIR/devices/dev-0, dev-1, ...; fixed after the first start
     #[arg(long, value_name = "N", default_value_t = 6)]
     pub devices: u32,
-    /// The erasure profile: K data and M parity shards, any M of which may be lost
+    /// Erasure profile: K data and M parity shards; survives M lost devices; fixed after the first start
     #[arg(long, value_name = "K+M", default_value = "4+2")]
     pub ec: Profile,
-    /// The access key; with --secret-key
+    /// Root access key ID; requires --secret-key [default: generated at the first start]
     #[arg(long, value_name = "A", env = "HOLDFAST_ACCESS_KEY", requires = "secret_key")]
     pub access_key: Option<String>,
-    /// The secret key; with --access-key
+    /// Root secret key; requires --access-key
     #[arg(
         long,
         value_name = "S",
@@ -105,157 +122,164 @@ pub struct DevArgs {
         hide_env_values = true
     )]
     pub secret_key: Option<String>,
-    /// How long the bytes of deleted objects are kept, as in 30s, 10m, 1h
+    /// How long deleted data is kept before garbage collection, such as 30s, 10m or 1h
     #[arg(long, value_name = "DURATION", default_value = "1h", value_parser = humantime::parse_duration)]
     pub gc_grace: Duration,
-    /// In what time every shard is read from its disk and verified once
+    /// Interval in which every shard is read and verified once
     #[arg(long, value_name = "DURATION", default_value = "14d", value_parser = humantime::parse_duration)]
     pub scrub_period: Duration,
-    /// A pool for objects of a storage class, on the same devices with a profile of its own, as STANDARD_IA=2+1
+    /// Add a pool for a storage class on the same devices, such as STANDARD_IA=2+1; can be repeated
     #[arg(long = "pool", value_name = "CLASS=K+M", value_parser = class_pool)]
     pub pools: Vec<(String, Profile)>,
-    /// How many seconds lifecycle rules take a day to be, to try rules out
+    /// Length of a day for lifecycle rules; shorten it to test rules
     #[arg(long, value_name = "SECONDS", default_value_t = 86_400, value_parser = clap::value_parser!(u64).range(1..))]
     pub lifecycle_day: u64,
-    /// Goes on though more devices are empty than can be lost: their disks are gone for good, and not just not mounted
+    /// Treat empty device directories as lost disks even if there are more than the profile tolerates
     #[arg(long)]
     pub accept_lost: bool,
 }
 
-/// Brings back metadata that is lost.
-///
-/// From devices: the archive of the metadata in the pool is found and put together. What was committed in the last moments
-/// before the loss may not be in it. From a survivor: one metadata member goes on alone; its host must not be running.
+/// Arguments of `holdfast recover`.
 #[derive(Debug, ClapArgs)]
 #[command(group = clap::ArgGroup::new("from").required(true).args(["from_devices", "force_survivor"]))]
 pub struct RecoverArgs {
-    /// All metadata members are gone: makes the metadata anew from the archive on the devices
+    /// Rebuild the metadata from its backup on the devices; use when all members are lost
     #[arg(long)]
     pub from_devices: bool,
-    /// One metadata member is left: it goes on without the others, who must never run again
+    /// Continue with this member alone; the other members must never be started again
     #[arg(long)]
     pub force_survivor: bool,
-    /// The configuration of the host that keeps the metadata from now on
+    /// Configuration file of the cluster host that will hold the metadata
     #[arg(long, value_name = "FILE", conflicts_with = "data")]
     pub config: Option<PathBuf>,
-    /// The data directory of a system in one process
+    /// Data directory of a single-host server
     #[arg(long, value_name = "DIR")]
     pub data: Option<PathBuf>,
-    /// The recovery key [default: recovery.key in the operator's or the data directory]
+    /// Recovery key file [default: recovery.key in the operator or data directory]
     #[arg(long, value_name = "FILE")]
     pub key: Option<PathBuf>,
-    /// A device's directory that can be read here; its storage node must not be running
+    /// Local device directory to read; its server must be stopped; can be repeated
     #[arg(long, value_name = "DIR")]
     pub device: Vec<PathBuf>,
-    /// A storage node that is running
+    /// Address of a running storage node to read from; can be repeated
     #[arg(long, value_name = "HOST:PORT")]
     pub storage: Vec<String>,
 }
 
-/// Ends a stop of garbage collection. The system must not be running; the auditor looks again when it starts.
+/// Arguments of `holdfast resume-collection`.
 #[derive(Debug, ClapArgs)]
 pub struct ResumeArgs {
-    /// The system's data directory
+    /// Data directory of the server
     #[arg(long, value_name = "DIR", default_value = DATA)]
     pub data: PathBuf,
 }
 
-/// Runs the roles that a TOML file configures. Every mistake in the file is reported at once, with its place.
+/// Arguments of `holdfast server`.
 #[derive(Debug, ClapArgs)]
 pub struct ServerArgs {
-    /// The configuration; docs/operations.md describes each setting
+    /// TOML configuration file; see docs/reference/configuration.md
     #[arg(long, value_name = "FILE")]
     pub config: PathBuf,
-    /// Joins the cluster that this metadata member belongs to, if this host has not joined before
+    /// Join the cluster through this metadata member; ignored if the host has already joined
     #[arg(long, value_name = "HOST:PORT", requires = "token")]
     pub join: Option<String>,
-    /// The token that "holdfast cluster token create" printed
+    /// Join token from "holdfast cluster token create"
     #[arg(long, value_name = "T", env = "HOLDFAST_JOIN_TOKEN", hide_env_values = true)]
     pub token: Option<String>,
-    /// Goes on though more devices are empty than can be lost, in one process: their disks are gone for good
+    /// Single host only: treat empty device directories as lost disks even if there are more than the
+    /// profile tolerates
     #[arg(long)]
     pub accept_lost: bool,
 }
 
-/// How an operator reaches the cluster, and how answers look.
+/// Options that every command accepts.
 #[derive(Debug, ClapArgs)]
 pub struct OperatorArgs {
-    /// Where the operator's identity is, which "holdfast cluster init" made
+    /// Directory of the operator identity, created by "holdfast cluster init"
     #[arg(long, global = true, value_name = "DIR", env = "HOLDFAST_OPERATOR", default_value = OPERATOR)]
     pub operator: PathBuf,
-    /// Prints JSON instead of tables
+    /// Print JSON instead of tables
     #[arg(long, global = true)]
     pub json: bool,
 }
 
 #[derive(Debug, Subcommand)]
 pub enum FoundCommand {
-    /// Makes a cluster: its certificate authority, its first host, the operator's identity and S3 keys
+    /// Create a cluster: certificate authority, first host, operator identity and root access key
     Init {
-        /// The configuration of the first host, which must have the role meta
+        /// Configuration file of the first host, which must have the meta role
         #[arg(long, value_name = "FILE")]
         config: PathBuf,
     },
-    /// Makes another recovery key, for a cluster that has none or whose key was seen by others
+    /// Create a new recovery key, for example after the old one has leaked
+    ///
+    /// The metadata backup is rewritten under the new key. Keep the old key until "holdfast status" shows a
+    /// new backup.
     RecoveryKey,
-    /// Tokens that let hosts join
+    /// Manage join tokens
     #[command(subcommand)]
     Token(TokenCommand),
 }
 
 #[derive(Debug, Subcommand)]
 pub enum TokenCommand {
-    /// Makes a token that lets one host join, once
+    /// Create a single-use token that lets one host join the cluster
     Create(TokenArgs),
 }
 
 #[derive(Debug, ClapArgs)]
 pub struct TokenArgs {
-    /// The roles that the host may have
+    /// Roles the host may have, separated by commas: meta, storage, gateway
     #[arg(long, required = true, value_delimiter = ',', value_name = "ROLE")]
     pub role: Vec<Role>,
-    /// How long the token is good
+    /// Lifetime of the token
     #[arg(long, value_name = "DURATION", default_value = "1h", value_parser = humantime::parse_duration)]
     pub ttl: Duration,
 }
 
-/// What reaches the metadata with the operator's identity.
+/// Cluster commands. All of them need the operator identity.
 #[derive(Debug, Subcommand)]
 pub enum OperatorCommand {
-    /// Shows the cluster's health in one screen
+    /// Show cluster health
+    #[command(after_help = examples::STATUS)]
     Status,
     #[command(skip)]
     Cluster(ClusterCommand),
-    /// Lists, pauses and resumes what the cluster does by itself
-    #[command(subcommand)]
+    /// List, pause, resume and throttle background jobs
+    #[command(subcommand, after_help = examples::JOB)]
     Job(JobCommand),
-    /// Reads and verifies every shard
+    /// Verify the shards on all devices
     #[command(subcommand)]
     Scrub(ScrubCommand),
-    /// Tokens for the HTTP admin API
-    #[command(subcommand)]
+    /// Manage tokens for the HTTP admin API
+    #[command(subcommand, after_help = examples::ADMIN)]
     Admin(AdminCommand),
-    /// Lists devices, and orders what becomes of them
-    #[command(subcommand)]
+    /// List, add, drain, replace and remove devices (disks)
+    #[command(subcommand, after_help = examples::DEVICE)]
     Device(DeviceCommand),
-    /// Lists hosts, and orders what becomes of them
-    #[command(subcommand)]
+    /// List, drain and remove hosts
+    #[command(subcommand, after_help = examples::NODE)]
     Node(NodeCommand),
-    /// Lists and makes pools
-    #[command(subcommand)]
+    /// List and create storage pools
+    #[command(subcommand, after_help = examples::POOL)]
     Pool(PoolCommand),
-    /// Lists placement groups
+    /// Inspect placement groups
     #[command(subcommand)]
     Pg(PgCommand),
-    /// Lists metadata members, and moves their leadership
-    #[command(subcommand)]
+    /// Manage metadata members (the Raft group)
+    #[command(subcommand, after_help = examples::META)]
     Meta(MetaCommand),
-    /// Shows what the placement planner would do
+    /// Inspect planned placement changes
     #[command(subcommand)]
     Repair(RepairCommand),
-    /// Computes how durable the data is, from the cluster's figures
+    /// Estimate the annual durability of data and metadata
+    #[command(after_help = examples::DURABILITY)]
     Durability {
-        /// Supposes another figure, as profile=8+4, voters=5, afr=0.02, rate=200 (MB/s), live=4 (TB), detect=10m, scrub=14d
+        /// Override inputs of the estimate, separated by commas
+        ///
+        /// Names: profile (K+M), groups, voters, packs (per object), afr (annual disk failure rate, such as
+        /// 0.02), latent (share of shards that go bad per year), rate (rebuild speed in MB/s), live (TB per
+        /// device), and the durations detect, scrub and replace.
         #[arg(long, value_delimiter = ',', value_name = "NAME=VALUE")]
         what_if: Vec<String>,
     },
@@ -269,82 +293,122 @@ pub enum ClusterCommand {
 
 #[derive(Debug, Subcommand)]
 pub enum JobCommand {
-    /// Lists jobs with what is left, their rate, and an estimate
+    /// List jobs with remaining work, rate and estimated time
     List,
-    /// Stops a job until it is resumed: rebuild, rebalance, scrub or compaction
-    Pause { job: Job },
-    /// Lets a job go on
-    Resume { job: Job },
-    /// Lets garbage collection go on after the auditor stopped it, and what it found was looked into
+    /// Pause a job until it is resumed, also across restarts
+    Pause {
+        /// Job name: rebuild, rebalance, scrub or compaction
+        job: Job,
+    },
+    /// Resume a paused job
+    Resume {
+        /// Job name: rebuild, rebalance, scrub or compaction
+        job: Job,
+    },
+    /// Resume garbage collection after a failed reference-count audit; investigate the cause first
     ResumeCollection,
-    /// Limits what jobs read and write on each node, in MB/s; 0 is the default
-    Limit { megabytes_per_s: u64 },
+    /// Limit the disk traffic of background jobs on each node
+    Limit {
+        /// Limit in MB/s; 0 restores the default of 200 MiB/s
+        megabytes_per_s: u64,
+    },
 }
 
 #[derive(Debug, Subcommand)]
 pub enum ScrubCommand {
-    /// Begins a round now, on all devices
+    /// Start a full scrub of all devices now
     Start,
 }
 
 #[derive(Debug, Subcommand)]
 pub enum AdminCommand {
-    /// Makes a token, which is shown once
+    /// Create an admin token; it is printed only once
     Create {
-        /// What it is for
+        /// Label that says what the token is for
         name: String,
-        /// It may look and not touch
+        /// Allow only read requests
         #[arg(long)]
         read_only: bool,
-        /// How long it is good
+        /// Lifetime of the token, at most ten years
         #[arg(long, value_name = "DURATION", default_value = "90d", value_parser = token_life)]
         ttl: Duration,
     },
-    /// Lists tokens
+    /// List admin tokens
     List,
-    /// Makes a token of no use
-    Revoke { id: String },
+    /// Revoke an admin token
+    Revoke {
+        /// Token ID, from "holdfast admin list"
+        id: String,
+    },
 }
 
 #[derive(Debug, Subcommand)]
 pub enum DeviceCommand {
-    /// Lists devices with their load
+    /// List devices with their state and usage
     List,
-    /// Gives a storage node another disk: an empty directory on it
-    Add { node: String, dir: String },
-    /// Moves a device's shards to others; it serves until they are there
-    Drain { device: u32 },
-    /// Lets a device hold its share again
-    Serve { device: u32 },
-    /// Takes a device out of the cluster for good
-    Remove {
+    /// Add a disk to a running storage node
+    Add {
+        /// Host name, from "holdfast node list"
+        node: String,
+        /// Empty directory on that host, on the new disk
+        dir: String,
+    },
+    /// Move all shards off a device; the device keeps serving reads until it is empty
+    Drain {
+        /// Device ID, from "holdfast device list"
         device: u32,
-        /// Though shards are on it: they are made anew elsewhere
+    },
+    /// Cancel a drain and put a device back in service
+    Serve {
+        /// Device ID, from "holdfast device list"
+        device: u32,
+    },
+    /// Remove a device from the cluster permanently
+    Remove {
+        /// Device ID, from "holdfast device list"
+        device: u32,
+        /// Remove the device even if it holds shards; they are rebuilt on other devices
         #[arg(long)]
         force: bool,
     },
-    /// Lets an empty disk take a device's place
-    Replace { device: u32 },
-    /// Changes how much of the data a device should hold, beside others
-    Reweigh { device: u32, weight: u64 },
-    /// Gives a device a class, as hdd: pools that name it are on such devices, and the others on those without
-    Class {
+    /// Accept an empty disk as the replacement for a device, and rebuild its shards
+    Replace {
+        /// Device ID, from "holdfast device list"
         device: u32,
-        /// Without it, the device has none from then on
+    },
+    /// Change a device's weight, which sets its share of the data
+    Reweigh {
+        /// Device ID, from "holdfast device list"
+        device: u32,
+        /// New weight; a device starts with its capacity in GiB
+        weight: u64,
+    },
+    /// Set or clear a device's class
+    ///
+    /// A device with a class serves only the pools created with "--on CLASS". Shards of other pools move off
+    /// the device.
+    Class {
+        /// Device ID, from "holdfast device list"
+        device: u32,
+        /// Class name, such as hdd; omit it to clear the class
         class: Option<String>,
     },
 }
 
 #[derive(Debug, Subcommand)]
 pub enum NodeCommand {
-    /// Lists hosts
+    /// List hosts with their roles and state
     List,
-    /// Drains all devices of a host
-    Drain { node: String },
-    /// Takes a host out of the cluster for good, and refuses it from then on
-    Remove {
+    /// Move all shards off the devices of a host
+    Drain {
+        /// Host name, from "holdfast node list"
         node: String,
-        /// Though shards are on its devices: they are made anew elsewhere
+    },
+    /// Remove a host from the cluster permanently and revoke its certificate
+    Remove {
+        /// Host name, from "holdfast node list"
+        node: String,
+        /// Remove the host even if it holds shards; they are rebuilt on other devices
         #[arg(long)]
         force: bool,
     },
@@ -352,36 +416,37 @@ pub enum NodeCommand {
 
 #[derive(Debug, Subcommand)]
 pub enum PoolCommand {
-    /// Lists pools
+    /// List pools
     List,
-    /// Makes a pool, by default with the best profile that the devices carry
+    /// Create a pool; it cannot be changed or removed later
+    #[command(after_help = examples::POOL)]
     Create(PoolArgs),
 }
 
 #[derive(Debug, ClapArgs)]
 pub struct PoolArgs {
-    /// The erasure profile
+    /// Erasure profile: K data and M parity shards [default: the most durable one that fits the devices]
     #[arg(long, value_name = "K+M")]
     pub profile: Option<Profile>,
-    /// The failure domain that it survives the loss of: device, node, rack or zone
+    /// Failure domain: device, node, rack or zone [default: the first of rack, node, device that fits]
     #[arg(long)]
     pub domain: Option<FailureDomain>,
-    /// How many placement groups
+    /// Number of placement groups [default: 64 * devices / (K+M), rounded up to a power of two]
     #[arg(long, value_name = "N")]
     pub groups: Option<u32>,
-    /// The storage class whose objects it is for, as STANDARD_IA; the first pool takes all that have none of their own
+    /// S3 storage class to store in this pool, such as STANDARD_IA; omit it for the first pool
     #[arg(long, value_name = "CLASS", value_parser = storage_class)]
     pub class: Option<String>,
-    /// The class of the devices that it is on; by default those that have none
+    /// Device class to place the pool on [default: devices without a class]
     #[arg(long, value_name = "CLASS", requires = "class")]
     pub on: Option<String>,
 }
 
 #[derive(Debug, Subcommand)]
 pub enum RepairCommand {
-    /// Prints what would be changed now, and why; the leader does it by itself
+    /// Print the placement changes that the leader would make now, with reasons
     Plan {
-        /// Changes nothing, which is the only way there is
+        /// No effect: this command only prints the plan
         #[arg(long)]
         dry_run: bool,
     },
@@ -389,22 +454,31 @@ pub enum RepairCommand {
 
 #[derive(Debug, Subcommand)]
 pub enum PgCommand {
-    /// Lists placement groups with their devices
+    /// List placement groups with their state and devices
     List,
-    /// Shows a placement group with its packs
-    Show { group: u32 },
+    /// Show the devices and packs of a placement group
+    Show {
+        /// Group number, from "holdfast pg list"
+        group: u32,
+    },
 }
 
 #[derive(Debug, Subcommand)]
 pub enum MetaCommand {
-    /// Lists members
+    /// List metadata members
     Members,
-    /// Lets another member join: prints how
+    /// Create a join token for a new metadata member and print the command to run on it
     Add,
-    /// Takes the metadata off a host
-    Remove { host: String },
-    /// Hands leadership to another member
-    TransferLeader { host: String },
+    /// Remove a host from the metadata group; a host with no other role leaves the cluster
+    Remove {
+        /// Host name, from "holdfast meta members"
+        host: String,
+    },
+    /// Transfer Raft leadership to another member
+    TransferLeader {
+        /// Host name of the new leader
+        host: String,
+    },
 }
 
 /// Reads the name of a storage class that may have a pool of its own.

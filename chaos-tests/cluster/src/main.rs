@@ -1,28 +1,28 @@
-//! `holdfast-chaos`: torments a cluster in network namespaces, and says what came of it.
+//! `holdfast-chaos`: injects faults into a cluster in network namespaces and writes a report.
 
 use clap::Parser;
 use holdfast_chaos_tests_cluster::{can_run, run};
 use std::{path::PathBuf, process::ExitCode, time::Duration};
 
-/// Runs a cluster in network namespaces under faults, and checks that nothing acknowledged is lost and no read is stale.
+/// Run a cluster in network namespaces under faults, and check for lost writes and stale reads
 #[derive(Debug, Parser)]
 struct Args {
-    /// The server's binary
+    /// Path of the holdfast binary
     #[arg(long, default_value = "target/release/holdfast")]
     program: PathBuf,
-    /// An older version's binary, with which the cluster begins
+    /// Start the cluster on this older holdfast binary and upgrade it during the run
     #[arg(long)]
     previous: Option<PathBuf>,
-    /// Where the cluster is; made, and not removed
+    /// Directory for the cluster; DELETED at the start of the run, and kept afterwards
     #[arg(long, default_value = "chaos-data")]
     dir: PathBuf,
-    /// Decides which faults strike where
+    /// Random seed that selects the faults
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// How long faults go on
+    /// How long to inject faults, in seconds
     #[arg(long, default_value_t = 300)]
     seconds: u64,
-    /// Where the report is written
+    /// File to write the report to
     #[arg(long, default_value = "chaos-report.md")]
     report: PathBuf,
 }

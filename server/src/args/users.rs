@@ -1,26 +1,27 @@
 //! Arguments about users, their keys, policies and encryption keys.
 
+use super::examples;
 use clap::{Args as ClapArgs, Subcommand};
 use std::path::PathBuf;
 
-/// Which system is meant; without any of these, the cluster of the operator's identity.
+/// How to reach the server. Without these options: the operator identity, or else a server in `./data`.
 #[derive(Debug, Clone, ClapArgs)]
 pub struct Way {
-    /// The data directory of a running system, or of a member of the metadata, on this host
+    /// Data directory of a single-host server or metadata member that is running on this host
     #[arg(long, value_name = "DIR", global = true, conflicts_with = "admin")]
     pub data: Option<PathBuf>,
-    /// The admin API of a cluster, as https://HOST:PORT
+    /// URL of a cluster's admin API, as https://HOST:PORT
     #[arg(long, value_name = "URL", global = true)]
     pub admin: Option<String>,
-    /// A token for it, which "holdfast admin create" made
+    /// Token for --admin, from "holdfast admin create"
     #[arg(long, value_name = "T", global = true, env = "HOLDFAST_ADMIN_TOKEN", hide_env_values = true)]
     pub token: Option<String>,
-    /// The cluster's authority, as PEM
+    /// CA certificate (PEM) for --admin: ca.pem in the operator directory
     #[arg(long, value_name = "FILE", global = true)]
     pub ca: Option<PathBuf>,
 }
 
-/// A command, and the system that it is for.
+/// A command and the server that it is sent to.
 #[derive(Debug, ClapArgs)]
 pub struct At<C: Subcommand> {
     #[command(flatten)]
@@ -29,72 +30,96 @@ pub struct At<C: Subcommand> {
     pub command: C,
 }
 
-/// What is about users, their keys, and what they are told.
+/// Commands that work on both a single-host server and a cluster.
 #[derive(Debug, Subcommand)]
 pub enum UsersCommand {
-    /// Makes, lists and removes the users of S3
+    /// Manage users, their passwords and quotas
+    #[command(after_help = examples::USER)]
     User(At<UserCommand>),
-    /// Makes, lists and removes their access keys
+    /// Manage S3 access keys
+    #[command(after_help = examples::KEY)]
     Key(At<KeyCommand>),
-    /// Keeps policies, and attaches them to users
+    /// Manage access policies and attach them to users
+    #[command(after_help = examples::POLICY)]
     Policy(At<PolicyCommand>),
-    /// Makes, rotates and disables the keys that objects are encrypted with
+    /// Manage encryption keys
+    #[command(after_help = examples::KMS)]
     Kms(At<KmsCommand>),
-    /// Makes webhooks that buckets send events to, and shows a bucket's changes
+    /// Manage webhooks for bucket notifications, and read a bucket's change journal
+    #[command(after_help = examples::WEBHOOK)]
     Webhook(At<WebhookCommand>),
-    /// Makes other clusters known, to which buckets may be copied
+    /// Manage remote clusters for bucket replication
+    #[command(after_help = examples::REMOTE)]
     Remote(At<RemoteCommand>),
 }
 
 #[derive(Debug, Subcommand)]
 pub enum UserCommand {
-    /// Makes a user, which owns what it creates
+    /// Create a user
     Create {
+        /// User name
         name: String,
-        /// What people see; the name, where it is not given
+        /// Display name [default: the user name]
         #[arg(long)]
         display_name: Option<String>,
-        /// Under which grants may name it
+        /// Email address, which ACL grants can use to name the user
         #[arg(long)]
         email: Option<String>,
-        /// Reads a password from standard input, with which the user's devices are paired
+        /// Read a password for "hf login" from standard input (at least 8 characters)
         #[arg(long)]
         password_stdin: bool,
     },
-    /// Gives a user another password; its devices stay paired
+    /// Set a user's password; computers that are logged in stay logged in
     Password {
+        /// User name
         name: String,
-        /// Reads it from standard input
+        /// Read the password from standard input (at least 8 characters)
         #[arg(long, required = true)]
         password_stdin: bool,
     },
-    /// Limits what a user may store, in all that it owns: refused is what goes beyond
+    /// Set or remove a user's storage quota, which counts all versions in the user's buckets
     Quota {
+        /// User name
         name: String,
-        /// A number of bytes, or none
+        /// Quota in bytes, or "none" to remove it
         #[arg(value_parser = quota)]
         bytes: Quota,
     },
-    /// Makes a code by which one device of a user's can be paired, once and within a quarter of an hour
-    Code { name: String },
-    /// Lists users
+    /// Create a single-use code for "hf login --code-stdin", valid for 15 minutes
+    Code {
+        /// User name
+        name: String,
+    },
+    /// List users with their usage and quota
     List,
-    /// Lets none of a user's keys open anything
-    Disable { name: String },
-    /// Lets a user's keys open what they opened before
-    Enable { name: String },
-    /// Removes a user with its keys; its buckets stay
-    Delete { name: String },
+    /// Disable a user: all requests of the user are denied
+    Disable {
+        /// User name
+        name: String,
+    },
+    /// Enable a disabled user
+    Enable {
+        /// User name
+        name: String,
+    },
+    /// Delete a user with all keys and logins; the buckets stay, and the name cannot be reused
+    Delete {
+        /// User name
+        name: String,
+    },
 }
 
 #[derive(Debug, Subcommand)]
 pub enum KeyCommand {
-    /// Makes an access key: a random one, whose secret is shown once, or the one that is given
+    /// Create or import an access key; the secret is printed only once
     Create {
+        /// User who owns the key
         #[arg(long)]
         user: String,
+        /// Access key ID to import [default: generated]
         #[arg(long, value_name = "A", requires = "secret_key")]
         access_key: Option<String>,
+        /// Secret key to import; requires --access-key
         #[arg(
             long,
             value_name = "S",
@@ -104,44 +129,54 @@ pub enum KeyCommand {
         )]
         secret_key: Option<String>,
     },
-    /// Lists access keys
+    /// List access keys
     List {
+        /// List only this user's keys
         #[arg(long)]
         user: Option<String>,
     },
-    /// Removes an access key
-    Delete { access_key: String },
+    /// Delete an access key
+    Delete {
+        /// Access key ID
+        access_key: String,
+    },
 }
 
 #[derive(Debug, Subcommand)]
 pub enum PolicyCommand {
-    /// Keeps a policy that users can share, or a user's own
+    /// Create or replace a shared policy, or an inline policy of one user
     Put {
+        /// Policy name
         name: String,
-        /// A policy in AWS's language
+        /// JSON file with an AWS IAM policy document
         file: PathBuf,
-        /// Whose own it is
+        /// Store the policy as an inline policy of this user
         #[arg(long)]
         user: Option<String>,
     },
-    /// Lists policies that users can share
+    /// List shared policies
     List,
-    /// Removes a policy
+    /// Delete a policy; a shared policy must be detached from all users first
     Delete {
+        /// Policy name
         name: String,
-        /// Whose own it is
+        /// Delete an inline policy of this user
         #[arg(long)]
         user: Option<String>,
     },
-    /// Attaches a policy to a user
+    /// Attach a shared policy to a user
     Attach {
+        /// Policy name
         name: String,
+        /// User name
         #[arg(long)]
         user: String,
     },
-    /// Detaches a policy from a user
+    /// Detach a shared policy from a user
     Detach {
+        /// Policy name
         name: String,
+        /// User name
         #[arg(long)]
         user: String,
     },
@@ -149,80 +184,104 @@ pub enum PolicyCommand {
 
 #[derive(Debug, Subcommand)]
 pub enum KmsCommand {
-    /// Encryption keys, under which SSE-KMS and bucket encryption write objects
-    #[command(subcommand)]
+    /// Create, list, rotate, disable and enable keys for SSE-KMS
+    #[command(subcommand, after_help = examples::KMS)]
     Key(KmsKeyCommand),
 }
 
 #[derive(Debug, Subcommand)]
 pub enum KmsKeyCommand {
-    /// Makes an encryption key
+    /// Create an encryption key
     Create {
+        /// Key ID, which S3 requests use to name the key
         id: String,
-        /// What it is for
+        /// Description of the key
         #[arg(long, default_value = "")]
         description: String,
     },
-    /// Lists encryption keys; "holdfast/s3" is that of SSE-S3
+    /// List encryption keys; "holdfast/s3" is the key for SSE-S3
     List,
-    /// Gives a key a new version: what is written from then on takes it, what was written stays readable
-    Rotate { id: String },
-    /// Lets nothing be written or read with a key
-    Disable { id: String },
-    /// Lets a key be used again
-    Enable { id: String },
+    /// Add a new version of a key for new writes; existing objects stay readable
+    Rotate {
+        /// Key ID
+        id: String,
+    },
+    /// Disable a key: objects that use it cannot be read or written
+    Disable {
+        /// Key ID
+        id: String,
+    },
+    /// Enable a disabled key
+    Enable {
+        /// Key ID
+        id: String,
+    },
 }
 
 #[derive(Debug, Subcommand)]
 pub enum RemoteCommand {
-    /// Makes another cluster known, or changes how it is reached
+    /// Register a remote cluster, or update one
     Create {
+        /// Name of the remote; replication rules refer to it as arn:aws:s3:NAME::BUCKET
         name: String,
-        /// Where its S3 is: http:// or https:// and a host
+        /// S3 endpoint of the remote, as https://HOST:PORT or http://HOST:PORT
         #[arg(long)]
         url: String,
+        /// Access key ID on the remote
         #[arg(long, value_name = "A")]
         access_key: String,
+        /// Secret key on the remote
         #[arg(long, value_name = "S", env = "HOLDFAST_REMOTE_SECRET_KEY", hide_env_values = true)]
         secret_key: String,
+        /// Region for signing requests to the remote
         #[arg(long, default_value = "us-east-1")]
         region: String,
-        /// A user whose buckets may be copied there; may be repeated
+        /// Allow this user's buckets to replicate to the remote; can be repeated
         #[arg(long = "user", value_name = "NAME")]
         users: Vec<String>,
     },
-    /// Lists other clusters
+    /// List remote clusters
     List,
-    /// Forgets another cluster
-    Delete { name: String },
+    /// Delete a remote cluster
+    Delete {
+        /// Name of the remote
+        name: String,
+    },
 }
 
 #[derive(Debug, Subcommand)]
 pub enum WebhookCommand {
-    /// Makes a webhook, to which buckets may send their events, or gives one another address
+    /// Create a webhook for bucket notifications, or update one
     Create {
+        /// Name of the webhook; buckets refer to it as arn:aws:sqs:us-east-1:000000000000:NAME
         name: String,
+        /// URL that receives events as POST requests
         url: String,
-        /// Sent with each event, as a bearer's
+        /// Bearer token to send with each event
         #[arg(long, value_name = "T", env = "HOLDFAST_WEBHOOK_TOKEN", hide_env_values = true)]
         secret: Option<String>,
     },
-    /// Lists webhooks
+    /// List webhooks
     List,
-    /// Removes a webhook
-    Delete { name: String },
-    /// Shows the changes of a bucket from a number on
+    /// Delete a webhook
+    Delete {
+        /// Name of the webhook
+        name: String,
+    },
+    /// Print entries of a bucket's change journal
     Changes {
+        /// Bucket name
         bucket: String,
+        /// Number of the first change to print
         #[arg(long, default_value_t = 0)]
         from: u64,
-        /// How many seconds to wait where there are none
+        /// Wait up to this long if there are no changes yet
         #[arg(long, value_name = "SECONDS", default_value_t = 0)]
         wait: u64,
     },
 }
 
-/// How much a user may store: so many bytes, or as many as there is room for.
+/// A storage quota in bytes; `None` is unlimited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Quota(pub Option<u64>);
 
