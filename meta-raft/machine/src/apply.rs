@@ -23,6 +23,7 @@ mod versions;
 mod tests;
 
 use crate::{
+    cluster_version::{self, CLUSTER_VERSION},
     command::{Command, Demand, LogEntry, Outcome, Precondition, Rejection, Request},
     keys, query,
     records::{AdminToken, Change, Extra, Header, Record, Remembered, Settings, Token},
@@ -33,9 +34,6 @@ use holdfast_core::{
     limits::{CLOCK_STEP_MAX_MS, REQUEST_WINDOW_MS},
     topology::FailureDomain,
 };
-
-/// The newest cluster version that this binary can apply.
-pub const CLUSTER_VERSION: u32 = 20;
 
 /// What applying an entry gives: writes, which the caller makes durable in log order, and one outcome a request.
 #[derive(Debug)]
@@ -117,7 +115,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
     fn begin(view: &'a V, index: u64, entry: Option<&LogEntry>) -> Result<Self, KvError> {
         let kv = Overlay::new(view);
         let fresh = || Header {
-            cluster_version: 1,
+            cluster_version: cluster_version::INITIAL,
             next_node: 1,
             next_version: 1,
             next_bucket: 1,

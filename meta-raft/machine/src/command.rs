@@ -3,6 +3,7 @@
 //! Commands are idempotent: a repeated [`Request`] with the same id gets the first answer, and the commands without an
 //! id (packs, segments, collection) change nothing when they are applied again.
 
+use crate::cluster_version;
 use crate::records::{
     AccessKey, Archive, Attributes, Authority, BucketConfig, Checksum, ChecksumAlgorithm, ChunkRef,
     ClassPool, DeviceSpec, Duty, Etag, Extra, Host, Keyring, Link, LockMode, PartSummary, PgSpec, PoolSpec,
@@ -148,17 +149,17 @@ pub enum Demand {
 
 /// Uploads in progress that go with a bucket that is deleted, since this cluster version. Of more, the others are ended before.
 pub const UPLOADS_ENDED_MAX: u64 = 32;
-pub const ENDS_UPLOADS_SINCE: u32 = 12;
+pub const ENDS_UPLOADS_SINCE: u32 = cluster_version::BUCKET_DELETE_ABORTS_UPLOADS;
 
 /// Where the cursor is of whoever does not read a journal any more, since this cluster version.
 pub const FORGOTTEN: u64 = u64::MAX;
-pub const FORGETS_SINCE: u32 = 16;
+pub const FORGETS_SINCE: u32 = cluster_version::CURSOR_REMOVAL;
 
 impl Demand {
     /// The first cluster version that knows [`Demand::Current`].
-    pub const CURRENT_SINCE: u32 = 9;
+    pub const CURRENT_SINCE: u32 = cluster_version::LIFECYCLE_EXPIRATION;
     /// And [`Demand::Deleted`].
-    pub const DELETED_SINCE: u32 = 12;
+    pub const DELETED_SINCE: u32 = cluster_version::DELETE_MARKER_PRECONDITION;
 }
 
 /// What of a version may change after it was written.

@@ -10,6 +10,7 @@
 mod apply;
 pub mod ask;
 pub mod audit;
+pub mod cluster_version;
 pub mod command;
 mod keys;
 pub mod list;
@@ -19,4 +20,5 @@ pub mod query;
 pub mod records;
 pub mod renames;
 
-pub use apply::{Applied, CLUSTER_VERSION, apply};
+pub use apply::{Applied, apply};
+pub use cluster_version::CLUSTER_VERSION;

@@ -3,11 +3,12 @@
 use crate::{
     apply::{components, leaf},
     ask::{Backlog, Found, JournalPage, LookedUp, Object},
+    cluster_version,
     keys::{self, Table, Tree},
     records::{
         AccessKey, AdminToken, Archive, Authority, Bucket, BucketConfig, BucketUsage, Chunk, ClassPool,
-        Device, DirEntry, Extra, HEALS_WEAK, Header, Host, Keyring, Lease, Pack, Part, Pg, PlainChunks, Pool,
-        Record, Segment, Settings, Summary, Token, Tombstone, Upload, Version, VersionName,
+        Device, DirEntry, Extra, Header, Host, Keyring, Lease, Pack, Part, Pg, PlainChunks, Pool, Record,
+        Segment, Settings, Summary, Token, Tombstone, Upload, Version, VersionName,
     },
 };
 use holdfast_core::{
@@ -271,7 +272,8 @@ pub fn deduplicates(
     let mut last: Option<(PackId, bool)> = None;
     let mut answers = Vec::new();
     // Before, new bytes do not take the place of those that are there.
-    let heals_weak = header(view)?.is_some_and(|header| header.cluster_version >= HEALS_WEAK);
+    let heals_weak = header(view)?
+        .is_some_and(|header| header.cluster_version >= cluster_version::REPLACE_DEGRADED_CHUNKS);
     let is_durable = |pack: Pack| if heals_weak { !pack.is_weak() } else { !pack.is_lost() };
     for chunk in chunks(view, domain, ids)? {
         let Some(chunk) = chunk.filter(|chunk| chunk.refs > 0) else {

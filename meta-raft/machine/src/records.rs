@@ -1,5 +1,6 @@
 //! What the state holds. Each stored type sits in an enum of its versions; see [`holdfast_core::codec`].
 
+use crate::cluster_version;
 use holdfast_core::{
     chunker::ChunkerProfile,
     codec,
@@ -197,8 +198,12 @@ impl ChecksumAlgorithm {
     /// The first cluster version that knows it.
     pub fn since_version(self) -> u32 {
         match self {
-            Self::Crc32 | Self::Crc32c | Self::Crc64Nvme | Self::Sha1 | Self::Sha256 => 1,
-            Self::Sha512 | Self::Md5 | Self::XxHash64 | Self::XxHash3 | Self::XxHash128 => 8,
+            Self::Crc32 | Self::Crc32c | Self::Crc64Nvme | Self::Sha1 | Self::Sha256 => {
+                cluster_version::INITIAL
+            }
+            Self::Sha512 | Self::Md5 | Self::XxHash64 | Self::XxHash3 | Self::XxHash128 => {
+                cluster_version::EXTRA_CHECKSUMS
+            }
         }
     }
 }
@@ -530,7 +535,7 @@ pub struct Pack {
 record!(Pack, "a pack");
 
 /// The first cluster version in which new bytes take the place of those that have fewer shards than are acknowledged.
-pub const HEALS_WEAK: u32 = 12;
+pub const HEALS_WEAK: u32 = cluster_version::REPLACE_DEGRADED_CHUNKS;
 
 impl Pack {
     /// Shards that are where they should be.

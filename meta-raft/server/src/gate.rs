@@ -2,10 +2,10 @@
 //! room for.
 
 use crate::room::Room;
-use holdfast_meta_raft_machine::command::{Outcome, Rejection, Request};
-
-/// The first cluster version in which everybody understands [`Rejection::Full`].
-const KNOWS_FULL: u32 = 10;
+use holdfast_meta_raft_machine::{
+    cluster_version,
+    command::{Outcome, Rejection, Request},
+};
 
 /// What of a submission may be proposed, and what is answered without.
 pub struct Gated {
@@ -18,7 +18,7 @@ impl Gated {
     /// Sorts out what needs a newer cluster than one of `version`, where 0 is not known and lets everything through; and what
     /// there is no `room` for.
     pub fn new(requests: Vec<Request>, version: u32, room: Room) -> Self {
-        let room = if version >= KNOWS_FULL { room } else { Room::All };
+        let room = if version >= cluster_version::METADATA_FULL_REJECTION { room } else { Room::All };
         let mut gated = Self { allowed: Vec::with_capacity(requests.len()), answers: Vec::new() };
         for request in requests {
             let since = request.command.since_version();

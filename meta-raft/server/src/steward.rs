@@ -8,6 +8,7 @@ use holdfast_core::ids::{DeviceId, HostId};
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
     ask::{HeaderNow, Topology, TopologyNow},
+    cluster_version,
     command::{Command, Request},
     records::{Device, Duty},
 };
@@ -181,7 +182,7 @@ impl Steward {
 
     async fn set_duty(&self, id: DeviceId, was: Duty, duty: Duty) -> Result<(), MetaError> {
         self.command(match self.meta.cluster_version() {
-            0..3 => Command::SetDuty { id, duty },
+            0..cluster_version::CONDITIONAL_DEVICE_STATE => Command::SetDuty { id, duty },
             _ => Command::ChangeDuty { id, was, duty },
         })
         .await

@@ -2,11 +2,10 @@
 
 use super::{Step, Stop, Tx};
 use crate::{
+    cluster_version,
     command::{NewPack, Outcome, PackChunk, Rejection},
     keys::{self, Unreferenced},
-    records::{
-        Chunk, ChunkRef, HEALS_WEAK, Pack, Pg, PlainChunks, Segment, SegmentRef, SegmentUse, Tombstone,
-    },
+    records::{Chunk, ChunkRef, Pack, Pg, PlainChunks, Segment, SegmentRef, SegmentUse, Tombstone},
 };
 use holdfast_core::{
     ids::{DomainId, PackId, SegmentId},
@@ -45,7 +44,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         // Whoever reads it knows its pool by its name alone.
         let pool = new.id.pg().pool();
-        if self.header.cluster_version >= 6
+        if self.header.cluster_version >= cluster_version::STORAGE_CLASSES
             && (new.domain.pool() != pool || crate::query::profile_of(&self.kv, pool)? != Some(new.profile))
         {
             return Err(Rejection::Malformed.into());
@@ -124,7 +123,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     /// Whether a pack has fewer shards than are acknowledged.
     fn is_weak(&self, id: PackId) -> Step<bool> {
-        let heals_weak = self.header.cluster_version >= HEALS_WEAK;
+        let heals_weak = self.header.cluster_version >= cluster_version::REPLACE_DEGRADED_CHUNKS;
         let is_weak = |pack: Pack| if heals_weak { pack.is_weak() } else { pack.is_lost() };
         Ok(self.read(&keys::pack(id))?.is_some_and(is_weak))
     }

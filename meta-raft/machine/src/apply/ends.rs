@@ -2,15 +2,12 @@
 //! file is moved later. See docs/adr/0014.
 
 use super::{Step, Tx, tree::Walk};
-use crate::{keys, query, records::ENDED_IN};
+use crate::{cluster_version, keys, query, records::ENDED_IN};
 use holdfast_core::{
     ids::{BucketId, NodeId, VersionId},
     kv::View,
 };
 use std::collections::BTreeMap;
-
-/// The first cluster version in which versions say so.
-const TELLS_WHERE_VERSIONS_END: u32 = 20;
 
 /// What one command has moved so far, each with the directories that it was in before.
 ///
@@ -48,7 +45,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         (node, id): (NodeId, VersionId),
         live: &Walk,
     ) -> Step<()> {
-        if self.header.cluster_version < TELLS_WHERE_VERSIONS_END {
+        if self.header.cluster_version < cluster_version::SHARE_HISTORY_VISIBILITY {
             return Ok(());
         }
         let numbers: Vec<String> =

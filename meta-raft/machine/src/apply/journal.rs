@@ -2,7 +2,8 @@
 
 use super::{Step, Tx};
 use crate::{
-    command::{Command, FORGETS_SINCE, FORGOTTEN, Outcome, Rejection},
+    cluster_version,
+    command::{FORGOTTEN, Outcome, Rejection},
     keys,
     records::{BucketConfig, Change, Dated, JournalLine, JournalRecord, Made, READERS},
 };
@@ -11,15 +12,6 @@ use holdfast_core::{
     kv::View,
     limits::{CURSOR_NAME_MAX, JOURNAL_HELD_MAX, JOURNAL_RECORDS_MAX},
 };
-
-/// The first cluster version whose journals tell of directories.
-pub(super) const TELLS_OF_DIRECTORIES: u32 = 7;
-
-/// The first cluster version whose journals tell aside of what changes no names.
-const TELLS_ASIDE: u32 = 9;
-
-/// The first cluster version whose journals keep what their readers have not read.
-pub(super) const WAITS_FOR_READERS: u32 = 14;
 
 /// A journal is trimmed once in so many lines, by a few times as many at most: readers' cursors are not looked up for each line.
 const TRIM_PACE: u64 = 256;
@@ -35,11 +27,11 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if name.is_empty() || name.len() > CURSOR_NAME_MAX {
             return Err(Rejection::Malformed.into());
         }
-        if position == FORGOTTEN && self.header.cluster_version >= FORGETS_SINCE {
+        if position == FORGOTTEN && self.header.cluster_version >= cluster_version::CURSOR_REMOVAL {
             self.kv.delete(keys::cursor(bucket, name));
         } else if known.is_none_or(|known| known < position) {
             self.kv.put(keys::cursor(bucket, name), position.to_be_bytes().to_vec());
-            if self.header.cluster_version >= WAITS_FOR_READERS {
+            if self.header.cluster_version >= cluster_version::JOURNAL_RETAINS_UNREAD {
                 self.trim_journal(bucket, usage.journal_next, TRIM_MAX)?;
             }
         }
@@ -48,7 +40,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     /// Whether the journal tells aside what is only for those who read it for a `document` of the bucket's.
     pub(super) fn tells_aside(&self, config: &BucketConfig, document: &str) -> bool {
-        self.header.cluster_version >= TELLS_ASIDE && config.documents.contains_key(document)
+        self.header.cluster_version >= cluster_version::JOURNAL_EVENTS
+            && config.documents.contains_key(document)
     }
 
     /// Adds a line to a bucket's journal, of a name in the directory `parent`.
@@ -87,7 +80,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         (from, key): (Option<&[u8]>, &[u8]),
     ) -> Step<()> {
         let record = JournalRecord { change, node, version, key: key.to_vec(), index: self.index };
-        let dated = (self.header.cluster_version >= Command::DATES_RENAMES_SINCE)
+        let dated = (self.header.cluster_version >= cluster_version::RENAME_HISTORY)
             .then(|| Dated { at_ms: self.wall_ms, from: from.map(<[u8]>::to_vec) });
         self.append(bucket, JournalLine { record, parent: Some(parent), made: None, dated })
     }
@@ -96,13 +89,13 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let mut usage = self.usage(bucket)?;
         let number = usage.journal_next;
         usage.journal_next += 1;
-        if self.header.cluster_version >= TELLS_OF_DIRECTORIES {
+        if self.header.cluster_version >= cluster_version::DIRECTORY_JOURNAL {
             self.write(keys::journal(bucket, number), &line);
         } else {
             self.write(keys::journal(bucket, number), &line.record);
         }
         self.write(keys::bucket_usage(bucket), &usage);
-        if self.header.cluster_version >= WAITS_FOR_READERS {
+        if self.header.cluster_version >= cluster_version::JOURNAL_RETAINS_UNREAD {
             if usage.journal_next.is_multiple_of(TRIM_PACE) {
                 self.trim_journal(bucket, usage.journal_next, TRIM_MAX)?;
             }
@@ -135,7 +128,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     /// Has the journal be trimmed though nothing may ever be written to it again: others read it than before.
     pub(super) fn trim_journal_later(&mut self, bucket: BucketId) {
-        if self.header.cluster_version >= WAITS_FOR_READERS {
+        if self.header.cluster_version >= cluster_version::JOURNAL_RETAINS_UNREAD {
             self.kv.put(keys::old_journal(bucket), Vec::new());
         }
     }

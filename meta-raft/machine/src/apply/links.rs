@@ -1,7 +1,8 @@
 //! Links by which whoever has them reads files.
 
-use super::{Step, Tx, names::LEAVES_ALONE};
+use super::{Step, Tx};
 use crate::{
+    cluster_version,
     command::{Outcome, Rejection},
     keys::{self, Tree},
     query,
@@ -14,9 +15,6 @@ use holdfast_core::{
 
 /// Links of one bucket.
 const LINKS_MAX: usize = 1000;
-
-/// The first cluster version in which links do not lead to what is written where their file was deleted.
-const ENDS_LINKS_OF_DELETED: u32 = 20;
 
 /// Some programs save a file by deleting it and writing it again, within so long.
 const SAVED_WITHIN_MS: u64 = 10_000;
@@ -44,7 +42,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if count >= LINKS_MAX {
             return Err(Rejection::TooLarge.into());
         }
-        if is_directory && !link.path.is_empty() && self.header.cluster_version >= LEAVES_ALONE {
+        if is_directory
+            && !link.path.is_empty()
+            && self.header.cluster_version >= cluster_version::TREE_CHANGE_GUARDS
+        {
             // Another that gets its name later is not what the link leads to.
             self.keep_directory(bucket, &link.path)?;
         }
@@ -98,7 +99,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         etag: Etag,
     ) -> Step<()> {
         // Who writes `d/` makes no directory another.
-        if self.header.cluster_version < ENDS_LINKS_OF_DELETED || key.ends_with(b"/") {
+        if self.header.cluster_version < cluster_version::REMOVE_LINKS_ON_KEY_REUSE || key.ends_with(b"/") {
             return Ok(());
         }
         let mut deleted_ms = self.wall_ms;

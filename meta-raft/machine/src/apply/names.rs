@@ -6,7 +6,8 @@ use super::{
     tree::{Walk, split},
 };
 use crate::{
-    command::{Changed, Command, Condition, Guarded, Outcome, Precondition, Rejection, TreeChange, Within},
+    cluster_version,
+    command::{Changed, Condition, Guarded, Outcome, Precondition, Rejection, TreeChange, Within},
     keys::{self, Tree},
     query,
     records::{Change, DirEntry, Extra, FILE, NOTIFICATION, REPLICATION, Record, Versioning},
@@ -20,22 +21,6 @@ use std::ops::ControlFlow;
 
 /// Components of all paths of a command: each may be a directory that is made.
 const COMPONENTS_MAX: usize = 20_000;
-
-/// The first cluster version in which changes of names leave alone what they are not about: histories that may be locked or fit
-/// nowhere else, the directory above one that is removed, and one that links lead to.
-pub(super) const LEAVES_ALONE: u32 = 10;
-
-/// The first one in which links go with what was deleted, when another gets its name.
-const LINKS_GO_ALONG: u32 = 11;
-
-/// The first one in which documents are given to versions of keys that no file system has.
-const DESCRIBES_ANY_KEY: u32 = 11;
-
-/// Directories come to no name since this version under which deleted ones stay.
-const KEEPS_TREES_APART: u32 = 12;
-
-/// Webhooks hear of what is in renamed directories since this version.
-const TELLS_OF_NAMES_LEFT: u32 = 12;
 
 /// Names below directories that are looked at when a command moves them.
 const BELOW_MAX: usize = 200_000;
@@ -101,8 +86,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
     ) -> Step<Changed> {
         let overtaken = Rejection::Overtaken { at };
         // What S3 says of an object, it says of any key.
-        let any =
-            matches!(change, TreeChange::Describe { .. }) && self.header.cluster_version >= DESCRIBES_ANY_KEY;
+        let any = matches!(change, TreeChange::Describe { .. })
+            && self.header.cluster_version >= cluster_version::DESCRIBE_ANY_KEY;
         if any {
             check_key(change.path())?
         } else {
@@ -220,7 +205,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if children != u64::from(walk.file.is_some()) {
             return Err(overtaken.into());
         }
-        let leaves_alone = self.header.cluster_version >= LEAVES_ALONE;
+        let leaves_alone = self.header.cluster_version >= cluster_version::TREE_CHANGE_GUARDS;
         if leaves_alone {
             self.keep_above(bucket, path)?;
         }
@@ -265,7 +250,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         self.clear_name(bucket, to, looks)?;
         if is_directory
-            && self.header.cluster_version >= KEEPS_TREES_APART
+            && self.header.cluster_version >= cluster_version::MOVE_COLLISION_CHECK
             && self.entry_in(Tree::Hidden, bucket, to)?.is_some()
             && self.walk(Tree::Live, bucket, from)?.directory(from).is_some_and(|(_, children)| children > 0)
         {
@@ -288,7 +273,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             DirEntry::Directory { .. } | DirEntry::Kept { .. } | DirEntry::Touched { .. } => {
                 self.move_hidden(bucket, from, to, looks)?;
                 self.move_readers(bucket, from, Some(to))?;
-                let tells_others = self.header.cluster_version >= TELLS_OF_NAMES_LEFT;
+                let tells_others = self.header.cluster_version >= cluster_version::DIRECTORY_RENAME_EVENTS;
                 if self.tells_aside(&config, REPLICATION)
                     || tells_others && self.tells_aside(&config, NOTIFICATION)
                 {
@@ -307,7 +292,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             return Ok(());
         }
         let Some((name, entry)) = self.entry_in(Tree::Hidden, bucket, from)? else { return Ok(()) };
-        if self.header.cluster_version >= LEAVES_ALONE {
+        if self.header.cluster_version >= cluster_version::TREE_CHANGE_GUARDS {
             // Of what is so large that nobody looks at all of it, it is not known.
             let fits = to.len() <= from.len()
                 || *looks == 0
@@ -393,7 +378,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
     /// while the other is there.
     fn clear_name(&mut self, bucket: BucketId, path: &[u8], looks: &mut usize) -> Step<()> {
         let other = path.strip_suffix(b"/").map_or_else(|| [path, b"/"].concat(), <[u8]>::to_vec);
-        if self.header.cluster_version >= Command::DATES_RENAMES_SINCE
+        if self.header.cluster_version >= cluster_version::RENAME_HISTORY
             && self.entry_in(Tree::Hidden, bucket, &other)?.is_some()
         {
             self.clear_hidden(bucket, &other, looks)?;
@@ -404,8 +389,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
     /// Moves the histories of deleted names out of the way of what gets the name now: to a name that says so.
     fn clear_hidden(&mut self, bucket: BucketId, path: &[u8], looks: &mut usize) -> Step<()> {
         let config = self.config(bucket)?;
-        let minds = self.header.cluster_version >= LEAVES_ALONE;
-        let follow = self.header.cluster_version >= LINKS_GO_ALONG;
+        let minds = self.header.cluster_version >= cluster_version::TREE_CHANGE_GUARDS;
+        let follow = self.header.cluster_version >= cluster_version::LINKS_FOLLOW_DELETED;
         // What is locked stays where it is known.
         let stays = config.versioning == Versioning::Off || minds && config.object_lock;
         let hidden = if stays { None } else { self.entry_in(Tree::Hidden, bucket, path)? };
@@ -439,7 +424,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         self.detach(bucket, Tree::Hidden, path, &name)?;
         self.attach(bucket, Tree::Hidden, &aside, &entry)?;
-        if self.header.cluster_version >= Command::DATES_RENAMES_SINCE {
+        if self.header.cluster_version >= cluster_version::RENAME_HISTORY {
             let node = (entry.node(), VersionId(0));
             self.journal_rename(bucket, Change::GiveWay, node, NodeId::ROOT, (Some(path), &aside))?;
         }

@@ -2,7 +2,8 @@
 
 use super::{Step, Tx};
 use crate::{
-    command::{ConfigChange, ENDS_UPLOADS_SINCE, Outcome, Rejection, UPLOADS_ENDED_MAX},
+    cluster_version,
+    command::{ConfigChange, Outcome, Rejection, UPLOADS_ENDED_MAX},
     keys,
     records::{Bucket, BucketConfig, BucketUsage, READERS, SegmentRef, Versioning},
 };
@@ -44,8 +45,11 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let bucket: Bucket = self.read(&keys::bucket_name(name))?.ok_or(Rejection::NoSuchBucket)?;
         let usage = self.usage(bucket.id)?;
         let directories = scan_prefix(&self.kv, &keys::dirs_of(bucket.id), EMPTY_DIRECTORIES_MAX + 1)?;
-        let uploads_max =
-            if self.header.cluster_version >= ENDS_UPLOADS_SINCE { UPLOADS_ENDED_MAX } else { 0 };
+        let uploads_max = if self.header.cluster_version >= cluster_version::BUCKET_DELETE_ABORTS_UPLOADS {
+            UPLOADS_ENDED_MAX
+        } else {
+            0
+        };
         if usage.objects > 0 || usage.uploads > uploads_max || directories.len() > EMPTY_DIRECTORIES_MAX {
             return Err(Rejection::BucketNotEmpty.into());
         }

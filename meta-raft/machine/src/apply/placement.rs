@@ -2,6 +2,7 @@
 
 use super::{Step, Tx, chunks::spare};
 use crate::{
+    cluster_version,
     command::{Outcome, Rejection},
     keys::{self, Table},
     query,
@@ -196,7 +197,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             }
             // A disk whose host is no more may be another's; version 2 did not know that.
             let orphan = self.read::<Host>(&keys::host(known.host))?.is_none_or(|host| host.revoked);
-            if !same || !orphan || self.header.cluster_version < 3 {
+            if !same || !orphan || self.header.cluster_version < cluster_version::DEVICE_ADOPTION {
                 return Err(Rejection::NotYourDevice.into());
             }
             self.write(keys::device(id), &Device { host, ..known });
@@ -227,7 +228,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
             let before = std::mem::replace(&mut pg.devices, devices);
             // What had arrived there moves on from there. Version 2 forgot it, and found it missing later.
             // So is what is too much to remember.
-            if self.header.cluster_version >= 3 && pg.older.len() < GENERATIONS_MAX {
+            if self.header.cluster_version >= cluster_version::PLACEMENT_HISTORY
+                && pg.older.len() < GENERATIONS_MAX
+            {
                 pg.older.push(previous);
                 pg.previous = Some(Previous { since, devices: before });
             }

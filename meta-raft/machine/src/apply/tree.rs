@@ -2,8 +2,9 @@
 //!
 //! Directories come with their first child and go with their last, but for those that somebody made.
 
-use super::{Step, Tx, journal::TELLS_OF_DIRECTORIES};
+use super::{Step, Tx};
 use crate::{
+    cluster_version,
     command::Rejection,
     keys::{self, Tree},
     records::{Change, DirEntry, Summary},
@@ -159,7 +160,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         of: (NodeId, NodeId),
         path: &[u8],
     ) -> Step<()> {
-        if walk.tree == Tree::Hidden || self.header.cluster_version < TELLS_OF_DIRECTORIES {
+        if walk.tree == Tree::Hidden || self.header.cluster_version < cluster_version::DIRECTORY_JOURNAL {
             return Ok(());
         }
         self.journal(bucket, change, (of.1, VersionId(0)), of.0, path)

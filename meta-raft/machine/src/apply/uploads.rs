@@ -2,6 +2,7 @@
 
 use super::{Step, Tx, namespace::check_key, versions::Draft};
 use crate::{
+    cluster_version,
     command::{Condition, NamedPart, Outcome, Rejection, UPLOADS_ENDED_MAX},
     keys, query,
     records::{
@@ -15,9 +16,6 @@ use holdfast_core::{
     limits::{OBJECT_BYTES_MAX, PART_BYTES_MIN, PARTS_MAX},
 };
 use std::collections::BTreeMap;
-
-/// The first cluster version in which versions do not say who began their uploads.
-const FORGETS_INITIATORS: u32 = 10;
 
 impl<V: View + ?Sized> Tx<'_, V> {
     pub(super) fn create_upload(
@@ -104,7 +102,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             return Err(Rejection::TooLarge.into());
         }
         let mut extra = self.read::<Extra>(&keys::upload_extra(id))?.unwrap_or_default();
-        if self.header.cluster_version >= FORGETS_INITIATORS {
+        if self.header.cluster_version >= cluster_version::DROP_UPLOAD_INITIATOR {
             extra.documents.remove(INITIATOR);
         }
         // The named parts' references become the version's; the others are given up.

@@ -5,6 +5,7 @@
 
 use super::{Step, Tx, namespace::check_key, tree::Walk};
 use crate::{
+    cluster_version,
     command::{
         Committed, Condition, Demand, NewContent, NewObject, Outcome, Precondition, Rejection, Removed,
         VersionChange,
@@ -21,12 +22,6 @@ use holdfast_core::{
     kv::{KvError, View, prefix_end, scan_prefix},
 };
 use std::ops::ControlFlow;
-
-/// The first cluster version whose journals say what was made.
-const TELLS_WHAT_WAS_MADE: u32 = 13;
-
-/// The first cluster version in which links to files end with them.
-const ENDS_LINKS: u32 = 13;
 
 /// A version that is about to be committed, whose segments are referenced already.
 pub(super) struct Draft {
@@ -140,8 +135,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let by_upload = draft.upload.is_some();
         let summary = self.write_version(bucket, node, draft, &extra, &mut usage);
         let (version, modified_ms) = (summary.version, summary.modified_ms);
-        let is_told =
-            self.header.cluster_version >= TELLS_WHAT_WAS_MADE && self.tells_aside(&config, NOTIFICATION);
+        let is_told = self.header.cluster_version >= cluster_version::JOURNAL_OBJECT_DETAILS
+            && self.tells_aside(&config, NOTIFICATION);
         let made = is_told.then(|| Made {
             modified_ms,
             bytes: summary.bytes,
@@ -383,7 +378,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     /// Nothing is left under a key: whatever gets it later is not what links to it lead to.
     fn end_links(&mut self, bucket: BucketId, key: &[u8]) -> Step<()> {
-        match self.header.cluster_version >= ENDS_LINKS {
+        match self.header.cluster_version >= cluster_version::REMOVE_LINKS_WITH_FILE {
             true => self.move_links(bucket, key, None),
             false => Ok(()),
         }

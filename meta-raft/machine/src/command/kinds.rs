@@ -1,27 +1,31 @@
 //! What kinds of commands there are: since when they are known, and what they need.
 
 use super::{Command, ConfigChange, Demand, Guarded, NewObject, NewPack, TreeChange};
-use crate::records::{ChecksumAlgorithm, ENCRYPTION};
+use crate::{
+    cluster_version,
+    records::{ChecksumAlgorithm, ENCRYPTION},
+};
 
 impl Command {
     /// The cluster version that knows what chunks are before they are sealed.
-    pub const NAME_CHUNKS_SINCE: u32 = 15;
+    pub const NAME_CHUNKS_SINCE: u32 = cluster_version::PLAINTEXT_CHUNK_IDS;
 
     /// The one that knows [`TreeChange::Redescribe`].
-    pub const REDESCRIBE_SINCE: u32 = 17;
+    pub const REDESCRIBE_SINCE: u32 = cluster_version::CONDITIONAL_FILE_ATTRIBUTES;
 
     /// The one that keeps segments for a commit that is still to come.
-    pub const KEEP_SEGMENTS_SINCE: u32 = 17;
+    pub const KEEP_SEGMENTS_SINCE: u32 = cluster_version::STAGED_SEGMENTS;
 
     /// The first cluster version whose journals say when [`Command::ChangeTree`] renamed something, and from what.
-    pub const DATES_RENAMES_SINCE: u32 = 18;
+    pub const DATES_RENAMES_SINCE: u32 = cluster_version::RENAME_HISTORY;
 
     /// The one that knows [`TreeChange::TouchDirectory`].
-    pub const DIRECTORY_TIMES_SINCE: u32 = 19;
+    pub const DIRECTORY_TIMES_SINCE: u32 = cluster_version::DIRECTORY_MTIMES;
 
     /// The first cluster version that knows the command, and what it holds.
     pub fn since_version(&self) -> u32 {
-        self.kind_since().max(self.checksum().map_or(1, ChecksumAlgorithm::since_version))
+        self.kind_since()
+            .max(self.checksum().map_or(cluster_version::INITIAL, ChecksumAlgorithm::since_version))
     }
 
     /// Whether it has the metadata grow for somebody who could do without: where room is short, what removes things and what
@@ -82,50 +86,54 @@ impl Command {
             | Self::ReassignPg { .. }
             | Self::PlacePack { .. }
             | Self::ReportMissing { .. }
-            | Self::SettlePg { .. } => 2,
+            | Self::SettlePg { .. } => cluster_version::MULTI_HOST,
             Self::SetKeyring { .. }
             | Self::NoteArchive { .. }
             | Self::TakeOver { .. }
             | Self::RestoreShards { .. }
-            | Self::ChangeDuty { .. }
             | Self::SetSettings { .. }
             | Self::MakeAdminToken { .. }
             | Self::DropAdminToken { .. }
             | Self::LetHostIn { .. }
-            | Self::ChangeRoles { .. } => 3,
+            | Self::ChangeRoles { .. } => cluster_version::RECOVERY_AND_ADMIN,
+            Self::ChangeDuty { .. } => cluster_version::CONDITIONAL_DEVICE_STATE,
             // Whoever does not know of encryption would hand out sealed bytes, or put plain ones beside them.
             Self::PutVersion { extra, .. } | Self::StartUpload { extra, .. }
                 if extra.documents.contains_key(ENCRYPTION) =>
             {
-                5
+                cluster_version::ENCRYPTION
             }
             Self::ConfigureBucket { change: ConfigChange::Document(name, Some(_)), .. }
                 if name == ENCRYPTION =>
             {
-                5
+                cluster_version::ENCRYPTION
             }
-            Self::DeleteVersion { demand: Demand::Current, .. } => Demand::CURRENT_SINCE,
-            Self::DeleteVersion { demand: Demand::Deleted(..), .. } => Demand::DELETED_SINCE,
-            Self::NoteCursor { .. } => 5,
-            Self::FoundClassPool { .. } | Self::SetDeviceClass { .. } | Self::MoveContent { .. } => 6,
-            Self::KeepSegments { .. } => Self::KEEP_SEGMENTS_SINCE,
+            Self::DeleteVersion { demand: Demand::Current, .. } => cluster_version::LIFECYCLE_EXPIRATION,
+            Self::DeleteVersion { demand: Demand::Deleted(..), .. } => {
+                cluster_version::DELETE_MARKER_PRECONDITION
+            }
+            Self::NoteCursor { .. } => cluster_version::JOURNAL_CURSORS,
+            Self::FoundClassPool { .. } | Self::SetDeviceClass { .. } | Self::MoveContent { .. } => {
+                cluster_version::STORAGE_CLASSES
+            }
+            Self::KeepSegments { .. } => cluster_version::STAGED_SEGMENTS,
             Self::ChangeTree { changes, .. }
                 if changes.iter().any(|of| matches!(of.change, TreeChange::TouchDirectory { .. })) =>
             {
-                Self::DIRECTORY_TIMES_SINCE
+                cluster_version::DIRECTORY_MTIMES
             }
             Self::ChangeTree { changes, .. }
                 if changes.iter().any(|of| matches!(of.change, TreeChange::Redescribe { .. })) =>
             {
-                Self::REDESCRIBE_SINCE
+                cluster_version::CONDITIONAL_FILE_ATTRIBUTES
             }
             Self::ChangeTree { .. }
             | Self::SetQuota { .. }
             | Self::Share { .. }
             | Self::MakeLink { .. }
             | Self::RemoveLink { .. }
-            | Self::CountDownload { .. } => 7,
-            Self::NameChunks { .. } => Self::NAME_CHUNKS_SINCE,
+            | Self::CountDownload { .. } => cluster_version::FILE_SYNC,
+            Self::NameChunks { .. } => cluster_version::PLAINTEXT_CHUNK_IDS,
             Self::MakeBucket { .. }
             | Self::ConfigureBucket { .. }
             | Self::PutVersion { .. }
@@ -133,7 +141,7 @@ impl Command {
             | Self::ChangeVersion { .. }
             | Self::RemoveBucket { .. }
             | Self::StartUpload { .. }
-            | Self::ChangeIdentities { .. } => 4,
+            | Self::ChangeIdentities { .. } => cluster_version::VERSIONING_AND_IAM,
             Self::CreateBucket { .. }
             | Self::DeleteBucket { .. }
             | Self::RegisterPack(_)
@@ -156,7 +164,7 @@ impl Command {
             | Self::CreatePool { .. }
             | Self::StopCollection { .. }
             | Self::ResumeCollection
-            | Self::RaiseClusterVersion { .. } => 1,
+            | Self::RaiseClusterVersion { .. } => cluster_version::INITIAL,
         }
     }
 }

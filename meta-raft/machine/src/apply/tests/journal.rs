@@ -2,8 +2,7 @@
 
 use super::{BUCKET, Event, GRACE_MS, Machine};
 use crate::{
-    CLUSTER_VERSION,
-    apply::journal::WAITS_FOR_READERS,
+    CLUSTER_VERSION, cluster_version,
     command::{Command, ConfigChange, FORGOTTEN, Outcome},
     keys, query,
     records::{BucketUsage, READERS, Record},
@@ -130,7 +129,7 @@ fn a_reader_that_nobody_mends_does_not_fill_the_metadata() {
 #[test]
 fn a_journal_that_was_trimmed_line_by_line_goes_on_without_holes() {
     let mut machine = Machine::new();
-    machine.run(0, Command::RaiseClusterVersion { version: WAITS_FOR_READERS - 1 });
+    machine.run(0, Command::RaiseClusterVersion { version: cluster_version::JOURNAL_RETAINS_UNREAD - 1 });
     machine.write_lines(LINES);
     machine.skip_to(JOURNAL_RECORDS_MAX);
     machine.write_lines(1000);

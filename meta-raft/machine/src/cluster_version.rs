@@ -1,0 +1,146 @@
+//! The table of cluster versions: one constant for each gated feature, in version order.
+//!
+//! Every raft member must compute the same state from the same log, even while a rolling upgrade mixes
+//! binaries. The replicated state therefore stores a cluster version in
+//! [`Header::cluster_version`](crate::records::Header::cluster_version). A feature is enabled when that
+//! version is at least the feature's constant. `docs/formats/cluster-versions.md` has an overview.
+//!
+//! # How gating works
+//!
+//! - The leader proposes `Command::RaiseClusterVersion` once every host that is not revoked reports support
+//!   for the leader's [`CLUSTER_VERSION`]. The version never decreases.
+//! - [`Command::since_version`](crate::command::Command::since_version) returns the version that a command
+//!   requires. The server rejects a command that is too new before proposing it, because older members could
+//!   not decode it. The state machine checks again. Both return `Rejection::NeedsClusterVersion`.
+//! - A change to an existing command compares the stored version with its constant, and keeps the old
+//!   behaviour below that version. Replaying an old log then produces the same state.
+//!
+//! # Adding a version
+//!
+//! 1. Increase [`CLUSTER_VERSION`] by one. Never change a released version's number or behaviour.
+//! 2. Add a documented constant for each new feature at the end of this file.
+//! 3. Return the constant from `kind_since` in `command/kinds.rs` for a new command, or compare it with the
+//!    stored version where behaviour changes. Append new enum variants last: they are encoded by position.
+//! 4. Test the behaviour at the new version and at the version before it.
+//! 5. Add a row to `docs/formats/cluster-versions.md` and an entry to `CHANGELOG.md`.
+
+/// The newest cluster version that this binary can apply.
+pub const CLUSTER_VERSION: u32 = 20;
+
+/// The version of an empty state: buckets, objects, multipart uploads, packs, leases and garbage collection.
+pub const INITIAL: u32 = 1;
+
+/// Commands for clusters of several hosts: bootstrap, join tokens, hosts, disks and placement group moves.
+pub const MULTI_HOST: u32 = 2;
+
+/// Commands for the metadata archive, recovery, cluster settings, admin tokens and host roles, and the
+/// retry-safe commands `LetHostIn` and `RestoreShards`.
+pub const RECOVERY_AND_ADMIN: u32 = 3;
+
+/// `Command::ChangeDuty` changes a disk's state only if the disk is in the expected state.
+pub const CONDITIONAL_DEVICE_STATE: u32 = 3;
+
+/// A host can adopt a disk whose previous host is revoked or unknown.
+pub const DEVICE_ADOPTION: u32 = 3;
+
+/// A placement group that is reassigned during a move remembers the disks of the unfinished move.
+pub const PLACEMENT_HISTORY: u32 = 3;
+
+/// Commands for object versions, object lock, tags, bucket configuration and identities.
+pub const VERSIONING_AND_IAM: u32 = 4;
+
+/// Objects, uploads and buckets can have encryption settings.
+pub const ENCRYPTION: u32 = 5;
+
+/// `Command::NoteCursor` stores the position of a journal reader.
+pub const JOURNAL_CURSORS: u32 = 5;
+
+/// Pools for storage classes, disk classes and transitions. A new pack must match its pool's domain and
+/// erasure profile.
+pub const STORAGE_CLASSES: u32 = 6;
+
+/// Commands for file sync: atomic tree changes, quotas, shares and links.
+pub const FILE_SYNC: u32 = 7;
+
+/// The journal records directory changes and each entry's parent directory.
+pub const DIRECTORY_JOURNAL: u32 = 7;
+
+/// The checksum algorithms SHA-512, MD5, XXHASH64, XXHASH3 and XXHASH128.
+pub const EXTRA_CHECKSUMS: u32 = 8;
+
+/// The journal has entries that only notifications and replication need, such as tag and ACL changes.
+pub const JOURNAL_EVENTS: u32 = 9;
+
+/// `Demand::Current` marks a delete as a lifecycle expiration of the current version.
+pub const LIFECYCLE_EXPIRATION: u32 = 9;
+
+/// Tree changes do not move deleted histories that may be locked or do not fit at the destination. The
+/// parent of a removed directory stays, and so does a directory that a link points to.
+pub const TREE_CHANGE_GUARDS: u32 = 10;
+
+/// Completing a multipart upload removes the initiator from the version's metadata.
+pub const DROP_UPLOAD_INITIATOR: u32 = 10;
+
+/// The server rejects commands with `Rejection::Full` when the metadata disk is short of space.
+pub const METADATA_FULL_REJECTION: u32 = 10;
+
+/// When a tree change reuses the name of a deleted file or directory, its links move with its history.
+pub const LINKS_FOLLOW_DELETED: u32 = 11;
+
+/// `TreeChange::Describe` accepts any S3 key, not only valid file names.
+pub const DESCRIBE_ANY_KEY: u32 = 11;
+
+/// `Demand::Deleted` removes a version only while a given delete marker is current.
+pub const DELETE_MARKER_PRECONDITION: u32 = 12;
+
+/// Deleting a bucket aborts its multipart uploads, up to `UPLOADS_ENDED_MAX` of them.
+pub const BUCKET_DELETE_ABORTS_UPLOADS: u32 = 12;
+
+/// An uploaded chunk replaces a stored copy whose pack is below the write quorum. Earlier versions replace
+/// only unreadable copies.
+pub const REPLACE_DEGRADED_CHUNKS: u32 = 12;
+
+/// A non-empty directory cannot move to a path where the history of a deleted directory remains.
+pub const MOVE_COLLISION_CHECK: u32 = 12;
+
+/// The journal records a renamed directory's old path for notifications, as well as for replication.
+pub const DIRECTORY_RENAME_EVENTS: u32 = 12;
+
+/// In buckets with notifications, the journal records each new version's size, ETag, time and operation.
+pub const JOURNAL_OBJECT_DETAILS: u32 = 13;
+
+/// A file's links are removed when no version remains under its key.
+pub const REMOVE_LINKS_WITH_FILE: u32 = 13;
+
+/// The journal keeps unread entries, up to `JOURNAL_HELD_MAX` of them.
+pub const JOURNAL_RETAINS_UNREAD: u32 = 14;
+
+/// `Command::NameChunks` stores the plaintext chunk ids of encrypted segments, so that they can be synced.
+pub const PLAINTEXT_CHUNK_IDS: u32 = 15;
+
+/// `Command::NoteCursor` with the position `FORGOTTEN` removes the cursor.
+pub const CURSOR_REMOVAL: u32 = 16;
+
+/// `Command::KeepSegments` delays garbage collection of segments that are uploaded but not yet committed.
+pub const STAGED_SEGMENTS: u32 = 17;
+
+/// `TreeChange::Redescribe` updates a file's attributes if they still have the expected value.
+pub const CONDITIONAL_FILE_ATTRIBUTES: u32 = 17;
+
+/// Gateways store the requester, source address and request ids in a version's `MADE` document. Earlier
+/// versions store only the operation's name. Only gateways check this constant.
+pub const REQUEST_ORIGINS: u32 = 17;
+
+/// The journal records the time and old path of renames, and the time of directory changes. A deleted file's
+/// history is also renamed when a directory takes its name, and the reverse.
+pub const RENAME_HISTORY: u32 = 18;
+
+/// `TreeChange::TouchDirectory` sets a directory's modification time.
+pub const DIRECTORY_MTIMES: u32 = 19;
+
+/// A replaced or deleted version records the directories that contained it. This limits the history that the
+/// guests of a share can see.
+pub const SHARE_HISTORY_VISIBILITY: u32 = 20;
+
+/// A link to a deleted file is removed when a different file is written under its key.
+pub const REMOVE_LINKS_ON_KEY_REUSE: u32 = 20;
