@@ -1,16 +1,18 @@
-//! The command line.
+//! The command line. The doc comments in this file are the text of `hf --help`.
+
+mod examples;
 
 use crate::limits::Rate;
 use clap::{Parser, Subcommand, ValueEnum};
 use holdfast_client_engine::Keep;
 use std::path::PathBuf;
 
-/// What may become of files that are in conflict.
+/// The conflict strategies that `--conflicts` accepts.
 const STRATEGIES: [&str; 3] = ["copy", "last-writer", "manual"];
 
-/// Keeps files in Holdfast: synced with directories, or by themselves.
+/// Sync, copy, restore and share files on a Holdfast server
 #[derive(Debug, Parser)]
-#[command(name = "hf", version, max_term_width = 100)]
+#[command(name = "hf", version, max_term_width = 100, after_help = examples::HF)]
 pub struct Args {
     #[command(subcommand)]
     pub command: Command,
@@ -18,126 +20,160 @@ pub struct Args {
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Makes this device one of yours
+    /// Log in to a server and register this computer as one of your devices
+    #[command(after_help = examples::LOGIN)]
     Login {
-        /// Where the server syncs, as HOST:PORT
+        /// Sync address of the server, which it prints at startup (not the S3 address)
+        #[arg(value_name = "HOST:PORT")]
         server: String,
-        #[arg(long)]
+        /// Your user name on the server
+        #[arg(long, value_name = "NAME")]
         user: String,
-        /// Reads the password from standard input
+        /// Read the password from standard input instead of asking for it
         #[arg(long)]
         password_stdin: bool,
-        /// Reads a pairing code from standard input, which another device or an operator gives
+        /// Log in with a pairing code from standard input (see "hf devices code")
         #[arg(long, conflicts_with = "password_stdin")]
         code_stdin: bool,
-        /// What the device is called: conflicted copies have it in their names
+        /// Name of this device, also used in the names of conflicted copies. Defaults to the host name
         #[arg(long, value_name = "NAME")]
         device: Option<String>,
-        /// The server's fingerprint, as it printed it; otherwise whoever answers is believed this once, and shown
-        #[arg(long)]
+        /// Certificate fingerprint that the server must have, as it prints it at startup. Without this
+        /// option, the first login trusts the server that answers and prints its fingerprint
+        #[arg(long, value_name = "HEX")]
         fingerprint: Option<String>,
     },
-    /// Lists your spaces, or makes one
+    /// List, create or delete spaces
+    #[command(after_help = examples::SPACES)]
     Spaces {
         #[command(subcommand)]
         command: Option<SpacesCommand>,
     },
-    /// Directories that are synced
-    #[command(subcommand)]
+    /// Manage synced folders
+    #[command(subcommand, after_help = examples::SYNC)]
     Sync(SyncCommand),
-    /// Syncs, in the foreground, until it is stopped
+    /// Run the sync daemon in the foreground
     Daemon,
-    /// Lists what is in a space
+    /// List the files in a space or folder on the server
+    #[command(after_help = examples::LS)]
     Ls {
-        /// SPACE or SPACE/PATH
+        /// Space, folder or file to list
+        #[arg(value_name = "SPACE[/PATH]")]
         place: String,
     },
-    /// Writes a file to standard output
+    /// Print a file from the server to standard output
     Cat {
-        /// SPACE/PATH
+        /// File to print
+        #[arg(value_name = "SPACE/PATH")]
         place: String,
     },
-    /// Copies a file to a space, as SPACE:PATH, from there, or between two
+    /// Upload, download or copy files
+    #[command(after_help = examples::CP)]
     Cp {
+        /// Local path, SPACE:PATH, or - for standard input
+        #[arg(value_name = "SOURCE")]
         from: String,
+        /// Local path, SPACE:PATH, or - for standard output. End SPACE:PATH with / to copy into a folder
+        #[arg(value_name = "DESTINATION")]
         to: String,
-        /// Copies a directory with all that is in it
+        /// Copy a folder and its contents
         #[arg(short, long)]
         recursive: bool,
     },
-    /// Gives a file or directory another place in its space
+    /// Move or rename a file or folder within its space
+    #[command(after_help = examples::MV)]
     Mv {
-        /// SPACE/PATH
+        /// File or folder to move, as SPACE/PATH
+        #[arg(value_name = "SOURCE")]
         from: String,
-        /// SPACE/PATH
+        /// New path in the same space, as SPACE/PATH. End it with / to move into a folder
+        #[arg(value_name = "DESTINATION")]
         to: String,
     },
-    /// Deletes a file, or a directory that is empty
+    /// Delete a file or folder on the server
+    #[command(after_help = examples::RM)]
     Rm {
-        /// SPACE/PATH
+        /// File or empty folder to delete
+        #[arg(value_name = "SPACE/PATH")]
         place: String,
-        /// Deletes a directory with all that is in it
+        /// Delete a folder and its contents
         #[arg(short, long)]
         recursive: bool,
     },
-    /// Lists the versions of a file, or names one, so that it is kept
+    /// List the versions of a file, or label one to keep it
+    #[command(after_help = examples::VERSIONS)]
     Versions {
-        /// SPACE/PATH
+        /// File on the server
+        #[arg(value_name = "SPACE/PATH")]
         place: String,
-        /// The version that is to have the name
-        #[arg(long, requires = "name")]
+        /// Version to label with --name
+        #[arg(long, requires = "name", value_name = "NUMBER")]
         version: Option<u64>,
-        /// A name, or nothing, for one that is to be as the others
-        #[arg(long, requires = "version")]
+        /// Label the version so that it is never pruned; an empty label removes the label
+        #[arg(long, requires = "version", value_name = "LABEL")]
         name: Option<String>,
-        /// Not only the newest that the space counts: all that it has not thinned out yet
+        /// Also list versions beyond the space's limit that have not been pruned yet
         #[arg(long, conflicts_with = "name")]
         all: bool,
     },
-    /// Brings back a version of a file, or one that was deleted; with --at, all of a directory or space as it was
+    /// Restore a deleted file, an earlier version, or a folder as it was at a given time
+    #[command(after_help = examples::RESTORE)]
     Restore {
-        /// SPACE/PATH, or with --at SPACE alone
+        /// File to restore; with --at, also a folder or a whole space
+        #[arg(value_name = "SPACE[/PATH]")]
         place: String,
-        /// A moment, as 2026-11-23T10:00:00Z, or how long ago that was, as 90m or 2d
-        #[arg(long, conflicts_with = "version")]
+        /// Time to go back to: a UTC timestamp (2026-11-23T10:00:00Z) or an age (90m, 2d)
+        #[arg(long, conflicts_with = "version", value_name = "TIME")]
         at: Option<String>,
-        /// As "hf versions" numbers them; the newest there was, where it is not given
-        #[arg(long)]
+        /// Version to restore, from "hf versions". For a deleted file, defaults to its last version
+        #[arg(long, value_name = "NUMBER")]
         version: Option<u64>,
     },
-    /// Lists what was deleted from a space, and can be restored
+    /// List the deleted files of a space, or empty its trash
+    #[command(after_help = examples::TRASH)]
     Trash {
+        /// Name of the space
         space: String,
-        /// Removes all of it for good, with all its versions: that gives room back, and nothing of it can be restored
+        /// Permanently remove all deleted files and their versions. This cannot be undone
         #[arg(long)]
         empty: bool,
     },
-    /// Lets another user see a space or a directory of it, and perhaps change what is in it
+    /// Share a space or folder with another user
+    #[command(after_help = examples::SHARE)]
     Share {
-        /// SPACE or SPACE/DIRECTORY
+        /// Space or folder to share
+        #[arg(value_name = "SPACE[/FOLDER]")]
         place: String,
+        /// User to share it with
         user: String,
-        /// Whether it may change what is there, or only see it
+        /// Access to grant: a viewer can read, an editor can also write and delete
         #[arg(long, value_parser = ["viewer", "editor"])]
         role: String,
     },
-    /// Shares a space or a directory of it with another user no longer
+    /// Stop sharing a space or folder with a user
     Unshare {
-        /// SPACE or SPACE/DIRECTORY
+        /// Shared space or folder
+        #[arg(value_name = "SPACE[/FOLDER]")]
         place: String,
+        /// User who loses access
         user: String,
     },
-    /// Lists with whom a space is shared
-    Shares { space: String },
-    /// Links by which those who are no users read a file or a directory, in a browser
-    #[command(subcommand)]
+    /// List the shares of a space
+    Shares {
+        /// Name of the space
+        space: String,
+    },
+    /// Manage public download links
+    #[command(subcommand, after_help = examples::LINK)]
     Link(LinkCommand),
-    /// Lists files that two devices changed at once, or decides about one
+    /// List or resolve sync conflicts
+    #[command(after_help = examples::CONFLICTS)]
     Conflicts {
         #[command(subcommand)]
         command: Option<ConflictsCommand>,
     },
-    /// Lists your devices
+    /// List, pair or revoke your devices
+    #[command(after_help = examples::DEVICES)]
     Devices {
         #[command(subcommand)]
         command: Option<DevicesCommand>,
@@ -146,12 +182,14 @@ pub enum Command {
 
 #[derive(Debug, Subcommand)]
 pub enum SpacesCommand {
-    /// Makes a space
+    /// Create a space
+    #[command(after_help = examples::SPACES_CREATE)]
     Create(CreateSpace),
-    /// Deletes a space for good, with all versions of all that is in it
+    /// Permanently delete a space, its trash and all versions
     Delete {
+        /// Name of the space
         name: String,
-        /// Deletes its files, too
+        /// Delete the space even if it contains files. This cannot be undone
         #[arg(long)]
         with_files: bool,
     },
@@ -159,81 +197,103 @@ pub enum SpacesCommand {
 
 #[derive(Debug, clap::Args)]
 pub struct CreateSpace {
+    /// Name of the space, unique on the server: 3 to 63 lowercase letters, digits, hyphens and dots
     pub name: String,
-    /// How many versions of each file are kept
-    #[arg(long, default_value_t = 30)]
+    /// Number of versions to keep of each file (1 to 10000)
+    #[arg(long, default_value_t = 30, value_name = "COUNT")]
     pub versions: u32,
-    /// Days after which what is not the newest version goes, whatever their number
+    /// Also remove old versions and deleted files this many days after they were replaced or deleted
     #[arg(long)]
     pub days: Option<u32>,
-    /// Seconds that versions are apart that are kept for more than an hour
-    #[arg(long, default_value_t = 60)]
+    /// When a file has too many versions, first prune those saved less than this far apart (at most
+    /// 3600). With 0, prune the oldest
+    #[arg(long, default_value_t = 60, value_name = "SECONDS")]
     pub spacing: u32,
-    /// Encrypts its files on the server's disks
+    /// Encrypt the files on the server's disks, with a key that the server holds
     #[arg(long)]
     pub encrypted: bool,
-    /// What becomes of files that two devices change at once, where these say nothing else: a conflicted copy, the last
-    /// writer's, or nothing until "hf conflicts resolve"
-    #[arg(long, default_value = "copy", value_parser = STRATEGIES)]
+    /// What to do when two devices change the same file: keep a conflicted copy, let the last writer
+    /// win, or wait for "hf conflicts resolve"
+    #[arg(long, default_value = "copy", value_parser = STRATEGIES, value_name = "STRATEGY")]
     pub conflicts: String,
 }
 
 #[derive(Debug, Subcommand)]
 pub enum SyncCommand {
-    /// Syncs a directory with a space; what is in both is joined
+    /// Start syncing a local folder with a space, merging the files on both sides
+    #[command(after_help = examples::SYNC_ADD)]
     Add {
+        /// Space, folder of a space, or shared folder (see "hf spaces")
+        #[arg(value_name = "SPACE[/FOLDER]")]
         space: String,
+        /// Local folder; created if it does not exist
+        #[arg(value_name = "LOCAL_FOLDER")]
         directory: PathBuf,
-        /// What becomes of a file that both sides changed, where it is not what the space says: a conflicted copy of it, the
-        /// last writer's, or nothing until "hf conflicts resolve"
-        #[arg(long, value_parser = STRATEGIES)]
+        /// Override the space's conflict strategy for this folder: keep a conflicted copy, let the last
+        /// writer win, or wait for "hf conflicts resolve"
+        #[arg(long, value_parser = STRATEGIES, value_name = "STRATEGY")]
         conflicts: Option<String>,
-        /// A directory of the space that is not kept here, as a path in it; may be given again
+        /// Do not download this folder, given as a path in the space. Can be repeated
         #[arg(long, value_name = "FOLDER")]
         without: Vec<String>,
     },
-    /// Stops syncing a directory; its files stay
+    /// Stop syncing a folder and keep its files on both sides
     Remove {
+        /// Synced folder
+        #[arg(value_name = "LOCAL_FOLDER")]
         directory: PathBuf,
     },
-    /// Shows what is synced, and what is not and why
+    /// Show the state of each synced folder and the files that cannot be synced
     Status {
+        /// Print JSON
         #[arg(long)]
         json: bool,
     },
-    /// Lists what is not synced in a directory because of its name, and by which pattern
+    /// List ignored files and the pattern that matches each
     Ignored {
-        #[arg(default_value = ".")]
+        /// Synced folder, or a folder inside one
+        #[arg(default_value = ".", value_name = "LOCAL_FOLDER")]
         directory: PathBuf,
     },
-    /// Waits until all that is on the disk now, and on the server, is the same
+    /// Wait until all folders are in sync; fail if a file cannot be synced
     Wait {
-        /// Seconds to wait at most
-        #[arg(long, default_value_t = 3600)]
+        /// Fail after this many seconds
+        #[arg(long, default_value_t = 3600, value_name = "SECONDS")]
         timeout: u64,
     },
-    /// Has a directory that is synced not be kept here any more; it stays in the space
+    /// Remove a folder from this computer and keep it on the server
     Unselect {
+        /// Folder inside a synced folder
+        #[arg(value_name = "LOCAL_FOLDER")]
         folder: PathBuf,
     },
-    /// Has a directory of the space be kept here again
+    /// Download an unselected folder and sync it again
     Select {
+        /// Path that the folder will have inside the synced folder
+        #[arg(value_name = "LOCAL_FOLDER")]
         folder: PathBuf,
     },
-    /// Bounds what is sent and received in a second, in bytes (500K, 2M), or no longer (none); shows it, where neither is given
+    /// Set or show the bandwidth limits
+    #[command(after_help = examples::SYNC_LIMIT)]
     Limit {
-        #[arg(long)]
+        /// Upload limit in bytes per second (500K, 2M), or "none"
+        #[arg(long, value_name = "RATE")]
         up: Option<Rate>,
-        #[arg(long)]
+        /// Download limit in bytes per second (500K, 2M), or "none"
+        #[arg(long, value_name = "RATE")]
         down: Option<Rate>,
     },
+    /// Pause syncing of all folders
     Pause,
+    /// Resume syncing of all folders
     Resume,
-    /// Says that it is meant that so many files are deleted, or that it is not
+    /// Confirm a pending mass deletion, or cancel it with --undo
+    #[command(after_help = examples::SYNC_CONFIRM)]
     Confirm {
-        /// Which directory, where more than one asks
+        /// Synced folder; required if more than one is waiting for confirmation
+        #[arg(value_name = "LOCAL_FOLDER")]
         directory: Option<PathBuf>,
-        /// Has what is missing on one side come back from the other
+        /// Cancel the deletion and restore the missing files from the side that still has them
         #[arg(long)]
         undo: bool,
     },
@@ -241,50 +301,57 @@ pub enum SyncCommand {
 
 #[derive(Debug, Subcommand)]
 pub enum LinkCommand {
-    /// Makes a link, whose address is shown once
+    /// Create a public link and print its URL, which cannot be shown again
+    #[command(after_help = examples::LINK_CREATE)]
     Create {
-        /// SPACE/PATH, or SPACE alone
+        /// File, folder or space to link to
+        #[arg(value_name = "SPACE[/PATH]")]
         place: String,
-        /// Asks for a password, which is read from standard input
+        /// Protect the link with a password, read from the terminal or standard input
         #[arg(long)]
         password: bool,
-        /// How long it is good: 30m, 12h, 7d, ...
-        #[arg(long, value_name = "TIME")]
+        /// Make the link expire after this long (30m, 12h, 7d)
+        #[arg(long, value_name = "DURATION")]
         expires: Option<humantime::Duration>,
-        /// How many files may be downloaded by it
-        #[arg(long, value_name = "NUMBER")]
+        /// Allow at most this many downloads; each download that starts counts
+        #[arg(long, value_name = "COUNT")]
         max_downloads: Option<u64>,
     },
-    /// Lists the links to what is in a space
-    List { space: String },
-    /// Ends a link
-    Remove {
+    /// List the links of a space
+    List {
+        /// Name of the space
         space: String,
-        /// As "hf link list" names it
+    },
+    /// Remove a link, so that its URL stops working
+    Remove {
+        /// Name of the space
+        space: String,
+        /// ID of the link, from "hf link list"
+        #[arg(value_name = "ID")]
         name: String,
     },
 }
 
 #[derive(Debug, Subcommand)]
 pub enum ConflictsCommand {
-    /// Decides about a file that is kept apart (directories that are synced with --conflicts manual)
+    /// Resolve a conflict in a folder that uses the "manual" strategy
     Resolve {
-        /// Where it is in the synced directory
+        /// Local path of the file
         file: PathBuf,
-        /// Whose bytes it is to have
-        #[arg(long, value_enum)]
+        /// Which version to keep
+        #[arg(long, value_enum, value_name = "WHICH")]
         keep: Kept,
     },
 }
 
-/// Whose bytes a file is to have.
+/// The version of a file that resolving a conflict keeps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Kept {
-    /// This device's; the server's become an older version
+    /// Keep the local file; the server's file becomes an older version
     Mine,
-    /// The server's; this device's go to the trash in .holdfast
+    /// Keep the server's file; the local file goes to .holdfast/trash
     Theirs,
-    /// The server's, and beside it this device's as a conflicted copy
+    /// Keep the server's file, and save the local file as a conflicted copy
     Both,
 }
 
@@ -300,11 +367,11 @@ impl From<Kept> for Keep {
 
 #[derive(Debug, Subcommand)]
 pub enum DevicesCommand {
-    /// Makes a code by which another device can be paired, once and soon: hf login ADDR --user U --code-stdin
+    /// Print a one-time pairing code for "hf login --code-stdin", valid for 15 minutes
     Code,
-    /// Lets a device sync nothing any more
+    /// Revoke a device's access immediately
     Revoke {
-        /// Its id, or its name where no other has it
+        /// ID of the device, or its name if that is unique (see "hf devices")
         device: String,
     },
 }

@@ -1,0 +1,139 @@
+//! The examples and notes that `--help` prints after the options.
+
+pub const HF: &str = "\
+Examples:
+  hf login files.example.org:9002 --user ada
+  hf spaces create docs
+  hf sync add docs ~/Documents
+  hf daemon
+
+A space is a top-level folder on the server, and also an S3 bucket.
+Paths on the server are written SPACE/PATH or SPACE:PATH.
+
+Environment:
+  HF_HOME        Directory for credentials and sync state [default: ~/.local/share/hf]
+  HF_LOG         Log filter, such as info or debug [default: warn]
+  HF_MEMORY_MIB  Memory limit for each synced folder, in MiB [default: half of the RAM]
+  HF_TRANSPORT   Use only quic or only tcp [default: choose automatically]";
+
+pub const LOGIN: &str = "\
+Examples:
+  # Ask for the password
+  hf login files.example.org:9002 --user ada --device laptop
+
+  # Use a pairing code from \"hf devices code\"
+  echo ABCDE-23456 | hf login files.example.org:9002 --user ada --code-stdin";
+
+pub const SPACES: &str = "\
+Examples:
+  hf spaces
+  hf spaces create docs
+  hf spaces delete docs --with-files";
+
+pub const SPACES_CREATE: &str = "\
+Examples:
+  hf spaces create docs
+  hf spaces create photos --versions 5 --days 90 --encrypted
+  hf spaces create contracts --conflicts manual";
+
+pub const SYNC: &str = "\
+Examples:
+  hf sync add docs ~/Documents
+  hf sync status
+  hf sync unselect ~/Documents/films
+
+Files are synced only while \"hf daemon\" is running.";
+
+pub const SYNC_ADD: &str = "\
+Examples:
+  # Sync a whole space
+  hf sync add docs ~/Documents
+
+  # Sync one folder of a space, or a folder that is shared with you
+  hf sync add docs/team ~/Team
+
+  # Leave two folders on the server
+  hf sync add docs ~/Documents --without films --without archive/2020";
+
+pub const SYNC_LIMIT: &str = "\
+Examples:
+  hf sync limit --up 500K --down 2M
+  hf sync limit --up none
+  hf sync limit                       # show the current limits";
+
+pub const SYNC_CONFIRM: &str = "\
+A folder stops syncing when most or all of its files would be deleted.
+\"hf sync status\" shows how many, and on which side.
+
+Examples:
+  hf sync confirm                     # delete the files on the other side too
+  hf sync confirm --undo ~/Documents  # bring them back";
+
+pub const LS: &str = "\
+Examples:
+  hf ls docs
+  hf ls docs/letters";
+
+pub const CP: &str = "\
+Examples:
+  hf cp one.txt docs:letters/               # upload into a folder
+  hf cp docs:letters/one.txt .              # download
+  hf cp docs:two.txt archive:two.txt        # copy between spaces
+  hf cp -r ~/Project docs:                  # upload a folder
+  tar c Project | hf cp - docs:project.tar  # upload standard input";
+
+pub const MV: &str = "\
+Examples:
+  hf mv docs/letters docs/post    # rename
+  hf mv docs/one.txt docs/post/   # move into a folder";
+
+pub const RM: &str = "\
+Examples:
+  hf rm docs/post/one.txt
+  hf rm -r docs/Project";
+
+pub const VERSIONS: &str = "\
+Examples:
+  hf versions docs/report.odt
+  hf versions docs/report.odt --version 1234 --name \"as sent\"
+  hf versions docs/report.odt --version 1234 --name \"\"   # remove the label";
+
+pub const RESTORE: &str = "\
+Examples:
+  hf restore docs/post/one.txt                    # a deleted file
+  hf restore docs/report.odt --version 1234       # an earlier version
+  hf restore docs/post --at 2026-11-22T18:00:00Z  # a folder, as it was then
+  hf restore docs --at 3h                         # a space, as it was 3 hours ago";
+
+pub const TRASH: &str = "\
+Examples:
+  hf trash docs
+  hf restore docs/post/one.txt
+  hf trash docs --empty";
+
+pub const SHARE: &str = "\
+Examples:
+  hf share docs/team bob --role editor
+  hf share docs bob --role viewer        # the whole space";
+
+pub const LINK: &str = "\
+Examples:
+  hf link create docs/post --expires 7d
+  hf link list docs
+  hf link remove docs 1f0a4c9e27b3";
+
+pub const LINK_CREATE: &str = "\
+Examples:
+  hf link create docs/post --expires 7d --max-downloads 10
+  hf link create docs/report.odt --password";
+
+pub const CONFLICTS: &str = "\
+Examples:
+  hf conflicts
+  hf conflicts resolve ~/Documents/report.odt --keep mine";
+
+pub const DEVICES: &str = "\
+Examples:
+  hf devices
+  hf devices code            # then, on the new device: hf login ... --code-stdin
+  hf devices revoke laptop";
