@@ -1,0 +1,14 @@
+//! End-to-end tests of storage and operations: crashes, repair, recovery, administration and upgrades.
+
+mod admin;
+mod chaos;
+mod cluster;
+mod crash;
+mod damage;
+mod pools;
+mod recovery;
+mod startup;
+mod storage;
+mod upgrade;
+
+use holdfast_e2e as common;

@@ -1,0 +1,18 @@
+//! End-to-end tests of the S3 API: SDKs, third-party clients, authentication and malformed requests.
+
+mod abuse;
+mod clients;
+mod encryption;
+mod federation;
+mod hostile;
+mod notifications;
+mod programs;
+mod races;
+mod replication;
+mod rust_sdk;
+mod sdk;
+mod signatures;
+mod slow_clients;
+mod tls;
+
+use holdfast_e2e as common;

@@ -1,0 +1,286 @@
+//! Clients that take their time, on purpose or not: they keep nobody else waiting for long.
+
+use crate::common;
+use common::{Client, Server, can, noise, possible, succeeds};
+use futures::future::join_all;
+use rustix::process::{Resource, getrlimit, setrlimit};
+use std::{
+    io::{Read, Write},
+    net::TcpStream,
+    process::Command,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
+use tokio::task::JoinSet;
+
+/// Connections that send requests, and then do a little now and then until this is dropped.
+struct Slow {
+    ended: Arc<AtomicBool>,
+    thread: Option<std::thread::JoinHandle<()>>,
+}
+
+impl Slow {
+    fn start(
+        server: &Server,
+        count: usize,
+        request: &str,
+        pause: Duration,
+        little: fn(&mut TcpStream),
+    ) -> Self {
+        let connect = |_| {
+            let mut stream = TcpStream::connect(&server.s3).expect("it listens");
+            stream.write_all(request.as_bytes()).expect("it is open");
+            stream.set_read_timeout(Some(Duration::from_millis(1))).expect("a socket");
+            stream
+        };
+        let mut all: Vec<TcpStream> = (0..count).map(connect).collect();
+        let ended = Arc::<AtomicBool>::default();
+        let until = ended.clone();
+        let thread = std::thread::spawn(move || {
+            while !until.load(Ordering::Acquire) {
+                all.iter_mut().for_each(little);
+                std::thread::park_timeout(pause);
+            }
+        });
+        Self { ended, thread: Some(thread) }
+    }
+}
+
+impl Drop for Slow {
+    fn drop(&mut self) {
+        self.ended.store(true, Ordering::Release);
+        let thread = self.thread.take().expect("it is ended once");
+        thread.thread().unpark();
+        thread.join().expect("it does nothing that fails");
+    }
+}
+
+/// A server with a bucket that everybody may read and write.
+fn open() -> (tempfile::TempDir, Server, Client) {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let server = Server::start(&dir.path().join("data"), &[]);
+    let client = server.client();
+    let made = client.with_headers("PUT", "/open", &[("x-amz-acl", "public-read-write")], b"");
+    assert_eq!(made.status, 200, "{}", made.text());
+    (dir, server, client)
+}
+
+#[test]
+fn uploads_that_trickle_keep_no_others_from_theirs() {
+    let (_dir, server, client) = open();
+    // What has gone already sends nothing more.
+    let byte = |stream: &mut TcpStream| drop(stream.write_all(b"x"));
+    for (count, length, pause) in [(30, 2_u64 << 30, 500), (140, 1 << 20, 4000)] {
+        let request =
+            format!("PUT /open/slow HTTP/1.1\r\nhost: {}\r\ncontent-length: {length}\r\n\r\nx", server.s3);
+        let slow = Slow::start(&server, count, &request, Duration::from_millis(pause), byte);
+        for bytes in [100, 5000, 3 << 20] {
+            client.put("/open/other", &noise(1, bytes));
+        }
+        drop(slow);
+    }
+}
+
+#[test]
+fn forms_that_never_come_keep_no_others_from_theirs() {
+    let (_dir, server, client) = open();
+    let (form, query) = ("multipart/form-data; boundary=b", "application/x-www-form-urlencoded");
+    let begin = |path: &str, kind: &str| {
+        let request = format!(
+            "POST {path} HTTP/1.1\r\nhost: {}\r\ncontent-type: {kind}\r\ncontent-length: 1000\r\n\r\n",
+            server.s3
+        );
+        Slow::start(&server, 300, &request, Duration::from_secs(5), |_silent| {})
+    };
+    let silent = [begin("/open", form), begin("/", query)];
+    let field = |rest: &str, value: &str| {
+        format!("--b\r\nContent-Disposition: form-data; name=\"{rest}\r\n\r\n{value}\r\n")
+    };
+    let body = field("key\"", "formed") + &field("file\"; filename=\"f\"", "bytes") + "--b--\r\n";
+    let answer = client.with_headers("POST", "/open", &[("content-type", form)], body.as_bytes());
+    assert_eq!(answer.status, 204, "{}", answer.text());
+    assert_eq!(client.get("/open/formed"), b"bytes");
+    let asked = b"Action=GetCallerIdentity&Version=2011-06-15";
+    let answer = client.with_headers("POST", "/", &[("content-type", query)], asked);
+    assert!((400..500).contains(&answer.status), "nobody signed it: {}", answer.text());
+    drop(silent);
+}
+
+/// The same with a large object that everybody may read, and another one.
+fn open_with_objects() -> (tempfile::TempDir, Server, Client) {
+    let (dir, server, client) = open();
+    let readable = [("x-amz-acl", "public-read")];
+    assert_eq!(client.with_headers("PUT", "/open/large", &readable, &noise(1, 32 << 20)).status, 200);
+    client.put("/open/other", &noise(2, 200_000));
+    (dir, server, client)
+}
+
+#[test]
+fn downloads_that_trickle_keep_no_others_from_theirs() {
+    let (_dir, server, client) = open_with_objects();
+    let few = |stream: &mut TcpStream| drop(stream.read(&mut [0; 2048]));
+    let request = format!("GET /open/large HTTP/1.1\r\nhost: {}\r\n\r\n", server.s3);
+    let _slow = Slow::start(&server, 270, &request, Duration::from_secs(5), few);
+    for _ in 0..3 {
+        assert_eq!(client.get("/open/other").len(), 200_000);
+    }
+}
+
+/// Asks for the same very often over a few connections, and takes no more than the heads of the answers, as long as this lives.
+async fn ask_and_take_nothing(server: &Server, range: &str, window: u32) -> JoinSet<()> {
+    let mut connections = JoinSet::new();
+    for _ in 0..3 {
+        let stream = tokio::net::TcpStream::connect(&server.s3).await.expect("it listens");
+        let builder =
+            h2::client::Builder::new().initial_window_size(window).handshake::<_, bytes::Bytes>(stream);
+        let (mut sender, connection) = builder.await.expect("HTTP/2");
+        let mut answers = Vec::new();
+        let asked = async {
+            for _ in 0..100 {
+                sender = sender.clone().ready().await.expect("a place");
+                let request =
+                    hyper::Request::get(format!("http://{}/open/large", server.s3)).header("range", range);
+                answers
+                    .push(sender.send_request(request.body(()).expect("a request"), true).expect("sent").0);
+            }
+        };
+        let mut connection = Box::pin(connection);
+        tokio::select! {
+            () = asked => {}
+            ended = &mut connection => panic!("it ended: {ended:?}"),
+        }
+        connections.spawn(async move {
+            let _untaken = futures::join!(join_all(answers), connection);
+        });
+    }
+    connections
+}
+
+#[test]
+fn answers_that_nobody_takes_keep_no_others_from_theirs() {
+    let (_dir, server, client) = open_with_objects();
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+    for (range, window) in [("bytes=0-1", 0), ("bytes=0-65536", 1), ("bytes=0-", 0)] {
+        let _asked = runtime.block_on(ask_and_take_nothing(&server, range, window));
+        for _ in 0..3 {
+            assert_eq!(client.get("/open/other").len(), 200_000);
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_is_read_ahead_for_nobody_keeps_no_turn_at_a_slow_disk() {
+    if !can("slowing reads with strace", || succeeds("strace", &["-qq", "true"])) {
+        return;
+    }
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let data = dir.path().join("data");
+    let plain = common::command(&data, &["--ec", "2+1", "--devices", "3"]);
+    // With -D the server is the child, and ends with the test.
+    let mut slow = Command::new("strace");
+    slow.args(["-D", "-f", "-qq", "--seccomp-bpf", "-o", "/dev/null", "-e", "trace=pread64"]);
+    slow.args(["-e", "inject=pread64:delay_enter=100ms"]).arg(plain.get_program()).args(plain.get_args());
+    slow.envs(plain.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    let server = Server::spawn(slow, &data);
+    let (client, large) = (server.client(), noise(1, 8 << 20));
+    for (path, body) in [("/open", &[][..]), ("/open/large", &large)] {
+        assert_eq!(client.with_headers("PUT", path, &[("x-amz-acl", "public-read")], body).status, 200);
+    }
+    // Too few to be short of memory; but more reads than the disks have turns, which wait when the first have been answered.
+    let builder = h2::client::Builder::new().initial_window_size(0).clone();
+    let shaken = builder.handshake::<_, bytes::Bytes>(connect_from(1, &server).await).await;
+    let (sender, connection) = shaken.expect("HTTP/2");
+    tokio::spawn(connection);
+    let ask = async || {
+        let request = hyper::Request::get(format!("http://{}/open/large", server.s3));
+        let mut sender = sender.clone().ready().await.expect("a place");
+        let (answer, _) =
+            sender.send_request(request.body(()).expect("a request"), true).expect("it is sent");
+        answer.await.expect("an answer")
+    };
+    let untaken = join_all((0..50).map(|_| ask())).await;
+    assert!(untaken.iter().all(|answer| answer.status() == 200));
+    assert!(tokio::task::block_in_place(|| client.get("/open/large")) == large);
+}
+
+#[tokio::test]
+async fn answers_that_nobody_takes_are_not_without_number() {
+    let (_dir, server, _client) = open_with_objects();
+    let mut connections = JoinSet::new();
+    let mut connect = async |from: u8| {
+        let stream = connect_from(from, &server).await;
+        let shaken = h2::client::Builder::new().initial_window_size(1).handshake::<_, bytes::Bytes>(stream);
+        let (sender, connection) = shaken.await.expect("HTTP/2");
+        connections.spawn(connection);
+        sender
+    };
+    let ask = async |sender: &h2::client::SendRequest<bytes::Bytes>| {
+        let request = hyper::Request::get(format!("http://{}/open/large", server.s3));
+        let request = request.header("range", "bytes=0-99").body(()).expect("a request");
+        let mut sender = sender.clone().ready().await.expect("a place");
+        sender.send_request(request, true).expect("it is sent").0.await.expect("an answer")
+    };
+    let mut untaken = Vec::new();
+    for _ in 0..32 {
+        let sender = connect(1).await;
+        untaken.extend(join_all((0..100).map(|_| ask(&sender))).await);
+    }
+    assert_eq!(untaken.iter().filter(|answer| answer.status() == 206).count(), 3072);
+    let last = untaken.last().expect("there are some");
+    assert!(last.status() == 503 && last.headers().contains_key("retry-after"));
+    assert_eq!(ask(&connect(2).await).await.status(), 206, "another address has its own");
+    let sender = connect(1).await;
+    let ended = tokio::time::timeout(common::SOON, connections.join_next()).await;
+    assert!(ended.is_ok(), "a connection ends that is in the way");
+    let again = async { while ask(&sender).await.status() != 206 {} };
+    tokio::time::timeout(common::SOON, again).await.expect("its places are free");
+}
+
+/// A connection from one of this host's addresses.
+async fn connect_from(host: u8, server: &Server) -> tokio::net::TcpStream {
+    let socket = tokio::net::TcpSocket::new_v4().expect("a socket");
+    socket.bind(([127, 0, 0, host], 0).into()).expect("an address of this host");
+    socket.connect(server.s3.parse().expect("an address")).await.expect("it listens")
+}
+
+/// Requests that do not end, from as many addresses as it takes; `None` where the system lets nobody have so many files open.
+fn hold(server: &Server, count: u16) -> Option<Vec<TcpStream>> {
+    let mut files = getrlimit(Resource::Nofile);
+    files.current = files.maximum;
+    let enough = files.maximum.is_none_or(|files| files > 2 * u64::from(count));
+    (enough && setrlimit(Resource::Nofile, files).is_ok()).then_some(())?;
+    let to = &server.s3;
+    let kind = "application/x-www-form-urlencoded";
+    let request =
+        format!("POST / HTTP/1.1\r\nhost: {to}\r\ncontent-type: {kind}\r\ncontent-length: 100\r\n\r\nx");
+    let one = async |n: u16| {
+        let mut stream = connect_from(1 + (n / 1000) as u8, server).await;
+        tokio::io::AsyncWriteExt::write_all(&mut stream, request.as_bytes()).await.expect("it is open");
+        stream.into_std().expect("a socket")
+    };
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build().expect("a runtime");
+    Some(runtime.block_on(async {
+        let mut held = Vec::new();
+        for n in 0..count {
+            held.push(one(n).await);
+        }
+        held
+    }))
+}
+
+#[test]
+fn past_its_limits_the_server_asks_clients_to_come_again() {
+    let (_dir, server, _client) = open();
+    let Some(held) = possible("many open files", hold(&server, 4000)) else { return };
+    // No further request asks: it would have a place for a moment, which is free for ever after the others were refused.
+    let is_refused = |stream: &TcpStream| {
+        let mut answer = [0; 2048];
+        let read = stream.peek(&mut answer).unwrap_or_default();
+        let answer = String::from_utf8_lossy(&answer[..read]).to_ascii_lowercase();
+        answer.starts_with("http/1.1 503") && answer.contains("retry-after: 1")
+    };
+    common::eventually("some are asked to come again", || held.iter().any(is_refused));
+}

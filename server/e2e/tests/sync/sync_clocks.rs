@@ -1,0 +1,103 @@
+//! Daemons whose clocks are wrong, and are set while they work.
+
+use crate::common;
+use common::{
+    devices::{Device, World, agree},
+    succeeds,
+};
+use std::{fs, path::PathBuf, time::UNIX_EPOCH};
+
+/// A library that adds the seconds in the file `CLOCK_OFFSET` to the wall clock. libfaketime deadlocks with jemalloc.
+const SHIFTED: &str = r#"
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+int clock_gettime(clockid_t clock, struct timespec *now) {
+    int result = syscall(SYS_clock_gettime, clock, now);
+    if (result == 0 && clock == CLOCK_REALTIME) {
+        char text[32] = {0};
+        int file = open(getenv("CLOCK_OFFSET"), O_RDONLY | O_CLOEXEC);
+        if (read(file, text, sizeof text - 1) > 0) now->tv_sec += atoll(text);
+        close(file);
+    }
+    return result;
+}
+"#;
+
+const HOUR: i64 = 3600;
+const YEAR: i64 = 365 * 24 * HOUR;
+
+/// The clock of one daemon.
+struct Clock(PathBuf);
+
+impl Clock {
+    /// Starts a device's daemon again, with a clock that is so many seconds ahead.
+    fn of(device: &mut Device, ahead: i64) -> Self {
+        let [source, library] =
+            ["clock.c", "clock.so"].map(|name| device.home.join(name).display().to_string());
+        fs::write(&source, SHIFTED).expect("it is written");
+        assert!(succeeds("clang", &["-shared", "-fPIC", "-o", &library, &source]));
+        let clock = Self(device.home.join("clock"));
+        clock.set(ahead);
+        device.kill();
+        let mut daemon = device.command(&["daemon"]);
+        device.start_as(daemon.env("LD_PRELOAD", library).env("CLOCK_OFFSET", &clock.0));
+        clock
+    }
+
+    fn set(&self, ahead: i64) {
+        let next = self.0.with_extension("next");
+        fs::write(&next, ahead.to_string()).expect("it is written");
+        fs::rename(next, &self.0).expect("it is there");
+    }
+}
+
+#[test]
+fn clocks_that_are_decades_apart_decide_nothing() {
+    let world = World::new();
+    let [mut early, mut late] = world.devices(["laptop", "desk"]);
+    let _clocks = [Clock::of(&mut early, -10 * YEAR), Clock::of(&mut late, 30 * YEAR)];
+    for round in 0..2 {
+        for (writer, reader) in [(&late, &early), (&early, &late)] {
+            let text = format!("{round} {}", writer.root.ends_with("desk"));
+            writer.write("file", &text);
+            agree(&[writer, reader]);
+            assert_eq!(reader.tree(), [format!("file={text}")]);
+        }
+    }
+    // A conflicted copy has the date of the device that made it: its clock was wrong indeed.
+    late.run(&["sync", "pause"]);
+    late.write("file", "second");
+    early.write("file", "first");
+    early.wait();
+    late.run(&["sync", "resume"]);
+    agree(&[&late, &early]);
+    let year = 1970 + UNIX_EPOCH.elapsed().expect("it is later").as_secs() as i64 / YEAR;
+    let is_dated =
+        |line: &String| (year + 28..year + 32).any(|year| line.contains(&format!("desk, {year}-")));
+    assert_eq!((early.read("file").as_str(), early.tree().iter().any(is_dated)), ("first", true));
+}
+
+#[test]
+fn a_clock_that_jumps_while_files_are_synced_loses_no_edit() {
+    let world = World::new();
+    let [mut a, b] = world.devices(["laptop", "desk"]);
+    let clock = Clock::of(&mut a, 0);
+    for (round, ahead) in [-7 * HOUR, 9 * HOUR, -YEAR, 0].into_iter().enumerate() {
+        for number in 0..200 {
+            // Each is as long as the one before.
+            a.write(&format!("from a/{number}"), &format!("round {round}"));
+            b.write(&format!("from b/{number}"), &format!("round {round}"));
+            if number == 100 {
+                clock.set(ahead);
+            }
+        }
+        agree(&[&a, &b]);
+        let tree = b.tree();
+        let current = tree.iter().filter(|line| line.ends_with(&format!("=round {round}")));
+        assert_eq!((current.count(), tree.len()), (400, 402));
+    }
+}
