@@ -1,13 +1,20 @@
 #!/usr/bin/env bash
-# Installs the Debian packages that building ("build") or testing ("test") needs, and says so. Does nothing, and needs no
-# network, where they are there.
+# Installs what building ("build") or testing ("test") needs on Debian 12. Does nothing, and needs no network, when
+# everything is installed. A test client that cannot be installed is a warning, or an error when CI is set.
 set -euo pipefail
 
 missing=()
 want() { # package, command that shows it is there
     bash -c "$2" >/dev/null 2>&1 || missing+=("$1")
 }
-# More programs to test with: where they cannot be had, their tests say that they were skipped.
+unavailable() { # what could not be installed
+    if [ -n "${CI+set}" ]; then
+        echo "error: could not install $*, which the tests require when CI is set" >&2
+        exit 1
+    fi
+    echo "warning: could not install $*; the tests that need it will be skipped" >&2
+}
+# Optional programs: without CI, their tests are skipped when they are missing.
 wished=()
 wish() { # package, and its command where that is called otherwise
     PATH="$PATH:/usr/sbin" command -v "${2:-$1}" >/dev/null || wished+=("$1")
@@ -22,13 +29,20 @@ test)
     want awscli "command -v aws"
     want python3-boto3 "python3 -c 'import boto3'"
     want python3-pip "command -v pip3"
+    want ca-certificates "test -s /etc/ssl/certs/ca-certificates.crt"
     want curl "command -v curl"
+    want procps "type -P kill"
+    want mount "command -v mount"
+    want xz-utils "command -v xz"
     want iproute2 "command -v ip"
     want nftables "command -v nft || test -x /usr/sbin/nft"
     want e2fsprogs "command -v mkfs.ext4 || test -x /usr/sbin/mkfs.ext4"
     wish bindfs
     wish exfat-fuse mount.exfat-fuse
     wish exfatprogs mkfs.exfat
+    wish fuse3 fusermount3
+    wish nodejs node
+    wish npm
     wish rclone
     wish s3cmd
     wish restic
@@ -52,28 +66,37 @@ if [ "${#missing[@]}" -gt 0 ]; then
 fi
 if [ "${#wished[@]}" -gt 0 ]; then
     $sudo timeout 60 apt-get update -qq || true
-    install "${wished[@]}" || echo "not to be had here, and not tested with: ${wished[*]}" >&2
+    install "${wished[@]}" || unavailable "${wished[*]}"
 fi
 
-# Libraries of clients that Debian does not have: into a folder of the user, where the tests look for them.
-if [ "$1" = test ]; then
-    clients="${XDG_CACHE_HOME:-$HOME/.cache}/holdfast/clients"
-    if command -v pip3 >/dev/null && ! PYTHONPATH="$clients/python" python3 -c 'import minio' 2>/dev/null; then
-        pip3 install --quiet --disable-pip-version-check --target "$clients/python" 'minio==7.2.*' >&2 ||
-            echo "not to be had here, and not tested with: minio for Python" >&2
-    fi
-    # Debian's is older than the checksums that today's S3 has.
-    if command -v pip3 >/dev/null && ! PYTHONPATH="$clients/python" python3 -c \
-        'import botocore, sys; sys.exit([int(part) for part in botocore.__version__.split(".")[:2]] < [1, 43])'; then
-        pip3 install --quiet --disable-pip-version-check --upgrade --target "$clients/python" 'boto3>=1.43' >&2
-    fi
-    if command -v npm >/dev/null && ! NODE_PATH="$clients/node_modules" node -e 'require("minio")' 2>/dev/null; then
-        mkdir -p "$clients"
-        npm install --silent --no-fund --no-audit --prefix "$clients" minio@8 >&2 ||
-            echo "not to be had here, and not tested with: minio for JavaScript" >&2
-    fi
-    if command -v micromamba >/dev/null && ! [ -x "$clients/terraform/bin/terraform" ]; then
+[ "$1" = test ] || exit 0
+
+# Rust tools.
+cargo fmt --version >/dev/null 2>&1 || rustup component add rustfmt >&2
+cargo clippy --version >/dev/null 2>&1 || rustup component add clippy >&2
+# The version is pinned because a newer one may need a newer compiler than this workspace does.
+cargo nextest --version >/dev/null 2>&1 || cargo install --locked cargo-nextest@0.9.143 >&2
+
+# Clients that Debian does not have go into the user's cache, where the tests look for them.
+clients="${XDG_CACHE_HOME:-$HOME/.cache}/holdfast/clients"
+mkdir -p "$clients"
+if ! PYTHONPATH="$clients/python" python3 -c 'import minio' 2>/dev/null; then
+    pip3 install --quiet --disable-pip-version-check --target "$clients/python" 'minio==7.2.*' >&2 ||
+        unavailable "minio for Python"
+fi
+# Debian's boto3 is too old for the checksums that S3 has today.
+if ! PYTHONPATH="$clients/python" python3 -c \
+    'import botocore, sys; sys.exit([int(part) for part in botocore.__version__.split(".")[:2]] < [1, 43])'; then
+    pip3 install --quiet --disable-pip-version-check --upgrade --target "$clients/python" 'boto3>=1.43' >&2
+fi
+if ! NODE_PATH="$clients/node_modules" node -e 'require("minio")' 2>/dev/null; then
+    npm install --silent --no-fund --no-audit --prefix "$clients" minio@8 >&2 || unavailable "minio for JavaScript"
+fi
+if ! [ -x "$clients/terraform/bin/terraform" ]; then
+    if command -v micromamba >/dev/null; then
         micromamba create --quiet --yes --prefix "$clients/terraform" --override-channels --channel conda-forge \
-            terraform terraform-provider-aws >&2 || echo "not to be had here, and not tested with: Terraform" >&2
+            terraform terraform-provider-aws >&2 || unavailable Terraform
+    else
+        unavailable "Terraform (install micromamba, which gets it from conda-forge)"
     fi
 fi

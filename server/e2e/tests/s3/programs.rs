@@ -59,11 +59,20 @@ fn text(path: &Path) -> String {
     path.display().to_string()
 }
 
-/// Whether something is there to test with.
+/// Whether a client is installed. A missing client fails the test when `CI` is set.
 fn has(program: &str, args: &[&str]) -> bool {
-    let found = Command::new(program).args(args).envs(libraries()).output();
-    let found = found.is_ok_and(|output| output.status.success());
+    let mut command = Command::new(program);
+    // Only these run with the downloaded libraries, which can conflict with those of the aws CLI and s3cmd.
+    if ["python3", "node", "terraform"].contains(&program) {
+        command.envs(libraries());
+    }
+    let output = command.args(args).output();
+    let found = output.as_ref().is_ok_and(|output| output.status.success());
     if !found {
+        assert!(
+            std::env::var_os("CI").is_none(),
+            "{program} {args:?} must work when CI is set. Run `deploy/packages.sh test`. {output:?}"
+        );
         println!("SKIPPED: {program} {args:?} says that it is not installed");
     }
     found

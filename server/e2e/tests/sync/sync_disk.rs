@@ -6,7 +6,7 @@ use common::{
     can,
     devices::{Device, World, agree, hf},
     eventually,
-    mounted::Mounted,
+    mounted::{Image, Mounted},
     possible, succeeds,
 };
 use std::{
@@ -63,7 +63,16 @@ fn who_may_read_a_file_is_who_may_read_the_next() {
 fn a_directory_that_got_the_inode_of_a_shared_one_is_not_shared() {
     let world = World::new();
     world.operate(&["user", "create", "bob", "--password-stdin"]);
-    let [mut a] = world.devices(["laptop"]);
+    // ext4 reuses inode numbers. The file system of the temporary directory may not.
+    let Some(disk) = possible("making a disk", Image::ext4(world.dir.path().join("disk"), 512)) else {
+        return;
+    };
+    let Some(_mounted) = possible("mounting a disk", disk.mount()) else { return };
+    let mut a = world.device("laptop");
+    a.root = disk.path.join("docs");
+    a.run(&["spaces", "create", "docs"]);
+    a.run(&["sync", "add", "docs", &a.root.display().to_string()]);
+    a.start();
     a.write("team/plan", "for bob");
     a.wait();
     a.run(&["share", "docs/team", "bob", "--role", "viewer"]);
@@ -86,10 +95,7 @@ fn a_directory_that_got_the_inode_of_a_shared_one_is_not_shared() {
             }
         }
     };
-    if !reused {
-        println!("SKIPPED: this file system does not give inodes out again");
-        return;
-    }
+    assert!(reused, "ext4 did not reuse inode {shared} for any of {tries} new directories");
     a.write(&format!("private{}/diary", tries - 1), "not for bob");
     a.daemon = None;
     let _gone = fs::remove_file(a.home.join("daemon.sock"));
