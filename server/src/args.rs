@@ -10,7 +10,7 @@ pub use users::{
 
 use clap::{Args as ClapArgs, Parser, Subcommand};
 use holdfast_core::{profile::Profile, roles::Role, topology::FailureDomain};
-use holdfast_gateway_server::s3::{STANDARD, STORAGE_CLASSES};
+use holdfast_gateway_bucket::classes::{STANDARD, STORAGE_CLASSES};
 use holdfast_meta_raft_machine::records::Job;
 use std::{net::SocketAddr, path::PathBuf, time::Duration};
 
@@ -101,6 +101,9 @@ pub struct DevArgs {
     /// Encrypt new objects with SSE-S3 in buckets that have no default encryption
     #[arg(long)]
     pub encrypt: bool,
+    /// Disconnect an S3 client that leaves an upload silent or a download unread for this long [default: 60s]
+    #[arg(long, value_name = "DURATION", value_parser = crate::config::client_timeout)]
+    pub client_timeout: Option<Duration>,
     /// Listen address for Prometheus metrics, served at /metrics
     #[arg(long, value_name = "ADDR:PORT", default_value = "127.0.0.1:9001")]
     pub metrics: SocketAddr,

@@ -4,7 +4,9 @@ pub mod host;
 
 use crate::args::{DevArgs, class_pool};
 use holdfast_core::{profile::Profile, topology::Place};
-use holdfast_gateway_server::{Domains, DoorTls, Doorway, TlsError, TlsFiles};
+use holdfast_gateway_pipeline::engine::CLIENT_TIMEOUT;
+use holdfast_gateway_s3::Domains;
+use holdfast_gateway_server::{DoorTls, Doorway, TlsError, TlsFiles};
 use serde::Deserialize;
 use std::{
     fmt,
@@ -53,7 +55,7 @@ pub struct DeviceConfig {
 }
 
 /// How a gateway's S3 door is called, and whether it speaks TLS.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub struct DoorConfig {
     pub domains: Domains,
     pub tls: Option<TlsFiles>,
@@ -61,6 +63,8 @@ pub struct DoorConfig {
     pub public_url: Option<String>,
     /// Whether buckets encrypt that say nothing of it.
     pub encrypt: bool,
+    /// How long a client may leave an upload silent or a download unread.
+    pub client_timeout: Duration,
 }
 
 impl DoorConfig {
@@ -107,6 +111,7 @@ pub struct RawDoor {
     pub tls_cert: Option<Spanned<PathBuf>>,
     pub tls_key: Option<Spanned<PathBuf>>,
     pub public_url: Option<Spanned<String>>,
+    pub client_timeout: Option<Spanned<String>>,
     pub encrypt: bool,
 }
 
@@ -166,7 +171,14 @@ impl<'a> Mistakes<'a> {
             }
         };
         let public_url = self.parse(raw.public_url.as_ref(), None, |text| url(text).map(Some));
-        DoorConfig { domains: domains.unwrap_or_default(), tls, public_url, encrypt: raw.encrypt }
+        let client_timeout = self.parse(raw.client_timeout.as_ref(), CLIENT_TIMEOUT, client_timeout);
+        DoorConfig {
+            domains: domains.unwrap_or_default(),
+            tls,
+            public_url,
+            encrypt: raw.encrypt,
+            client_timeout,
+        }
     }
 
     pub fn new(name: &'a str, text: &'a str) -> Self {
@@ -238,6 +250,19 @@ pub fn duration(text: &str) -> Result<Duration, String> {
     humantime::parse_duration(text).map_err(|error| format!("{text:?} is no duration: {error}"))
 }
 
+/// Reads the timeout for idle S3 clients.
+///
+/// # Errors
+/// If it is no duration, or is out of range.
+pub fn client_timeout(text: &str) -> Result<Duration, String> {
+    let timeout = duration(text)?;
+    if (Duration::from_secs(2)..=Duration::from_secs(3600)).contains(&timeout) {
+        Ok(timeout)
+    } else {
+        Err(format!("a client timeout of {text} is out of range: use 2s to 1h"))
+    }
+}
+
 /// A configuration's text, and what it is called in messages.
 ///
 /// # Errors
@@ -260,6 +285,7 @@ struct RawFile {
     tls_cert: Option<Spanned<PathBuf>>,
     tls_key: Option<Spanned<PathBuf>>,
     public_url: Option<Spanned<String>>,
+    client_timeout: Option<Spanned<String>>,
     #[serde(default)]
     encrypt: bool,
     metrics: Option<Spanned<String>>,
@@ -304,7 +330,13 @@ impl Config {
         let files = dev.tls_cert.zip(dev.tls_key);
         let tls = files.map(|(certificate, key)| TlsFiles { certificate, key });
         let config = Self {
-            door: DoorConfig { domains, tls, public_url: dev.public_url, encrypt: dev.encrypt },
+            door: DoorConfig {
+                domains,
+                tls,
+                public_url: dev.public_url,
+                encrypt: dev.encrypt,
+                client_timeout: dev.client_timeout.unwrap_or(CLIENT_TIMEOUT),
+            },
             devices: (0..dev.devices).map(device).collect(),
             s3: dev.s3,
             metrics: dev.metrics,
@@ -372,6 +404,7 @@ fn validate(name: &str, text: &str) -> Result<Config, ConfigError> {
         tls_cert: raw.tls_cert,
         tls_key: raw.tls_key,
         public_url: raw.public_url,
+        client_timeout: raw.client_timeout,
         encrypt: raw.encrypt,
     });
     let metrics = mistakes.parse(raw.metrics.as_ref(), local_port(9001), address);

@@ -16,7 +16,7 @@ use holdfast_core::{
     ids::HostId,
     roles::{Role, Roles},
 };
-use holdfast_gateway_server::sync;
+use holdfast_gateway_sync as sync;
 use holdfast_kv::durable::{self, DirLock};
 use holdfast_meta_raft_archive::RecoveryKey;
 use holdfast_meta_raft_machine::{

@@ -12,11 +12,13 @@ use holdfast_core::{
     profile::Profile,
     topology::FailureDomain,
 };
-use holdfast_gateway_server::{
-    Archivist, DeviceSlots, Engine, EngineConfig, EngineError, GatewayMetrics, Lifecycle, Maintenance,
-    MaintenanceConfig, OpenDevice, identity::Credentials, journal::Journals, notify::Notifier,
-    replicate::Replicator, s3::S3Door, serve, serve_metrics, sync::SyncDoor,
-};
+use holdfast_gateway_bucket::Gateway;
+use holdfast_gateway_files::Files;
+use holdfast_gateway_identity::Credentials;
+use holdfast_gateway_pipeline::{DeviceSlots, Engine, EngineConfig, EngineError, GatewayMetrics};
+use holdfast_gateway_server::{serve, serve_metrics};
+use holdfast_gateway_sync::SyncDoor;
+use holdfast_gateway_workers::{Lifecycle, journal::Journals, notify::Notifier, replicate::Replicator};
 use holdfast_kv::durable::{self, DirLock};
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
@@ -28,6 +30,7 @@ use holdfast_meta_raft_planner::{first_table, lint};
 use holdfast_meta_raft_server::{
     Collector, CollectorConfig, MemberId, Meta, MetaConfig, MetaError, MetaMetrics, MetaNode, NoPeers,
 };
+use holdfast_storage_node_maintenance::{Archivist, Maintenance, MaintenanceConfig, OpenDevice};
 use holdfast_storage_node_server::{Device, DeviceError, DeviceSeries};
 use prometheus::Registry;
 use std::{
@@ -83,13 +86,13 @@ pub enum SystemError {
     #[error(transparent)]
     Tls(#[from] holdfast_net::TlsError),
     #[error("webhooks: {0}")]
-    Webhooks(#[from] holdfast_gateway_server::notify::ClientError),
+    Webhooks(#[from] holdfast_gateway_workers::notify::ClientError),
     #[error("TLS of S3: {0}")]
     DoorTls(#[from] holdfast_gateway_server::TlsError),
     #[error("the sync door: {0}")]
     Sync(#[from] LinkError),
     #[error("the sync door: {0}")]
-    SyncIdentity(#[from] holdfast_gateway_server::identity::IdentityError),
+    SyncIdentity(#[from] holdfast_gateway_identity::IdentityError),
     #[error(transparent)]
     Device(#[from] DeviceError),
 }
@@ -184,7 +187,8 @@ pub async fn run(config: Config) -> Result<(), SystemError> {
     make_class_pools(&config, &meta).await?;
     let (keys, made) = keys(&config)?;
 
-    let engine_config = EngineConfig::new(config.gc_grace);
+    let engine_config =
+        EngineConfig { client_timeout: config.door.client_timeout, ..EngineConfig::new(config.gc_grace) };
     let gateway_metrics = GatewayMetrics::new(&registry)?;
     let engine = Engine::new(engine_config, meta.clone(), slots, gateway_metrics.clone()).await?;
     let maintenance_config = MaintenanceConfig {
@@ -200,12 +204,13 @@ pub async fn run(config: Config) -> Result<(), SystemError> {
     let collector = Collector::new(local.clone(), collector_config);
 
     let owner = Credentials::new(keys.access_key.clone(), keys.secret_key.clone());
-    let door = S3Door::new(engine, owner).encrypting(config.door.encrypt);
+    let gateway = Gateway::new(engine, owner).encrypting(config.door.encrypt);
     let notifier = Notifier::new(local.clone())?;
-    let replicator = Replicator::new(local.clone(), door.clone(), identity.cluster.clone());
+    let replicator = Replicator::new(local.clone(), gateway.clone(), identity.cluster.clone());
     let unread = gateway_metrics.journal_unread.clone();
     let journals = Journals::new(local, vec![Box::new(notifier), Box::new(replicator)], unread);
-    let (sync, identity) = SyncDoor::new(door.clone(), config.door.url(addresses.0)).await?;
+    let files = Files::new(gateway, config.door.url(addresses.0));
+    let (sync, identity) = SyncDoor::new(files.clone()).await?;
     let sync_listener = Listener::over(sync_bound, &identity)?;
     let sync_address = sync_listener.address().map_err(io_at("sync"))?;
     let socket = local::bind(&config.data).map_err(io_at(&config.data))?;
@@ -217,7 +222,7 @@ pub async fn run(config: Config) -> Result<(), SystemError> {
         // An error means that the sender is gone, which is as good.
         let _either = stopped.wait_for(|stop| *stop).await;
     };
-    let mut serving = tokio::spawn(serve(s3, door, doorway, gateway_metrics, until(stopped.clone())));
+    let mut serving = tokio::spawn(serve(s3, files, doorway, Box::pin(until(stopped.clone()))));
     let syncing = tokio::spawn(sync.serve(sync_listener, until(stopped.clone())));
     let metrics_page = tokio::spawn(serve_metrics(metrics_listener, registry, until(stopped)));
     let mut background = tokio::spawn(async move {

@@ -1,5 +1,7 @@
 //! Rules of the workspace that no compiler checks: `cargo run -p xtask -- tidy`.
 
+mod gateway;
+
 use serde_json::Value;
 use std::{
     path::{Path, PathBuf},
@@ -67,6 +69,7 @@ fn main() -> ExitCode {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("xtask is in the workspace").to_owned();
     let mut breaches = edges(&root);
     breaches.extend(sources(&root));
+    breaches.extend(gateway::check_sources(&root));
     breaches.iter().for_each(|breach| eprintln!("tidy: {breach}"));
     println!("tidy: {} breaches", breaches.len());
     if breaches.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
@@ -89,6 +92,7 @@ fn edges(root: &Path) -> Vec<String> {
             if PURE.contains(&name) && IMPURE.contains(&edge) && (name, edge) != TRACED {
                 breaches.push(format!("{name} is pure and must not depend on {edge}"));
             }
+            breaches.extend(gateway::check_edge(name, edge));
             if edge == "rocksdb" && name != ROCKSDB_OWNER {
                 breaches.push(format!("{name} links rocksdb, which is for {ROCKSDB_OWNER} alone"));
             }

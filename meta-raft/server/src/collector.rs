@@ -1,6 +1,7 @@
 //! Garbage collection's clock, and the auditor that may stop it.
 
 use crate::{MetaError, MetaHandle};
+use async_recursion::async_recursion as boxed;
 use holdfast_core::limits::COLLECT_STEPS_MAX;
 use holdfast_meta_raft_machine::{
     audit::audit,
@@ -35,6 +36,7 @@ impl Collector {
     ///
     /// # Errors
     /// Where the metadata service stops, or its store is damaged.
+    #[boxed]
     pub async fn run(self) -> Result<(), MetaError> {
         let pace = (self.config.grace / 8).clamp(Duration::from_millis(200), Duration::from_secs(60));
         // Nothing is deleted before that has ended. Meanwhile the metadata's clock must go on, by which requests are named.

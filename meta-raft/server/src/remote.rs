@@ -5,6 +5,7 @@
 
 use crate::{MetaError, gate::Gated, room::Room};
 use arc_swap::ArcSwap;
+use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use holdfast_core::{buffer::BufferPool, codec, ids::HostId, kv::KvError, roles::Role};
 use holdfast_meta_raft_machine::{
@@ -329,6 +330,7 @@ impl Inner {
         self.turn.fetch_add(1, Ordering::Relaxed);
     }
 
+    #[boxed(Sync)]
     async fn call(
         &self,
         method: Method,

@@ -4,6 +4,7 @@
 //! is lost with its leader is done again by the next one.
 
 use crate::{Beats, MetaError, MetaHandle, NetPeers};
+use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::{DeviceId, HostId};
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
@@ -53,6 +54,7 @@ impl Steward {
     ///
     /// # Errors
     /// Where the metadata store is damaged or the member stops.
+    #[boxed]
     pub async fn run(self) -> Result<(), MetaError> {
         let mut ticks = interval(PACE);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);

@@ -6,10 +6,10 @@ use axum::{
     extract::{Path, Query, State},
     http::StatusCode,
 };
-use holdfast_gateway_server::{
-    identity::change::{self, IdentityError},
-    notify::Webhook,
-    s3::version_id,
+use holdfast_gateway_bucket::versions::version_id;
+use holdfast_gateway_identity::{
+    change::{self, IdentityError},
+    targets::Webhook,
 };
 use holdfast_meta_raft_machine::{
     ask::{BucketNamed, IdentitiesNow, JournalFrom},

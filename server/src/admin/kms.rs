@@ -9,9 +9,9 @@ use axum::{
     extract::{Path, State},
     http::StatusCode,
 };
-use holdfast_gateway_server::{
-    identity::kms::{self, KmsKey},
+use holdfast_gateway_identity::{
     keyring::LocalKeys,
+    kms::{self, KmsKey},
 };
 use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};

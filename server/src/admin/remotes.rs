@@ -5,9 +5,9 @@ use axum::{
     Json,
     extract::{Path, State},
 };
-use holdfast_gateway_server::{
-    identity::change::{self, IdentityError},
-    replicate::Remote,
+use holdfast_gateway_identity::{
+    change::{self, IdentityError},
+    targets::Remote,
 };
 use holdfast_meta_raft_machine::ask::IdentitiesNow;
 use holdfast_meta_raft_server::Meta;

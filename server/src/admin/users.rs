@@ -6,7 +6,7 @@ use axum::{
     extract::{Path, Query, State},
     http::StatusCode,
 };
-use holdfast_gateway_server::identity::{
+use holdfast_gateway_identity::{
     User,
     change::{self, IdentityError, NewUser, Pair},
     devices,
@@ -288,7 +288,7 @@ struct Of {
 #[utoipa::path(get, path = "/v1/keys", params(Of), responses((status = 200, body = Vec<KeyShown>)))]
 async fn keys(State(meta): State<Meta>, Query(of): Query<Of>) -> Answer<Vec<KeyShown>> {
     let (number, records) = meta.ask(IdentitiesNow {}).await.map_err(IdentityError::from)?;
-    let identities = holdfast_gateway_server::identity::Identities::read(number, &records);
+    let identities = holdfast_gateway_identity::Identities::read(number, &records);
     let wanted = |name: &&String| of.user.as_ref().is_none_or(|user| user == *name);
     let shown = |name: &String| {
         let user = name.clone();

@@ -14,11 +14,13 @@ use bytes::Bytes;
 use futures::{FutureExt, future::BoxFuture};
 use holdfast_client_link::{Bound, Listener as SyncListener};
 use holdfast_core::{buffer::BufferPool, ids::HostId, roles::Role};
-use holdfast_gateway_server::{
-    Archivist, DeviceSlots, Engine, EngineConfig, GatewayMetrics, Lifecycle, Maintenance, MaintenanceConfig,
-    OpenDevice, identity::Credentials, journal::Journals, notify::Notifier, replicate::Replicator,
-    s3::S3Door, serve, serve_metrics, sync::SyncDoor,
-};
+use holdfast_gateway_bucket::Gateway;
+use holdfast_gateway_files::Files;
+use holdfast_gateway_identity::Credentials;
+use holdfast_gateway_pipeline::{DeviceSlots, Engine, EngineConfig, GatewayMetrics};
+use holdfast_gateway_server::{serve, serve_metrics};
+use holdfast_gateway_sync::SyncDoor;
+use holdfast_gateway_workers::{Lifecycle, journal::Journals, notify::Notifier, replicate::Replicator};
 use holdfast_kv::durable::DirLock;
 use holdfast_meta_raft_machine::{
     ask::{AccessKeys, Topology},
@@ -30,6 +32,7 @@ use holdfast_meta_raft_server::{
 };
 use holdfast_net::{Answer, Caller, Handler, Listener, Tls, at_once, authority};
 use holdfast_proto::{self as proto, Failure, call::Method, failure::Code, reply};
+use holdfast_storage_node_maintenance::{Archivist, Maintenance, MaintenanceConfig, OpenDevice};
 use holdfast_storage_node_server::{Foreground, Revoked, ShardService};
 use prometheus::Registry;
 use std::{
@@ -175,30 +178,30 @@ pub async fn run(config: HostConfig) -> Result<(), SystemError> {
         running.duties.spawn(host.clone().maintain(engine.clone(), open_device));
     }
     // Storage nodes have no part in the owner's keys.
-    let door = match running.node.is_some() || s3.is_some() {
-        true => Some(host.door(&engine).await?),
+    let gateway = match running.node.is_some() || s3.is_some() {
+        true => Some(host.gateway(&engine).await?),
         false => None,
     };
-    if let (Some(node), Some(door)) = (&running.node, &door) {
+    if let (Some(node), Some(gateway)) = (&running.node, &gateway) {
         let archivist = Archivist::new(node.handle(), engine.clone(), host.cluster.clone());
         running.duties.spawn(async move { archivist.run().await.map_err(SystemError::from) });
         let lifecycle = Lifecycle::new(node.handle(), engine.clone(), host.config.lifecycle_day);
         running.duties.spawn(async move { lifecycle.run().await.map_err(SystemError::from) });
         let notifier = Notifier::new(node.handle())?;
-        let replicator = Replicator::new(node.handle(), door.clone(), host.cluster.clone());
+        let replicator = Replicator::new(node.handle(), gateway.clone(), host.cluster.clone());
         let unread = engine.metrics().journal_unread.clone();
         let journals = Journals::new(node.handle(), vec![Box::new(notifier), Box::new(replicator)], unread);
         running.duties.spawn(async move { journals.run().await.map_err(SystemError::from) });
     }
     let mut serving = None;
     let mut ready = ready;
-    if let (Some(listener), Some(door)) = (s3, door) {
+    if let (Some(listener), Some(gateway)) = (s3, gateway) {
         let address = listener.local_addr().map_err(io_at("S3"))?;
         ready.push_str(&format!(" s3={}://{address}", host.config.door.scheme()));
-        let url = host.config.door.url(address);
+        let files = Files::new(gateway, host.config.door.url(address));
         if let Some(address) = host.config.sync {
             let bound = Bound::to(address).map_err(io_at(format!("listening on {address}")))?;
-            let (sync, identity) = SyncDoor::new(door.clone(), url).await?;
+            let (sync, identity) = SyncDoor::new(files.clone()).await?;
             let listener = SyncListener::over(bound, &identity)?;
             println!(
                 "Devices sync with {} (UDP and TCP), whose fingerprint is {}",
@@ -212,7 +215,7 @@ pub async fn run(config: HostConfig) -> Result<(), SystemError> {
                 Ok(())
             });
         }
-        serving = Some(host.serve_s3(door, listener)?);
+        serving = Some(host.serve_s3(files, listener)?);
     }
     if serves_data {
         println!("{ready}");
@@ -398,8 +401,11 @@ impl Host {
         let watching = tokio::spawn(async move { watch.run().await });
         self.until_there_is_a_pool().await;
         let own = self.shelf.slots().cloned().unwrap_or_else(|| DeviceSlots::new([]));
-        let config =
-            EngineConfig { foreground: self.foreground.clone(), ..EngineConfig::new(self.config.gc_grace) };
+        let config = EngineConfig {
+            foreground: self.foreground.clone(),
+            client_timeout: self.config.door.client_timeout,
+            ..EngineConfig::new(self.config.gc_grace)
+        };
         let metrics = GatewayMetrics::new(&self.registry)?;
         let engine = Engine::new(config, Meta::Remote(self.remote.clone()), own, metrics).await?;
         self.watch.attach(engine.clone());
@@ -487,20 +493,19 @@ impl Host {
         maintenance.run().await.map_err(SystemError::from)
     }
 
-    /// The door of the cluster's owner.
-    async fn door(&self, engine: &Engine) -> Result<S3Door, SystemError> {
+    /// The service layer, with the key pair of the cluster's owner.
+    async fn gateway(&self, engine: &Engine) -> Result<Gateway, SystemError> {
         let keys = self.remote.ask(AccessKeys {}).await?;
         let key = keys.into_iter().next();
         let key = key.ok_or_else(|| SystemError::Cluster("the cluster has no S3 keys".to_owned()))?;
-        let door = S3Door::new(engine.clone(), Credentials::new(key.access, key.secret));
-        Ok(door.encrypting(self.config.door.encrypt))
+        let gateway = Gateway::new(engine.clone(), Credentials::new(key.access, key.secret));
+        Ok(gateway.encrypting(self.config.door.encrypt))
     }
 
-    /// Serves S3 through a door.
-    fn serve_s3(&self, door: S3Door, listener: TcpListener) -> Result<JoinHandle<()>, SystemError> {
-        let metrics = door.metrics().clone();
+    /// Serves S3, IAM and links.
+    fn serve_s3(&self, files: Files, listener: TcpListener) -> Result<JoinHandle<()>, SystemError> {
         let doorway = self.config.door.open()?;
-        Ok(tokio::spawn(serve(listener, door, doorway, metrics, until(self.stopped.clone()))))
+        Ok(tokio::spawn(serve(listener, files, doorway, Box::pin(until(self.stopped.clone())))))
     }
 }
 

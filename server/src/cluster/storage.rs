@@ -6,7 +6,7 @@ use crate::{
 };
 use arc_swap::ArcSwap;
 use holdfast_core::ids::{DeviceId, HostId, Incarnation};
-use holdfast_gateway_server::DeviceSlots;
+use holdfast_gateway_pipeline::DeviceSlots;
 use holdfast_kv::durable;
 use holdfast_meta_raft_machine::{
     ask::Topology,

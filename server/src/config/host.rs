@@ -67,6 +67,7 @@ struct RawFile {
     tls_cert: Option<Spanned<PathBuf>>,
     tls_key: Option<Spanned<PathBuf>>,
     public_url: Option<Spanned<String>>,
+    client_timeout: Option<Spanned<String>>,
     #[serde(default)]
     encrypt: bool,
     metrics: Option<Spanned<String>>,
@@ -170,6 +171,7 @@ impl HostConfig {
                 tls_cert: raw.tls_cert,
                 tls_key: raw.tls_key,
                 public_url: raw.public_url,
+                client_timeout: raw.client_timeout,
                 encrypt: raw.encrypt,
             }),
             admin: mistakes.parse(raw.admin.as_ref(), None, |text| address(text).map(Some)),

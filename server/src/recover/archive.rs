@@ -7,7 +7,6 @@ use holdfast_core::{
     ids::{DeviceId, HostId, Incarnation},
     roles::{Role, Roles},
 };
-use holdfast_gateway_server::LooseDevices;
 use holdfast_meta_raft_archive::{
     ATTEMPTS, ArchiveKey, Contents, Piece, RecoveryKey, Root, RootVersion, StreamId,
 };
@@ -18,6 +17,7 @@ use holdfast_meta_raft_machine::{
 use holdfast_meta_raft_server::{MetaConfig, MetaHandle, Restore};
 use holdfast_net::{Remote, Target, Tls, authority, transport};
 use holdfast_proto::{self as proto, call::Method};
+use holdfast_storage_node_maintenance::LooseDevices;
 use holdfast_storage_node_server::{
     Device, DeviceAccess, DeviceError, DeviceSeries, RemoteDevice, Superblock,
 };
@@ -216,7 +216,7 @@ impl Found {
             let Some(entry) = contents.entries.first() else { continue };
             let sealed = bytes.slice(entry.offset as usize..(entry.offset + entry.stored) as usize);
             let plain = entry.plain as usize;
-            let sealed = holdfast_gateway_server::open_chunk(entry.chunk, entry.codec, sealed, plain);
+            let sealed = holdfast_gateway_object::open_chunk(entry.chunk, entry.codec, sealed, plain);
             match sealed.ok().and_then(|sealed| Piece::open(&self.key, stream, number, &sealed).ok()) {
                 Some(piece) => return Ok(Some(piece)),
                 None => tracing::warn!(pack = %id, "a piece of the archive cannot be opened"),

@@ -5,13 +5,13 @@ use holdfast_core::{
     ids::{DeviceId, PackId, PgId},
     profile::Profile,
 };
-use holdfast_gateway_server::{LooseDevices, LoosePack};
 use holdfast_meta_raft_machine::{
     ask::{Packs, TombstoneOf, TopologyNow},
     command::{Command, NewPack, Outcome, PackChunk, Request},
     records::{Pack, Pg},
 };
 use holdfast_meta_raft_server::MetaHandle;
+use holdfast_storage_node_maintenance::{LooseDevices, LoosePack};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Packs that are looked at, or reported, together.

@@ -1,0 +1,172 @@
+//! Authorization: whether a caller may perform an action, by policies, access control lists and shares.
+//!
+//! An [`AuthContext`] holds everything that the decision depends on. S3, sync and links all use the same decision.
+
+mod action;
+mod decision;
+mod policy_request;
+
+pub use action::{Action, Grant};
+pub use policy_request::RequestAttributes;
+
+use crate::{BucketView, encryption, settings::Ownership};
+use decision::{allowed, own_policies, says};
+use holdfast_gateway_common::{Peer, clock::unix_ms};
+use holdfast_gateway_identity::Who;
+use holdfast_gateway_policy::{Caller, Effect};
+use holdfast_meta_raft_machine::records::Extra;
+use policy_request::{FileAttributes, PolicyRequest};
+use std::sync::Arc;
+
+/// A caller, the bucket that it addresses, and the facts that policy conditions can test.
+#[derive(Clone)]
+pub struct AuthContext {
+    pub who: Who,
+    /// `None` for a request that addresses no existing bucket.
+    bucket: Option<Arc<BucketView>>,
+    peer: Option<Peer>,
+    now_ms: u64,
+    attributes: Arc<dyn RequestAttributes>,
+}
+
+impl AuthContext {
+    /// The context of a request whose protocol has condition keys of its own, as S3 does.
+    pub fn new(
+        who: Who,
+        bucket: Option<Arc<BucketView>>,
+        peer: Option<Peer>,
+        now_ms: u64,
+        attributes: Arc<dyn RequestAttributes>,
+    ) -> Self {
+        Self { who, bucket, peer, now_ms, attributes }
+    }
+
+    /// The context of a caller that states nothing beyond its identity and its connection.
+    pub fn for_peer(who: Who, bucket: Option<Arc<BucketView>>, peer: Peer) -> Self {
+        Self::new(who, bucket, Some(peer), unix_ms(), Arc::new(FileAttributes::default()))
+    }
+
+    /// The context of a user who works with files. Files are always written with the bucket's default encryption, so
+    /// policies see the request as asking for it.
+    pub fn for_files(who: Who, bucket: Arc<BucketView>, peer: Peer) -> Self {
+        let by_default = bucket.encryption.as_ref().and_then(|encryption| encryption.as_ref().ok());
+        let attributes = FileAttributes { encryption: by_default.map(encryption::Default::asked) };
+        Self::new(who, Some(bucket), Some(peer), unix_ms(), Arc::new(attributes))
+    }
+
+    pub fn bucket(&self) -> Option<&Arc<BucketView>> {
+        self.bucket.as_ref()
+    }
+
+    pub fn peer(&self) -> Option<Peer> {
+        self.peer
+    }
+
+    /// The canonical id that owns what the caller writes. Anonymous writes belong to the bucket's owner.
+    pub fn writer(&self) -> String {
+        let bucket = self.bucket.as_ref();
+        let bucket_owner = || bucket.map(|bucket| bucket.config.owner.clone()).unwrap_or_default();
+        match bucket.map(|bucket| bucket.ownership) {
+            Some(Ownership::BucketOwnerEnforced) => bucket_owner(),
+            _ => self.who.canonical().map_or_else(bucket_owner, str::to_owned),
+        }
+    }
+
+    /// Whether the caller has identity policies. If so, it may do only what they allow.
+    pub fn is_restricted(&self) -> bool {
+        matches!(&self.who, Who::User(principal) if principal.is_restricted())
+    }
+
+    /// Whether the bucket belongs to another account than the caller's.
+    pub fn is_cross_account(&self) -> bool {
+        self.bucket.as_ref().is_some_and(|bucket| self.who.canonical() != Some(&bucket.config.owner))
+    }
+
+    /// Whether the caller may perform `action` on the bucket, or on `key` in it. `grant` is the permission by which an
+    /// access control list can allow it, and `object` is the existing version, if there is one.
+    pub fn is_allowed(
+        &self,
+        action: Action,
+        grant: Grant,
+        key: Option<&str>,
+        object: Option<&Extra>,
+    ) -> bool {
+        self.decide(action, grant, key, object, false)
+    }
+
+    /// [`is_allowed`](Self::is_allowed) for file operations. If `shared`, a share covers the action, which counts like
+    /// an `Allow` in the bucket's policy.
+    pub fn is_allowed_on_file(
+        &self,
+        action: Action,
+        key: Option<&str>,
+        object: Option<&Extra>,
+        shared: bool,
+    ) -> bool {
+        let grant = if action.reads_files() {
+            Grant::Read
+        } else if action.writes_files() {
+            Grant::Write
+        } else {
+            Grant::None
+        };
+        self.decide(action, grant, key, object, shared)
+    }
+
+    /// Whether the caller may perform `action` on a resource that is no existing bucket, such as a key or a new bucket.
+    pub fn is_allowed_on(&self, action: Action, resource: &str) -> bool {
+        match own_policies(&PolicyRequest::new(self, action, resource, None)) {
+            Some(Effect::Deny) => false,
+            Some(Effect::Allow) => true,
+            None => !self.is_restricted(),
+        }
+    }
+
+    /// Whether a policy explicitly denies `action` on `key`.
+    pub fn is_denied(&self, action: Action, key: &str) -> bool {
+        let Some(bucket) = &self.bucket else { return true };
+        let resource = bucket.resource(Some(key));
+        let request = PolicyRequest::new(self, action, &resource, None);
+        [own_policies(&request), says(&request, bucket)].contains(&Some(Effect::Deny))
+    }
+
+    /// Whether the decision for one of `actions` can differ between two keys that begin with `prefix`.
+    pub fn varies_under<const N: usize>(&self, actions: [Action; N], prefix: &str) -> bool {
+        let (Some(bucket), Some(first)) = (&self.bucket, actions.first()) else { return true };
+        let (resource, names) = (bucket.resource(Some(prefix)), actions.map(Action::name));
+        let request = PolicyRequest::new(self, *first, &resource, None);
+        let by_bucket = match &bucket.policy {
+            Some(Ok(policy)) => policy.tells_apart(&request, &names, &resource),
+            Some(Err(())) => true,
+            None => false,
+        };
+        let by_object_owner = bucket.ownership != Ownership::BucketOwnerEnforced && self.is_cross_account();
+        let by_identity = match &self.who {
+            Who::User(principal) => principal.tells_apart(&request, &names, &resource),
+            Who::Owner | Who::Anonymous => false,
+        };
+        by_bucket || by_object_owner || by_identity
+    }
+
+    fn decide(
+        &self,
+        action: Action,
+        grant: Grant,
+        key: Option<&str>,
+        object: Option<&Extra>,
+        shared: bool,
+    ) -> bool {
+        let Some(bucket) = &self.bucket else { return false };
+        let resource = bucket.resource(key);
+        allowed(&PolicyRequest::new(self, action, &resource, object), bucket, grant, object, shared)
+    }
+}
+
+/// The caller as access logs and events name it: a canonical id or an ARN. Empty for anonymous callers.
+pub fn requester(who: &Who) -> String {
+    match who.caller() {
+        Caller::User { arn, canonical, .. } if arn.ends_with(":root") => canonical.to_owned(),
+        Caller::User { arn, .. } => arn.to_owned(),
+        Caller::Anonymous | Caller::Federated(_) => String::new(),
+    }
+}

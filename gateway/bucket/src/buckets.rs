@@ -1,0 +1,69 @@
+//! Bucket names and regions, and the removal of a bucket.
+
+use crate::BucketView;
+use holdfast_gateway_common::REGION;
+use holdfast_gateway_pipeline::{Engine, EngineError};
+use holdfast_meta_raft_machine::{
+    ask::{HeaderNow, UploadsAfter, UsageOf},
+    command::{Command, ENDS_UPLOADS_SINCE, Request, UPLOADS_ENDED_MAX},
+    records::{BucketConfig, BucketUsage},
+};
+
+/// The document that says in which region a bucket was asked to be. There is one, under any name: tools hold it against their
+/// settings.
+pub const LOCATION: &str = "location";
+
+/// Uploads that are given up at once.
+const UPLOADS_A_TIME: u32 = 1000;
+
+/// Whether a bucket belongs to the system itself. Users cannot create or see such names.
+pub fn is_hidden(name: &str) -> bool {
+    name.starts_with('.')
+}
+
+/// Whether a name follows S3's rules for new buckets.
+pub fn is_valid_name(name: &str) -> bool {
+    let edges = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
+    let bytes = name.as_bytes();
+    (3..=63).contains(&name.len())
+        && bytes.iter().all(|&byte| edges(byte) || byte == b'-' || byte == b'.')
+        && edges(bytes[0])
+        && edges(bytes[bytes.len() - 1])
+        && !name.contains("..")
+        && name.parse::<std::net::Ipv4Addr>().is_err()
+}
+
+/// The region of a bucket as clients sign for it.
+pub fn region_of(config: &BucketConfig) -> String {
+    match config.documents.get(LOCATION).map(String::as_str) {
+        None => REGION.to_owned(),
+        // As it was called when there was one.
+        Some("EU") => "eu-west-1".to_owned(),
+        Some(asked_for) => asked_for.to_ascii_lowercase(),
+    }
+}
+
+/// Removes a bucket in which nothing is.
+///
+/// # Errors
+/// Where something is.
+pub async fn remove(engine: &Engine, view: &BucketView) -> Result<(), EngineError> {
+    let (meta, bucket) = (engine.meta(), view.bucket.id);
+    // Uploads in progress are no objects: they go with the bucket, or before it where there are many.
+    let known = meta.ask(HeaderNow {}).await?.map_or(0, |header| header.cluster_version);
+    let go_along = if known >= ENDS_UPLOADS_SINCE { UPLOADS_ENDED_MAX } else { 0 };
+    let has_many = |usage: BucketUsage| usage.objects == 0 && usage.uploads > go_along;
+    while meta.ask(UsageOf { bucket }).await?.is_some_and(has_many) {
+        let uploads = meta.ask(UploadsAfter { bucket, after: None, limit: UPLOADS_A_TIME }).await?;
+        let abort = |(key, id, _)| Request::idempotent(Command::AbortUpload { bucket, key, id });
+        let aborts: Vec<Request> = uploads.into_iter().map(abort).collect();
+        meta.submit(aborts).await?;
+    }
+    let removed = engine.run(match view.config.number == 0 {
+        // What earlier versions know is said as they understand it.
+        true => Command::DeleteBucket { name: view.bucket.name.clone() },
+        // The one that was judged, and no other of its name.
+        false => Command::RemoveBucket { bucket },
+    });
+    removed.await.map(drop)
+}

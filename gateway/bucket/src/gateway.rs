@@ -1,0 +1,182 @@
+//! The context that all front ends of one gateway process share.
+
+use crate::{BucketView, GatewayError, Result, buckets::is_hidden, encryption, settings::Buckets};
+use async_recursion::async_recursion as boxed;
+use holdfast_gateway_identity::{Authenticator, Credentials, OWNER_ACCOUNT};
+use holdfast_gateway_pipeline::Engine;
+use holdfast_meta_raft_machine::{
+    ask::{BucketNamed, CurrentVersion, HeaderNow, Look, LookAt, LookedUp, Object},
+    command::{Command, ConfigChange},
+    records::{Bucket, BucketConfig, Extra, VersionName},
+};
+use holdfast_meta_raft_server::{Meta, MetaError};
+use std::sync::{
+    Arc,
+    atomic::{AtomicU32, Ordering},
+};
+
+/// Bytes of one document of a bucket, and of all: they are one record, which is read with the bucket.
+const DOCUMENT_BYTES_MAX: usize = 512 << 10;
+const DOCUMENTS_BYTES_MAX: usize = 2 << 20;
+
+/// The chunk pipeline, the identities and the bucket cache of one gateway. Cheap to clone.
+#[derive(Clone)]
+pub struct Gateway {
+    pub engine: Engine,
+    pub identities: Authenticator,
+    buckets: Arc<Buckets>,
+    /// Whether buckets without an encryption setting encrypt with the system's key.
+    encrypts_by_default: bool,
+    /// The highest cluster version seen so far. The version never falls.
+    cluster_version: Arc<AtomicU32>,
+}
+
+impl Gateway {
+    /// A gateway over `engine`. `owner` is the key pair of the system's owner.
+    pub fn new(engine: Engine, owner: Credentials) -> Self {
+        Self {
+            identities: Authenticator::new(engine.meta(), owner),
+            engine,
+            buckets: Arc::default(),
+            encrypts_by_default: false,
+            cluster_version: Arc::default(),
+        }
+    }
+
+    /// Encrypts every bucket that has no encryption setting with the system's key, as AWS does.
+    #[must_use]
+    pub fn encrypting(self, encrypts_by_default: bool) -> Self {
+        Self { encrypts_by_default, ..self }
+    }
+
+    pub fn meta(&self) -> &Meta {
+        self.engine.meta()
+    }
+
+    /// Whether the cluster version is still below `version`.
+    ///
+    /// # Errors
+    /// If the metadata service does not answer.
+    pub async fn is_before(&self, version: u32) -> Result<bool> {
+        if self.cluster_version.load(Ordering::Relaxed) >= version {
+            return Ok(false);
+        }
+        let Some(header) = self.meta().ask(HeaderNow {}).await? else { return Ok(false) };
+        self.cluster_version.fetch_max(header.cluster_version, Ordering::Relaxed);
+        Ok(header.cluster_version < version)
+    }
+
+    /// The account number of an owner; empty if the owner no longer exists.
+    pub fn account_of(&self, canonical: &str) -> String {
+        if canonical.is_empty() {
+            return OWNER_ACCOUNT.to_owned();
+        }
+        let identities = self.identities.directory.now();
+        identities.users.get(canonical).map_or(String::new(), |known| known.user.account.clone())
+    }
+
+    /// A bucket as the last lookup saw it. It may be stale, so never authorize with it.
+    pub fn cached_bucket(&self, name: &str) -> Option<Arc<BucketView>> {
+        self.buckets.get(name)
+    }
+
+    /// Parses a bucket's settings.
+    pub fn view(&self, bucket: Bucket, config: BucketConfig) -> BucketView {
+        let account = self.account_of(&config.owner);
+        let view = BucketView::new(bucket, config);
+        let by_default = self.encrypts_by_default.then_some(Ok(encryption::Default::System));
+        BucketView { account, encryption: view.encryption.or(by_default), ..view }
+    }
+
+    /// Brings the identity cache up to date.
+    ///
+    /// # Errors
+    /// If the metadata service does not answer.
+    pub async fn refresh_identities(&self) -> Result<()> {
+        // No bucket has an empty name, and every lookup checks the identities.
+        self.lookup("", None).await.map(drop)
+    }
+
+    /// Reads a bucket and optionally one object version in one linearizable read, and refreshes the identity cache.
+    ///
+    /// # Errors
+    /// If the metadata service does not answer.
+    #[boxed]
+    pub async fn lookup(
+        &self,
+        bucket: &str,
+        key: Option<(Vec<u8>, Option<VersionName>)>,
+    ) -> Result<(Option<Arc<BucketView>>, LookedUp)> {
+        if is_hidden(bucket) {
+            return Ok((None, LookedUp::NotAsked));
+        }
+        let directory = &self.identities.directory;
+        let cached = self.buckets.get(bucket);
+        let seen = cached.as_ref().map(|view| (view.bucket.id, view.config.number));
+        let query = LookAt { bucket: bucket.to_owned(), seen, key: key.clone() };
+        let plain = cached.as_ref().is_none_or(|view| view.config.number == 0) && directory.now().number == 0;
+        let look = match self.meta().ask(query).await {
+            // The fallback ignores settings and users, so it is only safe if none was ever seen.
+            Err(MetaError::Refused(_)) if plain => self.lookup_before_version_4(bucket, key).await?,
+            other => other?,
+        };
+        directory.refresh(look.identities).await?;
+        let Some(found) = look.bucket else {
+            self.buckets.forget(bucket);
+            return Ok((None, look.object));
+        };
+        let view = match (look.config, cached) {
+            (None, Some(view)) => view,
+            (config, _) => self.buckets.keep(self.view(found, config.unwrap_or_default())),
+        };
+        Ok((Some(view), look.object))
+    }
+
+    /// The lookup for metadata members older than cluster version 4, where buckets have no settings.
+    async fn lookup_before_version_4(
+        &self,
+        bucket: &str,
+        key: Option<(Vec<u8>, Option<VersionName>)>,
+    ) -> Result<Look> {
+        let found = self.meta().ask(BucketNamed { name: bucket.to_owned() }).await?;
+        let mut object = LookedUp::NotAsked;
+        if let (Some(bucket), Some((key, _))) = (&found, key) {
+            let version = self.meta().ask(CurrentVersion { bucket: bucket.id, key }).await?;
+            let plain = |version| {
+                LookedUp::Found(Box::new(Object { version, extra: Extra::default(), latest: true }))
+            };
+            object = version.map_or(LookedUp::NoKey, plain);
+        }
+        Ok(Look { bucket: found, config: Some(BucketConfig::default()), identities: 0, object })
+    }
+
+    /// Sets a marker document on a bucket, unless the bucket has it already.
+    pub(crate) async fn set_marker(&self, bucket: &BucketView, name: &str) -> Result<()> {
+        let has = |view: &BucketView| {
+            view.bucket.id == bucket.bucket.id && view.config.documents.contains_key(name)
+        };
+        if has(bucket) || self.cached_bucket(&bucket.bucket.name).is_some_and(|view| has(&view)) {
+            return Ok(());
+        }
+        self.engine.run(bucket.set_document(name, Some("some".to_owned()))?).await?;
+        // Markers are never removed, so the refreshed cache spares the other writes of a batch this command.
+        self.lookup(&bucket.bucket.name, None).await.map(drop)
+    }
+}
+
+impl BucketView {
+    /// The command that stores a settings document with the bucket, or removes it.
+    ///
+    /// # Errors
+    /// If the bucket's documents would be too large.
+    pub fn set_document(&self, name: &str, text: Option<String>) -> Result<Command> {
+        let others = self.config.documents.iter().filter(|(other, _)| *other != name);
+        let size = text.as_ref().map_or(0, String::len);
+        let whole = others.map(|(_, text)| text.len()).sum::<usize>() + size;
+        if text.is_some() && (size > DOCUMENT_BYTES_MAX || whole > DOCUMENTS_BYTES_MAX) {
+            return Err(GatewayError::ConfigurationTooLarge);
+        }
+        let change = ConfigChange::Document(name.to_owned(), text);
+        Ok(Command::ConfigureBucket { bucket: self.bucket.id, change })
+    }
+}

@@ -1,0 +1,29 @@
+//! The service layer that every front end shares: bucket lookup, authorization, encryption keys and the write path.
+//!
+//! - [`Gateway`] is the context of one gateway process.
+//! - [`AuthContext`] decides whether a caller may perform an [`Action`]. It needs no HTTP request.
+//! - [`Gateway::prepare_version`] is the only way to write an object version.
+//! - [`GatewayError`] is the error of all of these. Each front end maps its [`ErrorKind`] to its own protocol once.
+
+pub mod acl;
+pub mod auth;
+pub mod buckets;
+pub mod classes;
+pub mod encryption;
+mod error;
+mod gateway;
+pub mod lifecycle;
+pub mod logging;
+pub mod notification;
+pub mod origin;
+pub mod properties;
+pub mod replication;
+pub mod settings;
+pub mod versions;
+pub mod write;
+pub mod xml;
+
+pub use auth::{Action, AuthContext};
+pub use error::{ErrorKind, GatewayError, Result};
+pub use gateway::Gateway;
+pub use settings::BucketView;

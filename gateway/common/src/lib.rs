@@ -1,0 +1,21 @@
+//! Small utilities that all gateway crates share: time, chunk encryption, rate limits and request facts.
+
+pub mod clock;
+pub mod guesses;
+pub mod outbound;
+mod request;
+pub mod seal;
+pub mod signing;
+pub mod text;
+pub mod turns;
+
+pub use request::{Peer, RequestIds};
+
+/// The region that every bucket is in.
+pub const REGION: &str = "us-east-1";
+
+/// The start of a share link's path. No bucket can have this name. `BUCKET/SECRET` and a path follow.
+pub const LINK_PREFIX: &str = "/-/links/";
+
+/// A response body up to this size has its own buffer and holds none of the shared download memory.
+pub const SMALL_BODY: usize = 64 << 10;

@@ -1,0 +1,123 @@
+//! Where the journals of spaces end that somebody waits for: one task looks at all of them, however many there are and
+//! whoever waits, and at none where nothing at all has changed.
+
+use holdfast_core::ids::BucketId;
+use holdfast_meta_raft_machine::ask::{HeaderNow, JournalHeads, UsageOf};
+use holdfast_meta_raft_server::{Meta, MetaError};
+use std::{
+    collections::HashMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+use tokio::{
+    sync::watch,
+    time::{MissedTickBehavior, interval},
+};
+
+/// How often it is looked whether anything has changed.
+const LOOK_EVERY: Duration = Duration::from_millis(40);
+
+/// Spaces that are asked about at once.
+const AT_ONCE: usize = 1000;
+
+pub(crate) struct Heads {
+    meta: Meta,
+    followed: Mutex<Followed>,
+}
+
+#[derive(Default)]
+struct Followed {
+    /// `None` of a space that was not looked at yet.
+    heads: HashMap<BucketId, watch::Sender<Option<u64>>>,
+    /// Those that were not looked at yet.
+    new: Vec<BucketId>,
+    /// There is a task that looks.
+    looks: bool,
+}
+
+impl Heads {
+    pub fn new(meta: Meta) -> Self {
+        Self { meta, followed: Mutex::default() }
+    }
+
+    /// The number of the next record of a space's journal, and of the one after it when there is one. That of a space that is
+    /// gone is none that anybody has heard of.
+    pub fn follow(self: &Arc<Self>, bucket: BucketId) -> watch::Receiver<Option<u64>> {
+        let mut followed = self.followed();
+        if let Some(head) = followed.heads.get(&bucket) {
+            return head.subscribe();
+        }
+        let (head, receiver) = watch::channel(None);
+        followed.heads.insert(bucket, head);
+        followed.new.push(bucket);
+        if !std::mem::replace(&mut followed.looks, true) {
+            tokio::spawn(self.clone().look());
+        }
+        receiver
+    }
+
+    fn followed(&self) -> MutexGuard<'_, Followed> {
+        self.followed.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Looks for as long as anybody waits.
+    async fn look(self: Arc<Self>) {
+        let mut ticks = interval(LOOK_EVERY);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut seen = None;
+        while self.is_waited_for() {
+            match self.look_once(&mut seen).await {
+                Ok(()) => {}
+                Err(error) => tracing::debug!(%error, "journals are looked at later"),
+            }
+            ticks.tick().await;
+        }
+    }
+
+    /// Forgets those for whom nobody waits. Whether there are others; if not, whoever comes starts another task.
+    fn is_waited_for(&self) -> bool {
+        let mut followed = self.followed();
+        followed.heads.retain(|_, head| head.receiver_count() > 0);
+        followed.looks = !followed.heads.is_empty();
+        followed.looks
+    }
+
+    /// The numbers of the next records of spaces' journals.
+    async fn heads_of(&self, buckets: &[BucketId]) -> Result<Vec<Option<u64>>, MetaError> {
+        match self.meta.ask(JournalHeads { buckets: buckets.to_vec() }).await {
+            // A member of the version before is asked for one at a time.
+            Err(MetaError::Refused(_)) => {
+                let mut heads = Vec::new();
+                for bucket in buckets {
+                    let usage = self.meta.ask(UsageOf { bucket: *bucket }).await?;
+                    heads.push(usage.map(|usage| usage.journal_next));
+                }
+                Ok(heads)
+            }
+            heads => heads,
+        }
+    }
+
+    /// Looks at what is new, or at all where something has changed since `seen`.
+    async fn look_once(&self, seen: &mut Option<u64>) -> Result<(), MetaError> {
+        let now = self.meta.ask(HeaderNow {}).await?.map(|header| header.applied_index);
+        let due: Vec<BucketId> = {
+            let mut followed = self.followed();
+            let new = std::mem::take(&mut followed.new);
+            if now == *seen { new } else { followed.heads.keys().copied().collect() }
+        };
+        for some in due.chunks(AT_ONCE) {
+            let heads = self.heads_of(some).await.inspect_err(|_| *seen = None)?;
+            let followed = self.followed();
+            for (bucket, next) in some.iter().zip(heads) {
+                // Of a space that is gone, those who wait are told so when they look.
+                let next = Some(next.unwrap_or(u64::MAX));
+                if let Some(head) = followed.heads.get(bucket) {
+                    head.send_if_modified(|known| std::mem::replace(known, next) != next);
+                }
+            }
+        }
+        *seen = now;
+        Ok(())
+    }
+}

@@ -1,0 +1,119 @@
+//! Files for people: spaces, listings, moves, versions, restore, trash, shares and links.
+//!
+//! Every operation takes a [`Caller`] and returns plain values. The sync protocol and the link pages only translate.
+//! [`Files::open`] authenticates the caller and returns a [`Space`], on which most operations are methods.
+//!
+//! A *path* is relative to the space and has no leading slash. A directory's path ends with a slash. A *key* is the
+//! same name relative to the bucket; the two differ when the space is a shared directory.
+
+mod change;
+mod content;
+mod heads;
+mod history;
+mod link;
+mod link_visit;
+mod listing;
+mod properties;
+mod restore;
+mod rewind;
+mod share;
+mod space;
+mod spaces;
+mod trash;
+mod trash_collision;
+mod versions;
+
+pub use change::{Change, NewFile, VersionRef};
+pub use content::no_such_file;
+pub use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, properties::Properties};
+pub use link::{CreatedLink, LinkInfo, NewLink};
+pub use link_visit::LinkVisit;
+pub use listing::{ChangePage, Entry, EntryChange, FileInfo, Listing};
+pub use restore::RestoreReport;
+pub use rewind::NameRestore;
+pub use share::{Role, ShareInfo, parse_pinned};
+pub use space::Space;
+pub use spaces::{NewSpace, SpaceInfo, SpaceList};
+pub use trash::{DeletedFile, EmptyTrashReport, TrashPage};
+pub use versions::VersionInfo;
+
+use heads::Heads;
+use holdfast_core::seats::Seats;
+use holdfast_gateway_bucket::Gateway;
+use holdfast_gateway_common::Peer;
+use holdfast_gateway_identity::Who;
+use std::sync::Arc;
+use tokio::sync::Semaphore;
+
+/// Password hashes that are computed at once. Each takes much memory, and guessing should be slow.
+const PASSWORD_HASHES_AT_ONCE: usize = 2;
+
+/// Restores of names that one user can run at once. Each holds the renames to undo in memory.
+const NAME_RESTORES_PER_USER: usize = 1;
+
+/// A user whom a front end has authenticated.
+#[derive(Debug, Clone)]
+pub struct Caller {
+    pub user: String,
+    /// The paired device that the user calls from, if any. Revoking the device ends the caller's access.
+    pub device: Option<String>,
+    pub peer: Peer,
+}
+
+/// The file service of one gateway. Cheap to clone.
+#[derive(Clone)]
+pub struct Files(Arc<Inner>);
+
+struct Inner {
+    gateway: Gateway,
+    public_url: String,
+    heads: Arc<Heads>,
+    password_hashes: Arc<Semaphore>,
+    name_restores: Seats<String>,
+}
+
+impl Files {
+    /// The file service over `gateway`. The URLs of links begin with `public_url`.
+    pub fn new(gateway: Gateway, public_url: String) -> Self {
+        Self(Arc::new(Inner {
+            heads: Arc::new(Heads::new(gateway.meta().clone())),
+            gateway,
+            public_url,
+            password_hashes: Arc::new(Semaphore::new(PASSWORD_HASHES_AT_ONCE)),
+            name_restores: Seats::new(NAME_RESTORES_PER_USER),
+        }))
+    }
+
+    pub fn gateway(&self) -> &Gateway {
+        &self.0.gateway
+    }
+
+    /// Limits concurrent password hashing. Hold a permit while hashing or checking a user's password.
+    pub fn password_hashes(&self) -> &Arc<Semaphore> {
+        &self.0.password_hashes
+    }
+
+    /// The caller's identity, as of now.
+    ///
+    /// # Errors
+    /// If the user is disabled or the device was revoked.
+    pub async fn identify(&self, caller: &Caller) -> Result<Who> {
+        self.gateway().refresh_identities().await?;
+        self.cached_identity(caller)
+    }
+
+    /// The caller's identity, as of the last lookup.
+    fn cached_identity(&self, caller: &Caller) -> Result<Who> {
+        let identities = self.gateway().identities.directory.now();
+        let is_paired =
+            |device: &String| identities.devices.get(device).is_some_and(|(user, _)| *user == caller.user);
+        match identities.principal(&caller.user).filter(|_| caller.device.as_ref().is_none_or(is_paired)) {
+            Some(principal) => Ok(Who::User(principal)),
+            None => fail(ErrorKind::Unauthenticated, "this device was revoked, or its user disabled"),
+        }
+    }
+}
+
+fn fail<T>(kind: ErrorKind, message: impl Into<String>) -> Result<T> {
+    Err(GatewayError::new(kind, message))
+}

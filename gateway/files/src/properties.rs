@@ -1,0 +1,52 @@
+//! A file's time and mode. They are one document, and change without a new version: who changes the one leaves the other as it is
+//! by then.
+
+use crate::{Properties, Space, fail};
+use holdfast_core::ids::{NodeId, VersionId};
+use holdfast_gateway_bucket::{ErrorKind, Result};
+use holdfast_meta_raft_machine::{
+    ask::VersionsOf,
+    command::{Command, TreeChange},
+    records::FILE,
+};
+
+/// A file's path, and its newest version.
+type Newest = (Vec<u8>, (NodeId, VersionId));
+
+impl Space {
+    /// The change that gives a file another mode.
+    pub(crate) async fn marked(&self, file: Newest, wanted: Properties) -> Result<TreeChange> {
+        if self.gateway().is_before(Command::REDESCRIBE_SINCE).await? {
+            let (path, on) = file;
+            return Ok(TreeChange::Describe { path, on, name: FILE.to_owned(), text: wanted.to_document() });
+        }
+        self.redescribed(file, |was| Properties { mtime_ns: was.mtime_ns.or(wanted.mtime_ns), ..wanted })
+            .await
+    }
+
+    /// The change that gives it another time.
+    pub(crate) async fn touched(&self, file: Newest, mtime_ns: i64) -> Result<TreeChange> {
+        self.refuse_before(Command::REDESCRIBE_SINCE).await?;
+        self.redescribed(file, |was| Properties { mtime_ns: Some(mtime_ns), ..was }).await
+    }
+
+    /// Refuses a change that is known from a cluster version on, as a gateway of an earlier one does.
+    pub(crate) async fn refuse_before(&self, version: u32) -> Result<()> {
+        match self.gateway().is_before(version).await? {
+            true => fail(ErrorKind::Malformed, "the cluster is being upgraded"),
+            false => Ok(()),
+        }
+    }
+
+    async fn redescribed(
+        &self,
+        (path, on): Newest,
+        change: impl FnOnce(Properties) -> Properties,
+    ) -> Result<TreeChange> {
+        let question = VersionsOf { bucket: self.bucket.bucket.id, wanted: vec![on] };
+        let found = self.meta().ask(question).await?.pop().flatten();
+        let was = found.and_then(|(_, mut extra)| extra.documents.remove(FILE));
+        let text = change(Properties::parse(was.as_deref())).to_document();
+        Ok(TreeChange::Redescribe { path, on, was, text })
+    }
+}

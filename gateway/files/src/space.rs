@@ -1,0 +1,212 @@
+//! A caller's handle on a space, and the permission checks that all operations use.
+
+use crate::{Caller, Files, fail, share::parse_pinned};
+use holdfast_core::{
+    ids::{BucketId, NodeId},
+    limits::KEY_BYTES_MAX,
+};
+use holdfast_gateway_bucket::{Action, AuthContext, BucketView, ErrorKind, Gateway, GatewayError, Result};
+use holdfast_meta_raft_machine::{
+    ask::{NamesAfter, SharesFor},
+    records::{Extra, Share},
+};
+use holdfast_meta_raft_server::Meta;
+use std::sync::Arc;
+
+const NOT_ALLOWED: &str = "you may not do that here";
+
+/// A bucket, or a directory in one, as a caller may use it.
+///
+/// The handle holds the permissions of the moment when it was opened. A long operation must [`reopen`](Self::reopen)
+/// it now and then, so that a revocation takes effect.
+#[derive(Clone)]
+pub struct Space {
+    pub(crate) files: Files,
+    pub(crate) caller: Caller,
+    /// The name by which the caller opened the space.
+    name: String,
+    pub(crate) bucket: Arc<BucketView>,
+    pub(crate) auth: AuthContext,
+    /// The key of the space's root directory; empty for a whole bucket.
+    pub(crate) base: Vec<u8>,
+    /// The directories of the bucket that are shared with the caller.
+    pub(crate) shares: Vec<Share>,
+}
+
+impl Files {
+    /// Opens `BUCKET`, `BUCKET/DIRECTORY`, or `BUCKET/NAME@NODE`, which follows a shared directory wherever it moves.
+    ///
+    /// # Errors
+    /// `NotFound` if the space does not exist or the caller may not list it; the two cases look the same.
+    pub async fn open(&self, caller: &Caller, name: &str) -> Result<Space> {
+        let (bucket, directory) =
+            name.split_once('/').map_or((name, None), |(bucket, rest)| (bucket, Some(rest)));
+        let (bucket, _) = self.gateway().lookup(bucket, None).await?;
+        let who = self.cached_identity(caller)?;
+        let missing = || {
+            let message = match parse_pinned(name) {
+                Some((name, _)) => format!("{name} is gone, or no longer shared with you"),
+                None => format!("there is no space {name}, or it is not yours"),
+            };
+            GatewayError::new(ErrorKind::NotFound, message)
+        };
+        let bucket = bucket.ok_or_else(missing)?;
+        let auth = AuthContext::for_files(who, bucket.clone(), caller.peer);
+        let mut shares = Vec::new();
+        if auth.is_cross_account() {
+            let query = SharesFor { bucket: bucket.bucket.id, user: caller.user.clone() };
+            shares = self.gateway().meta().ask(query).await?.0;
+        }
+        let base = match directory {
+            None => Vec::new(),
+            Some(directory) => match self.pinned_share(bucket.bucket.id, directory, &shares).await? {
+                Some(key) => key,
+                None => format!("{}/", directory.trim_end_matches('/')).into_bytes(),
+            },
+        };
+        let space = Space {
+            files: self.clone(),
+            caller: caller.clone(),
+            name: name.to_owned(),
+            bucket,
+            auth,
+            base,
+            shares,
+        };
+        if space.is_allowed(Action::ListBucket, None) { Ok(space) } else { Err(missing()) }
+    }
+
+    /// The node of the directory with this key, if it exists.
+    pub(crate) async fn directory_node(&self, bucket: BucketId, key: &[u8]) -> Result<Option<NodeId>> {
+        let query = NamesAfter { bucket, base: key.to_vec(), after: Vec::new(), limit: 1 };
+        Ok(self.gateway().meta().ask(query).await?.base)
+    }
+}
+
+impl Space {
+    /// Opens the same space again, with the caller's current permissions.
+    ///
+    /// # Errors
+    /// See [`Files::open`].
+    pub async fn reopen(&self) -> Result<Self> {
+        self.files.open(&self.caller, &self.name).await
+    }
+
+    pub fn bucket(&self) -> &BucketView {
+        &self.bucket
+    }
+
+    pub fn auth(&self) -> &AuthContext {
+        &self.auth
+    }
+
+    pub(crate) fn gateway(&self) -> &Gateway {
+        self.files.gateway()
+    }
+
+    pub(crate) fn meta(&self) -> &Meta {
+        self.gateway().meta()
+    }
+
+    pub(crate) async fn directory_at(&self, key: &[u8]) -> Result<Option<NodeId>> {
+        self.files.directory_node(self.bucket.bucket.id, key).await
+    }
+
+    /// The bucket's key for a path in the space.
+    pub fn to_key(&self, path: &[u8]) -> Vec<u8> {
+        [self.base.as_slice(), path].concat()
+    }
+
+    /// [`to_key`](Self::to_key) for a name that is about to be changed.
+    ///
+    /// # Errors
+    /// If the key would be too long.
+    pub fn checked_key(&self, path: &[u8]) -> Result<Vec<u8>> {
+        let key = self.to_key(path);
+        if key.len() > KEY_BYTES_MAX {
+            return fail(ErrorKind::Invalid, format!("a path has {KEY_BYTES_MAX} bytes at most"));
+        }
+        Ok(key)
+    }
+
+    /// The path in the space for a key of the bucket; empty if the key is outside the space.
+    pub(crate) fn to_path(&self, key: Vec<u8>) -> Vec<u8> {
+        key.strip_prefix(self.base.as_slice()).map_or_else(Vec::new, <[u8]>::to_vec)
+    }
+
+    pub(crate) fn is_allowed(&self, action: Action, key: Option<&[u8]>) -> bool {
+        self.is_allowed_on_object(action, key, None)
+    }
+
+    /// Policies can test an existing version's tags, and it can belong to another account.
+    pub(crate) fn is_allowed_on_object(
+        &self,
+        action: Action,
+        key: Option<&[u8]>,
+        object: Option<&Extra>,
+    ) -> bool {
+        let text = key.map(String::from_utf8_lossy);
+        self.auth.is_allowed_on_file(action, text.as_deref(), object, self.is_shared(action, key))
+    }
+
+    /// Whether a share lets the caller perform `action` on `key`, or on the space's root.
+    fn is_shared(&self, action: Action, key: Option<&[u8]>) -> bool {
+        let key = key.unwrap_or(&self.base);
+        let covers = |share: &Share| action.reads_files() || action.writes_files() && share.writes;
+        self.shares.iter().any(|share| key.starts_with(&share.path) && covers(share))
+    }
+
+    /// Whether permissions can differ between two keys that begin with `prefix`.
+    pub(crate) fn policies_vary_under(&self, prefix: &[u8]) -> bool {
+        let actions = [Action::GetObject, Action::GetObjectVersion, Action::PutObject, Action::DeleteObject];
+        self.auth.varies_under(actions, &String::from_utf8_lossy(prefix))
+    }
+
+    /// # Errors
+    /// `Denied` unless the caller may perform `action` on `key`, or on the bucket.
+    pub fn require(&self, action: Action, key: Option<&[u8]>) -> Result<()> {
+        if self.is_allowed(action, key) { Ok(()) } else { fail(ErrorKind::Denied, NOT_ALLOWED) }
+    }
+
+    pub(crate) fn require_on_object(&self, action: Action, key: &[u8], object: &Extra) -> Result<()> {
+        if self.is_allowed_on_object(action, Some(key), Some(object)) {
+            Ok(())
+        } else {
+            fail(ErrorKind::Denied, "you may not read that")
+        }
+    }
+
+    /// Moving or removing a directory changes its parent, so a share of the directory alone is not enough.
+    pub(crate) fn require_detach(&self, key: &[u8]) -> Result<()> {
+        let action = Action::DeleteObject;
+        let shared = self.is_shared(action, Some(key.strip_suffix(b"/").unwrap_or(key)));
+        if self.auth.is_allowed_on_file(action, Some(&String::from_utf8_lossy(key)), None, shared) {
+            Ok(())
+        } else {
+            fail(ErrorKind::Denied, NOT_ALLOWED)
+        }
+    }
+
+    /// # Errors
+    /// `Denied` unless the caller may write somewhere in the space. A directory in it can have a share of its own.
+    pub fn require_write_access(&self) -> Result<()> {
+        let inside = self.shares.iter().map(|share| &share.path).filter(|key| key.starts_with(&self.base));
+        let is_writable =
+            |key: &Vec<u8>| self.is_allowed(Action::PutObject, Some(&[key.as_slice(), b"*"].concat()));
+        if inside.chain([&self.base]).any(is_writable) {
+            Ok(())
+        } else {
+            fail(ErrorKind::Denied, NOT_ALLOWED)
+        }
+    }
+
+    /// Only the owner's account can share a space, even if a policy allows another account everything.
+    pub(crate) fn require_owner(&self) -> Result<()> {
+        if self.auth.is_cross_account()
+            || !self.auth.is_allowed_on_file(Action::PutBucketPolicy, None, None, false)
+        {
+            return fail(ErrorKind::Denied, "a space is shared by whoever owns it");
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,219 @@
+//! Lists, creates and removes the spaces of a user.
+
+use crate::{Caller, Files, Role, Space, fail};
+use holdfast_core::{chunker::ChunkerProfile, ids::PoolId};
+use holdfast_gateway_bucket::{
+    Action, AuthContext, ErrorKind, Result, buckets,
+    encryption::BY_SYSTEM,
+    lifecycle::{KEPT_MAX, SPACING},
+};
+use holdfast_gateway_pipeline::EngineError;
+use holdfast_meta_raft_machine::{
+    ask::{AccountOf, UsageOf},
+    command::{Command, Rejection},
+    records::{BucketConfig, ENCRYPTION, Versioning},
+};
+use std::{collections::BTreeMap, sync::Arc};
+
+/// Versions that a space keeps of each file, at most.
+const VERSIONS_MAX: u32 = KEPT_MAX as u32;
+
+/// Seconds that versions may be apart, at most.
+const SPACING_MAX: u32 = 3600;
+
+/// A space's ownership controls, as S3 writes them.
+const OWNERSHIP: &str = "<OwnershipControls><Rule><ObjectOwnership>BucketOwnerEnforced</ObjectOwnership></Rule>\
+    </OwnershipControls>";
+
+/// The document of a space that says what becomes of files that two devices change at once.
+pub(crate) const CONFLICTS: &str = "sync-conflicts";
+const STRATEGIES: [&str; 4] = ["", "copy", "last-writer", "manual"];
+
+/// A space that a user can open.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SpaceInfo {
+    /// `BUCKET`, or `BUCKET/DIRECTORY` for a shared directory.
+    pub name: String,
+    /// The id of the bucket, or the node of the shared directory.
+    pub id: u64,
+    pub role: Role,
+    /// Size and number of files; 0 for a share.
+    pub bytes: u64,
+    pub files: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SpaceList {
+    pub spaces: Vec<SpaceInfo>,
+    /// Bytes that count towards the user's quota.
+    pub used: u64,
+    pub quota: Option<u64>,
+}
+
+/// The settings of a new space.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NewSpace {
+    pub name: String,
+    /// Versions to keep of each file.
+    pub versions: u32,
+    /// Days after which a replaced version is removed, however few there are.
+    pub days: Option<u32>,
+    /// Of versions saved within this many seconds, only one is kept; 0 keeps all.
+    pub spacing_seconds: u32,
+    pub encrypted: bool,
+    /// The default conflict strategy of devices: `copy`, `last-writer`, `manual`, or empty for `copy`.
+    pub conflicts: String,
+}
+
+impl NewSpace {
+    fn validate(&self) -> Result<()> {
+        let problem = if !buckets::is_valid_name(&self.name) {
+            "a space's name has 3 to 63 lower-case letters, digits, hyphens and dots".to_owned()
+        } else if self.days == Some(0) || self.spacing_seconds > SPACING_MAX {
+            "versions are kept for a day at least, and are an hour apart at most".to_owned()
+        } else if !STRATEGIES.contains(&self.conflicts.as_str()) {
+            "conflicts are dealt with by copy, last-writer or manual".to_owned()
+        } else if !(1..=VERSIONS_MAX).contains(&self.versions) {
+            format!("a file has 1 to {VERSIONS_MAX} versions")
+        } else {
+            return Ok(());
+        };
+        fail(ErrorKind::Invalid, problem)
+    }
+
+    /// The settings documents of the space's bucket.
+    fn documents(&self) -> BTreeMap<String, String> {
+        let documents = [
+            ("lifecycle", Some(keeps(self.versions, self.days))),
+            // Files that guests write belong to the space's owner.
+            ("ownership", Some(OWNERSHIP.to_owned())),
+            (SPACING, (self.spacing_seconds > 0).then(|| self.spacing_seconds.to_string())),
+            (ENCRYPTION, self.encrypted.then(|| BY_SYSTEM.to_owned())),
+            (CONFLICTS, (!self.conflicts.is_empty()).then(|| self.conflicts.clone())),
+        ];
+        documents.into_iter().filter_map(|(name, text)| Some((name.to_owned(), text?))).collect()
+    }
+}
+
+impl Files {
+    /// The buckets that the caller may list, then the directories that are shared with it.
+    ///
+    /// # Errors
+    /// If the caller is no longer valid.
+    pub async fn list_spaces(&self, caller: &Caller) -> Result<SpaceList> {
+        let (who, meta) = (self.identify(caller).await?, self.gateway().meta());
+        let buckets = meta.buckets(None).await?;
+        let names = buckets.iter().map(|(bucket, _)| (bucket.id, bucket.name.clone())).collect();
+        let mut spaces = Vec::new();
+        for (bucket, config) in buckets {
+            let (id, name) = (bucket.id, bucket.name.clone());
+            let view = Arc::new(self.gateway().view(bucket, config));
+            let auth = AuthContext::for_files(who.clone(), view, caller.peer);
+            if buckets::is_hidden(&name) || !auth.is_allowed_on_file(Action::ListBucket, None, None, false) {
+                continue;
+            }
+            let usage = meta.ask(UsageOf { bucket: id }).await?.unwrap_or_default();
+            let role = if auth.is_cross_account() {
+                Role::of_guest(auth.is_allowed_on_file(Action::PutObject, Some("*"), None, false))
+            } else {
+                Role::Owner
+            };
+            spaces.push(SpaceInfo { name, id: id.0, role, bytes: usage.bytes, files: usage.objects });
+        }
+        spaces.extend(self.shared_with(&caller.user, &names).await?);
+        let account = meta.ask(AccountOf { owner: who.canonical().unwrap_or_default().to_owned() }).await?;
+        let stored = spaces.iter().filter(|space| space.role == Role::Owner).map(|space| space.bytes).sum();
+        let (used, quota) = account.map(|account| (account.used, account.quota)).unzip();
+        Ok(SpaceList { spaces, used: used.unwrap_or(stored), quota })
+    }
+
+    /// Creates a versioned bucket that the caller owns.
+    ///
+    /// # Errors
+    /// If a setting is out of range, the name is taken, or the caller may not create buckets.
+    pub async fn create_space(&self, caller: &Caller, new: NewSpace) -> Result<()> {
+        let who = self.identify(caller).await?;
+        new.validate()?;
+        let owner = who.canonical().unwrap_or_default().to_owned();
+        let resource = format!("arn:aws:s3:::{}", new.name);
+        if !AuthContext::for_peer(who, None, caller.peer).is_allowed_on(Action::CreateBucket, &resource) {
+            return fail(ErrorKind::Denied, "you may not make spaces");
+        }
+        let config = BucketConfig {
+            owner,
+            versioning: Versioning::Enabled,
+            documents: new.documents(),
+            ..BucketConfig::default()
+        };
+        let (domain, chunker) = (PoolId::FIRST.domain(), ChunkerProfile::V1);
+        match self
+            .gateway()
+            .engine
+            .run(Command::MakeBucket { name: new.name.clone(), domain, chunker, config })
+            .await
+        {
+            Err(EngineError::Rejected(Rejection::BucketExists)) => {
+                fail(ErrorKind::Exists, format!("there is a space {} already: take another name", new.name))
+            }
+            created => Ok(created.map(drop)?),
+        }
+    }
+}
+
+impl Space {
+    /// Removes the space.
+    ///
+    /// # Errors
+    /// If it is a shared directory, or it or its trash is not empty.
+    pub async fn remove(&self) -> Result<()> {
+        if !self.base.is_empty() {
+            return fail(
+                ErrorKind::Denied,
+                "it is a directory that somebody shares, and no space of its own",
+            );
+        }
+        self.require(Action::DeleteBucket, None)?;
+        match buckets::remove(&self.gateway().engine, &self.bucket).await {
+            Err(EngineError::Rejected(Rejection::BucketNotEmpty)) => {
+                fail(ErrorKind::Invalid, "there is something in it, or in its trash")
+            }
+            removed => Ok(removed?),
+        }
+    }
+}
+
+/// The lifecycle rules of a space that keeps so many versions of each file, and perhaps for so many days, as S3 writes them.
+fn keeps(versions: u32, days: Option<u32>) -> String {
+    let older = versions - 1;
+    let newer = match older {
+        0 => String::new(),
+        some => format!("<NewerNoncurrentVersions>{some}</NewerNoncurrentVersions>"),
+    };
+    let aged = days.map(|days| {
+        format!(
+            "<Rule><ID>age</ID><Status>Enabled</Status><Filter></Filter><NoncurrentVersionExpiration>\
+             <NoncurrentDays>{days}</NoncurrentDays></NoncurrentVersionExpiration></Rule>"
+        )
+    });
+    let aged = aged.unwrap_or_default();
+    format!(
+        "<LifecycleConfiguration><Rule><ID>versions</ID><Status>Enabled</Status><Filter></Filter>\
+         <Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>\
+         <NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays>{newer}</NoncurrentVersionExpiration>\
+         </Rule>{aged}</LifecycleConfiguration>"
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_spaces_rule_is_one_that_lifecycle_reads() {
+        for (versions, days, rules) in [(1, None, 1), (30, None, 1), (30, Some(90), 2)] {
+            let documents = BTreeMap::from([("lifecycle".to_owned(), keeps(versions, days))]);
+            let config = BucketConfig { documents, ..BucketConfig::default() };
+            assert_eq!(holdfast_gateway_bucket::lifecycle::lifecycle_of(&config).len(), rules, "{versions}");
+        }
+    }
+}

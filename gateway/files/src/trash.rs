@@ -1,0 +1,146 @@
+//! What was deleted from a space, and giving its room back.
+
+use crate::{Space, fail};
+use holdfast_gateway_bucket::{Action, ErrorKind, Result};
+use holdfast_meta_raft_machine::{
+    ask::HeaderNow,
+    command::{Command, Demand, Precondition, Rejection, Request},
+    list::VersionShown,
+    records::VersionName,
+};
+
+/// Versions that one call removes, at least, where there are so many.
+const REMOVED: u32 = 5000;
+
+/// A file in the trash.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DeletedFile {
+    pub path: Vec<u8>,
+    pub deleted_ms: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TrashPage {
+    pub deleted: Vec<DeletedFile>,
+    /// Where the next page starts; `None` on the last page. A page can be empty.
+    pub after: Option<Vec<u8>>,
+}
+
+/// The progress of one call that empties the trash.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct EmptyTrashReport {
+    /// Removed versions, delete markers included.
+    pub removed: u32,
+    /// Versions that stay because they are locked or were restored meanwhile.
+    pub kept: u32,
+    /// Where the next call continues; `None` when the trash is done.
+    pub after: Option<Vec<u8>>,
+}
+
+impl Space {
+    /// One page of the deleted files.
+    ///
+    /// # Errors
+    /// If the metadata service does not answer.
+    pub async fn list_trash(&self, after: Vec<u8>) -> Result<TrashPage> {
+        // Behind all versions of the key that the page before ended with.
+        let marker = (!after.is_empty()).then_some(VersionName::BEHIND_ALL);
+        let (shown, truncated) = self.seen(&self.base, after, marker).await?;
+        let after = shown.last().filter(|_| truncated).map(|last| last.key.clone());
+        let deleted = shown
+            .into_iter()
+            .filter(|shown| shown.latest && shown.marker)
+            .map(|shown| DeletedFile { path: self.to_path(shown.key), deleted_ms: shown.modified_ms });
+        Ok(TrashPage { deleted: deleted.collect(), after })
+    }
+
+    /// Permanently removes deleted files with all their versions, some thousands of versions in one call.
+    ///
+    /// # Errors
+    /// If the caller may not delete versions.
+    pub async fn empty_trash(&self, mut after: Vec<u8>) -> Result<EmptyTrashReport> {
+        self.require(Action::DeleteObjectVersion, Some(&self.base))?;
+        let known = self.meta().ask(HeaderNow {}).await?.map_or(0, |header| header.cluster_version);
+        let knows_markers = known >= Demand::DELETED_SINCE;
+        let mut marker = (!after.is_empty()).then_some(VersionName::BEHIND_ALL);
+        let mut emptied = EmptyTrashReport::default();
+        // The marker under which a file's versions are, as long as there are more of them; and the key that was ended last.
+        let (mut open, mut ended) = (None::<VersionShown>, None);
+        loop {
+            let (shown, truncated) = self.history(&self.base, after, marker).await?;
+            let last = shown.last().filter(|_| truncated).map(|last| (last.key.clone(), Some(last.name)));
+            let mut removals = Vec::new();
+            for version in shown {
+                if !version.latest {
+                    if let Some(marker) = &open {
+                        let demand = match knows_markers {
+                            true => Demand::Deleted(version.id, marker.id),
+                            false => Demand::Noncurrent(version.id),
+                        };
+                        removals.push((version, demand));
+                    }
+                    continue;
+                }
+                if let Some(marker) = open.take() {
+                    ended = Some(marker.key.clone());
+                    removals.push(last_marker(marker));
+                }
+                if version.marker {
+                    if !self.is_allowed(Action::DeleteObjectVersion, Some(&version.key)) {
+                        fail(ErrorKind::Denied, "only whose space it is may remove anything for good")?;
+                    }
+                    open = Some(version);
+                }
+            }
+            if last.is_none() {
+                removals.extend(open.take().map(last_marker));
+            }
+            self.remove_all(removals, &mut emptied).await?;
+            let Some(next) = last else { return Ok(emptied) };
+            // What was begun of the next key is read again.
+            if emptied.removed >= REMOVED && ended.is_some() {
+                emptied.after = ended;
+                return Ok(emptied);
+            }
+            (after, marker) = next;
+        }
+    }
+
+    async fn remove_all(
+        &self,
+        removals: Vec<(VersionShown, Demand)>,
+        emptied: &mut EmptyTrashReport,
+    ) -> Result<()> {
+        let remove = |(version, demand): (VersionShown, Demand)| {
+            Request::idempotent(Command::DeleteVersion {
+                bucket: self.bucket.bucket.id,
+                key: version.key,
+                version: Some(version.name),
+                precondition: Precondition::default(),
+                bypass: false,
+                owner: String::new(),
+                demand,
+            })
+        };
+        let requests: Vec<Request> = removals.into_iter().map(remove).collect();
+        if requests.is_empty() {
+            return Ok(());
+        }
+        for outcome in self.meta().submit(requests).await? {
+            match outcome.accepted() {
+                Ok(_) => emptied.removed += 1,
+                // It is locked, or came back meanwhile.
+                Err(Rejection::Locked | Rejection::PreconditionFailed | Rejection::NoSuchKey) => {
+                    emptied.kept += 1
+                }
+                Err(rejection) => return Err(rejection.into()),
+            }
+        }
+        Ok(())
+    }
+}
+
+fn last_marker(marker: VersionShown) -> (VersionShown, Demand) {
+    let demand = Demand::LastMarker(marker.id);
+    (marker, demand)
+}

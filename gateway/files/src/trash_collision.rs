@@ -1,0 +1,98 @@
+//! What was deleted gives way to what gets its name, and is called `NAME (deleted N)` from then on. Policies go by names: nobody
+//! may take something out of their reach by that.
+
+use crate::{Space, fail};
+use holdfast_gateway_bucket::{Action, ErrorKind, Result, lifecycle::aside::MARK};
+use holdfast_meta_raft_machine::{
+    command::{Rejection, TreeChange},
+    list::VersionShown,
+    records::{Extra, Versioning},
+};
+
+/// Pages of versions that are judged for one name, at most.
+const PAGES_MAX: usize = 100;
+
+const GUARDED: &str = "policies guard what had this name before: take another name";
+
+/// What has a name, or had it.
+enum Had {
+    /// It is there, or something in it.
+    Live,
+    /// The caller could read more of it by another name.
+    Guarded,
+    Harmless,
+}
+
+impl Space {
+    /// Refuses changes that would let the caller read what it may not, as that gives way.
+    pub(crate) async fn may_displace(&self, changes: &[&TreeChange]) -> Result<()> {
+        if self.bucket.config.versioning == Versioning::Off {
+            return Ok(());
+        }
+        for (number, change) in changes.iter().enumerate() {
+            let (TreeChange::MakeDirectory { path } | TreeChange::Move { to: path, .. }) = change else {
+                continue;
+            };
+            let bare = path.strip_suffix(b"/").unwrap_or(path);
+            // Every name that is concerned begins so.
+            if !self.policies_vary_under(bare) {
+                continue;
+            }
+            let before = &changes[..number];
+            // Its history is not there yet to be judged.
+            let arrives =
+                |change: &&TreeChange| matches!(change, TreeChange::Move { to, .. } if is_at(to, bare));
+            if before.iter().any(arrives) {
+                return fail(ErrorKind::Invalid, GUARDED);
+            }
+            let frees = |change: &&TreeChange| {
+                matches!(change, TreeChange::Move { .. } | TreeChange::RemoveFile { .. })
+            };
+            match self.had(bare, before.iter().any(frees)).await? {
+                Had::Live => return Err(Rejection::Overtaken { at: number as u32 }.into()),
+                Had::Guarded => return fail(ErrorKind::Invalid, GUARDED),
+                Had::Harmless => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Judges the file and the directory of a name. Where they `may_go` first, what is there counts as deleted.
+    async fn had(&self, bare: &[u8], may_go: bool) -> Result<Had> {
+        let mut had = Had::Harmless;
+        'spellings: for prefix in [bare.to_vec(), [bare, b"/"].concat()] {
+            let is_its = |shown: &&VersionShown| shown.key == prefix || prefix != bare;
+            let (mut after, mut marker) = (Vec::new(), None);
+            for _ in 0..PAGES_MAX {
+                let (page, more) = self.history(&prefix, after, marker).await?;
+                for shown in page.iter().filter(is_its).filter(|shown| !shown.marker) {
+                    if shown.latest && !may_go {
+                        return Ok(Had::Live);
+                    }
+                    if opens(self, bare, shown) {
+                        had = Had::Guarded;
+                    }
+                }
+                let Some(last) = page.last().filter(|last| more && is_its(last)) else { continue 'spellings };
+                (after, marker) = (last.key.clone(), Some(last.name));
+            }
+            had = Had::Guarded;
+        }
+        Ok(had)
+    }
+}
+
+/// Whether a key is that of a name, or in the directory of that name.
+fn is_at(key: &[u8], bare: &[u8]) -> bool {
+    matches!(key.strip_prefix(bare), Some([] | [b'/', ..]))
+}
+
+/// Whether the caller may not read a version, and could if its name gave way.
+fn opens(space: &Space, bare: &[u8], shown: &VersionShown) -> bool {
+    let then = [bare, MARK, b"0)", shown.key.strip_prefix(bare).unwrap_or_default()].concat();
+    let object = Extra { owner: shown.owner.clone(), tags: shown.tags.clone(), ..Extra::default() };
+    let may = |action: Action, key: &[u8]| space.is_allowed_on_object(action, Some(key), Some(&object));
+    [Action::GetObject, Action::GetObjectVersion]
+        .into_iter()
+        .any(|action| !may(action, &shown.key) && may(action, &then))
+}

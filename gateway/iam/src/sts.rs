@@ -1,0 +1,393 @@
+//! Temporary credentials for who may have them.
+
+use super::{
+    Iam,
+    actions::{Params, check_policy, tags_in},
+    answer::{Refusal, Xml},
+    oidc::{Claims, claimed_issuer},
+};
+use holdfast_gateway_common::{Peer, clock::rfc3339_s};
+use holdfast_gateway_identity::{
+    Global, Identities, OWNER_ACCOUNT, Principal, PrincipalKind, Who,
+    iam::Role,
+    session::{self, Holder, Limit, Temporary},
+};
+use holdfast_gateway_policy::{Caller, Effect, Policy, Request};
+use hyper::StatusCode;
+use std::{collections::BTreeMap, net::IpAddr};
+
+/// How long credentials last, in seconds: at least, and of sessions without a role unless they say so, as in AWS.
+const LIFE_MIN_S: u64 = 900;
+const LIFE_S: u64 = 3600;
+const LIFE_OF_TOKENS_S: u64 = 12 * 3600;
+const LIFE_OF_TOKENS_MAX_S: u64 = 36 * 3600;
+
+/// Bytes of a session's policy, as in AWS.
+const POLICY_BYTES_MAX: usize = 2048;
+
+/// Managed policies of a session, as in AWS.
+const MANAGED_MAX: usize = 10;
+
+/// A wish to assume a role, as its trust policy sees it.
+struct Assumption<'a> {
+    action: &'a str,
+    role_arn: &'a str,
+    caller: Caller<'a>,
+    params: &'a Params,
+    claims: Option<(&'a str, &'a Claims)>,
+    global: Global<'a>,
+}
+
+impl Request for Assumption<'_> {
+    fn caller(&self) -> Caller<'_> {
+        self.caller
+    }
+
+    fn action(&self) -> &str {
+        self.action
+    }
+
+    fn resource(&self) -> &str {
+        self.role_arn
+    }
+
+    fn values(&self, key: &str, visit: &mut dyn FnMut(&str)) {
+        if self.global.values(key, visit) {
+            return;
+        }
+        let param = |name: &str| self.params.get(name).map(String::as_str);
+        let mut some = |value: Option<&str>| value.into_iter().for_each(&mut *visit);
+        match key {
+            "sts:externalid" => some(param("ExternalId")),
+            "sts:rolesessionname" => some(param("RoleSessionName")),
+            "aws:tagkeys" => {
+                tags_in(self.params).unwrap_or_default().keys().for_each(|name| visit(name));
+            }
+            _ if key.starts_with("aws:requesttag/") => {
+                let wanted = &key["aws:requesttag/".len()..];
+                let tags = tags_in(self.params).unwrap_or_default().into_iter();
+                tags.filter(|(name, _)| name.eq_ignore_ascii_case(wanted))
+                    .for_each(|(_, value)| visit(&value));
+            }
+            _ => {
+                let Some((provider, claims)) = self.claims else { return };
+                let field =
+                    key.strip_prefix(&provider.to_ascii_lowercase()).and_then(|rest| rest.strip_prefix(':'));
+                match field {
+                    Some("sub") => some(Some(&claims.sub)),
+                    // The client that the token was made for, where it says so.
+                    Some("aud") => match &claims.azp {
+                        Some(azp) => some(Some(azp)),
+                        None => claims.aud.iter().for_each(|aud| visit(aud)),
+                    },
+                    Some("oaud") => claims.aud.iter().for_each(|aud| visit(aud)),
+                    Some("email") => some(claims.email.as_deref()),
+                    Some("amr") => claims.amr.iter().for_each(|amr| visit(amr)),
+                    Some(_) | None => {}
+                }
+            }
+        }
+    }
+
+    fn source_ip(&self) -> Option<IpAddr> {
+        self.global.peer.map(|peer| peer.address.ip())
+    }
+}
+
+fn need<'a>(params: &'a Params, name: &str) -> Result<&'a str, Refusal> {
+    let value = params.get(name).map(String::as_str).filter(|value| !value.is_empty());
+    value.ok_or_else(|| Refusal::invalid(format!("The request must contain the parameter {name}")))
+}
+
+fn role_arn(params: &Params) -> Result<&str, Refusal> {
+    let arn = need(params, "RoleArn")?;
+    let names_role = arn.strip_prefix("arn:aws:iam::").is_some_and(|rest| rest.contains(":role/"));
+    names_role.then_some(arn).ok_or_else(|| Refusal::invalid("Request ARN is invalid"))
+}
+
+fn life_s(params: &Params, default: u64, max: u64) -> Result<u64, Refusal> {
+    let Some(text) = params.get("DurationSeconds") else { return Ok(default.min(max)) };
+    let seconds = text.parse().ok().filter(|seconds| (LIFE_MIN_S..=max).contains(seconds));
+    seconds.ok_or_else(|| {
+        Refusal::invalid(format!(
+            "The requested DurationSeconds must be {LIFE_MIN_S} at least and {max}, the MaxSessionDuration set for this role, at most."
+        ))
+    })
+}
+
+/// What a session of a role in `account` is limited to, by a policy of its own and managed ones.
+fn session_policy(params: &Params, identities: &Identities, account: &str) -> Result<Limit, Refusal> {
+    let own = params.get("Policy").cloned();
+    if own.as_ref().is_some_and(|text| text.len() > POLICY_BYTES_MAX) {
+        return Err(Refusal::new(StatusCode::BAD_REQUEST, "PackedPolicyTooLarge", "The policy is too large"));
+    }
+    own.as_deref().map_or(Ok(()), check_policy)?;
+    let named = |number| params.get(&format!("PolicyArns.member.{number}.arn")).cloned();
+    let managed: Vec<String> = (1_usize..).map_while(named).collect();
+    if params.keys().filter(|name| name.starts_with("PolicyArns.")).count() != managed.len() {
+        // To leave one out would be to allow more than was meant.
+        return Err(Refusal::invalid("The managed policies of the session are not numbered from 1 on"));
+    }
+    if managed.len() > MANAGED_MAX {
+        return Err(Refusal::invalid(format!("A session has {MANAGED_MAX} managed policies at most")));
+    }
+    if let Some(missing) = managed.iter().find(|arn| identities.managed(account, arn).is_none()) {
+        return Err(Refusal::missing(format!("Policy {missing} does not exist or is not attachable.")));
+    }
+    Ok(if managed.is_empty() { Limit::Own(own) } else { Limit::Managed { own, managed } })
+}
+
+/// The tags that a session is to have, where the role's trust policy lets whoever `asked` give them.
+fn session_tags(
+    asked: &Assumption<'_>,
+    trust: &Policy,
+    refuse: impl Fn(&str) -> Refusal,
+) -> Result<BTreeMap<String, String>, Refusal> {
+    const ACTION: &str = "sts:TagSession";
+    if asked.params.keys().any(|name| name.starts_with("TransitiveTagKeys.")) {
+        return Err(Refusal::invalid("Transitive session tags are not supported"));
+    }
+    let tags = tags_in(asked.params)?;
+    let tagging = Assumption { action: ACTION, ..*asked };
+    let own = match asked.global.who {
+        Who::User(principal) => principal.effect(&tagging),
+        Who::Owner | Who::Anonymous => None,
+    };
+    match tags.is_empty() || trust.effect(&tagging) == Some(Effect::Allow) && own != Some(Effect::Deny) {
+        true => Ok(tags),
+        false => Err(refuse(ACTION)),
+    }
+}
+
+fn session_name(params: &Params) -> Result<&str, Refusal> {
+    let name = need(params, "RoleSessionName")?;
+    let known = |byte: u8| byte.is_ascii_alphanumeric() || b"+=,.@_-".contains(&byte);
+    match (2..=64).contains(&name.len()) && name.bytes().all(known) {
+        true => Ok(name),
+        false => {
+            Err(Refusal::invalid("RoleSessionName has 2 to 64 letters, digits or characters of +=,.@_-"))
+        }
+    }
+}
+
+fn show(xml: &mut Xml, made: &Temporary) {
+    xml.node("Credentials", |xml| {
+        xml.text("AccessKeyId", &made.access)
+            .text("SecretAccessKey", &made.secret)
+            .text("SessionToken", &made.token)
+            .text("Expiration", rfc3339_s(made.expires_ms));
+    });
+}
+
+/// The role that an ARN names, with its account's canonical id and digits.
+fn role_named<'a>(identities: &'a Identities, arn: &'a str) -> Option<(&'a Role, &'a str, &'a str)> {
+    let rest = arn.strip_prefix("arn:aws:iam::")?;
+    let (account, path) = rest.split_once(":role/")?;
+    let found = identities.accounts.get(account)?;
+    let role = found.roles.get(path.rsplit('/').next()?).filter(|role| role.arn == arn)?;
+    let enabled = account == OWNER_ACCOUNT || identities.is_enabled(&found.canonical);
+    enabled.then_some((role, found.canonical.as_str(), account))
+}
+
+fn may_not(who: &str, action: &str, arn: &str) -> Refusal {
+    Refusal::denied(format!("User: {who} is not authorized to perform: {action} on resource: {arn}"))
+}
+
+/// A session that may be had.
+struct Granted {
+    holder: Holder,
+    principal: Principal,
+    limit: Limit,
+    life_s: u64,
+}
+
+/// The session of a role for whoever `asked`, if its trust policy lets them.
+fn granted(
+    identities: &Identities,
+    asked: &Assumption<'_>,
+    who: &str,
+    trusted: impl FnOnce(Effect, &str) -> bool,
+) -> Result<Granted, Refusal> {
+    let may_not = |action: &str| may_not(who, action, asked.role_arn);
+    let refuse = || may_not(asked.action);
+    let (role, canonical, account) = role_named(identities, asked.role_arn).ok_or_else(refuse)?;
+    let trust =
+        role.entity.trust.as_deref().and_then(|text| Policy::of_trust(text).ok()).ok_or_else(refuse)?;
+    let effect = trust.effect(asked).ok_or_else(refuse)?;
+    if effect == Effect::Deny || !trusted(effect, account) {
+        return Err(refuse());
+    }
+    let session = session_name(asked.params)?;
+    let holder = Holder::Role {
+        account: account.to_owned(),
+        role: role.entity.name.clone(),
+        id: role.entity.id.clone(),
+        session: session.to_owned(),
+        tags: session_tags(asked, &trust, may_not)?,
+    };
+    Ok(Granted {
+        holder,
+        principal: role.session((canonical, account), session, BTreeMap::new(), None),
+        limit: session_policy(asked.params, identities, account)?,
+        life_s: life_s(asked.params, LIFE_S, role.entity.session_max_s)?,
+    })
+}
+
+impl Iam {
+    /// Carries out an action of STS.
+    ///
+    /// # Errors
+    /// Why it was not.
+    pub(super) async fn sts(
+        &self,
+        who: &Who,
+        holder: Option<String>,
+        params: &Params,
+        peer: Peer,
+        now_ms: u64,
+    ) -> Result<Xml, Refusal> {
+        let action = params.get("Action").map(String::as_str).unwrap_or_default();
+        if action == "AssumeRoleWithWebIdentity" {
+            return self.assume_with_token(params, peer, now_ms).await;
+        }
+        let caller = match who.caller() {
+            Caller::Anonymous | Caller::Federated(_) => {
+                return Err(Refusal::new(
+                    StatusCode::FORBIDDEN,
+                    "MissingAuthenticationToken",
+                    "Request is missing Authentication Token",
+                ));
+            }
+            caller @ Caller::User { .. } => caller,
+        };
+        let Caller::User { account, arn, .. } = caller else { return Err(Refusal::denied("Access denied")) };
+        match action {
+            "GetCallerIdentity" => {
+                let id = match who {
+                    Who::User(principal) => &principal.id,
+                    Who::Owner | Who::Anonymous => account,
+                };
+                let mut answer = Xml::default();
+                answer.text("Arn", arn).text("UserId", id).text("Account", account);
+                Ok(answer)
+            }
+            "GetSessionToken" => {
+                // Who has a session already does not get another by it.
+                let holder = match (who, holder) {
+                    (Who::Owner, Some(_)) => Holder::Owner,
+                    (Who::User(principal), Some(holder)) if principal.kind != PrincipalKind::AssumedRole => {
+                        Holder::Principal { name: holder, id: principal.id.clone() }
+                    }
+                    _ => return Err(Refusal::denied("Cannot call GetSessionToken with session credentials")),
+                };
+                let life = life_s(params, LIFE_OF_TOKENS_S, LIFE_OF_TOKENS_MAX_S)?;
+                let made = self.temporary(holder, Limit::Own(None), now_ms + life * 1000).await?;
+                let mut answer = Xml::default();
+                show(&mut answer, &made);
+                Ok(answer)
+            }
+            "AssumeRole" => {
+                let role_arn = role_arn(params)?;
+                let global = Global { who, peer: Some(peer), now_ms };
+                let asked =
+                    Assumption { action: "sts:AssumeRole", role_arn, caller, params, claims: None, global };
+                let own = match who {
+                    Who::User(principal) => principal.effect(&asked),
+                    Who::Owner | Who::Anonymous => None,
+                };
+                let restricted = matches!(who, Who::User(principal) if principal.is_restricted());
+                let identities = self.identities.directory.now();
+                let granted = granted(&identities, &asked, arn, |_, of_role| {
+                    let by_own = match own {
+                        Some(Effect::Deny) => false,
+                        Some(Effect::Allow) => true,
+                        None => !restricted,
+                    };
+                    // Within an account a trust policy that names the caller is enough.
+                    let named =
+                        || of_role == account && own != Some(Effect::Deny) && names(&identities, &asked);
+                    by_own || named()
+                })?;
+                // Who has a role takes another for an hour at most.
+                let chained =
+                    matches!(who, Who::User(principal) if principal.kind == PrincipalKind::AssumedRole);
+                if chained && granted.life_s > LIFE_S {
+                    let text = "The requested DurationSeconds exceeds the 1 hour session limit for roles assumed by role chaining";
+                    return Err(Refusal::invalid(text));
+                }
+                self.assumed(granted, None, now_ms).await
+            }
+            other => Err(Refusal::new(
+                StatusCode::BAD_REQUEST,
+                "InvalidAction",
+                format!("Could not find operation {other} for version 2011-06-15"),
+            )),
+        }
+    }
+
+    async fn assume_with_token(&self, params: &Params, peer: Peer, now_ms: u64) -> Result<Xml, Refusal> {
+        let bad = |text: String| Refusal::new(StatusCode::BAD_REQUEST, "InvalidIdentityToken", text);
+        let (role_arn, token) = (role_arn(params)?, need(params, "WebIdentityToken")?);
+        let issuer = claimed_issuer(token).ok_or_else(|| bad("The token is no JSON Web Token".to_owned()))?;
+        let issuer = issuer.trim_end_matches('/');
+        let account = role_arn.split(':').nth(4).unwrap_or_default();
+        let found = self.provider(account, issuer).await?;
+        let (account, provider) =
+            found.ok_or_else(|| bad(format!("No OpenIDConnect provider found for {issuer}")))?;
+        // What gateways ask without encryption, the system's owner answers for.
+        if account != OWNER_ACCOUNT && !provider.url.starts_with("https://") {
+            return Err(bad("The provider is not asked: its URL does not begin with https://".to_owned()));
+        }
+        let trusted = account == OWNER_ACCOUNT;
+        let claims = self.providers.check(&provider, token, trusted).await.map_err(|wrong| bad(wrong.0))?;
+        let arn = super::actions::provider_arn(&account, &provider.url);
+        let asked = Assumption {
+            action: "sts:AssumeRoleWithWebIdentity",
+            role_arn,
+            caller: Caller::Federated(&arn),
+            params,
+            claims: Some((super::actions::provider_name(&provider.url), &claims)),
+            global: Global { who: &Who::Anonymous, peer: Some(peer), now_ms },
+        };
+        let granted = granted(&self.identities.directory.now(), &asked, &claims.sub, |_, _| true)?;
+        self.assumed(granted, Some((&claims, &arn)), now_ms).await
+    }
+
+    async fn assumed(
+        &self,
+        granted: Granted,
+        federated: Option<(&Claims, &str)>,
+        now_ms: u64,
+    ) -> Result<Xml, Refusal> {
+        let Granted { holder, principal, limit, life_s } = granted;
+        let made = self.temporary(holder, limit, now_ms + life_s * 1000).await?;
+        let mut answer = Xml::default();
+        show(&mut answer, &made);
+        answer.node("AssumedRoleUser", |xml| {
+            xml.text("Arn", &principal.arn).text("AssumedRoleId", &principal.id);
+        });
+        if let Some((claims, provider)) = federated {
+            answer
+                .text("SubjectFromWebIdentityToken", &claims.sub)
+                .maybe("Audience", claims.aud.first())
+                .text("Provider", provider);
+        }
+        Ok(answer)
+    }
+
+    async fn temporary(&self, holder: Holder, limit: Limit, expires_ms: u64) -> Result<Temporary, Refusal> {
+        session::make(&self.identities.keyring, holder, limit, expires_ms).await.map_err(|error| {
+            Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "ServiceUnavailable", error.to_string())
+        })
+    }
+}
+
+/// Whether a role's trust policy names the caller, and not only its account.
+fn names(identities: &Identities, asked: &Assumption<'_>) -> bool {
+    let Caller::User { arn, role, .. } = asked.caller else { return false };
+    let caller = Caller::User { account: "", arn, canonical: "", role };
+    let by_name = Assumption { caller, ..*asked };
+    let trust = role_named(identities, asked.role_arn).and_then(|(role, ..)| role.entity.trust.as_deref());
+    let trust = trust.and_then(|text| Policy::of_trust(text).ok());
+    trust.is_some_and(|trust| trust.effect(&by_name) == Some(Effect::Allow))
+}

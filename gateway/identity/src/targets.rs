@@ -1,0 +1,53 @@
+//! Outside systems that an operator has registered: webhooks for events, and remote clusters for replication.
+
+use serde::{Deserialize, Serialize};
+
+/// A webhook of operators', as the metadata keeps it.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Webhook {
+    pub name: String,
+    pub url: String,
+    /// Sent as a bearer's, where there is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub token: Option<String>,
+}
+
+impl Webhook {
+    /// Where its record is among the identities.
+    pub fn path(name: &str) -> String {
+        format!("webhook/{name}")
+    }
+}
+
+/// Another cluster, as operators made it known.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Remote {
+    pub name: String,
+    /// Where its S3 is.
+    pub url: String,
+    pub region: String,
+    pub access_key: String,
+    pub secret_key: String,
+    /// The users whose buckets may be copied there, beside the system's owner.
+    #[serde(default)]
+    pub users: Vec<String>,
+}
+
+impl Remote {
+    /// Where its record is among the identities.
+    pub fn path(name: &str) -> String {
+        format!("remote/{name}")
+    }
+
+    /// The remote of that name.
+    pub fn among(records: &[(String, String)], name: &str) -> Option<Self> {
+        let path = Self::path(name);
+        let (_, text) = records.iter().find(|(kept, _)| *kept == path)?;
+        serde_json::from_str(text).ok()
+    }
+
+    /// Whether buckets of this owner may be copied there; the system's owner has no name.
+    pub fn serves(&self, owner: &str) -> bool {
+        owner.is_empty() || self.users.iter().any(|user| user == owner)
+    }
+}

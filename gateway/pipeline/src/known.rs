@@ -1,0 +1,62 @@
+//! Which chunks need not be written once more.
+
+use crate::engine::{EngineError, Shared};
+use async_recursion::async_recursion as boxed;
+use holdfast_core::ids::{ChunkId, DomainId, PackId};
+use holdfast_meta_raft_machine::{
+    ask::{Deduplicates, Locate},
+    command::{Command, Request},
+    records::Pack,
+};
+use std::collections::BTreeMap;
+
+impl Shared {
+    /// Which chunks are there, and as durable as things are now as if they were written anew.
+    ///
+    /// What too many devices have that are away is written again: whoever brings it may have no other copy when they do not come
+    /// back.
+    ///
+    /// # Errors
+    /// Where the metadata does not answer.
+    #[boxed]
+    pub async fn know(&self, domain: DomainId, ids: Vec<ChunkId>) -> Result<Vec<bool>, EngineError> {
+        let mut known = self.meta.ask(Deduplicates { domain, ids: ids.clone() }).await?;
+        if !self.placement.lacks_devices() {
+            return Ok(known);
+        }
+        let found = self.meta.ask(Locate { domain, ids }).await?;
+        let mut weak = BTreeMap::new();
+        for (known, found) in known.iter_mut().zip(found) {
+            // Also what nothing refers to now: new bytes of the same name would not count beside it.
+            let Some(found) = found.filter(|found| !found.pack.is_weak()) else { continue };
+            let (id, pack) = (found.chunk.pack, found.pack);
+            let away = self.away(id, &pack).await?;
+            if (Pack { missing: pack.missing | away, ..pack }).is_weak() {
+                *known = false;
+                weak.insert(id, (id, pack.epoch, away));
+            }
+        }
+        // Who reaches too few devices to write is cut off, and knows nothing of them.
+        let pool = domain.pool();
+        let quorum = self.placement.pool(pool).map(|pool| pool.profile().write_quorum());
+        let is_cut_off = quorum.is_none_or(|quorum| !self.placement.has_able_group(pool, true, quorum));
+        if !weak.is_empty() && !is_cut_off {
+            tracing::warn!(
+                packs = weak.len(),
+                "what too few devices have now is written again, as somebody has brought it"
+            );
+            // From then on the new bytes count, and not those that are away.
+            let report = Command::ReportMissing { shards: weak.into_values().collect() };
+            self.meta.request(Request::idempotent(report)).await?;
+        }
+        Ok(known)
+    }
+
+    /// The shards of a pack whose devices are not there.
+    async fn away(&self, id: PackId, pack: &Pack) -> Result<u32, EngineError> {
+        let devices = self.placement.devices_of(id, pack.epoch).await?.unwrap_or_default();
+        let away = devices.iter().enumerate();
+        let away = away.filter(|(_, device)| self.placement.devices.get(**device).is_none());
+        Ok(away.fold(0, |mask, (index, _)| mask | 1 << index))
+    }
+}

@@ -1,0 +1,28 @@
+//! The chunk pipeline: turns byte streams into durable, deduplicated, erasure-coded chunks, and reads them back.
+//!
+//! [`Engine::ingest`] stores a body and [`Engine::content`] reads a version. The pipeline knows nothing of users,
+//! policies or protocols.
+
+mod ahead;
+pub mod digest;
+mod download;
+pub mod engine;
+mod known;
+mod latency;
+mod md5_lanes;
+pub mod metrics;
+pub mod pack_io;
+mod packer;
+pub mod placement;
+mod rebuild;
+mod transfer;
+pub mod upload;
+
+pub use engine::{Engine, EngineConfig, EngineError};
+pub use metrics::GatewayMetrics;
+pub use placement::{DeviceSlots, Placement};
+
+/// A boxed future on the read path. It is `Sync` because the body of an S3 response must be.
+///
+/// Large futures are boxed, here or with `#[boxed]`, so that they are compiled once instead of in every crate that awaits them.
+type ReadFuture<'a, T> = std::pin::Pin<Box<dyn Future<Output = T> + Send + Sync + 'a>>;

@@ -1,0 +1,230 @@
+//! Small objects that arrive together share a pack.
+//!
+//! Each domain has packs of its own, and a task that fills them, so that a pool that is slow delays no other.
+//!
+//! There is no timer: while packs are being written, what arrives waits and then shares the next one. An idle system
+//! writes at once, a busy one in batches as large as its disks are slow.
+
+use crate::{
+    engine::{EngineError, Shared},
+    pack_io::{PLACEMENT_RETRIES, Written},
+};
+use async_recursion::async_recursion as boxed;
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use holdfast_core::{
+    ids::{ChunkId, DomainId},
+    limits::PACK_BYTES,
+};
+use holdfast_gateway_object::PackBuilder;
+use holdfast_meta_raft_machine::command::{Command, Outcome, Rejection, Request};
+use holdfast_meta_raft_server::MetaError;
+use holdfast_storage_node_store::WriteClass;
+use std::{
+    collections::{BTreeMap, VecDeque},
+    sync::{Arc, Mutex, PoisonError},
+};
+use tokio::{
+    sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot},
+    task::{JoinHandle, JoinSet},
+};
+
+/// Packs of small objects of a domain that are written at once. One: a second one makes smaller batches and so more syncs (measured
+/// with 4 KiB objects, 0.85 flushes an object instead of 0.70), for a throughput that is the same.
+const IN_FLIGHT: usize = 1;
+
+/// Packs of a domain that are durable and not registered yet, whose bytes are kept until they are.
+const UNREGISTERED_MAX: usize = 8;
+
+/// Jobs that wait; more wait at their senders, who hold memory budget for them.
+const QUEUE: usize = 16;
+
+/// Jobs that are looked at for the next pack.
+const WAITING_MAX: usize = 512;
+
+/// Chunks of one small object, of which none is larger than a pack.
+struct Job {
+    chunks: Vec<(ChunkId, Bytes)>,
+    /// Told when the chunks' registration is queued: what is submitted afterwards may lean on it.
+    done: oneshot::Sender<Result<(), Arc<EngineError>>>,
+}
+
+impl Job {
+    fn bytes(&self) -> usize {
+        self.chunks.iter().map(|(_, plain)| plain.len()).sum()
+    }
+}
+
+/// The way to the tasks that pack.
+#[derive(Clone)]
+pub struct Packer {
+    shared: Arc<Shared>,
+    /// One for each domain that something was stored in; there are as many domains as pools.
+    queues: Arc<Mutex<BTreeMap<DomainId, mpsc::Sender<Job>>>>,
+}
+
+impl Packer {
+    pub fn new(shared: Arc<Shared>) -> Self {
+        Self { shared, queues: Arc::default() }
+    }
+
+    fn queue(&self, domain: DomainId) -> mpsc::Sender<Job> {
+        let mut queues = self.queues.lock().unwrap_or_else(PoisonError::into_inner);
+        let start = || {
+            let (queue, jobs) = mpsc::channel(QUEUE);
+            tokio::spawn(run(self.shared.clone(), domain, jobs));
+            queue
+        };
+        queues.entry(domain).or_insert_with(start).clone()
+    }
+
+    /// Stores the chunks of a small object; when this returns, their shards are durable and their registration queued.
+    #[boxed]
+    pub async fn store(
+        &self,
+        domain: DomainId,
+        chunks: Vec<(ChunkId, Bytes)>,
+    ) -> Result<(), Arc<EngineError>> {
+        let (done, outcome) = oneshot::channel();
+        let gone = || Arc::new(EngineError::ShuttingDown);
+        self.queue(domain).send(Job { chunks, done }).await.map_err(|_| gone())?;
+        outcome.await.map_err(|_| gone())?
+    }
+}
+
+async fn run(shared: Arc<Shared>, domain: DomainId, mut jobs: mpsc::Receiver<Job>) {
+    let mut waiting: VecDeque<Job> = VecDeque::new();
+    let mut writes: JoinSet<()> = JoinSet::new();
+    let unregistered = Arc::new(Semaphore::new(UNREGISTERED_MAX));
+    let mut open = true;
+    while open || !waiting.is_empty() || !writes.is_empty() {
+        waiting.retain(|job| !job.done.is_closed());
+        while writes.len() < IN_FLIGHT && !waiting.is_empty() {
+            let batch = next_batch(&mut waiting);
+            writes.spawn(write(shared.clone(), domain, batch, unregistered.clone()));
+        }
+        tokio::select! {
+            // What waits here is bounded: whoever sent it may have gone, and its memory been given to others.
+            job = jobs.recv(), if open && waiting.len() < WAITING_MAX => match job {
+                Some(job) => {
+                    waiting.push_back(job);
+                    while waiting.len() < WAITING_MAX
+                        && let Ok(job) = jobs.try_recv()
+                    {
+                        waiting.push_back(job);
+                    }
+                }
+                None => open = false,
+            },
+            Some(_) = writes.join_next() => {}
+        }
+    }
+}
+
+/// Jobs that fit a pack.
+fn next_batch(waiting: &mut VecDeque<Job>) -> Vec<Job> {
+    let mut batch: Vec<Job> = Vec::new();
+    let mut bytes = 0;
+    while let Some(job) = waiting.front() {
+        if bytes + job.bytes() > PACK_BYTES && !batch.is_empty() {
+            break;
+        }
+        bytes += job.bytes();
+        batch.extend(waiting.pop_front());
+    }
+    batch
+}
+
+async fn write(shared: Arc<Shared>, domain: DomainId, batch: Vec<Job>, unregistered: Arc<Semaphore>) {
+    let store = async |builder| {
+        let place = unregistered.clone().acquire_owned().await.ok();
+        shared.store_pack(builder, domain, place).await.map(drop)
+    };
+    let mut builder = PackBuilder::new(shared.buffers.take());
+    let mut result = Ok(());
+    for (id, plain) in batch.iter().flat_map(|job| &job.chunks) {
+        if !builder.fits(plain.len()) {
+            let full = std::mem::replace(&mut builder, PackBuilder::new(shared.buffers.take()));
+            result = result.and(store(full).await);
+        }
+        builder.add(*id, plain);
+    }
+    result = result.and(store(builder).await);
+    let result = result.map_err(Arc::new);
+    for job in batch {
+        // Nobody may be waiting any more: the client went away, and the chunks are collected in time.
+        let _unheard = job.done.send(result.clone());
+    }
+}
+
+/// The registration of a pack that is durable.
+pub struct Registration(JoinHandle<Result<(), EngineError>>);
+
+impl Registration {
+    /// Waits until the metadata knows the pack.
+    pub async fn ended(self) -> Result<(), EngineError> {
+        self.0.await.map_err(|_| EngineError::ShuttingDown)?
+    }
+}
+
+impl Shared {
+    /// Makes a pack durable and queues its registration: what is submitted afterwards may lean on it.
+    ///
+    /// Where the pack's placement group has changed by then, the metadata refuses it, and it is written again: until that has
+    /// ended its bytes stay, and so does `memory`.
+    pub fn store_pack<'a>(
+        self: &'a Arc<Self>,
+        builder: PackBuilder,
+        domain: DomainId,
+        memory: Option<OwnedSemaphorePermit>,
+    ) -> BoxFuture<'a, Result<Registration, EngineError>> {
+        Box::pin(async move {
+            let pack = self.write_pack(builder, domain, WriteClass::User).await?;
+            let outcome = self.submit_pack(&pack);
+            let shared = self.clone();
+            Ok(Registration(tokio::spawn(async move {
+                let _memory = memory;
+                let id = pack.id();
+                let ended = shared.register(pack, outcome).await;
+                if let Err(error) = &ended {
+                    // Whoever leans on it is told that its chunks are gone.
+                    tracing::warn!(pack = %id, %error, "a pack was not registered");
+                }
+                ended
+            })))
+        })
+    }
+
+    fn submit_pack(
+        &self,
+        pack: &Written,
+    ) -> impl Future<Output = Result<Vec<Outcome>, MetaError>> + Send + use<> {
+        let register =
+            || self.meta.submit(vec![Request::idempotent(Command::RegisterPack(pack.registration()))]);
+        let (sent, epoch) = ((!pack.is_old()).then(register), pack.epoch());
+        async move {
+            match sent {
+                Some(answer) => answer.await,
+                // It is written again.
+                None => Ok(vec![Outcome::Rejected(Rejection::StaleEpoch { given: epoch, current: epoch })]),
+            }
+        }
+    }
+
+    /// Sees to it that the metadata knows a pack, of which `outcome` is the first answer.
+    async fn register(
+        self: &Arc<Self>,
+        mut pack: Written,
+        outcome: impl Future<Output = Result<Vec<Outcome>, MetaError>>,
+    ) -> Result<(), EngineError> {
+        let mut outcomes = outcome.await?;
+        for _ in 0..PLACEMENT_RETRIES {
+            if !matches!(outcomes.as_slice(), [Outcome::Rejected(Rejection::StaleEpoch { .. })]) {
+                break;
+            }
+            pack = self.write_again(pack).await?;
+            outcomes = self.submit_pack(&pack).await?;
+        }
+        Ok(outcomes.pop().ok_or(MetaError::Stopped)?.accepted().map(drop)?)
+    }
+}

@@ -1,0 +1,403 @@
+//! Bodies to durable chunks.
+//!
+//! Three ways, by size: tiny bodies go inline into the commit, small ones share packs through the
+//! [`Packer`](crate::packer::Packer), large ones fill packs of their own while they arrive. Memory is taken from budgets
+//! before bytes are read: past them, clients wait.
+
+mod lease;
+mod segment;
+mod stream;
+
+use crate::{
+    digest::{BodyDigest, Sum},
+    engine::{Engine, EngineError, MIB, Shared, new_segment_id},
+    packer::Registration,
+};
+use async_recursion::async_recursion as boxed;
+use bytes::{Bytes, BytesMut};
+use futures::{Stream, StreamExt};
+use holdfast_core::{
+    chunker::ChunkerProfile,
+    ids::{BucketId, ChunkId, DomainId, PoolId},
+    limits::SEGMENT_CHUNKS_MAX,
+};
+use holdfast_gateway_common::seal::Seal;
+use holdfast_meta_raft_machine::{
+    command::{Command, NewContent, Outcome, Rejection, Request},
+    records::{CONTENT, Checksum, ChecksumAlgorithm, ChunkRef, Extra, PLAIN_CHUNK, SegmentRef, Version},
+};
+pub use lease::{Lease, LeaseKeeper};
+pub use segment::NewSegment;
+use std::time::Duration;
+use stream::StreamIngest;
+use tokio::sync::OwnedSemaphorePermit;
+
+/// Bodies of known length up to this are taken whole and share packs; larger ones stream.
+const SMALL_MAX: usize = MIB;
+
+/// How long a body may be slow when there is no room for others: not so many MiB of memory, or no upload more.
+const STALLED_AMONG_OTHERS: Duration = Duration::from_secs(10);
+const ROOM: usize = 16;
+
+/// Bytes a second that whoever keeps others waiting must send at least.
+const RATE_MIN: u64 = 64 << 10;
+
+/// How long an upload waits for room before its client is asked to come again.
+const ROOM_PATIENCE: Duration = Duration::from_secs(30);
+
+/// Times that a commit is tried whose chunks are not there: a small body's are written again meanwhile.
+const COMMIT_RETRIES: u32 = 4;
+
+pub type BoxError = Box<dyn std::error::Error + Send + Sync>;
+
+/// A body on its way in; `digest` sees each piece once, in order.
+pub struct Incoming<'a, S> {
+    pub body: S,
+    /// The length that the client declared.
+    pub length: Option<u64>,
+    /// More is an error.
+    pub limit: u64,
+    pub digest: &'a mut BodyDigest,
+    /// Its bytes are to be encrypted with this.
+    pub seal: Option<&'a Seal>,
+    /// Where its chunks are to be.
+    pub pool: PoolId,
+}
+
+/// A body whose chunks are durable, and may be committed.
+pub struct Ingested {
+    pub bytes: u64,
+    domain: DomainId,
+    content: NewContent,
+    /// Segments that the commit registers.
+    segments: Vec<NewSegment>,
+    /// What an encrypted body is before it is sealed, where it goes inline.
+    plain: Option<ChunkRef>,
+    /// The chunks of a small body, to be written again if they are collected before the commit.
+    small: Vec<(ChunkId, Bytes)>,
+    /// That of a large body's last pack: the commit is sent after it, and may still come first.
+    registration: Option<Registration>,
+    lease: Option<Lease>,
+    /// Memory that is held until the commit.
+    _memory: Option<OwnedSemaphorePermit>,
+}
+
+impl Ingested {
+    /// Has a version say what its only chunk is before it is sealed, where it goes inline.
+    pub fn name_plain(&self, extra: &mut Extra) {
+        // Its bytes may be cut otherwise than before.
+        extra.documents.remove(CONTENT);
+        match self.plain {
+            Some(plain) => drop(extra.documents.insert(PLAIN_CHUNK.to_owned(), plain.id.to_string())),
+            None => drop(extra.documents.remove(PLAIN_CHUNK)),
+        }
+    }
+}
+
+/// How fast a client sends, by the time that it was waited for: what takes long here is not its fault.
+#[derive(Default)]
+struct Pace {
+    waited: Duration,
+    bytes: u64,
+}
+
+impl Pace {
+    /// The next piece of a body, if it comes soon enough: `None` where it does not.
+    ///
+    /// # Errors
+    /// Where the body cannot be read, or comes too slowly for those who wait.
+    async fn next<S>(
+        &mut self,
+        shared: &Shared,
+        body: &mut S,
+        patience: Duration,
+    ) -> Result<Option<Option<Bytes>>, EngineError>
+    where
+        S: Stream<Item = Result<Bytes, BoxError>> + Unpin,
+    {
+        let begun = tokio::time::Instant::now();
+        let next = tokio::time::timeout(patience, body.next()).await;
+        self.waited += begun.elapsed();
+        let piece = next.ok().map(Option::transpose).transpose().map_err(EngineError::Body)?;
+        self.bytes += piece.iter().flatten().map(Bytes::len).sum::<usize>() as u64;
+        let is_slow = self.waited >= STALLED_AMONG_OTHERS && self.bytes < self.waited.as_secs() * RATE_MIN;
+        match is_slow && shared.is_short_of_room() {
+            true => Err(EngineError::Stalled),
+            false => Ok(piece),
+        }
+    }
+
+    /// The next piece of a body; an error where none comes for long.
+    async fn piece<S>(&mut self, shared: &Shared, body: &mut S) -> Result<Option<Bytes>, EngineError>
+    where
+        S: Stream<Item = Result<Bytes, BoxError>> + Unpin,
+    {
+        let mut left = shared.config.client_timeout;
+        while !left.is_zero() {
+            let wait = left.min(STALLED_AMONG_OTHERS);
+            if let Some(piece) = self.next(shared, body, wait).await? {
+                return Ok(piece);
+            }
+            left -= wait;
+        }
+        Err(EngineError::Stalled)
+    }
+}
+
+impl Shared {
+    pub fn is_short_of_room(&self) -> bool {
+        self.upload_memory.available_permits() < ROOM || self.upload_slots.available_permits() == 0
+    }
+
+    /// Memory for an upload, once there is some.
+    async fn room(&self, mib: u32) -> Result<OwnedSemaphorePermit, EngineError> {
+        let memory = self.upload_memory.clone().acquire_many_owned(mib);
+        let memory = tokio::time::timeout(ROOM_PATIENCE, memory).await.map_err(|_| EngineError::Busy)?;
+        memory.map_err(|_| EngineError::ShuttingDown)
+    }
+}
+
+impl Engine {
+    /// Makes a body durable, except for its commit.
+    ///
+    /// # Errors
+    /// Where the body ends early or is too large, or its chunks cannot be made durable.
+    pub async fn ingest<S>(&self, incoming: Incoming<'_, S>, inline: bool) -> Result<Ingested, EngineError>
+    where
+        S: Stream<Item = Result<Bytes, BoxError>> + Send + Unpin,
+    {
+        match incoming.length.and_then(|length| usize::try_from(length).ok()) {
+            Some(length) if length <= SMALL_MAX => self.ingest_small(incoming, length, inline).await,
+            Some(_) | None => StreamIngest::start(self, &incoming).await?.run(incoming).await,
+        }
+    }
+
+    async fn ingest_small<S>(
+        &self,
+        incoming: Incoming<'_, S>,
+        length: usize,
+        inline: bool,
+    ) -> Result<Ingested, EngineError>
+    where
+        S: Stream<Item = Result<Bytes, BoxError>> + Send + Unpin,
+    {
+        // The body, perhaps its sealed form, and its copy in a pack, at least a piece of what the network gives.
+        let copies = if incoming.seal.is_some() { 3 } else { 2 };
+        let permits = (copies * length).div_ceil(MIB).max(1) as u32;
+        let memory = self.shared.room(permits).await?;
+        let Incoming { mut body, digest, limit, seal, pool, .. } = incoming;
+        // One piece is kept as it is; more are joined.
+        let mut first: Option<Bytes> = None;
+        let (mut joined, mut pace) = (BytesMut::new(), Pace::default());
+        loop {
+            let Some(piece) = pace.piece(&self.shared, &mut body).await? else { break };
+            digest.update(&piece).await;
+            let so_far = first.as_ref().map_or(0, Bytes::len) + joined.len() + piece.len();
+            if so_far > length || so_far as u64 > limit {
+                return Err(EngineError::TooLarge);
+            }
+            match first.take() {
+                None if joined.is_empty() => first = Some(piece),
+                None => joined.extend_from_slice(&piece),
+                Some(before) => {
+                    joined.reserve(length);
+                    joined.extend_from_slice(&before);
+                    joined.extend_from_slice(&piece);
+                }
+            }
+        }
+        let whole = first.unwrap_or_else(|| joined.freeze());
+        let mut ingested = self.ingest_bytes(whole, inline, seal, pool.domain()).await?;
+        ingested._memory = Some(memory);
+        Ok(ingested)
+    }
+
+    /// Makes a small body durable that is in memory.
+    #[boxed]
+    async fn ingest_bytes(
+        &self,
+        whole: Bytes,
+        inline: bool,
+        seal: Option<&Seal>,
+        domain: DomainId,
+    ) -> Result<Ingested, EngineError> {
+        let bytes = whole.len() as u64;
+        let ready = |content| Ingested {
+            bytes,
+            domain,
+            content,
+            segments: Vec::new(),
+            plain: None,
+            small: Vec::new(),
+            registration: None,
+            lease: None,
+            _memory: None,
+        };
+        if whole.is_empty() || (inline && whole.len() <= self.shared.config.inline_max) {
+            let ingested = ready(match (inline, seal) {
+                (false, _) => NewContent::Segments(Vec::new()),
+                (true, Some(seal)) => NewContent::Inline(seal.seal(&whole)),
+                (true, None) => NewContent::Inline(whole.to_vec()),
+            });
+            let plain = seal.filter(|_| inline && !whole.is_empty()).and_then(|seal| seal.name(&whole));
+            return Ok(Ingested { plain, ..ingested });
+        }
+        let (mut chunks, mut plain) = (Vec::new(), Vec::new());
+        let mut rest = whole;
+        while !rest.is_empty() {
+            let cut = ChunkerProfile::V1.cut(&rest, true).unwrap_or(rest.len());
+            let chunk = rest.split_to(cut);
+            plain.extend(seal.and_then(|seal| seal.name(&chunk)));
+            let chunk = seal.map_or(chunk.clone(), |seal| seal.seal(&chunk).into());
+            chunks.push((ChunkId::of(&chunk), chunk));
+        }
+        self.shared.metrics.chunk_bytes.inc_by(bytes);
+        let ids = chunks.iter().map(|(id, _)| *id).collect();
+        let known = self.shared.know(domain, ids).await?;
+        let mut fresh = Vec::new();
+        for ((id, plain), known) in chunks.iter().zip(known) {
+            if known {
+                self.shared.metrics.dedup_bytes.inc_by(plain.len() as u64);
+            } else {
+                fresh.push((*id, plain.clone()));
+            }
+        }
+        if !fresh.is_empty() {
+            self.packer.store(domain, fresh).await.map_err(unshare)?;
+        }
+        let id = new_segment_id();
+        let refs: Vec<_> =
+            chunks.iter().map(|(id, plain)| ChunkRef { id: *id, plain: plain.len() as u32 }).collect();
+        assert!(refs.len() <= SEGMENT_CHUNKS_MAX, "a small body has few chunks");
+        let mut ingested = ready(NewContent::Segments(vec![SegmentRef { id, bytes }]));
+        ingested.segments = vec![NewSegment { id, chunks: refs, plain }];
+        ingested.small = chunks;
+        Ok(ingested)
+    }
+
+    /// Reads a version's bytes for a checksum that is not kept of them.
+    ///
+    /// # Errors
+    /// Where they cannot be read.
+    #[boxed]
+    pub async fn checksum(
+        &self,
+        bucket: BucketId,
+        version: &Version,
+        from: Option<Seal>,
+        algorithm: ChecksumAlgorithm,
+    ) -> Result<Checksum, EngineError> {
+        let mut content = std::pin::pin!(self.content(bucket, version, 0..version.bytes, from).await?);
+        let mut sum = Sum::new(algorithm);
+        while let Some(piece) = content.next().await {
+            sum.update(&piece?);
+        }
+        Ok(Checksum { algorithm, value: sum.finish(), composite_parts: None })
+    }
+
+    /// Writes a version's bytes again, opened with one key and sealed with another, or in another pool.
+    ///
+    /// # Errors
+    /// Where they cannot be read or made durable.
+    #[boxed]
+    pub async fn rewritten(
+        &self,
+        bucket: BucketId,
+        version: &Version,
+        from: Option<Seal>,
+        to: Option<&Seal>,
+        pool: PoolId,
+    ) -> Result<Ingested, EngineError> {
+        let content = self.content(bucket, version, 0..version.bytes, from).await?;
+        let body = Box::pin(content.map(|piece| piece.map_err(|error| Box::new(error).into())));
+        let mut digest = BodyDigest::new(&self.shared.md5, Some(version.bytes), [None, None]);
+        let length = Some(version.bytes);
+        let incoming = Incoming { body, length, limit: version.bytes, digest: &mut digest, seal: to, pool };
+        let ingested = self.ingest(incoming, true).await.map_err(EngineError::of_body)?;
+        if ingested.bytes == version.bytes { Ok(ingested) } else { Err(EngineError::Gone) }
+    }
+
+    /// Has the metadata know a body, so that a commit may name it within the grace period, or as long as its lease lasts.
+    ///
+    /// # Errors
+    /// Where the metadata does not take it.
+    pub async fn register(&self, mut ingested: Ingested) -> Result<NewContent, EngineError> {
+        if let Some(registration) = ingested.registration.take() {
+            registration.ended().await?;
+        }
+        self.register_segments(&ingested.segments, ingested.domain).await?;
+        Ok(ingested.content)
+    }
+
+    /// The same of segments whose chunks are there.
+    ///
+    /// # Errors
+    /// Where the metadata does not take them.
+    #[boxed]
+    pub async fn register_segments(
+        &self,
+        segments: &[NewSegment],
+        domain: DomainId,
+    ) -> Result<(), EngineError> {
+        let register = |segment: &NewSegment| segment.register(domain);
+        let requests = segments.iter().flat_map(register).collect();
+        for outcome in self.shared.meta.submit(requests).await? {
+            match outcome.accepted() {
+                // See [`NewSegment::register`].
+                Err(Rejection::NeedsClusterVersion(_)) => {}
+                other => drop(other?),
+            }
+        }
+        Ok(())
+    }
+
+    /// Commits a body as `command` says, and answers its outcome.
+    ///
+    /// # Errors
+    /// The command's rejection, and what keeps it from being applied.
+    pub async fn commit(
+        &self,
+        mut ingested: Ingested,
+        command: impl Fn(NewContent) -> Command,
+    ) -> Result<Outcome, EngineError> {
+        for _ in 0..COMMIT_RETRIES {
+            let register = |segment: &NewSegment| segment.register(ingested.domain);
+            let mut requests: Vec<Request> = ingested.segments.iter().flat_map(register).collect();
+            // A name of its own for each attempt: the rejection of the one before is remembered under its name.
+            let command = command(ingested.content.clone());
+            requests.push(Request { id: Some(self.new_request_id().await?), command });
+            let mut outcomes = self.shared.meta.submit(requests).await?;
+            let outcome = outcomes.pop().unwrap_or(Outcome::Done);
+            let lost =
+                outcomes.iter().any(|outcome| matches!(outcome, Outcome::Rejected(Rejection::ChunkGone(_))));
+            if !lost {
+                // Not before: what a commit that is tried again leans on must stay.
+                if let Some(lease) = ingested.lease.take() {
+                    tokio::spawn(self.shared.meta.submit(vec![lease.release()]));
+                }
+                return Ok(outcome.accepted()?);
+            }
+            // Chunks that this upload leaned on were collected, or a pack is written again, or a change of leaders let the
+            // commit pass its registration.
+            if let Some(registration) = ingested.registration.take() {
+                registration.ended().await?;
+            } else if ingested.small.is_empty() {
+                return Err(EngineError::Gone);
+            } else {
+                self.packer.store(ingested.domain, ingested.small.clone()).await.map_err(unshare)?;
+            }
+        }
+        Err(EngineError::Gone)
+    }
+}
+
+/// An error that several uploads share, as one of them tells it.
+pub fn unshare(error: std::sync::Arc<EngineError>) -> EngineError {
+    if let EngineError::BelowQuorum { durable, quorum } = &*error {
+        EngineError::BelowQuorum { durable: *durable, quorum: *quorum }
+    } else if matches!(&*error, EngineError::Full) {
+        EngineError::Full
+    } else {
+        EngineError::ShuttingDown
+    }
+}

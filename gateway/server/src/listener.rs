@@ -1,0 +1,37 @@
+//! Taking connections.
+
+use crate::connections::CONNECTIONS_MAX;
+use std::{net::SocketAddr, time::Duration};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
+
+/// How long a listener waits after it could not take a connection.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+/// A listener with room in its queue for as many connections as are served. The usual 128 overflow when a program opens its
+/// pool, and each connection beyond them waits a second for its SYN to be sent again.
+///
+/// # Errors
+/// Where the address is taken, or not this host's.
+pub fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    socket.set_reuseaddr(true)?;
+    socket.bind(address)?;
+    socket.listen(CONNECTIONS_MAX as u32)
+}
+
+/// A connection with small answers sent at once; `None` where there is none after all.
+pub async fn usable(accepted: std::io::Result<(TcpStream, SocketAddr)>) -> Option<(TcpStream, SocketAddr)> {
+    use std::io::ErrorKind::{ConnectionAborted, ConnectionReset, Interrupted};
+    match accepted {
+        Ok((stream, address)) => stream.set_nodelay(true).is_ok().then_some((stream, address)),
+        Err(error) if matches!(error.kind(), ConnectionAborted | ConnectionReset | Interrupted) => None,
+        // Out of descriptors or memory, or the network's own trouble: it passes.
+        Err(error) => {
+            let is_full = matches!(error.raw_os_error(), Some(23 | 24));
+            let hint = if is_full { ": raise the limit of open files" } else { "" };
+            tracing::warn!(%error, "connections wait{hint}");
+            tokio::time::sleep(ACCEPT_PAUSE).await;
+            None
+        }
+    }
+}

@@ -1,0 +1,179 @@
+//! Pairing, sign-in and the devices of a user, and the record that all sync listeners of a cluster share.
+
+use super::{Answer, Session, Signed, refuse, say, say_done};
+use holdfast_client_link::{Identity, Stream};
+use holdfast_core::seats::address_of;
+use holdfast_gateway_common::{clock::unix_ms, guesses::too_many};
+use holdfast_gateway_identity::{IdentityError, SYNC_RECORD, change::change, devices};
+use holdfast_meta_raft_server::Meta;
+use holdfast_proto::sync::{
+    Device, Devices, Pair, Paired, PairingCode, RevokeDevice, SignIn, SignedIn, failure::Code, reply::Reply,
+};
+use serde::{Deserialize, Serialize};
+use std::{sync::Arc, time::Instant};
+
+/// Starts of doors that are remembered.
+const LIVES: usize = 2000;
+
+/// What the sync doors of all gateways of a cluster share.
+pub struct Known {
+    pub epoch: String,
+    pub identity: Identity,
+}
+
+/// The same as the metadata keeps it.
+#[derive(Clone, Serialize, Deserialize)]
+struct Kept {
+    epoch: String,
+    certificate: String,
+    key: String,
+    #[serde(default)]
+    lives: Vec<String>,
+}
+
+/// Reads what all sync doors share, or makes it.
+///
+/// # Errors
+/// Where the metadata does not answer.
+pub async fn found(meta: &Meta) -> Result<Known, IdentityError> {
+    let fresh = Identity::make().map_err(|error| IdentityError::Invalid(error.to_string()))?;
+    let fresh = Kept {
+        epoch: hex::encode(rand::random::<[u8; 16]>()),
+        certificate: hex::encode(&fresh.certificate),
+        key: hex::encode(&fresh.key),
+        lives: Vec::new(),
+    };
+    let name = hex::encode(rand::random::<[u8; 8]>());
+    let damaged = |_| IdentityError::Invalid("the sync door's certificate is damaged".to_owned());
+    let kept = change(meta, |records| {
+        let invalid = |error: serde_json::Error| IdentityError::Invalid(error.to_string());
+        let mut kept = match records.get(SYNC_RECORD) {
+            Some(text) => serde_json::from_str::<Kept>(text).map_err(invalid)?,
+            None => fresh.clone(),
+        };
+        // Numbered, so that devices know one that is too old to be remembered.
+        let numbers = kept.lives.iter().filter_map(|life| life.split_once('-')?.0.parse::<u64>().ok());
+        let last = numbers.max().unwrap_or_default();
+        kept.lives.push(format!("{}-{name}", last + 1));
+        let forgotten = kept.lives.len().saturating_sub(LIVES);
+        kept.lives.drain(..forgotten);
+        records.insert(SYNC_RECORD.to_owned(), serde_json::to_string(&kept).map_err(invalid)?);
+        Ok::<_, IdentityError>(kept)
+    })
+    .await?;
+    let certificate = hex::decode(kept.certificate).map_err(damaged)?;
+    let key = hex::decode(kept.key).map_err(damaged)?;
+    Ok(Known { epoch: kept.epoch, identity: Identity { certificate, key } })
+}
+
+/// Has devices know this life of the cluster from the one before: it was brought back from an earlier day.
+///
+/// # Errors
+/// Where the metadata does not answer.
+pub async fn renew_epoch(meta: &Meta) -> Result<(), IdentityError> {
+    let fresh = hex::encode(rand::random::<[u8; 16]>());
+    change(meta, |records| {
+        let Some(text) = records.get_mut(SYNC_RECORD) else { return Ok(()) };
+        let damaged = |error: serde_json::Error| IdentityError::Invalid(error.to_string());
+        let kept = Kept { epoch: fresh.clone(), ..serde_json::from_str(text).map_err(damaged)? };
+        *text = serde_json::to_string(&kept).map_err(damaged)?;
+        Ok(())
+    })
+    .await
+}
+
+impl Session {
+    pub(super) async fn pair(&self, stream: &mut Stream, asked: Pair) -> Answer {
+        let door = &self.door;
+        let seat = door.pairing.take(address_of(self.address));
+        let (Ok(waiting), Some(seat)) = (door.waiting.clone().try_acquire_owned(), seat) else {
+            return Ok(refuse(Code::Busy, "many devices are being paired: try again in a moment")?);
+        };
+        let turn = door.files.password_hashes().clone().acquire_owned().await;
+        door.gateway().refresh_identities().await?;
+        let identities = door.gateway().identities.directory.now();
+        let user = identities.users.get(&asked.user).map(|known| known.user.clone());
+        let (name, Pair { password, code: given, .. }) = (asked.user.clone(), asked.clone());
+        let code = identities.codes.get(&name).filter(|_| !given.is_empty()).cloned();
+        let by = code.clone();
+        let guesses = door.guesses.clone();
+        let guesser = (*blake3::hash(name.as_bytes()).as_bytes(), address_of(self.address));
+        // It goes on where whoever asks is gone: so does what it takes.
+        let checked = tokio::task::spawn_blocking(move || {
+            let _while_it_lasts = (waiting, seat, turn);
+            match given.is_empty() {
+                true => guesses.check(guesser, Instant::now(), || devices::verify(user.as_ref(), &password)),
+                // Nobody guesses a code in its time: it lets in a user whose password others are guessing at.
+                false => Ok(devices::verify_code(user.as_ref(), code.as_ref(), &given, unix_ms())),
+            }
+        });
+        let wait = |wait| {
+            let text = format!(
+                "{}, or with a code from \"hf devices code\" or whoever runs the server",
+                too_many(wait)
+            );
+            refuse(Code::Busy, text)
+        };
+        if !checked.await.unwrap_or(Ok(false)).or_else(wait)? {
+            tracing::warn!(user = name, address = %self.address, "a device was not paired");
+            refuse(Code::NotSignedIn, "the user's name is wrong, or the password or code")?;
+        }
+        let paired = devices::pair(door.meta(), &name, &asked.device, by.as_ref(), unix_ms());
+        let (device, secret) = paired.await?;
+        tracing::info!(user = name, device = device.name, "a device was paired");
+        say(stream, Reply::Paired(Paired { device: device.id, secret: secret.to_vec() })).await
+    }
+
+    pub(super) async fn make_code(&self, stream: &mut Stream) -> Answer {
+        let signed = self.verified().await?;
+        // Nobody waits for a device that does not take its answer.
+        let code = {
+            let _turn = self.door.files.password_hashes().acquire().await;
+            devices::make_code(self.door.meta(), &signed.user, unix_ms()).await?
+        };
+        let seconds = devices::CODE_SECONDS;
+        say(stream, Reply::Code(PairingCode { code, seconds })).await
+    }
+
+    pub(super) async fn sign_in(&self, stream: &mut Stream, asked: SignIn) -> Answer {
+        self.door.gateway().refresh_identities().await?;
+        let identities = self.door.gateway().identities.directory.now();
+        let known = identities.devices.get(&asked.device);
+        let good = known.is_some_and(|(user, device)| *user == asked.user && device.has(&asked.secret));
+        if !good || identities.principal(&asked.user).is_none() {
+            refuse(Code::NotSignedIn, "this device is not known, or no longer: \"hf login\" again")?;
+        }
+        if asked.gateway.is_some_and(|wanted| wanted != self.door.id) {
+            refuse(Code::Busy, "this is another gateway than the one that was asked for")?;
+        }
+        self.signed.store(Some(Arc::new(Signed { user: asked.user, device: asked.device })));
+        let (epoch, lives) = (self.door.epoch.clone(), identities.lives.clone());
+        say(
+            stream,
+            Reply::SignedIn(SignedIn { epoch, lives, now_ms: unix_ms(), gateway: Some(self.door.id) }),
+        )
+        .await
+    }
+
+    pub(super) async fn list_devices(&self, stream: &mut Stream) -> Answer {
+        let signed = self.verified().await?;
+        let identities = self.door.gateway().identities.directory.now();
+        let mine = identities.devices.values().filter(|(user, _)| *user == signed.user);
+        let mut devices: Vec<Device> = mine
+            .map(|(_, device)| Device {
+                id: device.id.clone(),
+                name: device.name.clone(),
+                paired_ms: device.paired_ms,
+                this: device.id == signed.device,
+            })
+            .collect();
+        devices.sort_by_key(|device| device.paired_ms);
+        say(stream, Reply::Devices(Devices { devices })).await
+    }
+
+    pub(super) async fn revoke_device(&self, stream: &mut Stream, asked: RevokeDevice) -> Answer {
+        let signed = self.verified().await?;
+        devices::revoke(self.door.meta(), &signed.user, &asked.id).await?;
+        say_done(stream).await
+    }
+}

@@ -1,0 +1,75 @@
+//! The calls for versions, restore and the trash.
+
+use crate::{Answer, Session, committed, say, say_done};
+use holdfast_client_link::Stream;
+use holdfast_core::ids::VersionId;
+use holdfast_gateway_files::{DeletedFile, EmptyTrashReport, RestoreReport, TrashPage, VersionInfo};
+use holdfast_proto::sync::{
+    Deleted, Emptied, EmptyTrash, ListTrash, ListVersions, NameVersion, Restore, RestoreTo, Restored, Trash,
+    Version, Versions, reply::Reply,
+};
+
+fn encode_version(info: VersionInfo) -> Version {
+    let VersionInfo { version, node, bytes, modified_ms, deleted, latest, name, surplus } = info;
+    Version {
+        version: version.0,
+        node: node.0,
+        bytes,
+        modified_ms,
+        deleted,
+        latest,
+        name: name.unwrap_or_default(),
+        surplus,
+    }
+}
+
+fn restored(report: RestoreReport) -> Reply {
+    let RestoreReport { files, after, removed, unknown, earlier, taken, names, is_cut } = report;
+    Reply::Restored(Restored { files, after, removed, unknown, earlier, taken, names, is_cut })
+}
+
+impl Session {
+    pub(super) async fn list_versions(&self, stream: &mut Stream, call: ListVersions) -> Answer {
+        let versions = self.at(&call.space).await?.list_versions(&call.path).await?;
+        say(
+            stream,
+            Reply::Versions(Versions { versions: versions.into_iter().map(encode_version).collect() }),
+        )
+        .await
+    }
+
+    pub(super) async fn name_version(&self, stream: &mut Stream, call: NameVersion) -> Answer {
+        self.at(&call.space).await?.name_version(&call.path, VersionId(call.version), &call.name).await?;
+        say_done(stream).await
+    }
+
+    pub(super) async fn restore(&self, stream: &mut Stream, call: Restore) -> Answer {
+        let changed =
+            self.at(&call.space).await?.restore_version(&call.path, call.version.map(VersionId)).await?;
+        say(stream, committed(changed)).await
+    }
+
+    pub(super) async fn restore_to(&self, stream: &mut Stream, call: RestoreTo) -> Answer {
+        let at = self.at(&call.space).await?;
+        if !call.names {
+            return say(stream, restored(at.restore_files(&call.path, call.at_ms, call.after).await?)).await;
+        }
+        let mut restore = at.space.restore_names(&call.path, call.at_ms).await?;
+        while let Some(report) = restore.step().await? {
+            say(stream, restored(report)).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn list_trash(&self, stream: &mut Stream, call: ListTrash) -> Answer {
+        let TrashPage { deleted, after } = self.at(&call.space).await?.list_trash(call.after).await?;
+        let encode = |DeletedFile { path, deleted_ms }| Deleted { path, deleted_ms };
+        say(stream, Reply::Trash(Trash { deleted: deleted.into_iter().map(encode).collect(), after })).await
+    }
+
+    pub(super) async fn empty_trash(&self, stream: &mut Stream, call: EmptyTrash) -> Answer {
+        let EmptyTrashReport { removed, kept, after } =
+            self.at(&call.space).await?.empty_trash(call.after).await?;
+        say(stream, Reply::Emptied(Emptied { removed, kept, after })).await
+    }
+}

@@ -1,0 +1,145 @@
+//! What versions hold.
+
+use super::{Answer, Refused, Session, refuse, say, shelf::Named, version_ref};
+use futures::StreamExt;
+use holdfast_client_link::{Stream, failure};
+use holdfast_core::ids::ChunkId;
+use holdfast_gateway_bucket::Action;
+use holdfast_gateway_files::{FileInfo, Properties, no_such_file};
+use holdfast_gateway_pipeline::engine::{EngineError, MIB};
+use holdfast_meta_raft_machine::records::{Content, ENCRYPTION, Extra, FILE, Version};
+use holdfast_proto::sync::{
+    self, Chunk, ChunkRef, Fetch, Manifest, ReadManifest, failure::Code, reply::Reply,
+};
+use std::time::Duration;
+use tokio::time::timeout;
+
+/// References in one frame.
+const REFS: usize = 4096;
+
+/// Ranges of one call, and bytes of one frame.
+const RANGES_MAX: usize = 4096;
+const PIECE: usize = MIB;
+
+/// How long a device may take over a piece until nothing is kept ready for it, where others wait for memory.
+const UNTAKEN_AFTER: Duration = Duration::from_secs(1);
+
+/// Bytes that are sent until it is looked again whether they may be.
+pub(super) const LOOK_AGAIN: usize = 16 * MIB;
+
+impl Session {
+    pub(super) async fn read_manifest(&self, stream: &mut Stream, asked: ReadManifest) -> Answer {
+        let at = self.at(&asked.space).await?;
+        let (version, extra) = at.version(&asked.path, asked.of.map(version_ref)).await?;
+        let mut refs: Vec<ChunkRef> = Vec::new();
+        let file = describe_version(&version, &extra);
+        let (mut first, mut node) = (Some(file), Some(version.node.0));
+        // What chunks are called tells of what is in them.
+        let seal = at.cipher_of(&extra).await?;
+        match &version.content {
+            Content::Inline => {
+                let mut bytes = at.inline(&version).await?;
+                if let Some(seal) = seal.filter(|_| !bytes.is_empty()) {
+                    bytes = seal.open(bytes).map_err(|_| EngineError::OtherKey)?;
+                }
+                if !bytes.is_empty() {
+                    let id = ChunkId::of(&bytes).as_bytes().to_vec();
+                    refs.push(ChunkRef { id, bytes: bytes.len() as u32 });
+                }
+            }
+            Content::Segments(segments) => {
+                for segment in segments {
+                    let Some((_, chunks)) = self.named(segment.id, &extra).await? else {
+                        return Err(unnamed(&extra).into());
+                    };
+                    refs.extend(chunks.into_iter().map(show_chunk));
+                    if refs.len() >= REFS {
+                        let chunks = std::mem::take(&mut refs);
+                        let part = Manifest { chunks, file: first.take(), node: node.take() };
+                        say(stream, Reply::Manifest(part)).await?;
+                    }
+                }
+            }
+        }
+        say(stream, Reply::Manifest(Manifest { chunks: refs, file: first, node })).await
+    }
+
+    pub(super) async fn fetch(&self, stream: &mut Stream, asked: Fetch) -> Answer {
+        let _one = self.one_of_few()?;
+        let at = self.at(&asked.space).await?;
+        let (version, extra) = at.version(&asked.path, asked.of.map(version_ref)).await?;
+        let seal = at.cipher_of(&extra).await?;
+        if asked.ranges.len() > RANGES_MAX {
+            refuse(Code::Malformed, "too many ranges")?;
+        }
+        // Whoever asks for the same again and again is no sync client.
+        let mut lengths = asked.ranges.iter().map(|range| range.end.saturating_sub(range.start));
+        let wanted = lengths.try_fold(0u64, |sum, length| sum.checked_add(length));
+        if wanted.is_none_or(|wanted| wanted > version.bytes.saturating_mul(2)) {
+            refuse(Code::Malformed, "more than all of it")?;
+        }
+        let mut since = 0;
+        for range in asked.ranges {
+            if range.start >= range.end || range.end > version.bytes {
+                refuse(Code::Malformed, "a range that the version does not have")?;
+            }
+            let (engine, end) = (&self.door.gateway().engine, range.end);
+            let (mut next, mut content) = (range.start, None);
+            while next < end {
+                let reading = match &mut content {
+                    Some(content) => content,
+                    none => {
+                        let rest = engine.content(at.bucket().bucket.id, &version, next..end, seal.clone());
+                        none.insert(Box::pin(rest.await?))
+                    }
+                };
+                let mut piece = reading.next().await.ok_or(EngineError::Gone)??;
+                next += piece.len() as u64;
+                since += piece.len();
+                if since > LOOK_AGAIN {
+                    // Meanwhile it may have been revoked.
+                    since = 0;
+                    let again = self.at(&asked.space).await?;
+                    again.require(Action::GetObject, Some(&again.to_key(&asked.path)))?;
+                }
+                while !piece.is_empty() {
+                    let data = piece.split_to(piece.len().min(PIECE));
+                    let mut told =
+                        std::pin::pin!(say(stream, Reply::Chunk(Chunk { data, ..Chunk::default() })));
+                    loop {
+                        match timeout(UNTAKEN_AFTER, &mut told).await {
+                            Ok(told) => break told?,
+                            // What was read ahead is read again when this was taken.
+                            Err(_) if engine.is_short_of_memory_to_read() => content = None,
+                            Err(_) => {}
+                        }
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Why a version's chunks cannot be listed.
+fn unnamed(extra: &Extra) -> Refused {
+    match extra.documents.contains_key(ENCRYPTION) {
+        true => Refused(failure(Code::Invalid, "the file is encrypted, and can be read by S3 alone")),
+        false => no_such_file().into(),
+    }
+}
+
+pub(super) fn show_chunk(Named { plain, .. }: Named) -> ChunkRef {
+    ChunkRef { id: plain.id.as_bytes().to_vec(), bytes: plain.plain }
+}
+
+/// A version as a client sees it, but for its content's name, which the chunks say.
+fn describe_version(version: &Version, extra: &Extra) -> sync::File {
+    crate::listing::encode_file(FileInfo {
+        version: version.id,
+        bytes: version.bytes,
+        modified_ms: version.modified_ms,
+        content: None,
+        properties: Properties::parse(extra.documents.get(FILE).map(String::as_str)),
+    })
+}

@@ -1,0 +1,52 @@
+//! The calls for shares and public links.
+
+use crate::{Answer, Session, refuse, say, say_done};
+use holdfast_client_link::Stream;
+use holdfast_gateway_files::{CreatedLink, LinkInfo, NewLink, Role, ShareInfo};
+use holdfast_proto::sync::{
+    Link, Links, ListLinks, ListShares, MadeLink, MakeLink, RemoveLink, Share, ShareFolder, Shares,
+    failure::Code, reply::Reply,
+};
+
+impl Session {
+    pub(super) async fn share_folder(&self, stream: &mut Stream, call: ShareFolder) -> Answer {
+        let at = self.at(&call.space).await?;
+        match call.role.as_str() {
+            "viewer" => at.share(&call.path, &call.user, Role::Viewer).await?,
+            "editor" => at.share(&call.path, &call.user, Role::Editor).await?,
+            "" => at.unshare(&call.path, &call.user).await?,
+            _ => refuse(Code::Invalid, "a role is viewer or editor")?,
+        }
+        say_done(stream).await
+    }
+
+    pub(super) async fn list_shares(&self, stream: &mut Stream, call: ListShares) -> Answer {
+        let shares = self.at(&call.space).await?.list_shares().await?;
+        let encode = |ShareInfo { path, user, role }| Share { path, user, role: role.name().to_owned() };
+        say(stream, Reply::Shares(Shares { shares: shares.into_iter().map(encode).collect() })).await
+    }
+
+    pub(super) async fn make_link(&self, stream: &mut Stream, call: MakeLink) -> Answer {
+        let MakeLink { space, path, password, until_ms, downloads } = call;
+        let new = NewLink { path, password, until_ms, downloads };
+        let CreatedLink { url, name } = self.at(&space).await?.create_link(new).await?;
+        say(stream, Reply::MadeLink(MadeLink { url, name })).await
+    }
+
+    pub(super) async fn list_links(&self, stream: &mut Stream, call: ListLinks) -> Answer {
+        let links = self.at(&call.space).await?.list_links().await?;
+        let encode = |LinkInfo { name, path, until_ms, downloads, has_password }| Link {
+            name,
+            path,
+            until_ms,
+            downloads,
+            password: has_password,
+        };
+        say(stream, Reply::Links(Links { links: links.into_iter().map(encode).collect() })).await
+    }
+
+    pub(super) async fn remove_link(&self, stream: &mut Stream, call: RemoveLink) -> Answer {
+        self.at(&call.space).await?.remove_link(&call.name).await?;
+        say_done(stream).await
+    }
+}

@@ -1,0 +1,420 @@
+//! What follows buckets' journals: every member runs this, and the one that leads does it.
+//!
+//! A follower reads a bucket's changes in their order, from a cursor that is kept in the metadata and moves once they were
+//! taken. What was taken is read again where a member stopped in between: at least once, and in order for each key.
+
+mod renamed;
+
+pub use renamed::{Ahead, Moved, Part, Renamed, parts};
+
+use async_recursion::async_recursion as boxed;
+use holdfast_core::ids::BucketId;
+use holdfast_meta_raft_machine::{
+    ask::{ConfiguredBuckets, CursorOf, HeaderNow, JournalHeads, JournalLines, LookAt, VersionsOf},
+    command::{Command, ConfigChange, Request},
+    records::{Bucket, BucketConfig, Extra, JournalLine, JournalRecord, Made, READERS, Version},
+};
+use holdfast_meta_raft_server::{MetaError, MetaHandle};
+use prometheus::IntGaugeVec;
+use std::{
+    collections::{BTreeMap, BTreeSet, hash_map::DefaultHasher},
+    hash::{Hash, Hasher},
+    time::Duration,
+};
+use tokio::{
+    sync::watch,
+    task::JoinHandle,
+    time::{MissedTickBehavior, interval},
+};
+
+/// How often it is asked which journals have new lines, and which buckets are to be followed.
+const PACE: Duration = Duration::from_millis(200);
+const PACE_OF_BUCKETS: Duration = Duration::from_secs(1);
+
+/// Keys that are worked on at the same time; the changes of each go one after another.
+const LANES: u64 = 8;
+
+/// The pause after something was not taken, and the longest one after many.
+const PAUSE: Duration = Duration::from_millis(500);
+const PAUSE_MAX: Duration = Duration::from_secs(60);
+
+/// Knows who follows a bucket's journal.
+pub trait Follows: Send + Sync {
+    /// The followers that the bucket asks for, as it is configured.
+    fn followers(&self, bucket: &Bucket, config: &BucketConfig) -> Vec<Box<dyn Follower>>;
+}
+
+/// A reader of one bucket's journal. It is of one configuration of the bucket, and ends with it.
+#[async_trait::async_trait]
+pub trait Follower: Send {
+    /// Its cursor's name, which no other follower of the bucket has.
+    fn cursor(&self) -> &str;
+
+    /// What operators know it by.
+    fn title(&self) -> String;
+
+    /// The cursor where it begins, as long as it has none of its own; the journal's beginning where that is `None`.
+    fn begins_at(&self) -> Option<&str> {
+        None
+    }
+
+    /// How many records are read at once.
+    fn batch(&self) -> u32;
+
+    /// Does what records ask for.
+    ///
+    /// # Errors
+    /// Where the metadata cannot be asked. The page is read again later, as for what [`Taken`] leaves.
+    async fn take(&mut self, page: &Page) -> Result<Taken, MetaError>;
+}
+
+/// Records of a journal that were read at once, one at least, each with its version where that is still there.
+pub struct Page {
+    pub from: u64,
+    pub records: Vec<(u64, JournalLine)>,
+    pub versions: Vec<Option<(Version, Extra)>>,
+    /// The number of the change of identities when they were read.
+    pub identities: u64,
+}
+
+/// A record of a journal.
+#[derive(Clone, Copy)]
+pub struct Entry<'a> {
+    pub number: u64,
+    pub record: &'a JournalRecord,
+    pub version: Option<&'a (Version, Extra)>,
+    /// What was made, where that was written down.
+    pub made: Option<&'a Made>,
+}
+
+/// What became of a page.
+#[derive(Default)]
+pub struct Taken {
+    /// The first record that was not taken, where there is one.
+    pub refused: Option<u64>,
+    /// What is kept of it in the metadata before the cursor moves, and after it.
+    pub before: Vec<Request>,
+    pub after: Vec<Request>,
+}
+
+impl Page {
+    pub fn entries(&self) -> impl Iterator<Item = Entry<'_>> {
+        self.records.iter().zip(&self.versions).map(|((number, line), version)| Entry {
+            number: *number,
+            record: &line.record,
+            version: version.as_ref(),
+            made: line.made.as_ref(),
+        })
+    }
+
+    /// Where the cursor is then.
+    pub fn position(&self, refused: Option<u64>) -> u64 {
+        let behind = || self.records.last().map_or(self.from, |(last, _)| last + 1);
+        refused.unwrap_or_else(behind)
+    }
+}
+
+/// What may be worked on at the same time: each key's items, in order, are in one of these lanes.
+pub fn lanes<'a, T>(items: impl IntoIterator<Item = (&'a [u8], T)>) -> Vec<Vec<T>> {
+    let mut lanes: Vec<Vec<T>> = (0..LANES).map(|_| Vec::new()).collect();
+    for (key, item) in items {
+        let mut hasher = DefaultHasher::new();
+        key.hash(&mut hasher);
+        lanes[(hasher.finish() % LANES) as usize].push(item);
+    }
+    lanes
+}
+
+/// Whether the member in this process leads, as the others see it: one that slept learns here that another does.
+pub async fn leads(meta: &MetaHandle) -> bool {
+    meta.ask(HeaderNow {}).await.is_ok() && meta.status().leads
+}
+
+/// All followers of all buckets, while the member in this process leads.
+pub struct Journals {
+    meta: MetaHandle,
+    kinds: Vec<Box<dyn Follows>>,
+    /// By bucket and reader.
+    unread: IntGaugeVec,
+}
+
+/// What a bucket's followers wait for: that there is another line, or another configuration.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+struct News {
+    /// The number of the journal's next line; `None` where the bucket is gone.
+    next: Option<u64>,
+    config: u64,
+}
+
+/// The followers of one bucket, by cursor. They end with what started them.
+#[derive(Default)]
+struct Running {
+    news: watch::Sender<News>,
+    /// The number of the bucket's configuration, once all that it asks for runs.
+    complete: Option<u64>,
+    followers: BTreeMap<String, JoinHandle<()>>,
+}
+
+impl Running {
+    /// Forgets followers that have ended: what ended one may need another. Whether any had.
+    fn reap(&mut self) -> bool {
+        let before = self.followers.len();
+        self.followers.retain(|_, follower| !follower.is_finished());
+        let ended = self.followers.len() != before;
+        if ended {
+            self.complete = None;
+        }
+        ended
+    }
+
+    fn tell(&self, news: News) {
+        self.news.send_if_modified(|known| std::mem::replace(known, news) != news);
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        self.followers.values().for_each(JoinHandle::abort);
+    }
+}
+
+impl Journals {
+    /// `unread` shows how many lines each follower has not read, by bucket and reader.
+    pub fn new(meta: MetaHandle, kinds: Vec<Box<dyn Follows>>, unread: IntGaugeVec) -> Self {
+        Self { meta, kinds, unread }
+    }
+
+    /// Works until the future is dropped.
+    ///
+    /// # Errors
+    /// Where the member stops.
+    #[boxed]
+    pub async fn run(self) -> Result<(), MetaError> {
+        let (mut ticks, mut lines) = (interval(PACE_OF_BUCKETS), interval(PACE));
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        lines.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut running: BTreeMap<BucketId, Running> = BTreeMap::new();
+        let mut seen = 0;
+        loop {
+            tokio::select! {
+                _ = ticks.tick() => {}
+                _ = lines.tick() => {
+                    if self.meta.status().leads {
+                        self.hear(&running).await?;
+                    }
+                    continue;
+                }
+            }
+            if !self.meta.status().leads {
+                running.clear();
+                seen = 0;
+                continue;
+            }
+            for of_bucket in running.values_mut() {
+                if of_bucket.reap() {
+                    seen = 0;
+                }
+            }
+            match self.look(&mut seen, &mut running).await {
+                Ok(()) => {}
+                Err(MetaError::Stopped) => return Err(MetaError::Stopped),
+                Err(error) => tracing::warn!(%error, "journals are followed later"),
+            }
+        }
+    }
+
+    /// Wakes the followers of journals that have new lines: one question for all who only wait.
+    async fn hear(&self, running: &BTreeMap<BucketId, Running>) -> Result<(), MetaError> {
+        let followed: Vec<(&BucketId, &Running)> =
+            running.iter().filter(|(_, of_bucket)| !of_bucket.followers.is_empty()).collect();
+        if followed.is_empty() {
+            return Ok(());
+        }
+        match self.meta.ask(JournalHeads { buckets: followed.iter().map(|(id, _)| **id).collect() }).await {
+            Ok(heads) => {
+                for ((_, of_bucket), next) in followed.into_iter().zip(heads) {
+                    let config = of_bucket.news.borrow().config;
+                    of_bucket.tell(News { next, config });
+                }
+                Ok(())
+            }
+            Err(MetaError::Stopped) => Err(MetaError::Stopped),
+            // It is asked again soon.
+            Err(_) => Ok(()),
+        }
+    }
+
+    /// Starts the followers that are asked for and do not run.
+    async fn look(&self, seen: &mut u64, running: &mut BTreeMap<BucketId, Running>) -> Result<(), MetaError> {
+        let index = self.meta.ask(HeaderNow {}).await?.map_or(0, |header| header.applied_index);
+        if index == *seen {
+            return Ok(());
+        }
+        let buckets = self.meta.ask(ConfiguredBuckets {}).await?;
+        let named = self.name_readers(&buckets, running);
+        if !named.is_empty() {
+            // Of buckets that are gone meanwhile it is refused. All are looked at again: others may have changed.
+            let _outcomes = self.meta.submit(named).await?;
+            return Ok(());
+        }
+        let ids: BTreeSet<BucketId> = buckets.iter().map(|(bucket, _)| bucket.id).collect();
+        running.retain(|id, of_bucket| ids.contains(id) || !of_bucket.followers.is_empty());
+        for (bucket, config) in buckets {
+            let of_bucket = running.entry(bucket.id).or_default();
+            if of_bucket.complete == Some(config.number) {
+                continue;
+            }
+            let next = of_bucket.news.borrow().next;
+            of_bucket.tell(News { next, config: config.number });
+            for follower in self.kinds.iter().flat_map(|kind| kind.followers(&bucket, &config)) {
+                of_bucket.followers.entry(follower.cursor().to_owned()).or_insert_with(|| {
+                    let (meta, bucket, news) =
+                        (self.meta.clone(), bucket.clone(), of_bucket.news.subscribe());
+                    let labels = [bucket.name.clone(), follower.title()];
+                    let unread = Unread { all: self.unread.clone(), labels };
+                    tokio::spawn(Reader { meta, bucket, news, config: config.number, follower, unread }.run())
+                });
+            }
+            of_bucket.complete = Some(config.number);
+        }
+        *seen = index;
+        Ok(())
+    }
+
+    /// What has journals keep what their followers have not read, and nothing for those that are no longer asked for: it is
+    /// said in the buckets' configurations, where it is not yet.
+    fn name_readers(
+        &self,
+        buckets: &[(Bucket, BucketConfig)],
+        running: &BTreeMap<BucketId, Running>,
+    ) -> Vec<Request> {
+        let is_known = |bucket: &Bucket, config: &BucketConfig| {
+            running.get(&bucket.id).is_some_and(|of_bucket| of_bucket.complete == Some(config.number))
+        };
+        let changed = buckets.iter().filter(|(bucket, config)| !is_known(bucket, config));
+        let named = changed.filter_map(|(bucket, config)| {
+            let followers = self.kinds.iter().flat_map(|kind| kind.followers(bucket, config));
+            let cursors: Vec<String> = followers.map(|follower| follower.cursor().to_owned()).collect();
+            let readers = (!cursors.is_empty()).then(|| cursors.join("\n"));
+            let change = ConfigChange::Document(READERS.to_owned(), readers.clone());
+            let command = Command::ConfigureBucket { bucket: bucket.id, change };
+            (config.documents.get(READERS) != readers.as_ref()).then(|| Request::idempotent(command))
+        });
+        named.collect()
+    }
+}
+
+/// Shows how many lines a follower has not read, as long as there is one.
+struct Unread {
+    all: IntGaugeVec,
+    labels: [String; 2],
+}
+
+impl Unread {
+    fn show(&self, lines: u64) {
+        self.all.with_label_values(&self.labels).set(lines as i64);
+    }
+}
+
+impl Drop for Unread {
+    fn drop(&mut self) {
+        // One that never looked has shown nothing.
+        let _removed = self.all.remove_label_values(&self.labels);
+    }
+}
+
+/// Reads a journal for a follower.
+struct Reader {
+    meta: MetaHandle,
+    bucket: Bucket,
+    news: watch::Receiver<News>,
+    /// The number of the bucket's configuration that the follower is of.
+    config: u64,
+    follower: Box<dyn Follower>,
+    unread: Unread,
+}
+
+/// What became of a look at the journal.
+enum Look {
+    Taken,
+    Nothing,
+    /// Something was not taken.
+    Refused,
+    /// The bucket's configuration is another one now.
+    Outdated,
+}
+
+impl Reader {
+    /// Has all taken that is new, and tries again what is not, until the bucket wants otherwise.
+    async fn run(mut self) {
+        let mut pause = PAUSE;
+        while self.meta.status().leads {
+            // What comes while it looks is looked at again.
+            self.news.borrow_and_update();
+            match self.look().await {
+                Ok(Look::Taken) => pause = PAUSE,
+                Ok(Look::Nothing) => {
+                    if self.news.changed().await.is_err() {
+                        return;
+                    }
+                }
+                Ok(Look::Outdated) => return,
+                // Whoever does not take it is given time.
+                Ok(Look::Refused) => {
+                    tokio::time::sleep(pause).await;
+                    pause = (pause * 2).min(PAUSE_MAX);
+                }
+                Err(error) => {
+                    let (bucket, cursor) = (&self.bucket.name, self.follower.cursor());
+                    tracing::warn!(bucket, cursor, %error, "a journal is followed later");
+                    return;
+                }
+            }
+        }
+    }
+
+    /// Has a few records taken.
+    async fn look(&mut self) -> Result<Look, MetaError> {
+        let (bucket, name) = (self.bucket.id, self.follower.cursor().to_owned());
+        let mut from = self.meta.ask(CursorOf { bucket, name: name.clone() }).await?;
+        if let (None, Some(name)) = (from, self.follower.begins_at().map(str::to_owned)) {
+            from = self.meta.ask(CursorOf { bucket, name }).await?;
+        }
+        let from = from.unwrap_or(0);
+        if let Some(next) = self.news.borrow().next {
+            self.unread.show(next.saturating_sub(from));
+        }
+        let records = self.meta.ask(JournalLines { bucket, from, limit: self.follower.batch() }).await?;
+        // The bucket may have been configured otherwise meanwhile.
+        let seen = Some((bucket, self.config));
+        let look = self.meta.ask(LookAt { bucket: self.bucket.name.clone(), seen, key: None }).await?;
+        if look.bucket.is_none_or(|found| found.id != bucket) || look.config.is_some() {
+            return Ok(Look::Outdated);
+        }
+        let Some(&(first, _)) = records.first() else { return Ok(Look::Nothing) };
+        if first > from {
+            let (bucket, lost) = (&self.bucket.name, first - from);
+            tracing::error!(
+                bucket,
+                cursor = name,
+                lost,
+                "the journal overtook a follower: it never sees these changes"
+            );
+        }
+        let wanted = records.iter().map(|(_, line)| (line.record.node, line.record.version)).collect();
+        let versions = self.meta.ask(VersionsOf { bucket, wanted }).await?;
+        let page = Page { from, records, versions, identities: look.identities };
+        let taken = self.follower.take(&page).await?;
+        let (position, mut requests) = (page.position(taken.refused), taken.before);
+        if position > from {
+            requests.push(Request::idempotent(Command::NoteCursor { bucket, name, position }));
+        }
+        requests.extend(taken.after);
+        if !requests.is_empty() {
+            // What is kept of versions that are gone meanwhile is refused, and that is well.
+            let _outcomes = self.meta.submit(requests).await?;
+        }
+        // Some were taken: the next is not to wait as long as those before.
+        Ok(if taken.refused.is_some() && position == from { Look::Refused } else { Look::Taken })
+    }
+}

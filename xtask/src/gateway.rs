@@ -1,0 +1,110 @@
+//! The layers of the gateway: which crate may import which, how large a crate may be, and who may write a version.
+
+use crate::rust_files;
+use std::path::Path;
+
+/// Each layered crate, and the layered crates that it may depend on. A front end (`iam`, `s3`, `sync`, `web`) appears on
+/// the right only for `server`, which routes to them.
+const LAYERS: [(&str, &[&str]); 12] = [
+    ("common", &[]),
+    ("pipeline", &["common"]),
+    ("identity", &["common"]),
+    ("maintenance", &["common", "pipeline"]),
+    ("bucket", &["common", "pipeline", "identity"]),
+    ("workers", &["common", "pipeline", "identity", "bucket"]),
+    ("files", &["common", "pipeline", "identity", "bucket"]),
+    ("iam", &["common", "identity"]),
+    ("s3", &["common", "pipeline", "identity", "bucket", "workers"]),
+    ("sync", &["common", "pipeline", "identity", "bucket", "files"]),
+    ("web", &["common", "pipeline", "identity", "bucket", "files"]),
+    ("server", &["common", "pipeline", "files", "iam", "s3", "web"]),
+];
+
+/// The binary, which wires all layers together.
+const BINARY: &str = "holdfast-server";
+
+/// The service layer takes no HTTP request and no sync connection.
+const SERVICES: [&str; 2] = ["bucket", "files"];
+const PROTOCOLS: [&str; 3] = ["hyper", "axum", "holdfast-client-link"];
+
+/// Lines of one gateway crate. A larger crate is slow to rebuild and usually has two jobs.
+const CRATE_LINES_MAX: usize = 13_000;
+
+/// The metadata commands that create a version, and the one gateway file that may build them.
+const WRITES: [&str; 5] = [
+    "Command::PutObject",
+    "Command::PutVersion",
+    "Command::CreateUpload",
+    "Command::StartUpload",
+    "TreeChange::Put",
+];
+const WRITER: &str = "gateway/bucket/src/write.rs";
+
+fn layer_of(package: &str) -> Option<(&'static str, &'static [&'static str])> {
+    let name = package.strip_prefix("holdfast-gateway-").or(package.strip_prefix("holdfast-storage-node-"))?;
+    let is_storage = package.starts_with("holdfast-storage-node-");
+    LAYERS.into_iter().find(|(layer, _)| *layer == name && is_storage == (name == "maintenance"))
+}
+
+/// The breach, if `package` may not depend on `dependency`.
+pub fn check_edge(package: &str, dependency: &str) -> Option<String> {
+    let is_allowed = match (layer_of(package), layer_of(dependency)) {
+        (Some((_, allowed)), Some((layer, _))) => allowed.contains(&layer),
+        (Some((layer, _)), None) => !(SERVICES.contains(&layer) && PROTOCOLS.contains(&dependency)),
+        (None, Some(_)) => package == BINARY,
+        (None, None) => true,
+    };
+    (!is_allowed).then(|| format!("{package} must not depend on {dependency}: see xtask/src/gateway.rs"))
+}
+
+/// Gateway crates that are too large, and files that write a version by themselves.
+pub fn check_sources(root: &Path) -> Vec<String> {
+    let mut breaches = Vec::new();
+    for krate in std::fs::read_dir(root.join("gateway")).into_iter().flatten().flatten() {
+        let mut lines = 0;
+        for path in rust_files(&krate.path()) {
+            let text = std::fs::read_to_string(&path).unwrap_or_default();
+            lines += text.lines().count();
+            if let Some(command) = builds_write(&text).filter(|_| !path.ends_with(WRITER)) {
+                breaches.push(format!("{} builds {command}: use Gateway::prepare_version", path.display()));
+            }
+        }
+        if lines > CRATE_LINES_MAX {
+            breaches
+                .push(format!("{} has {lines} lines, more than {CRATE_LINES_MAX}", krate.path().display()));
+        }
+    }
+    breaches
+}
+
+/// A write command that the source constructs. Patterns that end in `..` only inspect one.
+fn builds_write(source: &str) -> Option<&'static str> {
+    let constructs = |rest: &str| {
+        let fields = rest.strip_prefix(" {").and_then(|rest| rest.split_once('}'));
+        fields.is_some_and(|(fields, _)| !fields.trim_end().ends_with(".."))
+    };
+    WRITES.into_iter().find(|command| source.split(command).skip(1).any(constructs))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_listed_edges_are_allowed() {
+        let is_allowed = |from: &str, to: &str| check_edge(&format!("holdfast-{from}"), to).is_none();
+        assert!(is_allowed("gateway-sync", "holdfast-gateway-files"));
+        assert!(is_allowed("gateway-pipeline", "holdfast-storage-node-server"));
+        assert!(is_allowed("server", "holdfast-gateway-s3"));
+        assert!(!is_allowed("gateway-sync", "holdfast-gateway-s3"));
+        assert!(!is_allowed("gateway-files", "hyper"));
+        assert!(!is_allowed("storage-node-maintenance", "holdfast-gateway-bucket"));
+        assert!(!is_allowed("storage-node-server", "holdfast-gateway-pipeline"));
+    }
+
+    #[test]
+    fn building_a_write_command_is_found_and_matching_one_is_not() {
+        assert_eq!(builds_write("run(TreeChange::Put { path, on, object, extra })"), Some("TreeChange::Put"));
+        assert_eq!(builds_write("matches!(change, TreeChange::Put { object, .. })"), None);
+    }
+}
