@@ -2,15 +2,19 @@
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help run build everything test bench lint sim torment scale chaos setup setup-test
+.PHONY: help run build everything test test-all quick lint deny bench sim torment scale chaos setup setup-test
 
 # RocksDB is built once for a machine and linked by every later build.
 ROCKSDB = ROCKSDB_LIB_DIR="$$(deploy/rocksdb.sh)" && export ROCKSDB_LIB_DIR ROCKSDB_STATIC=1
 CARGO = $(ROCKSDB) && cargo
-RUNNER = $(if $(shell command -v cargo-nextest),nextest run --no-fail-fast,test --no-fail-fast)
+# Always the whole workspace: another selection of packages has other features, and would compile everything again.
+NEXTEST = $(CARGO) nextest run --release --locked --workspace
+ONE_SUITE = $(NEXTEST) --profile soak --no-capture -E
+PYTHON_TOOLS = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/holdfast/lint
+TYPED_PYTHON = server/e2e/fixtures
 
-help: ## Shows this
-	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
+help: ## Show this list
+	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
 
 setup:
 	@deploy/packages.sh build
@@ -18,46 +22,50 @@ setup:
 setup-test: setup
 	@deploy/packages.sh test
 
-build: setup ## Builds target/release/holdfast and target/release/hf
+build: setup ## Build target/release/holdfast and target/release/hf
 	@$(CARGO) build --release --locked -p holdfast-server -p holdfast-client-cli
 
-run: build ## Builds and starts a whole system in one process
+run: build ## Build and start a whole system in one process
 	@target/release/holdfast dev $(ARGS)
 
-# One selection of packages for building and for testing: with another one their features differ, and everything is
-# compiled twice.
 everything: setup-test
 	@$(CARGO) build --release --locked --workspace --bins --tests
 
-test: everything ## Runs every test
+test: lint ## Run the linters and the regular tests; FILTER='test(name)' selects tests
+	@$(NEXTEST) $(if $(FILTER),--profile all -E '$(FILTER)')
+
+test-all: lint ## Run the linters and all tests, the long suites too
+	@$(NEXTEST) --profile all
+
+quick: setup ## Test one crate without optimization: make quick CRATE=gateway-files
+	@$(CARGO) test --locked -p holdfast-$(or $(CRATE),$(error name a crate, as in: make quick CRATE=gateway-files))
+
+lint: everything ## Run rustfmt, clippy, the layout rules, ruff and mypy
+	@cargo fmt --all --check
 	@target/release/xtask tidy
-	@$(CARGO) $(RUNNER) --release --locked --workspace
+	@$(CARGO) clippy --release --locked --workspace --all-targets -- -D warnings
+	@export PYTHONPATH="$(PYTHON_TOOLS)" && "$(PYTHON_TOOLS)/bin/ruff" check --no-cache --quiet $(TYPED_PYTHON) && \
+		python3 -m mypy --strict --no-error-summary --ignore-missing-imports --cache-dir target/mypy $(TYPED_PYTHON)
 
-sim: setup ## Runs the simulator: make sim SEEDS=1000 START=0 CASES=1000000
-	@HOLDFAST_SIM_SEEDS=$(or $(SEEDS),1000) HOLDFAST_SIM_START=$(or $(START),0) bash -c '$(CARGO) test --release --locked -p holdfast-chaos-tests-sim -- --nocapture'
-	@HOLDFAST_SYNC_CASES=$(or $(CASES),1000000) bash -c '$(CARGO) test --release --locked -p holdfast-client-sync --test model -- --nocapture'
+deny: ## Check the licences and sources of dependencies
+	@command -v cargo-deny >/dev/null || cargo install --locked cargo-deny
+	@cargo deny --locked check licenses bans sources
 
-torment: everything ## Kills devices and their server among people at work: make torment SEEDS=50 START=1
-	@HOLDFAST_TORMENT_SEEDS=$(or $(SEEDS),50) HOLDFAST_TORMENT_START=$(or $(START),1) bash -c '$(CARGO) test --release --locked --workspace --test sync_torment -- --nocapture'
+sim: everything ## Run the simulators longer: make sim SEEDS=1000 START=0 CASES=1000000
+	@export HOLDFAST_SIM_SEEDS=$(or $(SEEDS),1000) HOLDFAST_SIM_START=$(or $(START),0) \
+		HOLDFAST_SYNC_CASES=$(or $(CASES),1000000) && \
+		$(ONE_SUITE) 'package(holdfast-chaos-tests-sim) | binary_id(holdfast-client-sync::model)'
 
-scale: everything ## Syncs very many files, and directories, in one directory: make scale COUNT=1000000
-	@HOLDFAST_SCALE=$(or $(COUNT),1000000) bash -c '$(CARGO) test --release --locked --workspace --test sync_scale -- --nocapture --test-threads 1'
+torment: everything ## Kill devices and their server during edits: make torment SEEDS=50 START=1
+	@export HOLDFAST_TORMENT_SEEDS=$(or $(SEEDS),50) HOLDFAST_TORMENT_START=$(or $(START),1) && \
+		$(ONE_SUITE) 'test(/^sync_torment::/)'
 
-chaos: everything ## Torments a cluster in network namespaces: make chaos SECONDS=600 SEED=1, PREVIOUS=COMMIT for an upgrade among the faults
+scale: everything ## Sync very many files in one directory: make scale COUNT=1000000
+	@export HOLDFAST_SCALE=$(or $(COUNT),1000000) && $(ONE_SUITE) 'test(/^sync_scale::/)'
+
+chaos: everything ## Inject faults into a cluster: make chaos SECONDS=600 SEED=1, with PREVIOUS=COMMIT for an upgrade
 	@target/release/holdfast-chaos --seconds $(or $(SECONDS),300) --seed $(or $(SEED),1) \
 		$(if $(PREVIOUS),--previous "$$(deploy/previous.sh $(PREVIOUS))")
 
-bench: setup ## Measures every figure beside its budget
-	@$(CARGO) bench --locked -p holdfast-erasure
-	@$(CARGO) bench --locked -p holdfast-gateway-md5
-	@$(CARGO) bench --locked -p holdfast-gateway-policy
-	@$(CARGO) bench --locked -p holdfast-net
-	@$(CARGO) bench --locked -p holdfast-client-link
-	@$(CARGO) bench --locked -p holdfast-server
-
-lint: setup ## rustfmt, clippy with warnings denied, tidy, cargo-deny where it is installed
-	@cargo fmt --all --check
-	@$(CARGO) clippy --release --locked --workspace --all-targets -- -D warnings
-	@$(CARGO) run --release --locked -q -p xtask -- tidy
-	@command -v cargo-deny >/dev/null || cargo install --locked cargo-deny
-	@cargo deny --locked check licenses bans sources
+bench: everything ## Run the benchmarks; HOLDFAST_BIN_DIR=DIR measures another build of the server
+	@$(CARGO) bench --locked --workspace --bench '*'

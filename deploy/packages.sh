@@ -77,6 +77,12 @@ cargo clippy --version >/dev/null 2>&1 || rustup component add clippy >&2
 # The version is pinned because a newer one may need a newer compiler than this workspace does.
 cargo nextest --version >/dev/null 2>&1 || cargo install --locked cargo-nextest@0.9.143 >&2
 
+# The Python linter and type checker.
+lint="${XDG_CACHE_HOME:-$HOME/.cache}/holdfast/lint"
+if ! [ -x "$lint/bin/ruff" ] || ! [ -x "$lint/bin/mypy" ]; then
+    pip3 install --quiet --disable-pip-version-check --upgrade --target "$lint" 'ruff==0.14.*' 'mypy==1.18.*' >&2
+fi
+
 # Clients that Debian does not have go into the user's cache, where the tests look for them.
 clients="${XDG_CACHE_HOME:-$HOME/.cache}/holdfast/clients"
 mkdir -p "$clients"

@@ -142,8 +142,13 @@ impl Server {
 
 /// A server with one object, which attackers want: `secret` in the bucket `box`.
 pub fn with_secret() -> (tempfile::TempDir, Server) {
+    with_secret_and(&[])
+}
+
+/// [`with_secret`], with more command line arguments.
+pub fn with_secret_and(arguments: &[&str]) -> (tempfile::TempDir, Server) {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let server = Server::start(&dir.path().join("data"), &[]);
+    let server = Server::start(&dir.path().join("data"), arguments);
     server.client().create_bucket("box");
     server.client().put("/box/secret", b"secret");
     (dir, server)

@@ -2,7 +2,7 @@
 
 use crate::common;
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use common::{ACCESS_KEY, SECRET_KEY, Server, client::exchange, with_secret as server};
+use common::{ACCESS_KEY, SECRET_KEY, Server, client::exchange, with_secret as server, with_secret_and};
 use sha2::{Digest, Sha256};
 
 /// The path and query of a presigned URL.
@@ -374,7 +374,7 @@ fn a_list_of_deletions_that_was_changed_on_its_way_deletes_nothing() {
 #[test]
 fn connections_that_say_nothing_are_closed() {
     use std::io::{Read, Write};
-    let (_dir, server) = server();
+    let (_dir, server) = with_secret_and(&["--client-timeout", "4s"]);
     let connect = |begun: &[u8]| {
         let mut stream = std::net::TcpStream::connect(&server.s3).expect("it listens");
         stream.set_read_timeout(Some(std::time::Duration::from_secs(90))).expect("a socket");
@@ -407,7 +407,7 @@ fn whoever_holds_many_connections_keeps_no_others_out() {
 #[test]
 fn clients_that_stop_in_the_middle_are_given_up() {
     use std::io::{Read, Write};
-    let (_dir, server) = server();
+    let (_dir, server) = with_secret_and(&["--client-timeout", "4s"]);
     let large = common::noise(1, 64 << 20);
     assert_eq!(server.client().request("PUT", "/box/large", &[], &large).status, 200);
     let begin = |request: &str, length: usize, body: &[u8]| {

@@ -7,7 +7,16 @@ use common::{
 };
 use std::{fs, path::Path, process::Command, time::SystemTime};
 
-const GUIDE: &str = include_str!("../../../../docs/user-guide.md");
+/// The pages of the guide that have commands, in the order in which a reader goes through them.
+const GUIDE: &str = concat!(
+    include_str!("../../../../docs/user/getting-started.md"),
+    include_str!("../../../../docs/user/sync.md"),
+    include_str!("../../../../docs/user/conflicts.md"),
+    include_str!("../../../../docs/user/selective-sync.md"),
+    include_str!("../../../../docs/user/files.md"),
+    include_str!("../../../../docs/user/versions.md"),
+    include_str!("../../../../docs/user/sharing.md"),
+);
 
 /// Whoever types, with a second device at hand.
 struct Reader {
