@@ -7,6 +7,7 @@ mod crash;
 mod damage;
 mod pools;
 mod recovery;
+mod released_data;
 mod startup;
 mod storage;
 mod upgrade;
