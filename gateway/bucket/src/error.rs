@@ -91,11 +91,9 @@ impl From<Rejection> for GatewayError {
 }
 
 fn meta_kind(error: &MetaError) -> ErrorKind {
-    if matches!(error, MetaError::Store(_) | MetaError::Io { .. }) {
-        ErrorKind::Internal
-    } else {
-        ErrorKind::Busy
-    }
+    // A member refuses a query that it does not know yet, which ends with its upgrade.
+    let is_temporary = error.is_passing() || matches!(error, MetaError::Stopped | MetaError::Refused(_));
+    if is_temporary { ErrorKind::Busy } else { ErrorKind::Internal }
 }
 
 fn engine_kind(error: &EngineError) -> ErrorKind {

@@ -18,7 +18,6 @@ use super::{
     amended::Original,
     error,
     forms::Posted,
-    logging::{Note, Noted},
     multipart::find as find_upload,
     versions::{is_foreign, marker_error, parse_version},
 };
@@ -33,6 +32,7 @@ use holdfast_gateway_bucket::{
 };
 use holdfast_gateway_common::Peer;
 use holdfast_gateway_identity::Who;
+use holdfast_gateway_workers::access_log::{Note, Noted};
 use holdfast_meta_raft_machine::{
     ask::{LookedUp, Object},
     records::{Extra, INITIATOR},

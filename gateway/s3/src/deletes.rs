@@ -6,13 +6,13 @@ use super::{
     conditions::{check_demand, write_condition},
     documents::malformed,
     error,
-    logging::{Deleted, Note},
     objects::{check_key, refuse_unknown, refuse_version},
     versions::{is_foreign, parse_version},
 };
 use holdfast_core::limits::LIST_KEYS_MAX;
 use holdfast_gateway_bucket::{BucketView, versions::show, xml::unix_ms_of};
 use holdfast_gateway_pipeline::engine::EngineError;
+use holdfast_gateway_workers::access_log::{Deleted, Note};
 use holdfast_meta_raft_machine::{
     command::{Command, Demand, Outcome, Precondition, Rejection, Removed, Request},
     records::{VersionName, Versioning},

@@ -132,11 +132,10 @@ pub async fn of_write(
             let wanted = header(headers, "x-amz-server-side-encryption-bucket-key-enabled")?;
             let by_default = matches!(&bucket.encryption, Some(Ok(Default::Kms { bucket_key: true, .. })));
             let bucket_key = wanted.map_or(by_default, |wanted| wanted.eq_ignore_ascii_case("true"));
+            let encryption =
+                Encryption::kms(door, Some(scene), key, context, bucket_key).await.map_err(error::gateway)?;
             context.map_or(Ok(()), check_context)?;
-            Encryption::kms(door, Some(scene), key, context, bucket_key)
-                .await
-                .map(Some)
-                .map_err(error::gateway)
+            Ok(Some(encryption))
         }
         (None, Some(_)) => {
             Err(s3_error!(InvalidArgument, "The encryption method specified is not supported"))

@@ -21,9 +21,7 @@ use crate::{
     Query, S3Door,
     addressing::{self, Domains, Named, host_name},
     buckets::add_region,
-    error,
-    logging::AccessLog,
-    newer_checksums,
+    error, newer_checksums,
 };
 use async_recursion::async_recursion as boxed;
 use bodies::bounded;
@@ -35,6 +33,7 @@ use holdfast_core::seats::{Seats, address_of};
 use holdfast_gateway_bucket::{BucketView, Gateway};
 use holdfast_gateway_common::{LINK_PREFIX, Peer, RequestIds};
 use holdfast_gateway_pipeline::metrics::GatewayMetrics;
+use holdfast_gateway_workers::access_log::AccessLog;
 use hyper::{Method, Request, Response, StatusCode, body::Incoming, header};
 use percent_encoding::percent_decode_str;
 use refusals::{not_allowed, refusal_of, refused_at_once, rewritten, with_references};

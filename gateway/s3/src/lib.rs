@@ -56,12 +56,12 @@ use holdfast_gateway_bucket::{
     write::{NewVersion, PreparedVersion, Writer},
 };
 use holdfast_gateway_common::RequestIds;
+use holdfast_gateway_workers::access_log::AccessLog;
 use holdfast_meta_raft_machine::{
     ask::{LookedUp, Question},
     command::{Command, Outcome},
     records::{Extra, VersionName},
 };
-use logging::AccessLog;
 use s3s::{
     S3, S3Request, S3Response, S3Result,
     config::{S3Config, StaticConfigProvider},

@@ -1,5 +1,6 @@
-//! Background work on buckets that the metadata leader runs: event delivery, replication and lifecycle rules.
+//! Background work on buckets: event delivery, replication, lifecycle rules, and the queue of access log lines.
 
+pub mod access_log;
 pub mod journal;
 mod lifecycle;
 pub mod notify;

@@ -1,11 +1,9 @@
 //! What of a request is kept for the access log of the bucket that it is about.
 
-use crate::{
-    Query, S3Door,
-    logging::{Line, Note, Noted},
-};
+use crate::{Query, S3Door};
 use holdfast_gateway_bucket::{BucketView, logging::Target};
 use holdfast_gateway_common::Peer;
+use holdfast_gateway_workers::access_log::{Line, Note, Noted};
 use hyper::{
     HeaderMap, Method, Request, Response, StatusCode, Uri, Version,
     body::{Body, Incoming},

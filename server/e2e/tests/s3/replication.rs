@@ -566,3 +566,21 @@ fn what_cannot_be_copied_is_refused_at_once() {
     let head = alice.with_headers("HEAD", "/hers/own", &own, b"");
     assert_eq!((head.status, head.headers.get("x-amz-replication-status")), (200, None));
 }
+
+#[test]
+fn access_logs_follow_the_replication_rules_of_their_bucket() {
+    let Pair { dir: _dir, near, far, .. } = Pair::up("logs", "copy", &[]);
+    let client = near.client();
+    assert_eq!(configure(&client, "logs", "arn:aws:s3:far::copy", "", "").status, 200);
+    client.create_bucket("box");
+    let xml = b"<BucketLoggingStatus><LoggingEnabled><TargetBucket>logs</TargetBucket>\
+        <TargetPrefix>box/</TargetPrefix></LoggingEnabled></BucketLoggingStatus>";
+    assert_eq!(client.request("PUT", "/box", &[("logging", "")], xml).status, 200);
+    client.put("/box/logged", b"content");
+    eventually("the log of the PUT reaches the other cluster", || {
+        let keys = far.client().request("GET", "/copy", &[], b"").elements("Key");
+        let text =
+            |key: &String| String::from_utf8_lossy(&far.client().get(&format!("/copy/{key}"))).into_owned();
+        keys.iter().any(|key| text(key).contains("REST.PUT.OBJECT logged"))
+    });
+}
