@@ -2,6 +2,7 @@
 # Installs what building ("build") or testing ("test") needs on Debian 12. Does nothing, and needs no network, when
 # everything is installed. A test client that cannot be installed is a warning, or an error when CI is set.
 set -euo pipefail
+export PIP_ROOT_USER_ACTION=ignore
 
 missing=()
 want() { # package, command that shows it is there

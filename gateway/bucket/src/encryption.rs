@@ -100,6 +100,7 @@ pub enum Default {
 
 impl Default {
     /// Reads a bucket's document. One that cannot be read must not let plain bytes through.
+    #[expect(clippy::result_unit_err, reason = "callers only need to know that the document is unusable")]
     pub fn read(text: &str) -> Result<Self, ()> {
         let config = from_xml::<ServerSideEncryptionConfiguration>(text).ok_or(())?;
         let rule = config.rules.first().ok_or(())?;

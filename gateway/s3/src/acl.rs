@@ -23,7 +23,7 @@ const LOG_DELIVERY: &str = "http://acs.amazonaws.com/groups/s3/LogDelivery";
 /// Grants that a list may have, as in S3.
 const GRANTS_MAX: usize = 100;
 
-const PERMISSIONS: [(Permission, &'static str, &'static str); 5] = [
+const PERMISSIONS: [(Permission, &str, &str); 5] = [
     (Permission::FullControl, PermissionDto::FULL_CONTROL, "x-amz-grant-full-control"),
     (Permission::Read, PermissionDto::READ, "x-amz-grant-read"),
     (Permission::Write, PermissionDto::WRITE, "x-amz-grant-write"),

@@ -297,10 +297,12 @@ pub fn extra_of(
     for (_, action) in demands.into_iter().filter(|(demanded, _)| *demanded) {
         // Nobody can be allowed to grant what an anonymous writer leaves: it is enough that no policy denies it.
         let nobody = action == Action::PutObjectAcl && matches!(scene.who, Who::Anonymous);
-        let may = match action {
-            _ if nobody => !scene.is_denied(action, key),
-            Action::PutObjectTagging => scene.may_tag_new(key),
-            _ => scene.may_own(action, key, &extra),
+        let may = if nobody {
+            !scene.is_denied(action, key)
+        } else if action == Action::PutObjectTagging {
+            scene.may_tag_new(key)
+        } else {
+            scene.may_own(action, key, &extra)
         };
         if !may {
             return Err(error::denied());

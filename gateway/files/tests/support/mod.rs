@@ -46,7 +46,7 @@ pub struct Service {
 impl Service {
     pub async fn start() -> Self {
         let (dir, registry) = (TempDir::new().expect("a directory"), Registry::new());
-        let config = MetaConfig::new(dir.path().join("meta"), MemberId(HostId::LOCAL.0), true, 1);
+        let config = MetaConfig::new(dir.path().join("meta"), MemberId(HostId::LOCAL.0), true, [1; 16]);
         let metrics = MetaMetrics::new(&registry).expect("metrics");
         let member = MetaNode::start(&config, Arc::new(NoPeers), metrics).expect("the member starts");
         let meta = Meta::Local(member.handle());
@@ -104,7 +104,8 @@ async fn create_pool(meta: &Meta, dir: &Path, registry: &Registry) -> DeviceSlot
     let series = DeviceSeries::new(registry).expect("metrics");
     let (mut slots, mut records) = (Vec::new(), BTreeMap::new());
     for id in (0..3).map(DeviceId) {
-        let opened = Device::open(&dir.join(format!("disk-{id}")), "test", id, Incarnation(1), series.of(id));
+        let opened =
+            Device::open(&dir.join(format!("disk-{id}")), "test", id, Incarnation([1; 16]), series.of(id));
         let (disk, _) = opened.expect("the disk opens");
         let place = Place { zone: "z".to_owned(), rack: "r".to_owned(), node: "n".to_owned() };
         let device = DeviceSpec { incarnation: disk.incarnation(), place, weight: 1 };

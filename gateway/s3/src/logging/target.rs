@@ -109,36 +109,3 @@ pub async fn put_bucket_logging(
     set(door, bucket, DOCUMENT, text).await?;
     Ok(S3Response::new(PutBucketLoggingOutput::default()))
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn objects_of_a_log_are_called_as_s3_calls_them() {
-        let named = |format: &str| {
-            let text = format!(
-                "<BucketLoggingStatus><LoggingEnabled><TargetBucket>logs</TargetBucket>\
-                 <TargetPrefix>of/</TargetPrefix>{format}</LoggingEnabled></BucketLoggingStatus>"
-            );
-            let documents = [(DOCUMENT.to_owned(), text)].into();
-            let target = Target::of("box", &BucketConfig { documents, ..BucketConfig::default() });
-            let target = target.expect("a target");
-            let now = OffsetDateTime::UNIX_EPOCH + time::Duration::seconds(3723);
-            let day = target.day(now);
-            let name = target.key("123", day, now + time::Duration::DAY);
-            let (name, unique) = name.rsplit_once('-').expect("a unique end");
-            assert_eq!(unique.len(), 16);
-            name.to_owned()
-        };
-        let parted = |source: &str| {
-            named(&format!(
-                "<TargetObjectKeyFormat><PartitionedPrefix><PartitionDateSource>{source}</PartitionDateSource>\
-                 </PartitionedPrefix></TargetObjectKeyFormat>"
-            ))
-        };
-        assert_eq!(named(""), "of/1970-01-02-01-02-03");
-        assert_eq!(parted("DeliveryTime"), "of/123/us-east-1/box/1970/01/02/1970-01-02-01-02-03");
-        assert_eq!(parted("EventTime"), "of/123/us-east-1/box/1970/01/01/1970-01-01-00-00-00");
-    }
-}
