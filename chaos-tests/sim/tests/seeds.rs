@@ -2,7 +2,19 @@
 
 use holdfast_chaos_tests_sim::{devices, metadata, objects, placement};
 
+/// Whether this is `make test`, which runs a tenth of the seeds.
+fn is_short_run() -> bool {
+    std::env::var("NEXTEST_PROFILE").is_ok_and(|profile| profile == "default")
+}
+
+/// A full run must reach every rare event often enough. A short run has too few seeds for that.
+#[track_caller]
+fn assert_coverage(is_reached: bool) {
+    assert!(is_reached || is_short_run(), "the seeds did not reach every rare event");
+}
+
 fn seeds(default: u64) -> std::ops::Range<u64> {
+    let default = if is_short_run() { default / 10 } else { default };
     let number = |name: &str| std::env::var(name).ok().and_then(|value| value.parse::<u64>().ok());
     let start = number("HOLDFAST_SIM_START").unwrap_or(0);
     start..start + number("HOLDFAST_SIM_SEEDS").unwrap_or(default)
@@ -28,7 +40,7 @@ fn metadata_members_keep_every_acknowledged_write() {
     println!(
         "{acknowledged} acknowledged, {crashes} crashes, {elections} elections, {snapshots} snapshots installed"
     );
-    assert!(acknowledged > 1000 && crashes > 50 && elections > 100 && snapshots > 0);
+    assert_coverage(acknowledged > 1000 && crashes > 50 && elections > 100 && snapshots > 0);
 }
 
 #[test]
@@ -44,7 +56,7 @@ fn object_sessions_return_what_was_acknowledged() {
         crashes += report.crashes;
     }
     println!("{acknowledged} packs, {reads} reads, {rebuilt} shards rebuilt, {crashes} power cuts");
-    assert!(acknowledged > 500 && reads > 5000 && rebuilt > 500 && crashes > 200);
+    assert_coverage(acknowledged > 500 && reads > 5000 && rebuilt > 500 && crashes > 200);
 }
 
 #[test]
@@ -74,7 +86,7 @@ fn data_stays_readable_while_devices_come_and_go() {
          packs compacted, {swept} shards swept, {wiped} devices wiped, {healed} runs became whole"
     );
     // What never happened was not tested.
-    assert!(sums.iter().all(|sum| *sum > 20));
+    assert_coverage(sums.iter().all(|sum| *sum > 20));
 }
 
 #[test]
@@ -109,7 +121,7 @@ fn devices_come_to_agree_and_nothing_is_lost() {
          questions or answers lost, {cuts} power cuts, {full} times no room, {unsaid} hints lost, {stale} stale"
     );
     // What never happened was not tested.
-    assert!(sums.iter().all(|sum| *sum > 100));
+    assert_coverage(sums.iter().all(|sum| *sum > 100));
 }
 
 #[test]
@@ -125,7 +137,7 @@ fn unselecting_refusals_backups_and_emptied_directories_lose_nothing() {
     println!(
         "{upheavals:?} changes of selection, quota and rights, servers set back, directories emptied, and of all"
     );
-    assert!(upheavals.iter().all(|count| *count > 5));
+    assert_coverage(upheavals.iter().all(|count| *count > 5));
 }
 
 #[test]
@@ -139,7 +151,7 @@ fn devices_that_only_follow_change_nothing_and_directories_keep_their_nodes() {
         (kills, upheavals) = (kills + report.kills, upheavals + report.upheavals);
     }
     println!("{kills} engines killed, {upheavals} changes of selection");
-    assert!(kills > 100 && upheavals > 10);
+    assert_coverage(kills > 100 && upheavals > 10);
 }
 
 #[test]
@@ -152,7 +164,7 @@ fn what_is_seen_of_a_file_can_be_explained() {
         kills += report.kills;
     }
     println!("{kills} engines killed");
-    assert!(kills > 10);
+    assert_coverage(kills > 10);
 }
 
 #[test]

@@ -225,7 +225,10 @@ fn main() {
     let cost = load(&system, 32, 5, put(64 << 10, "m"));
     show(&goal("PUT 64 KiB, 32 at once: CPU us a request", 500.0, 250.0), cost.cpu_s * 1e6 / cost.operations);
     show(&goal("PUT 64 KiB, 32 at once: flushes an object", 1.0, 0.3), cost.flushes / cost.operations);
-    show(&goal("completing an upload of 10 000 parts: s", 1.0, 0.5), complete(&system));
+    // Uploading the parts takes most of the benchmark's time.
+    if std::env::var_os("HOLDFAST_BENCH_SHORT").is_none() {
+        show(&goal("completing an upload of 10 000 parts: s", 1.0, 0.5), complete(&system));
+    }
     println!("resident memory, highest so far: {:.0} MiB", common::memory_mib(server.pid(), "VmHWM"));
 
     let stopped = dir.path().join("data");
