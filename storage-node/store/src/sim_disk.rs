@@ -2,7 +2,7 @@
 //! crash, and bytes rot.
 
 use crate::disk::{Disk, SegmentId, Space};
-use std::{cell::RefCell, collections::BTreeMap, io, rc::Rc};
+use std::{cell::RefCell, collections::BTreeMap, io, ops::Range, rc::Rc};
 
 const SECTOR: usize = 512;
 
@@ -22,6 +22,8 @@ struct Inner {
     broken: bool,
     /// A planted bug: syncs do nothing.
     lying: bool,
+    /// Byte ranges in which reads fail.
+    unreadable: Vec<(SegmentId, Range<u64>)>,
 }
 
 #[derive(Debug, Default, Clone)]
@@ -53,6 +55,14 @@ impl Inner {
         self.files.values().map(|file| file.reserved).sum()
     }
 
+    fn check_read(&self, segment: SegmentId, offset: u64, len: usize) -> io::Result<()> {
+        self.check()?;
+        let end = offset + len as u64;
+        let fails =
+            self.unreadable.iter().any(|(id, bad)| *id == segment && bad.start < end && offset < bad.end);
+        if fails { Err(io::Error::other("simulated read error")) } else { Ok(()) }
+    }
+
     fn check(&self) -> io::Result<()> {
         if self.broken { Err(io::Error::other("the simulated disk is broken")) } else { Ok(()) }
     }
@@ -61,7 +71,14 @@ impl Inner {
 impl SimDisk {
     /// An empty disk of `capacity` bytes whose misfortunes `seed` decides.
     pub fn new(capacity: u64, seed: u64) -> Self {
-        let inner = Inner { files: BTreeMap::new(), capacity, random: seed, broken: false, lying: false };
+        let inner = Inner {
+            files: BTreeMap::new(),
+            capacity,
+            random: seed,
+            broken: false,
+            lying: false,
+            unreadable: Vec::new(),
+        };
         Self { inner: Rc::new(RefCell::new(inner)) }
     }
 
@@ -113,6 +130,16 @@ impl SimDisk {
     /// All operations fail until the next crash.
     pub fn break_down(&self) {
         self.inner.borrow_mut().broken = true;
+    }
+
+    /// Fails every read that overlaps `range` of `segment`, also after a crash, until [`SimDisk::restore_reads`].
+    pub fn fail_reads(&self, segment: SegmentId, range: Range<u64>) {
+        self.inner.borrow_mut().unreadable.push((segment, range));
+    }
+
+    /// Ends all read failures. The content is unchanged.
+    pub fn restore_reads(&self) {
+        self.inner.borrow_mut().unreadable.clear();
     }
 
     /// Plants a bug: from now on syncs do nothing and say that they did.
@@ -170,7 +197,7 @@ impl Disk for SimDisk {
 
     fn read(&self, segment: SegmentId, offset: u64, into: &mut [u8]) -> io::Result<()> {
         let inner = self.inner.borrow();
-        inner.check()?;
+        inner.check_read(segment, offset, into.len())?;
         let bytes = &inner.files.get(&segment).ok_or(io::ErrorKind::NotFound)?.visible;
         into.fill(0);
         let from = (offset as usize).min(bytes.len());

@@ -1,4 +1,7 @@
 //! Opening a store: what the index may have lost is read again from the active segments.
+//!
+//! Recovery frees every range in which it finds no record. A failed read says nothing about the content, so it fails the
+//! open before any segment is changed.
 
 use super::{
     Allocator, Hole, IDLE_READ_BUFFERS, Located, Place, Recovered, Room, SegmentState, SegmentVersions,
@@ -16,7 +19,7 @@ use holdfast_core::{
     ids::{Epoch, Incarnation, PgId},
     kv::{Batch, Durability, KvError, Store, prefix_end, scan_prefix},
 };
-use std::{collections::BTreeMap, ops::ControlFlow, sync::Mutex};
+use std::{collections::BTreeMap, io, ops::ControlFlow, sync::Mutex};
 
 /// The key that an index has from its making on.
 const BUILT: &[u8] = b"built";
@@ -131,9 +134,9 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
         let mut page = vec![0; HEADER_BYTES];
         let mut offset = 0;
         while offset + HEADER_BYTES as u64 <= SEGMENT_BYTES {
-            let unreadable = self.disk.read(segment, offset, &mut page).is_err();
+            self.disk.read(segment, offset, &mut page).map_err(read_failed(segment, offset))?;
             let header = Header::from_page(&page, self.device, segment, generation, offset);
-            let Some(header) = header.ok().filter(|_| !unreadable) else {
+            let Ok(header) = header else {
                 // Torn, damaged, or never written: what follows may still be whole, and says itself that it belongs here.
                 offset += HEADER_BYTES as u64;
                 continue;
@@ -141,7 +144,7 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
             offset += header.record_bytes();
             let id = ShardId { pack: header.pack, index: header.shard };
             self.raise_epoch(&header, batch)?;
-            if self.locate(id)?.is_none() && self.payload_is_whole(&header) {
+            if self.locate(id)?.is_none() && self.payload_is_whole(&header)? {
                 let place = Place::Segment { segment, generation, offset: header.offset };
                 let located =
                     Located { place, len: header.len, written_ms: header.written_ms, blocks: header.blocks };
@@ -152,10 +155,11 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
         Ok(reindexed)
     }
 
-    fn payload_is_whole(&self, header: &Header) -> bool {
+    fn payload_is_whole(&self, header: &Header) -> Result<bool, ShardError> {
         let mut payload = vec![0; header.len as usize];
-        let read = self.disk.read(header.segment, header.offset + HEADER_BYTES as u64, &mut payload);
-        read.is_ok() && block_sums(&payload) == header.blocks
+        let offset = header.offset + HEADER_BYTES as u64;
+        self.disk.read(header.segment, offset, &mut payload).map_err(read_failed(header.segment, offset))?;
+        Ok(block_sums(&payload) == header.blocks)
     }
 
     /// A record's epoch was seen, even where the index lost that it was.
@@ -248,6 +252,14 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
     }
 }
 
+/// Adds the segment and the offset to a read error.
+fn read_failed(segment: SegmentId, offset: u64) -> impl FnOnce(io::Error) -> ShardError {
+    move |error| {
+        let message = format!("cannot read segment-{segment} at offset {offset}: {error}");
+        ShardError::Disk(io::Error::new(error.kind(), message))
+    }
+}
+
 /// The newest generation of which a segment has a whole header. What an older one left behind it is not live.
 fn newest_generation<D: Disk>(
     disk: &D,
@@ -257,9 +269,7 @@ fn newest_generation<D: Disk>(
     let mut newest = None;
     let mut page = vec![0; HEADER_BYTES];
     for offset in (0..SEGMENT_BYTES).step_by(HEADER_BYTES) {
-        if disk.read(segment, offset, &mut page).is_err() {
-            continue;
-        }
+        disk.read(segment, offset, &mut page).map_err(read_failed(segment, offset))?;
         newest = newest.max(Header::generation_of(&page, device, segment, offset));
     }
     Ok(newest)

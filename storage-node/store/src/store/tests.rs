@@ -343,3 +343,54 @@ fn shards_that_could_not_be_deleted_keep_their_space() {
         assert_eq!(store.read(id(n), 0, 7 << 20).expect("it is there"), payload(n, 7 << 20), "shard {n}");
     }
 }
+
+const LEN: usize = 50_000;
+
+/// A store with three acknowledged records in segment 0.
+fn three_records() -> Rig {
+    let rig = Rig::new(1);
+    for n in 0..3 {
+        put_one(&rig.store, put(n, LEN, 1)).expect("room");
+    }
+    rig
+}
+
+fn assert_three_records<D: Disk, S: Store>(store: &ShardStore<D, S>) {
+    for n in 0..3 {
+        assert_eq!(store.read(id(n), 0, LEN as u32).expect("the shard was kept"), payload(n, LEN));
+    }
+}
+
+/// The whole segment, then the header and the payload of the middle and the last record.
+fn unreadable_ranges() -> Vec<std::ops::Range<u64>> {
+    let (record, header) = (record_bytes(LEN), HEADER_BYTES as u64);
+    let sectors = [record, record + header, 2 * record, 2 * record + header].map(|start| start..start + 512);
+    std::iter::once(0..SEGMENT_BYTES).chain(sectors).collect()
+}
+
+#[test]
+fn an_index_rebuild_keeps_what_it_cannot_read() {
+    for range in unreadable_ranges() {
+        let (rig, index) = (three_records(), MemStore::default());
+        let rebuild = || ShardStore::rebuild(rig.disk.clone(), index.clone(), DEVICE, CONFIG);
+        rig.disk.fail_reads(SegmentId(0), range);
+        let error = rebuild().err().expect("the rebuild fails");
+        assert!(error.to_string().contains("cannot read segment-00000000"), "{error}");
+        rig.disk.restore_reads();
+        assert_three_records(&rebuild().expect("the disk is readable again").0);
+    }
+}
+
+#[test]
+fn recovery_after_a_power_cut_keeps_what_it_cannot_read() {
+    for range in unreadable_ranges() {
+        let rig = three_records();
+        let open = || ShardStore::open(rig.disk.clone(), rig.index.clone(), DEVICE, CONFIG);
+        rig.disk.crash();
+        rig.index.crash(0);
+        rig.disk.fail_reads(SegmentId(0), range);
+        assert!(matches!(open(), Err(ShardError::Disk(_))));
+        rig.disk.restore_reads();
+        assert_three_records(&open().expect("the disk is readable again").0);
+    }
+}
