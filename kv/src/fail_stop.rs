@@ -5,6 +5,8 @@
 /// After a failed fsync the kernel may have dropped the very pages that were to be saved, and a second fsync would
 /// succeed without them. Nothing in memory can be trusted to be on the disk: only a restart, which reads the disk again,
 /// can know.
+///
+/// This is for the metadata log and state. A data disk whose fsync fails is taken out of service instead.
 pub fn fail_stop(what: &str, error: &dyn std::fmt::Display) -> ! {
     tracing::error!(what, %error, "stopping: the disk failed, and what is on it must be read again");
     eprintln!(

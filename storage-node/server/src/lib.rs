@@ -1,7 +1,8 @@
 //! A device in service: its directory, its shard store, and the thread that writes.
 //!
 //! Writes from all gateways meet in one queue, and what waits there shares a sync. Reads go straight to the store. A
-//! failed sync ends the process; a device that cannot be opened is left out, and the others serve.
+//! failed write or sync takes the device out of service until it is reopened. A device that cannot be opened is left
+//! out, and the others serve.
 
 mod access;
 mod foreground;
@@ -24,7 +25,7 @@ use bytes::Bytes;
 use crossbeam_channel::{Receiver, Sender, bounded};
 use holdfast_core::ids::{DeviceId, Incarnation};
 use holdfast_core::kv::KvError;
-use holdfast_kv::{Database, Family, Tuning, durable::DirLock, fail_stop};
+use holdfast_kv::{Database, Family, Tuning, durable::DirLock};
 use holdfast_storage_node_store::{
     FsDisk, Inventory, PutShard, Recovered, ShardError, ShardId, ShardStore, Space, StoreConfig, Usage,
 };
@@ -110,8 +111,7 @@ pub struct Device {
     store: Arc<FsStore>,
     metrics: DeviceMetrics,
     writer: Arc<Writer>,
-    /// The index failed: nothing is asked of it until it has been read again.
-    failed: Arc<AtomicBool>,
+    health: Arc<Health>,
     /// Held while the root is replaced.
     rooting: Arc<Mutex<()>>,
     scrub: Arc<Mutex<ScrubProgress>>,
@@ -121,6 +121,21 @@ pub struct Device {
     /// Held while space is given back.
     maintaining: Arc<Mutex<()>>,
     _lock: Arc<DirLock>,
+}
+
+/// Whether a device has failed, and what identifies it in the log.
+struct Health {
+    slot: DeviceId,
+    dir: PathBuf,
+    failed: AtomicBool,
+}
+
+impl Health {
+    /// Marks the device as failed. It returns to service only by being reopened.
+    fn take_out_of_service(&self, error: &ShardError) {
+        tracing::error!(device = %self.slot, path = %self.dir.display(), %error, "disk out of service");
+        self.failed.store(true, Ordering::Release);
+    }
 }
 
 /// The writing thread, joined when nobody can send to it any more.
@@ -161,8 +176,8 @@ impl Device {
         let (store, recovered) = open_store(dir, incarnation)?;
         let store = Arc::new(store);
         let (sender, receiver) = bounded(QUEUE);
-        let failed = Arc::new(AtomicBool::new(false));
-        let (writing, written, failing) = (store.clone(), metrics.clone(), failed.clone());
+        let health = Arc::new(Health { slot, dir: dir.to_owned(), failed: AtomicBool::new(false) });
+        let (writing, written, failing) = (store.clone(), metrics.clone(), health.clone());
         let thread = thread::Builder::new()
             .name(format!("device-{slot}"))
             .spawn(move || write_batches(&writing, &receiver, &written, &failing))
@@ -175,7 +190,7 @@ impl Device {
             store,
             metrics,
             writer,
-            failed,
+            health,
             rooting: Arc::default(),
             scrub: Arc::default(),
             waiting: Arc::new(Semaphore::new(WAITING_MAX)),
@@ -223,7 +238,7 @@ impl Device {
 
     /// Whether the device must be opened again before it can be used.
     pub fn has_failed(&self) -> bool {
-        self.failed.load(Ordering::Acquire)
+        self.health.failed.load(Ordering::Acquire)
     }
 
     /// Whether the disk does not answer: it may, later.
@@ -272,11 +287,10 @@ impl Device {
         result
     }
 
-    /// Takes the device out of service where its index cannot be read: whoever opens it again makes the index anew.
+    /// Takes the device out of service where its index fails. Reopening rebuilds a damaged index.
     fn noticed<T>(&self, read: Result<T, ShardError>) -> Result<T, ShardError> {
-        if let Err(ShardError::Index(error)) = &read {
-            tracing::error!(device = %self.slot, %error, "the device's index cannot be read: it is taken out of service");
-            self.failed.store(true, Ordering::Release);
+        if let Err(error @ ShardError::Index(_)) = &read {
+            self.health.take_out_of_service(error);
         }
         read
     }
@@ -352,7 +366,11 @@ impl Device {
     pub fn maintain(&self) -> Result<(), ShardError> {
         // The one before may not have ended.
         let Ok(_alone) = self.maintaining.try_lock() else { return Ok(()) };
-        self.store.maintain()?;
+        // Maintenance syncs the index, and a failed sync must not be retried.
+        if self.has_failed() {
+            return Ok(());
+        }
+        self.noticed(self.store.maintain())?;
         self.show_usage();
         self.metrics.free_bytes.set(self.store.space()?.free as i64);
         Ok(())
@@ -435,9 +453,9 @@ impl Drop for FailsOnPanic<'_> {
 }
 
 /// Writes what waits, a batch a sync, until all senders are gone.
-fn write_batches(store: &FsStore, queue: &Receiver<Put>, metrics: &DeviceMetrics, failed: &AtomicBool) {
+fn write_batches(store: &FsStore, queue: &Receiver<Put>, metrics: &DeviceMetrics, health: &Health) {
     // However this ends while others may still want to write, the device must be opened anew.
-    let _failed = FailsOnPanic(failed);
+    let _failed = FailsOnPanic(&health.failed);
     while let Ok(first) = queue.recv() {
         let mut bytes = first.shard.payload.len();
         let mut shards = vec![first.shard];
@@ -455,7 +473,11 @@ fn write_batches(store: &FsStore, queue: &Receiver<Put>, metrics: &DeviceMetrics
                 metrics.put_bytes.inc_by(bytes as u64);
                 metrics.put_batches.inc();
                 // Whoever opens it anew begins behind the place that cannot be written.
-                let is_broken = results.iter().any(|result| matches!(result, Err(ShardError::Disk(_))));
+                let broken = results.iter().find_map(|result| match result {
+                    Err(error @ ShardError::Disk(_)) => Some(error),
+                    Ok(()) | Err(_) => None,
+                });
+                let is_broken = broken.inspect(|error| health.take_out_of_service(error)).is_some();
                 for (answer, result) in answers.into_iter().zip(results) {
                     if result.is_err() {
                         metrics.put_errors.inc();
@@ -464,18 +486,15 @@ fn write_batches(store: &FsStore, queue: &Receiver<Put>, metrics: &DeviceMetrics
                     let _unheard = answer.send(result);
                 }
                 if is_broken {
-                    tracing::error!("a device cannot be written to: it is taken out of service");
-                    failed.store(true, Ordering::Release);
                     return;
                 }
             }
-            // Nothing was acknowledged, and the index is not written to again before it has been opened anew.
-            Err(ShardError::Index(error)) => {
-                tracing::error!(%error, "a device's index cannot be written: the device is taken out of service");
-                failed.store(true, Ordering::Release);
+            // A sync or the index failed. Dropping the answers fails every shard of the batch.
+            Err(error) => {
+                metrics.put_errors.inc_by(answers.len() as u64);
+                health.take_out_of_service(&error);
                 return;
             }
-            Err(error) => fail_stop("a device could not make shards durable", &error),
         }
     }
 }

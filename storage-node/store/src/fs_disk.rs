@@ -6,14 +6,14 @@
 use crate::disk::{Disk, SegmentId, Space};
 use aligned_vec::{AVec, ConstAlign};
 use lru::LruCache;
-use rustix::fs::{FallocateFlags, OFlags, fallocate, statvfs};
+use rustix::fs::{Advice, FallocateFlags, OFlags, fadvise, fallocate, statvfs};
 use std::{
     fs::{self, File, OpenOptions},
     io::{self, IoSlice},
     num::NonZeroUsize,
     os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt},
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex, OnceLock, PoisonError},
 };
 
 const PAGE: usize = 4096;
@@ -35,6 +35,8 @@ struct Handles {
 pub struct FsDisk {
     dir: PathBuf,
     open: Mutex<LruCache<SegmentId, Arc<Handles>>>,
+    /// Why the directory could not be synced. Later reservations and syncs fail with the same message.
+    dir_sync_error: OnceLock<String>,
 }
 
 impl FsDisk {
@@ -44,7 +46,15 @@ impl FsDisk {
     /// Where it cannot be.
     pub fn open(dir: &Path) -> io::Result<Self> {
         holdfast_kv::durable::create_dir(dir)?;
-        Ok(Self { dir: dir.to_owned(), open: Mutex::new(LruCache::new(OPEN_SEGMENTS)) })
+        Ok(Self {
+            dir: dir.to_owned(),
+            open: Mutex::new(LruCache::new(OPEN_SEGMENTS)),
+            dir_sync_error: OnceLock::new(),
+        })
+    }
+
+    fn check_dir_synced(&self) -> io::Result<()> {
+        self.dir_sync_error.get().map_or(Ok(()), |message| Err(io::Error::other(message.clone())))
     }
 
     fn path(&self, segment: SegmentId) -> PathBuf {
@@ -110,6 +120,13 @@ fn read_whole(file: &File, offset: u64, into: &mut [u8]) -> io::Result<()> {
     Ok(())
 }
 
+/// Reads from the medium without direct I/O, by evicting the file from the page cache first. The kernel keeps pages
+/// that are only partly in the given range, so the range is the whole file.
+fn read_evicted(file: &File, offset: u64, into: &mut [u8]) -> io::Result<()> {
+    fadvise(file, 0, None, Advice::DontNeed)?;
+    read_whole(file, offset, into)
+}
+
 impl FsDisk {
     /// The bytes that the store can have: those that its segments occupy, and the free ones.
     ///
@@ -135,10 +152,16 @@ impl Disk for FsDisk {
     }
 
     fn reserve(&self, segment: SegmentId, from: u64, to: u64) -> io::Result<()> {
+        self.check_dir_synced()?;
         let path = self.path(segment);
         if !path.exists() {
             OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path)?;
-            holdfast_kv::durable::sync_dir(&self.dir)?;
+            if let Err(error) = holdfast_kv::durable::sync_dir(&self.dir) {
+                let message = self
+                    .dir_sync_error
+                    .get_or_init(|| format!("fsync of the segment directory failed: {error}"));
+                return Err(io::Error::other(message.clone()));
+            }
         }
         let handles = self.handles(segment)?;
         match fallocate(&handles.cached, FallocateFlags::empty(), from, to - from) {
@@ -161,6 +184,7 @@ impl Disk for FsDisk {
     }
 
     fn sync(&self, segment: SegmentId) -> io::Result<()> {
+        self.check_dir_synced()?;
         self.handles(segment)?.cached.sync_data()
     }
 
@@ -170,7 +194,7 @@ impl Disk for FsDisk {
 
     fn read_medium(&self, segment: SegmentId, offset: u64, into: &mut [u8]) -> io::Result<()> {
         let handles = self.handles(segment)?;
-        let Some(direct) = &handles.direct else { return read_whole(&handles.cached, offset, into) };
+        let Some(direct) = &handles.direct else { return read_evicted(&handles.cached, offset, into) };
         let start = offset / PAGE as u64 * PAGE as u64;
         let skip = (offset - start) as usize;
         let mut copy: AVec<u8, ConstAlign<PAGE>> = AVec::new(PAGE);

@@ -22,6 +22,8 @@ struct Inner {
     broken: bool,
     /// A planted bug: syncs do nothing.
     lying: bool,
+    /// The next sync fails and breaks the disk, if true, or fails alone, if false.
+    sync_failure: Option<bool>,
     /// Byte ranges in which reads fail.
     unreadable: Vec<(SegmentId, Range<u64>)>,
 }
@@ -40,6 +42,13 @@ fn patch(bytes: &mut Vec<u8>, offset: usize, written: &[u8]) {
         bytes.resize(offset + written.len(), 0);
     }
     bytes[offset..offset + written.len()].copy_from_slice(written);
+}
+
+fn copy_out(bytes: &[u8], offset: usize, into: &mut [u8]) {
+    into.fill(0);
+    let from = offset.min(bytes.len());
+    let to = (offset + into.len()).min(bytes.len());
+    into[..to - from].copy_from_slice(&bytes[from..to]);
 }
 
 impl Inner {
@@ -77,6 +86,7 @@ impl SimDisk {
             random: seed,
             broken: false,
             lying: false,
+            sync_failure: None,
             unreadable: Vec::new(),
         };
         Self { inner: Rc::new(RefCell::new(inner)) }
@@ -142,6 +152,17 @@ impl SimDisk {
         self.inner.borrow_mut().unreadable.clear();
     }
 
+    /// Fails the next sync as Linux does: its writes stay readable in the cache, and no later sync makes them durable.
+    /// With `break_down`, all later operations fail too, until [`SimDisk::reconnect`].
+    pub fn fail_next_sync(&self, break_down: bool) {
+        self.inner.borrow_mut().sync_failure = Some(break_down);
+    }
+
+    /// A broken disk works again. The cache is kept.
+    pub fn reconnect(&self) {
+        self.inner.borrow_mut().broken = false;
+    }
+
     /// Plants a bug: from now on syncs do nothing and say that they did.
     pub fn lie_about_syncs(&self) {
         self.inner.borrow_mut().lying = true;
@@ -188,6 +209,11 @@ impl Disk for SimDisk {
         if inner.lying {
             return Ok(());
         }
+        if let Some(break_down) = inner.sync_failure.take() {
+            inner.broken = break_down;
+            inner.files.get_mut(&segment).ok_or(io::ErrorKind::NotFound)?.pending.clear();
+            return Err(io::Error::other("simulated sync error"));
+        }
         let file = inner.files.get_mut(&segment).ok_or(io::ErrorKind::NotFound)?;
         for (offset, written) in std::mem::take(&mut file.pending) {
             patch(&mut file.durable, offset, &written);
@@ -199,15 +225,24 @@ impl Disk for SimDisk {
         let inner = self.inner.borrow();
         inner.check_read(segment, offset, into.len())?;
         let bytes = &inner.files.get(&segment).ok_or(io::ErrorKind::NotFound)?.visible;
-        into.fill(0);
-        let from = (offset as usize).min(bytes.len());
-        let to = (offset as usize + into.len()).min(bytes.len());
-        into[..to - from].copy_from_slice(&bytes[from..to]);
+        copy_out(bytes, offset as usize, into);
         Ok(())
     }
 
     fn read_medium(&self, segment: SegmentId, offset: u64, into: &mut [u8]) -> io::Result<()> {
-        self.read(segment, offset, into)
+        let inner = self.inner.borrow();
+        inner.check_read(segment, offset, into.len())?;
+        let file = inner.files.get(&segment).ok_or(io::ErrorKind::NotFound)?;
+        let start = offset as usize;
+        copy_out(&file.durable, start, into);
+        // A direct read sees writes that wait for a sync, but not those that a failed sync dropped.
+        for (at, written) in &file.pending {
+            let (from, to) = (start.max(*at), (start + into.len()).min(at + written.len()));
+            if from < to {
+                into[from - start..to - start].copy_from_slice(&written[from - at..to - at]);
+            }
+        }
+        Ok(())
     }
 
     fn punch(&self, segment: SegmentId, offset: u64, len: u64) -> io::Result<()> {

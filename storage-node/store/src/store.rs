@@ -255,6 +255,22 @@ struct Allocator {
     deleted: bool,
     /// Written since the last [`ShardStore::maintain`].
     busy: bool,
+    /// A batch failed, so this state no longer matches the index. Only recovery can correct it.
+    failed: bool,
+}
+
+impl Allocator {
+    fn check_in_service(&self) -> Result<(), ShardError> {
+        if self.failed {
+            return Err(ShardError::Disk(io::Error::other("a write failed and the device must be reopened")));
+        }
+        Ok(())
+    }
+}
+
+/// A failed sync is a disk failure even if its cause is a full disk: the written bytes may be lost.
+fn sync_failed(segment: SegmentId, error: &io::Error) -> ShardError {
+    ShardError::Disk(io::Error::other(format!("fsync of segment-{segment} failed: {error}")))
 }
 
 /// The shards of one device.
@@ -289,28 +305,57 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
     /// acknowledged as it is.
     ///
     /// # Errors
-    /// The outer error is a failed sync or index write: the device must not be used again before a restart.
+    /// The outer error is a failed sync or index operation. No shard of the batch is acknowledged, and the store
+    /// refuses all changes until it is opened again.
     pub fn put(&self, puts: &[PutShard]) -> Result<Vec<Result<(), ShardError>>, ShardError> {
         let mut allocator = self.allocator();
+        allocator.check_in_service()?;
+        let answers = self.put_batch(&mut allocator, puts);
+        allocator.failed = answers.is_err();
+        answers
+    }
+
+    /// Syncs the segments of a batch, given with the offset of the batch's first record in each. Never retries: a
+    /// second fsync can succeed without the pages that the first one lost.
+    fn sync_batch(&self, starts: &BTreeMap<SegmentId, u64>) -> Result<(), ShardError> {
+        for &segment in starts.keys() {
+            if let Err(error) = self.disk.sync(segment) {
+                for (&written, &start) in starts {
+                    // Drops the unacknowledged records from all caches. If this fails too, recovery checks the medium.
+                    let _best_effort = self.disk.truncate(written, start);
+                }
+                return Err(sync_failed(segment, &error));
+            }
+        }
+        Ok(())
+    }
+
+    fn put_batch(
+        &self,
+        allocator: &mut Allocator,
+        puts: &[PutShard],
+    ) -> Result<Vec<Result<(), ShardError>>, ShardError> {
         allocator.busy = true;
         let mut answers = Vec::with_capacity(puts.len());
         let mut batch = Batch::default();
         let mut planned: BTreeMap<ShardId, Planned<'_>> = BTreeMap::new();
-        let mut touched = BTreeSet::new();
+        let mut touched = BTreeMap::new();
         for put in puts {
-            let answer = self.plan(&mut allocator, put, &mut batch, &planned);
+            let answer = match self.plan(allocator, put, &mut batch, &planned) {
+                // Opening a segment syncs the index, and the next shard must not retry that.
+                Err(error @ ShardError::Index(_)) => return Err(error),
+                answer => answer,
+            };
             answers.push(answer.map(|plan| {
                 if let Some(plan) = plan {
-                    if let Place::Segment { segment, .. } = plan.place {
-                        touched.insert(segment);
+                    if let Place::Segment { segment, offset, .. } = plan.place {
+                        touched.entry(segment).or_insert(offset);
                     }
                     planned.insert(put.id, plan);
                 }
             }));
         }
-        for segment in touched {
-            self.disk.sync(segment)?;
-        }
+        self.sync_batch(&touched)?;
         let mut synced = false;
         for (id, plan) in planned {
             synced |= plan.replaces;

@@ -134,8 +134,9 @@ fn a_power_cut_loses_nothing_that_was_acknowledged() {
     drop(server);
 }
 
+/// Syncs fail on all disks. A data disk only leaves service; the failed sync of the metadata log stops the process.
 #[test]
-fn after_a_failed_sync_the_process_stops_and_forgets_nothing() {
+fn after_a_failed_metadata_sync_the_process_stops_and_forgets_nothing() {
     if !can("injecting errors with strace", || succeeds("strace", &["-qq", "true"])) {
         return;
     }

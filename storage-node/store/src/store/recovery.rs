@@ -6,7 +6,7 @@
 use super::{
     Allocator, Hole, IDLE_READ_BUFFERS, Located, Place, Recovered, Room, SegmentState, SegmentVersions,
     ShardError, ShardId, ShardStore, StoreConfig, decode_located, encode_located, encode_segment, epoch_key,
-    segment_key, shard_key,
+    segment_key, shard_key, sync_failed,
 };
 use crate::{
     disk::{Disk, SegmentId},
@@ -144,7 +144,7 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
             offset += header.record_bytes();
             let id = ShardId { pack: header.pack, index: header.shard };
             self.raise_epoch(&header, batch)?;
-            if self.locate(id)?.is_none() && self.payload_is_whole(&header)? {
+            if self.locate(id)?.is_none() && self.is_on_medium(&header, &page)? {
                 let place = Place::Segment { segment, generation, offset: header.offset };
                 let located =
                     Located { place, len: header.len, written_ms: header.written_ms, blocks: header.blocks };
@@ -152,14 +152,20 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
                 reindexed += 1;
             }
         }
+        if reindexed > 0 {
+            // The process may have died between a write and its sync. The index must name only durable records.
+            self.disk.sync(segment).map_err(|error| sync_failed(segment, &error))?;
+        }
         Ok(reindexed)
     }
 
-    fn payload_is_whole(&self, header: &Header) -> Result<bool, ShardError> {
-        let mut payload = vec![0; header.len as usize];
-        let offset = header.offset + HEADER_BYTES as u64;
-        self.disk.read(header.segment, offset, &mut payload).map_err(read_failed(header.segment, offset))?;
-        Ok(block_sums(&payload) == header.blocks)
+    /// Checks a record without the page cache, which can hold bytes that a failed sync never wrote.
+    fn is_on_medium(&self, header: &Header, header_page: &[u8]) -> Result<bool, ShardError> {
+        let (segment, offset) = (header.segment, header.offset);
+        let mut record = vec![0; HEADER_BYTES + header.len as usize];
+        self.disk.read_medium(segment, offset, &mut record).map_err(read_failed(segment, offset))?;
+        let (page, payload) = record.split_at(HEADER_BYTES);
+        Ok(page == header_page && block_sums(payload) == header.blocks)
     }
 
     /// A record's epoch was seen, even where the index lost that it was.

@@ -31,6 +31,7 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
     /// Where the index fails.
     pub fn delete(&self, ids: &[ShardId]) -> Result<(), ShardError> {
         let mut allocator = self.allocator();
+        allocator.check_in_service()?;
         let mut gone: BTreeMap<ShardId, Located> = BTreeMap::new();
         let mut batch = Batch::default();
         for &id in ids {
@@ -54,6 +55,7 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
     /// Where the device fails.
     pub fn maintain(&self) -> Result<(), ShardError> {
         let mut allocator = self.allocator();
+        allocator.check_in_service()?;
         let idle = !std::mem::replace(&mut allocator.busy, false);
         if idle {
             self.settle_active(&mut allocator)?;

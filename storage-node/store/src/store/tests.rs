@@ -394,3 +394,33 @@ fn recovery_after_a_power_cut_keeps_what_it_cannot_read() {
         assert_three_records(&open().expect("the disk is readable again").0);
     }
 }
+
+#[test]
+fn a_failed_sync_stops_all_changes_until_the_store_is_reopened() {
+    let rig = three_records();
+    rig.disk.fail_next_sync(false);
+    let error = rig.store.put(&[put(3, LEN, 1), put(4, 10, 1)]).expect_err("the whole batch fails");
+    assert!(error.to_string().contains("fsync of segment-00000000 failed"), "{error}");
+    assert!(rig.store.put(&[put(3, LEN, 1)]).is_err());
+    assert!(rig.store.delete(&[id(0)]).is_err());
+    assert!(rig.store.maintain().is_err());
+    assert_eq!(rig.store.inventory(None, 10).expect("the index works").len(), 3);
+    assert_three_records(&rig.store);
+}
+
+#[test]
+fn reopening_after_a_failed_sync_does_not_trust_the_cache() {
+    for break_down in [false, true] {
+        let mut rig = three_records();
+        rig.disk.fail_next_sync(break_down);
+        assert!(rig.store.put(&[put(3, LEN, 1)]).is_err());
+        rig.disk.reconnect();
+        let opened = ShardStore::open(rig.disk.clone(), rig.index.clone(), DEVICE, CONFIG);
+        let (store, recovered) = opened.expect("the disk works again");
+        assert_eq!(recovered.shards, 3);
+        put_one(&store, put(3, LEN, 1)).expect("room");
+        rig.power_cut(0);
+        assert_three_records(&rig.store);
+        assert_eq!(rig.store.read(id(3), 0, LEN as u32).expect("it is durable"), payload(3, LEN));
+    }
+}
