@@ -53,10 +53,10 @@ impl Envelope {
 #[derive(Debug, Clone, Copy)]
 pub struct PumpConfig {
     pub id: MemberId,
-    /// Ticks without a leader before an election, at least; up to twice as many by `seed`.
+    /// Ticks without a leader before an election, at least. Each timeout is drawn at random, below twice this number.
     pub election_ticks: usize,
     pub heartbeat_ticks: usize,
-    /// Spreads elections.
+    /// Seeds the election timeouts. Members need different seeds.
     pub seed: u64,
     /// The last entry whose effects are in the state.
     pub applied: u64,
@@ -119,6 +119,10 @@ pub struct Pump<S: Store, N: SnapshotSource> {
     /// Its early messages are sent; the rest of it is not yet durable.
     half: Option<Ready>,
     snapshots_sent: Vec<u64>,
+    /// The state of the random number generator.
+    random: u64,
+    /// The current election timeout, in ticks.
+    election_timeout: usize,
 }
 
 impl<S: Store, N: SnapshotSource> Pump<S, N> {
@@ -135,15 +139,13 @@ impl<S: Store, N: SnapshotSource> Pump<S, N> {
         }
         // What was applied was committed, even where the log was not told before a crash.
         log.raise_commit(config.applied);
-        let timeout = config.election_ticks + (config.seed % config.election_ticks as u64) as usize;
         let alone = log.is_only_voter(config.id);
         let raft_config = raft::Config {
             id: config.id.0,
             election_tick: config.election_ticks,
             heartbeat_tick: config.heartbeat_ticks,
-            // One possible value: raft-rs would draw from the thread's generator otherwise.
-            min_election_tick: timeout,
-            max_election_tick: timeout + 1,
+            min_election_tick: config.election_ticks,
+            max_election_tick: 2 * config.election_ticks,
             applied: config.applied,
             max_size_per_msg: 1 << 20,
             max_inflight_msgs: 64,
@@ -156,11 +158,25 @@ impl<S: Store, N: SnapshotSource> Pump<S, N> {
         if alone {
             node.campaign()?;
         }
-        Ok(Self { node, half: None, snapshots_sent: Vec::new() })
+        Ok(Self {
+            node,
+            half: None,
+            snapshots_sent: Vec::new(),
+            random: config.seed,
+            election_timeout: config.election_ticks,
+        })
     }
 
     /// Lets time pass.
     pub fn tick(&mut self) {
+        let raft = &mut self.node.raft;
+        if raft.election_elapsed == 0 {
+            let minimum = raft.election_timeout();
+            self.election_timeout = minimum + (split_mix(&mut self.random) % minimum as u64) as usize;
+        }
+        // raft-rs draws its own timeout from the thread's generator, and reads it only during a tick. Replacing it
+        // before every tick keeps the pump deterministic for a seed.
+        raft.set_randomized_election_timeout(self.election_timeout);
         self.node.tick();
     }
 
@@ -378,6 +394,14 @@ impl<S: Store, N: SnapshotSource> Pump<S, N> {
         assert!(index <= self.node.raft.raft_log.applied, "only applied entries are compacted");
         Ok(self.node.mut_store().compact(index)?)
     }
+}
+
+/// The next number of the `SplitMix64` generator.
+fn split_mix(state: &mut u64) -> u64 {
+    *state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
+    let mixed = (*state ^ (*state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    mixed ^ (mixed >> 31)
 }
 
 fn envelopes(messages: Vec<Message>) -> Vec<(MemberId, Vec<u8>)> {

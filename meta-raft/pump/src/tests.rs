@@ -191,3 +191,31 @@ fn members_come_as_learners_and_go() {
     let log = RaftLog::open(store.clone(), Whole(applied.clone()), &[], Watermark(0)).expect("a log");
     assert_eq!(log.voters().len(), 2);
 }
+
+/// The ticks between the elections of a member that gets no answers.
+fn election_timeouts(seed: u64) -> Vec<usize> {
+    let voters = [ME, MemberId(2), MemberId(3)];
+    let log = RaftLog::open(MemStore::default(), NoSnapshots, &voters, Watermark(0)).expect("a log");
+    let mut pump = Pump::new(&PumpConfig { seed, ..config(log.compacted()) }, log).expect("a member");
+    let (mut timeouts, mut ticks) = (Vec::new(), 0);
+    for _ in 0..2000 {
+        pump.tick();
+        ticks += 1;
+        while let Some(work) = pump.poll().expect("memory takes the log") {
+            if !work.send.is_empty() {
+                timeouts.push(std::mem::take(&mut ticks));
+            }
+        }
+    }
+    timeouts
+}
+
+#[test]
+fn each_election_draws_a_new_timeout_from_the_seed() {
+    let timeouts = election_timeouts(2);
+    let distinct: std::collections::BTreeSet<usize> = timeouts.iter().copied().collect();
+    assert_eq!(distinct, (10..20).collect());
+    assert_eq!(timeouts, election_timeouts(2));
+    // Seeds that are equal modulo the election ticks do not tie.
+    assert_ne!(timeouts, election_timeouts(12));
+}

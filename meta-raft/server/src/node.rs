@@ -125,8 +125,8 @@ impl MetaNode {
             id: me,
             election_ticks: ELECTION_TICKS,
             heartbeat_ticks: HEARTBEAT_TICKS,
-            // Members differ, so that they do not stand for election at once for ever.
-            seed: me.0.wrapping_mul(5),
+            // Each member draws its own sequence of election timeouts.
+            seed: me.0,
             applied,
         };
         let pump = Pump::new(&pump_config, log)?;
