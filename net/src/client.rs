@@ -2,6 +2,7 @@
 
 use crate::{
     NetError, Target, Tls,
+    dial::{self, Lookup},
     frame::{self, Frame, Kind, Limits},
 };
 use bytes::Bytes;
@@ -19,12 +20,8 @@ use tokio::{
     io::{AsyncWriteExt, BufReader},
     runtime::Handle,
     sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc, oneshot},
-    task::JoinSet,
     time::timeout,
 };
-
-/// How long connecting may take.
-const CONNECT: Duration = Duration::from_secs(3);
 
 /// After a failure nothing is tried for so long, and longer after each further one.
 const BACKOFF_MIN: Duration = Duration::from_millis(50);
@@ -59,6 +56,7 @@ struct Inner {
 
 #[derive(Default)]
 struct Slot {
+    lookup: Lookup,
     open: Option<Arc<Connection>>,
     failures: u32,
     retry_at: Option<Instant>,
@@ -240,10 +238,9 @@ impl Remote {
         if slot.retry_at.is_some_and(|at| at > Instant::now()) {
             return Err(unreachable("it could not be reached a moment ago".to_owned()));
         }
-        match timeout(CONNECT, self.connect()).await.unwrap_or_else(|_| Err("it does not answer".to_owned()))
-        {
+        match self.connect(&mut slot.lookup).await {
             Ok(connection) => {
-                *slot = Slot { open: Some(connection.clone()), failures: 0, retry_at: None };
+                *slot = Slot { open: Some(connection.clone()), ..Slot::default() };
                 self.inner.down.store(false, Ordering::Release);
                 Ok(connection)
             }
@@ -257,14 +254,10 @@ impl Remote {
         }
     }
 
-    async fn connect(&self) -> Result<Arc<Connection>, String> {
-        // In a task of its own, which ends with this future: what a transport awaits need not be shared between threads.
-        let inner = self.inner.clone();
-        let mut dialing = JoinSet::new();
-        dialing
-            .spawn(async move { inner.tls.transport.dial(&inner.tls, inner.target, &inner.address).await });
-        let dialled = dialing.join_next().await.and_then(Result::ok);
-        let (source, sink) = dialled.ok_or("connecting was given up")??;
+    async fn connect(&self, lookup: &mut Lookup) -> Result<Arc<Connection>, String> {
+        let inner = &self.inner;
+        let addresses = lookup.resolve(&inner.address, &inner.down).await?;
+        let (source, sink) = dial::first_to_answer(&inner.tls, inner.target, addresses).await?;
         let (frames, outgoing) = mpsc::channel(QUEUE);
         let connection = Arc::new(Connection {
             frames,

@@ -8,6 +8,7 @@
 pub mod authority;
 mod budget;
 mod client;
+mod dial;
 mod error;
 mod frame;
 pub mod https;

@@ -31,7 +31,7 @@ pub type Arrival = BoxFuture<'static, io::Result<(Source, Sink, Caller)>>;
 
 /// A way of connecting hosts.
 pub trait Transport: Send + Sync + 'static {
-    /// Connects to the host that `target` names.
+    /// Connects to the host that `target` names. [`crate::Remote`] resolves names and calls this for each address.
     fn dial<'a>(
         &'a self,
         tls: &'a Tls,

@@ -231,3 +231,22 @@ async fn what_cannot_be_reached_fails_at_once_and_is_tried_again_later() {
     }
     assert!(!peer.is_down());
 }
+
+#[tokio::test]
+async fn one_quic_transport_reaches_ipv4_and_ipv6() {
+    if std::net::UdpSocket::bind("[::1]:0").is_err() {
+        // This machine has no IPv6 loopback.
+        return;
+    }
+    let authority = authority::make("c").expect("an authority");
+    let quic = transport::named("quic").expect("a transport");
+    for local in ["127.0.0.1:0", "[::1]:0"] {
+        let server = tls(&authority, 7, Role::Storage).over(quic.clone());
+        let listener = Listener::bind(local.parse().expect("an address"), server).await.expect("a listener");
+        let address = listener.address().expect("an address").to_string();
+        tokio::spawn(serve(listener, Arc::new(Echo::default()), BufferPool::new(4)));
+        let client = tls(&authority, 3, Role::Gateway).over(quic.clone());
+        let peer = remote(client, Target::Host(HostId(7)), &address);
+        peer.call(Method::Ask(Ask {}), Bytes::new(), PATIENCE).await.expect("an answer");
+    }
+}

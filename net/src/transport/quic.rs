@@ -11,7 +11,7 @@ use quinn::{
 use rustls::pki_types::CertificateDer;
 use std::{
     io,
-    net::{Ipv4Addr, SocketAddr, UdpSocket},
+    net::{Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket},
     sync::{Arc, OnceLock},
     time::Duration,
 };
@@ -29,10 +29,11 @@ const SOCKET: usize = 8 << 20;
 /// A connection that says nothing for so long is gone, and is asked at a third of it.
 const IDLE: Duration = Duration::from_secs(15);
 
-/// QUIC over UDP. Calls share one socket.
+/// QUIC over UDP. Calls share one socket for each address family.
 #[derive(Default)]
 pub struct Quic {
-    endpoint: OnceLock<Endpoint>,
+    ipv4: OnceLock<Endpoint>,
+    ipv6: OnceLock<Endpoint>,
 }
 
 fn transport() -> Arc<TransportConfig> {
@@ -67,12 +68,16 @@ fn endpoint(address: SocketAddr, server: Option<ServerConfig>) -> io::Result<End
 }
 
 impl Quic {
-    fn client(&self) -> io::Result<Endpoint> {
-        if let Some(endpoint) = self.endpoint.get() {
+    fn client(&self, to: SocketAddr) -> io::Result<Endpoint> {
+        let (shared, local) = match to {
+            SocketAddr::V4(_) => (&self.ipv4, SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0))),
+            SocketAddr::V6(_) => (&self.ipv6, SocketAddr::from((Ipv6Addr::UNSPECIFIED, 0))),
+        };
+        if let Some(endpoint) = shared.get() {
             return Ok(endpoint.clone());
         }
-        let made = endpoint((Ipv4Addr::UNSPECIFIED, 0).into(), None)?;
-        Ok(self.endpoint.get_or_init(|| made).clone())
+        let made = endpoint(local, None)?;
+        Ok(shared.get_or_init(|| made).clone())
     }
 }
 
@@ -92,7 +97,7 @@ impl Transport for Quic {
             config.transport_config(transport());
             let name = target.name();
             let to = lookup_host(address).await.map_err(say)?.next().ok_or("the name has no address")?;
-            let connecting = self.client().map_err(say)?.connect_with(config, to, &name);
+            let connecting = self.client(to).map_err(say)?.connect_with(config, to, &name);
             let connection = connecting.map_err(|error| error.to_string())?.await;
             let connection = connection.map_err(|error| error.to_string())?;
             let (sink, source) = connection.open_bi().await.map_err(|error| error.to_string())?;
