@@ -6,22 +6,58 @@ use reqwest::{
     redirect::Policy,
 };
 use std::{
+    error::Error,
     io,
     net::{IpAddr, SocketAddr},
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
+
+/// Set once a client had to be built without CA certificates. Such a client lives as long as the process.
+static LACKS_CA_CERTIFICATES: AtomicBool = AtomicBool::new(false);
 
 fn builder(patience: Duration) -> ClientBuilder {
     Client::builder().redirect(Policy::none()).no_proxy().timeout(patience).user_agent("holdfast")
 }
 
+/// Builds a client that trusts the host's CAs. On a host without any, the client trusts no CA: `http` works, `https` fails.
+fn build(builder: impl Fn() -> ClientBuilder) -> Result<Client, reqwest::Error> {
+    builder().build().or_else(|_| {
+        let client = builder().tls_certs_only([]).build()?;
+        LACKS_CA_CERTIFICATES.store(true, Ordering::Relaxed);
+        Ok(client)
+    })
+}
+
+/// Why a request failed, with the fix if CA certificates are the cause. The URL is left out: it may hold a secret.
+pub fn explain(error: reqwest::Error) -> String {
+    let is_https = error.is_connect() && error.url().is_some_and(|url| url.scheme() == "https");
+    let error = error.without_url();
+    let causes = std::iter::successors(Some(&error as &dyn Error), |&error| error.source());
+    let cause = causes.last().map(ToString::to_string).unwrap_or_default();
+    if is_https && LACKS_CA_CERTIFICATES.load(Ordering::Relaxed) {
+        format!(
+            "{cause}. This host has no CA certificates, so it cannot use https. Install the ca-certificates package \
+             or set SSL_CERT_FILE to a PEM file, then restart Holdfast"
+        )
+    } else if is_https && cause.contains("UnknownIssuer") {
+        format!(
+            "{cause}. Add the server's CA to this host's CA certificates or to SSL_CERT_FILE, then restart Holdfast"
+        )
+    } else {
+        cause
+    }
+}
+
 /// A client that follows no redirects, takes nobody's proxy, and waits so long for a whole answer.
 ///
 /// # Errors
-/// Where the host's certificates cannot be read.
+/// If TLS cannot be set up. Missing CA certificates are not an error here: see [`explain`].
 pub fn client(patience: Duration) -> Result<Client, reqwest::Error> {
-    builder(patience).build()
+    build(|| builder(patience))
 }
 
 /// The same, which reaches public addresses alone: what names lead to is chosen by strangers.
@@ -29,7 +65,7 @@ pub fn client(patience: Duration) -> Result<Client, reqwest::Error> {
 /// # Errors
 /// See [`client`].
 pub fn public_client(patience: Duration) -> Result<Client, reqwest::Error> {
-    builder(patience).https_only(true).dns_resolver(Arc::new(Public)).build()
+    build(|| builder(patience).https_only(true).dns_resolver(Arc::new(Public)))
 }
 
 /// Whether a URL is one for [`public_client`]: its resolver is not asked about addresses.

@@ -177,7 +177,11 @@ async fn fetch<T: serde::de::DeserializeOwned>(url: &str, trusted: bool) -> Resu
         false => return Err(failed(&"it is no public https address")),
     };
     let client = client.map_err(|error| failed(&error))?;
-    let mut answer = client.get(url).send().await.map_err(|error| failed(&error))?;
+    let mut answer = client
+        .get(url)
+        .send()
+        .await
+        .map_err(|error| failed(&holdfast_gateway_common::outbound::explain(error)))?;
     if !answer.status().is_success() {
         return Err(failed(&answer.status()));
     }

@@ -229,7 +229,7 @@ fn message(bucket: &Bucket, config: &BucketConfig, event: &Event<'_>, subscripti
 
 impl Notifier {
     /// # Errors
-    /// Where the host's certificates cannot be read.
+    /// If TLS cannot be set up.
     pub fn new(meta: MetaHandle) -> Result<Self, reqwest::Error> {
         Ok(Self { meta, client: outbound::client(PATIENCE)? })
     }
@@ -445,7 +445,7 @@ impl Teller {
                 if of_event { Posted::Refused } else { Posted::Later }
             }
             Err(error) => {
-                tracing::warn!(bucket, error = %error.without_url(), "a webhook did not take an event");
+                tracing::warn!(bucket, error = %outbound::explain(error), "a webhook did not take an event");
                 Posted::Later
             }
         }

@@ -98,7 +98,7 @@ pub struct RemoteBucket {
 
 impl RemoteBucket {
     /// # Errors
-    /// Where the remote's address is none, or the host's certificates cannot be read.
+    /// Where the remote's address is none, or TLS cannot be set up.
     pub fn new(remote: &Remote, bucket: &str) -> Result<Self, Fault> {
         let client = outbound::client(PATIENCE).map_err(|error| Fault::Setup(error.to_string()))?;
         let base = Url::parse(&remote.url).map_err(|error| Fault::Setup(error.to_string()))?;
@@ -183,12 +183,7 @@ impl RemoteBucket {
         let patience = PATIENCE + PATIENCE_PER_MIB * u32::try_from(bytes >> 20).unwrap_or(u32::MAX);
         let is_head = method == Method::HEAD;
         let request = self.client.request(method, url).headers(headers).timeout(patience).body(body);
-        let answer = request.send().await.map_err(|error| {
-            let error = error.without_url();
-            Fault::Unreachable(
-                std::error::Error::source(&error).map_or(error.to_string(), ToString::to_string),
-            )
-        })?;
+        let answer = request.send().await.map_err(|error| Fault::Unreachable(outbound::explain(error)))?;
         if answer.status().is_success() {
             return Ok(answer);
         }

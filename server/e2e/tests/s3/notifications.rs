@@ -405,3 +405,23 @@ fn an_event_says_which_request_made_an_object_though_that_is_gone() {
         assert_eq!(removed["responseElements"][name], "");
     }
 }
+
+#[test]
+fn a_host_without_ca_certificates_starts_and_explains_https_failures() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let data = dir.path().join("data");
+    let mut command = common::command(&data, &[]);
+    command.env("SSL_CERT_FILE", "/dev/null").env("SSL_CERT_DIR", "/nonexistent");
+    let server = Server::spawn(command, &data);
+    let (hook, client) = (Hook::start("127.0.0.1:0"), server.client());
+    for (name, url) in
+        [("plain", format!("http://{}", hook.address)), ("secure", format!("https://{}", server.metrics))]
+    {
+        order(&["--data", &data.display().to_string()], &["webhook", "create", name, &url]);
+        client.create_bucket(name);
+        assert_eq!(configure(&client, name, name, "<Event>s3:ObjectCreated:*</Event>"), 200);
+        client.put(&format!("/{name}/key"), b"bytes");
+    }
+    eventually("the http webhook has its event", || hook.events() == [pair("ObjectCreated:Put", "key")]);
+    eventually("the log names the fix", || server.log().contains("Install the ca-certificates package"));
+}
