@@ -20,5 +20,5 @@ pub use budget::RetryBudget;
 pub use client::{Pending, Remote};
 pub use error::NetError;
 pub use frame::PAYLOAD_MAX;
-pub use server::{Answer, Handler, Listener, Stream, accept_anybody, at_once, serve};
+pub use server::{Answer, Handler, Listener, Stream, accept_anybody, at_once, caller_address, serve};
 pub use tls::{Caller, Secret, Target, Tls, TlsError, join_client};

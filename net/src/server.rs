@@ -59,6 +59,15 @@ pub trait Handler: Send + Sync + 'static {
     fn call(&self, from: Caller, method: Method, payload: Bytes) -> BoxFuture<'static, Answer>;
 }
 
+tokio::task_local! {
+    static CALLER_ADDRESS: std::net::SocketAddr;
+}
+
+/// The address of the current caller. Known inside [`Handler::call`], and not in the future that it returns.
+pub fn caller_address() -> Option<std::net::SocketAddr> {
+    CALLER_ADDRESS.try_with(|address| *address).ok()
+}
+
 /// A bound listener.
 pub struct Listener {
     acceptor: Box<dyn Acceptor>,
@@ -112,7 +121,7 @@ pub async fn serve(listener: Listener, handler: Arc<dyn Handler>, pool: BufferPo
                 let served = connection((source, sink), caller, handler, pool);
                 timeout(STRANGER_LIFE, served).await.unwrap_or(Ok(()))
             };
-            if let Err(error) = served.await {
+            if let Err(error) = CALLER_ADDRESS.scope(address, served).await {
                 tracing::debug!(%error, "a peer's connection ended");
             }
             drop(permit);

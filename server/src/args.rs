@@ -1,8 +1,10 @@
 //! The command line.
 
+mod audit;
 mod examples;
 mod users;
 
+pub use audit::AuditCommand;
 pub use users::{
     At, KeyCommand, KmsCommand, KmsKeyCommand, PolicyCommand, Quota, RemoteCommand, UserCommand,
     UsersCommand, Way, WebhookCommand,

@@ -1,5 +1,6 @@
 //! The operator's command line: one connection to the metadata, and tables for people or JSON for programs.
 
+mod audit;
 mod durability;
 mod show;
 pub mod users;
@@ -18,7 +19,7 @@ use crate::{
 use bytes::Bytes;
 use holdfast_core::{buffer::BufferPool, roles::Role};
 use holdfast_meta_raft_machine::{ask::AdminTokens, command::Command};
-use holdfast_meta_raft_server::RemoteMeta;
+use holdfast_meta_raft_server::{Meta, RemoteMeta};
 use holdfast_net::{Remote, Secret, Target};
 use holdfast_proto::{self as proto, HealthNow, call::Method, reply};
 use serde_json::json;
@@ -55,7 +56,7 @@ pub async fn run(dir: &Path, json: bool, command: OperatorCommand) -> Result<(),
     let cluster = Cluster::look(meta, identity.cluster.clone()).await?;
     let operator = Operator { identity, cluster, json };
     operator.keep_members(dir)?;
-    operator.carry_out(dir, command).await
+    audit::record(Meta::Remote(operator.cluster.meta.clone()), operator.carry_out(dir, command)).await
 }
 
 impl Operator {

@@ -12,6 +12,7 @@ use holdfast_meta_raft_machine::{
     command::{Command, Rejection},
     records::Link,
 };
+use holdfast_meta_raft_server::audit_log::add_detail;
 
 /// Hexadecimal digits of a link's id that form its name.
 const NAME_DIGITS: usize = 12;
@@ -57,6 +58,14 @@ impl Space {
     /// # Errors
     /// If the caller is not the owner, nothing has that path, or the link could never be used.
     pub async fn create_link(&self, new: NewLink) -> Result<CreatedLink> {
+        let path = String::from_utf8_lossy(&new.path).into_owned();
+        let mut details = vec![("path", path), ("has_password", new.password.is_some().to_string())];
+        details.extend(new.until_ms.map(|until| ("until_ms", until.to_string())));
+        details.extend(new.downloads.map(|downloads| ("downloads", downloads.to_string())));
+        self.audited("link.create", details, self.store_link(new)).await
+    }
+
+    async fn store_link(&self, new: NewLink) -> Result<CreatedLink> {
         self.require_owner()?;
         let NewLink { path, password, until_ms, downloads } = new;
         let key = self.to_key(&path);
@@ -76,6 +85,7 @@ impl Space {
         };
         let secret: [u8; 16] = rand::random();
         let (id, bucket, creator) = (link_id(&secret), self.bucket.bucket.id, self.caller.user.clone());
+        add_detail("link", name_of(&id));
         let link = Link { path: key, creator, created_ms: unix_ms(), password, until_ms, downloads };
         let create = |link: Link| self.change_link(Command::MakeLink { bucket, id, link: Box::new(link) });
         let may_be_file = !link.path.is_empty() && !link.path.ends_with(b"/");
@@ -116,6 +126,12 @@ impl Space {
     /// # Errors
     /// If the caller is not the owner, or no link has that name.
     pub async fn remove_link(&self, name: &str) -> Result<()> {
+        // Anything else may be a link's URL, which is a secret.
+        let details = (name.len() == NAME_DIGITS).then(|| ("link", name.to_owned()));
+        self.audited("link.remove", details.into_iter().collect(), self.delete_link(name)).await
+    }
+
+    async fn delete_link(&self, name: &str) -> Result<()> {
         self.require_owner()?;
         let bucket = self.bucket.bucket.id;
         let links = self.meta().ask(LinksOf { bucket }).await?;

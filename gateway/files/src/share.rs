@@ -56,12 +56,22 @@ pub fn parse_pinned(space: &str) -> Option<(&str, NodeId)> {
     Some((name, NodeId(node.parse().ok()?)))
 }
 
+fn audit_details(path: &[u8], user: &str) -> Vec<(&'static str, String)> {
+    vec![("path", String::from_utf8_lossy(path).into_owned()), ("user", user.to_owned())]
+}
+
 impl Space {
     /// Shares a directory with a user, or changes the user's role. An empty path shares the whole space.
     ///
     /// # Errors
     /// If the caller is not the owner, the user or the directory does not exist, or there are too many shares.
     pub async fn share(&self, path: &[u8], user: &str, role: Role) -> Result<()> {
+        let mut details = audit_details(path, user);
+        details.push(("role", role.name().to_owned()));
+        self.audited("share.set", details, self.grant(path, user, role)).await
+    }
+
+    async fn grant(&self, path: &[u8], user: &str, role: Role) -> Result<()> {
         self.require_owner()?;
         if role == Role::Owner {
             return fail(ErrorKind::Invalid, "a role is viewer or editor");
@@ -87,8 +97,11 @@ impl Space {
     /// # Errors
     /// If the caller is not the owner, or there is no such share.
     pub async fn unshare(&self, path: &[u8], user: &str) -> Result<()> {
-        self.require_owner()?;
-        self.set_share(self.share_key(path, user)?, user, None).await
+        let work = async {
+            self.require_owner()?;
+            self.set_share(self.share_key(path, user)?, user, None).await
+        };
+        self.audited("share.remove", audit_details(path, user), work).await
     }
 
     /// # Errors

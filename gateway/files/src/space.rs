@@ -10,7 +10,7 @@ use holdfast_meta_raft_machine::{
     ask::{NamesAfter, SharesFor},
     records::{Extra, Share},
 };
-use holdfast_meta_raft_server::Meta;
+use holdfast_meta_raft_server::{Meta, audit_log::Action as AuditAction};
 use std::sync::Arc;
 
 const NOT_ALLOWED: &str = "you may not do that here";
@@ -98,6 +98,20 @@ impl Space {
 
     pub fn auth(&self) -> &AuthContext {
         &self.auth
+    }
+
+    /// Runs a sharing action of the caller, and records it in the audit log.
+    pub(crate) async fn audited<T>(
+        &self,
+        name: &str,
+        details: Vec<(&str, String)>,
+        work: impl Future<Output = Result<T>>,
+    ) -> Result<T> {
+        let Caller { user, device, peer, .. } = &self.caller;
+        let action = AuditAction::of_user(user, peer.address, name).with("space", &self.name);
+        let details = details.into_iter().chain(device.clone().map(|device| ("device", device)));
+        let action = details.fold(action, |action, (name, value)| action.with(name, value));
+        self.meta().audited(action, work, ToString::to_string).await?
     }
 
     pub(crate) fn gateway(&self) -> &Gateway {

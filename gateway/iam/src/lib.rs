@@ -2,6 +2,7 @@
 
 mod actions;
 mod answer;
+mod audit;
 mod oidc;
 mod signature;
 mod sts;
@@ -18,7 +19,7 @@ use holdfast_gateway_identity::{
 };
 use holdfast_gateway_policy::{Caller, Effect, Request};
 use holdfast_meta_raft_machine::ask::IdentitiesNow;
-use holdfast_meta_raft_server::Meta;
+use holdfast_meta_raft_server::{Meta, audit_log::Action};
 use hyper::{HeaderMap, Response, StatusCode, header};
 use signature::Signed;
 use std::{net::IpAddr, sync::Arc};
@@ -143,35 +144,74 @@ impl Iam {
         }
         let now_ms = unix_ms();
         let signed = signed?;
-        let (who, holder) = match &signed {
-            Some(signed) => self.identify(signed, headers, path, body, now_ms).await?,
-            None => (Who::Anonymous, None),
+        let service =
+            if signed.as_ref().is_some_and(|signed| signed.service == "iam") { "iam" } else { "sts" };
+        let identified = match &signed {
+            Some(signed) => self.identify(signed, headers, path, body, now_ms).await,
+            None => Ok((Who::Anonymous, None)),
         };
-        let by_token = signed.as_ref().is_some_and(|signed| signed.token.is_some());
-        let xml = match signed.as_ref().map(|signed| signed.service) {
+        let who = identified.as_ref().map_or(&Who::Anonymous, |(who, _)| who);
+        let (anonymous, described) =
+            (matches!(who, Who::Anonymous), audit::describe(who, peer, service, &params));
+        let work = async {
+            let (who, holder) = identified?;
+            self.dispatch(signed.as_ref(), (&who, holder), &action, &params, peer, now_ms).await
+        };
+        let xml = if audit::is_read_only(&action) {
+            work.await?
+        } else if anonymous || service == "sts" && action == "AssumeRoleWithWebIdentity" {
+            // Only a web identity can succeed here. It is recorded when its token has been verified.
+            let result = work.await;
+            if let Err(refusal) = &result {
+                self.meta.audit_failed_login(described, peer.address, refusal.code).await;
+            }
+            result?
+        } else {
+            self.audited(described, work).await?
+        };
+        Ok((action, xml))
+    }
+
+    /// Runs `work` and records it in the audit log. Only an error's code is recorded: its message can quote the request.
+    async fn audited(
+        &self,
+        action: Action,
+        work: impl Future<Output = Result<Xml, Refusal>>,
+    ) -> Result<Xml, Refusal> {
+        let result = self.meta.audited(action, work, |refusal| refusal.code.to_owned()).await;
+        result.map_err(IdentityError::from)?
+    }
+
+    /// Passes a request to the service that it was signed for.
+    async fn dispatch(
+        &self,
+        signed: Option<&Signed<'_>>,
+        (who, holder): (&Who, Option<String>),
+        action: &str,
+        params: &Params,
+        peer: Peer,
+        now_ms: u64,
+    ) -> Result<Xml, Refusal> {
+        let by_token = signed.is_some_and(|signed| signed.token.is_some());
+        match signed.map(|signed| signed.service) {
             Some("iam") => {
                 // A key that was stolen for an hour must not make one that lasts.
-                let borrowed = match &who {
+                let borrowed = match who {
                     Who::User(principal) => by_token && principal.kind != PrincipalKind::AssumedRole,
                     Who::Owner | Who::Anonymous => by_token,
                 };
                 if borrowed {
                     return Err(Refusal::denied("Sessions of GetSessionToken cannot call IAM"));
                 }
-                let global = Global { who: &who, peer: Some(peer), now_ms };
-                self.iam(&action, &params, global, holder).await?
+                self.iam(action, params, Global { who, peer: Some(peer), now_ms }, holder).await
             }
-            None | Some("sts") => self.sts(&who, holder, &params, peer, now_ms).await?,
-            Some(_) => {
-                return Err(Refusal::new(
-                    StatusCode::FORBIDDEN,
-                    "SignatureDoesNotMatch",
-                    "Credential should be scoped to correct service: 'iam' or 'sts'.",
-                ));
-            }
-        };
-        tracing::info!(action, "an action of identities was carried out");
-        Ok((action, xml))
+            None | Some("sts") => self.sts(who, holder, params, peer, now_ms).await,
+            Some(_) => Err(Refusal::new(
+                StatusCode::FORBIDDEN,
+                "SignatureDoesNotMatch",
+                "Credential should be scoped to correct service: 'iam' or 'sts'.",
+            )),
+        }
     }
 
     /// Who sends a request, and under which name keys have them, unless it is by a session.

@@ -13,6 +13,7 @@ use holdfast_gateway_identity::{
     session::{self, Holder, Limit, Temporary},
 };
 use holdfast_gateway_policy::{Caller, Effect, Policy, Request};
+use holdfast_meta_raft_machine::records::AuditClass;
 use hyper::StatusCode;
 use std::{collections::BTreeMap, net::IpAddr};
 
@@ -350,7 +351,9 @@ impl Iam {
             global: Global { who: &Who::Anonymous, peer: Some(peer), now_ms },
         };
         let granted = granted(&self.identities.directory.now(), &asked, &claims.sub, |_, _| true)?;
-        self.assumed(granted, Some((&claims, &arn)), now_ms).await
+        let actor = format!("oidc:{}:{}", super::actions::provider_name(&provider.url), claims.sub);
+        let action = super::audit::describe_as(AuditClass::User, &actor, peer, "sts", params);
+        self.audited(action, self.assumed(granted, Some((&claims, &arn)), now_ms)).await
     }
 
     async fn assumed(

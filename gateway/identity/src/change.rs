@@ -7,7 +7,7 @@ use holdfast_meta_raft_machine::{
     ask::{AccessKeys, IdentitiesNow},
     command::{Command, Rejection, Request},
 };
-use holdfast_meta_raft_server::{Meta, MetaError};
+use holdfast_meta_raft_server::{Meta, MetaError, audit_log::add_detail};
 use std::collections::BTreeMap;
 use thiserror::Error;
 
@@ -265,6 +265,7 @@ pub async fn create_key(
         }
     }
     let pair = given.unwrap_or_else(Pair::random);
+    add_detail("access_key", &pair.access);
     let owners = meta.ask(AccessKeys {}).await?;
     if owners.iter().any(|key| key.access == pair.access) {
         return Err(IdentityError::Exists("access key"));

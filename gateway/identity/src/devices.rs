@@ -146,6 +146,7 @@ pub async fn pair(
     }
     let secret: [u8; 32] = rand::random();
     let id = random_text(super::change::ID_LETTERS, 16);
+    holdfast_meta_raft_server::audit_log::add_detail("device", &id);
     let secret_hash = blake3::hash(&secret).to_hex().to_string();
     let device = Device { id, name: name.to_owned(), secret_hash, paired_ms };
     change(meta, |records| {

@@ -10,6 +10,7 @@ use crate::{
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
 use bytes::Bytes;
 use holdfast_gateway_common::{clock::unix_ms, seal::Seal};
+use holdfast_meta_raft_server::audit_log::{add_detail, outside_action};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -106,8 +107,9 @@ pub async fn make(
     limit: Limit,
     expires_ms: u64,
 ) -> Result<Temporary, KeyringError> {
-    let (version, seal) = keyring.newest(SESSION_KEY).await?;
+    let (version, seal) = outside_action(keyring.newest(SESSION_KEY)).await?;
     let access = format!("{PREFIX}{version:04X}{}", random_text(ID_LETTERS, 12));
+    add_detail("access_key", &access);
     let token = Token { access: access.clone(), began_ms: unix_ms(), expires_ms, holder, limit };
     let text = serde_json::to_vec(&token).map_err(|error| KeyringError::Service(error.to_string()))?;
     let secret = secret(&seal, &access);

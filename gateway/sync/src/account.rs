@@ -5,7 +5,8 @@ use holdfast_client_link::{Identity, Stream};
 use holdfast_core::seats::address_of;
 use holdfast_gateway_common::{clock::unix_ms, guesses::too_many};
 use holdfast_gateway_identity::{IdentityError, SYNC_RECORD, change::change, devices};
-use holdfast_meta_raft_server::Meta;
+use holdfast_meta_raft_machine::records::AuditClass;
+use holdfast_meta_raft_server::{Meta, audit_log::Action};
 use holdfast_proto::sync::{
     Device, Devices, Pair, Paired, PairingCode, RevokeDevice, SignIn, SignedIn, failure::Code, reply::Reply,
 };
@@ -83,6 +84,14 @@ pub async fn renew_epoch(meta: &Meta) -> Result<(), IdentityError> {
 }
 
 impl Session {
+    /// A login attempt, for the audit log. An unknown name is left out, because it may be a mistyped password.
+    fn login_action(&self, user: &str, name: &str) -> Action {
+        match self.door.gateway().identities.directory.now().users.contains_key(user) {
+            true => Action::of_user(user, self.address, name),
+            false => Action::new(AuditClass::Anonymous, "anonymous", self.address.ip().to_canonical(), name),
+        }
+    }
+
     pub(super) async fn pair(&self, stream: &mut Stream, asked: Pair) -> Answer {
         let door = &self.door;
         let seat = door.pairing.take(address_of(self.address));
@@ -114,13 +123,20 @@ impl Session {
             );
             refuse(Code::Busy, text)
         };
-        if !checked.await.unwrap_or(Ok(false)).or_else(wait)? {
-            tracing::warn!(user = name, address = %self.address, "a device was not paired");
+        let checked = checked.await.unwrap_or(Ok(false));
+        let method = if asked.code.is_empty() { "password" } else { "code" };
+        let action =
+            self.login_action(&name, "sync.login").with("name", &asked.device).with("method", method);
+        if checked != Ok(true) {
+            let error =
+                if checked.is_ok() { "wrong user name, password or code" } else { "too many attempts" };
+            door.meta().audit_failed_login(action.clone(), self.address, error).await;
+        }
+        if !checked.or_else(wait)? {
             refuse(Code::NotSignedIn, "the user's name is wrong, or the password or code")?;
         }
         let paired = devices::pair(door.meta(), &name, &asked.device, by.as_ref(), unix_ms());
-        let (device, secret) = paired.await?;
-        tracing::info!(user = name, device = device.name, "a device was paired");
+        let (device, secret) = door.meta().audited(action, paired, ToString::to_string).await??;
         say(stream, Reply::Paired(Paired { device: device.id, secret: secret.to_vec() })).await
     }
 
@@ -129,7 +145,10 @@ impl Session {
         // Nobody waits for a device that does not take its answer.
         let code = {
             let _turn = self.door.files.password_hashes().acquire().await;
-            devices::make_code(self.door.meta(), &signed.user, unix_ms()).await?
+            let action =
+                Action::of_user(&signed.user, self.address, "sync.code").with("device", &signed.device);
+            let make = devices::make_code(self.door.meta(), &signed.user, unix_ms());
+            self.door.meta().audited(action, make, ToString::to_string).await??
         };
         let seconds = devices::CODE_SECONDS;
         say(stream, Reply::Code(PairingCode { code, seconds })).await
@@ -141,6 +160,9 @@ impl Session {
         let known = identities.devices.get(&asked.device);
         let good = known.is_some_and(|(user, device)| *user == asked.user && device.has(&asked.secret));
         if !good || identities.principal(&asked.user).is_none() {
+            let action = self.login_action(&asked.user, "sync.connect").with("device", &asked.device);
+            let error = "the device is unknown or revoked, or its user is disabled";
+            self.door.meta().audit_failed_login(action, self.address, error).await;
             refuse(Code::NotSignedIn, "this device is not known, or no longer: \"hf login\" again")?;
         }
         if asked.gateway.is_some_and(|wanted| wanted != self.door.id) {
@@ -173,7 +195,10 @@ impl Session {
 
     pub(super) async fn revoke_device(&self, stream: &mut Stream, asked: RevokeDevice) -> Answer {
         let signed = self.verified().await?;
-        devices::revoke(self.door.meta(), &signed.user, &asked.id).await?;
+        let action = Action::of_user(&signed.user, self.address, "sync.revoke");
+        let action = action.with("target", &asked.id).with("device", &signed.device);
+        let revoke = devices::revoke(self.door.meta(), &signed.user, &asked.id);
+        self.door.meta().audited(action, revoke, ToString::to_string).await??;
         say_done(stream).await
     }
 }

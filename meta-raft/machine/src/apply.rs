@@ -4,6 +4,7 @@
 //! Commands of one entry run one after another over an [`Overlay`], each seeing those before it. A rejected command is
 //! rolled back alone: a batch of writes shares an fsync, never a fate.
 
+mod audit_log;
 mod chunks;
 mod collect;
 mod ends;
@@ -26,7 +27,7 @@ use crate::{
     cluster_version::{self, CLUSTER_VERSION},
     command::{Command, Demand, LogEntry, Outcome, Precondition, Rejection, Request},
     keys, query,
-    records::{AdminToken, Change, Extra, Header, Record, Remembered, Settings, Token},
+    records::{AdminToken, AuditEntry, Change, Extra, Header, Record, Remembered, Settings, Token},
 };
 use holdfast_core::{
     ids::{HostId, RequestId},
@@ -41,6 +42,8 @@ pub struct Applied {
     pub batch: Batch,
     pub outcomes: Vec<Outcome>,
     pub header: Header,
+    /// What was appended to the audit log.
+    pub audit_entries: Vec<AuditEntry>,
 }
 
 /// Why a command stops.
@@ -76,6 +79,7 @@ struct Tx<'a, V: ?Sized> {
     index: u64,
     /// Of the command that is being applied.
     moved: ends::Moved,
+    audit_entries: Vec<AuditEntry>,
 }
 
 /// Applies the entry at `index` to `view`. An entry without commands only moves the index.
@@ -91,10 +95,10 @@ pub fn apply<V: View + ?Sized>(view: &V, index: u64, entry: Option<LogEntry>) ->
     for request in entry.into_iter().flat_map(|entry| entry.requests) {
         outcomes.push(tx.request(request)?);
     }
-    let Tx { mut kv, mut header, .. } = tx;
+    let Tx { mut kv, mut header, audit_entries, .. } = tx;
     header.state_hash = chain(&header.state_hash, &kv);
     kv.put(keys::header(), header.to_bytes());
-    Ok(Applied { batch: kv.into_batch(), outcomes, header })
+    Ok(Applied { batch: kv.into_batch(), outcomes, header, audit_entries })
 }
 
 /// The hash of the state after one more entry's writes.
@@ -130,7 +134,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             0 => wall_ms,
             clock_ms => clock_ms + entry.map_or(0, |entry| entry.elapsed_ms.min(CLOCK_STEP_MAX_MS)),
         };
-        Ok(Self { kv, header, wall_ms, index, moved: ends::Moved::default() })
+        Ok(Self { kv, header, wall_ms, index, moved: ends::Moved::default(), audit_entries: Vec::new() })
     }
 
     /// One command, whose writes stay only if it is not rejected.
@@ -178,6 +182,10 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
         match command {
             Command::CreateBucket { name, domain, chunker } => {
                 self.create_bucket(name, domain, chunker, None)
+            }
+            Command::Audited(audited) => self.audited(*audited),
+            Command::SetAuditRetention { max_age_ms, max_entries } => {
+                self.set_audit_retention(max_age_ms, max_entries)
             }
             Command::DeleteBucket { name } => self.delete_bucket(&name),
             Command::RegisterPack(pack) => self.register_pack(pack),

@@ -4,11 +4,12 @@
 //! answers are a wire format: a changed question is a new variant behind the others.
 
 use crate::{
+    audit_log::{self, AuditFilter, AuditPage},
     list::{self, ListRequest, Page, VersionPage},
     names::{self, ChangesPage, Named, NamesPage},
     people, query,
     records::{
-        AccessKey, Account, AdminToken, Archive, Authority, Bucket, BucketConfig, BucketUsage,
+        AccessKey, Account, AdminToken, Archive, AuditState, Authority, Bucket, BucketConfig, BucketUsage,
         ChecksumAlgorithm, Chunk, ClassPool, Device, Extra, Header, Host, JournalLine, JournalRecord,
         Keyring, Link, Pack, Part, Pg, PgBefore3, PlainChunks, Pool, STORAGE_CLASS, Segment, Settings,
         Shares, Token, Tombstone, Upload, Version, VersionName,
@@ -506,6 +507,10 @@ questions! {
     true DirectoryTimes { bucket: BucketId, wanted: Vec<Named> } => Vec<Option<i64>>: |question, view| {
         question.wanted.iter().map(|directory| names::time_of(view, question.bucket, directory)).collect()
     };
+    true AuditStateNow {} => AuditState: |_question, view| audit_log::state(view);
+    /// See [`audit_log::page`].
+    false AuditEntries { filter: AuditFilter, before: Option<u64>, limit: u32 } => AuditPage:
+        |question, view| audit_log::page(view, &question.filter, question.before, question.limit);
 }
 
 #[cfg(test)]

@@ -25,7 +25,7 @@
 //! 5. Add a row to `docs/formats/cluster-versions.md` and an entry to `CHANGELOG.md`.
 
 /// The newest cluster version that this binary can apply.
-pub const CLUSTER_VERSION: u32 = 20;
+pub const CLUSTER_VERSION: u32 = 21;
 
 /// The version of an empty state: buckets, objects, multipart uploads, packs, leases and garbage collection.
 pub const INITIAL: u32 = 1;
@@ -144,3 +144,9 @@ pub const SHARE_HISTORY_VISIBILITY: u32 = 20;
 
 /// A link to a deleted file is removed when a different file is written under its key.
 pub const REMOVE_LINKS_ON_KEY_REUSE: u32 = 20;
+
+/// `Command::Audited` and `Command::SetAuditRetention` keep the audit log.
+pub const AUDIT_LOG: u32 = 21;
+
+/// Gateways read the root key from the identities, so it can be rotated. Only the admin API checks this constant.
+pub const ROOT_KEY_ROTATION: u32 = 21;

@@ -23,10 +23,12 @@ use holdfast_core::{
 };
 use serde::{Deserialize, Serialize};
 
+mod audited;
 mod kinds;
 mod outcome;
 mod tree;
 
+pub use audited::Audited;
 pub use outcome::{Collected, Committed, Outcome, Rejection, Removed};
 pub use tree::{Changed, Guarded, TreeChange, Within};
 
@@ -604,5 +606,12 @@ pub enum Command {
     KeepSegments {
         ids: Vec<SegmentId>,
         for_ms: u64,
+    },
+    /// Applies a command and appends its entry to the audit log. See [`Command::audited`].
+    Audited(Box<Audited>),
+    /// Changes the audit log's limits; `None` keeps one.
+    SetAuditRetention {
+        max_age_ms: Option<u64>,
+        max_entries: Option<u64>,
     },
 }

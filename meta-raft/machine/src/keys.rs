@@ -3,6 +3,7 @@
 //! There is one partition today. Its number is in every key from the first day, so that the namespace can be split by
 //! bucket and the chunk index by hash without rewriting a record.
 
+use crate::records::AuditClass;
 use holdfast_core::ids::{
     BucketId, ChunkId, DeviceId, DomainId, HostId, LeaseId, NodeId, PackId, PgId, PoolId, RequestId,
     SegmentId, UploadId, VersionId,
@@ -84,6 +85,9 @@ pub enum Table {
     Link = b'V',
     /// What the chunks of encrypted segments are before they are sealed.
     PlainChunks = b'W',
+    AuditState = b'0',
+    /// Audit log entries, by class and position.
+    AuditEntry = b'1',
 }
 
 /// A tree of names. Each has directories of its own; a name with versions is in one of them.
@@ -117,6 +121,14 @@ fn key(of: Table, parts: &[&[u8]]) -> Vec<u8> {
 
 pub fn header() -> Vec<u8> {
     table(Table::Header)
+}
+
+pub fn audit_state() -> Vec<u8> {
+    table(Table::AuditState)
+}
+
+pub fn audit_entry(class: AuditClass, position: u64) -> Vec<u8> {
+    key(Table::AuditEntry, &[&[class as u8], &position.to_be_bytes()])
 }
 
 pub fn account(owner: &str) -> Vec<u8> {

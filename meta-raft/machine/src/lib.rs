@@ -10,6 +10,7 @@
 mod apply;
 pub mod ask;
 pub mod audit;
+pub mod audit_log;
 pub mod cluster_version;
 pub mod command;
 mod keys;

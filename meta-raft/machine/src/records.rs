@@ -55,12 +55,14 @@ macro_rules! record {
 pub const FILE: &str = "file";
 
 mod archive;
+mod audit_log;
 mod cluster;
 mod people;
 mod settings;
 mod versions;
 
 pub use archive::{Archive, ArchivedState, Keyring, LogStream};
+pub use audit_log::{AuditClass, AuditEntry, AuditEvent, AuditRetention, AuditState};
 pub use cluster::{
     AccessKey, Authority, ClassPool, Device, DeviceSpec, Duty, Host, Pg, PgBefore3, PgSpec, Pool, PoolSpec,
     Previous, Token, UsedToken,

@@ -386,6 +386,11 @@ impl Driver {
         self.known.cluster_version.store(applied.header.cluster_version, Ordering::Release);
         self.metrics.applied_index.set(committed.index as i64);
         self.metrics.collection_stopped.set(i64::from(applied.header.collection_stopped.is_some()));
+        if proposed.is_some() || self.pump.leads() {
+            for entry in applied.audit_entries {
+                crate::audit_log::log(Some(entry.number), entry.event);
+            }
+        }
         if let Some(proposed) = proposed {
             proposed.answer(applied.outcomes);
         }

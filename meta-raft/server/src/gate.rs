@@ -1,25 +1,29 @@
 //! Commands that are not proposed: those that members of an older version could not even read, and those that there is no
 //! room for.
 
-use crate::room::Room;
+use crate::{audit_log::Scope, room::Room};
 use holdfast_meta_raft_machine::{
     cluster_version,
     command::{Outcome, Rejection, Request},
 };
+use std::sync::Arc;
 
 /// What of a submission may be proposed, and what is answered without.
 pub struct Gated {
     pub allowed: Vec<Request>,
     /// By place in the submission; `None` where the group answers.
     answers: Vec<Option<Outcome>>,
+    /// The audited action that submits the requests.
+    action: Option<Arc<Scope>>,
 }
 
 impl Gated {
     /// Sorts out what needs a newer cluster than one of `version`, where 0 is not known and lets everything through; and what
-    /// there is no `room` for.
-    pub fn new(requests: Vec<Request>, version: u32, room: Room) -> Self {
+    /// there is no `room` for. Every submission passes here, so this also attaches the current audited action.
+    pub fn new(mut requests: Vec<Request>, version: u32, room: Room) -> Self {
+        let action = Scope::attach(&mut requests);
         let room = if version >= cluster_version::METADATA_FULL_REJECTION { room } else { Room::All };
-        let mut gated = Self { allowed: Vec::with_capacity(requests.len()), answers: Vec::new() };
+        let mut gated = Self { allowed: Vec::with_capacity(requests.len()), answers: Vec::new(), action };
         for request in requests {
             let since = request.command.since_version();
             let refused = match () {
@@ -37,6 +41,9 @@ impl Gated {
 
     /// All outcomes, in the submission's order.
     pub fn merge(self, outcomes: Vec<Outcome>) -> Vec<Outcome> {
+        if let Some(action) = &self.action {
+            action.observe(&outcomes);
+        }
         let mut outcomes = outcomes.into_iter();
         self.answers.into_iter().filter_map(|answer| answer.or_else(|| outcomes.next())).collect()
     }

@@ -4,6 +4,7 @@
 //! log's: both families share RocksDB's write-ahead log, so that the state on the disk is always a prefix of what the log
 //! says, and a restart applies the rest again.
 
+pub mod audit_log;
 mod beats;
 mod collector;
 mod driver;

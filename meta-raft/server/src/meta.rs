@@ -39,6 +39,17 @@ impl Meta {
         self.submit(vec![request]).await?.pop().ok_or(MetaError::Stopped)
     }
 
+    /// Whether the cluster version has reached `version`.
+    ///
+    /// # Errors
+    /// If the metadata service does not answer.
+    pub async fn has_version(&self, version: u32) -> Result<bool, MetaError> {
+        match self {
+            Self::Local(handle) => Ok(handle.cluster_version() >= version),
+            Self::Remote(remote) => remote.has_version(version).await,
+        }
+    }
+
     /// Who belongs to the cluster, and what is where.
     ///
     /// # Errors

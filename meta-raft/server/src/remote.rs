@@ -163,6 +163,15 @@ impl RemoteMeta {
         Ok(codec::decode("an answer of the metadata", &bytes).map_err(KvError::from)?)
     }
 
+    /// See [`crate::Meta::has_version`].
+    pub(crate) async fn has_version(&self, version: u32) -> Result<bool, MetaError> {
+        if self.inner.version.load(Ordering::Acquire) < version {
+            let now = self.ask(HeaderNow {}).await?.map_or(0, |header| header.cluster_version);
+            self.inner.version.fetch_max(now, Ordering::AcqRel);
+        }
+        Ok(self.inner.version.load(Ordering::Acquire) >= version)
+    }
+
     /// Calls whichever member answers, the leader first.
     ///
     /// # Errors
@@ -232,7 +241,7 @@ impl RemoteMeta {
         let topology = self.topology().await?;
         if self.inner.version.load(Ordering::Acquire) < CLUSTER_VERSION {
             let version = self.ask(HeaderNow {}).await?.map_or(0, |header| header.cluster_version);
-            self.inner.version.store(version, Ordering::Release);
+            self.inner.version.fetch_max(version, Ordering::AcqRel);
         }
         let known = self.inner.members.load();
         let mut members = BTreeMap::new();

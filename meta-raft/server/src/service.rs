@@ -1,6 +1,6 @@
 //! What a metadata member answers to others: requests and questions, raft, joining, heartbeats.
 
-use crate::{Beats, MetaError, MetaHandle, Peers};
+use crate::{Beats, MetaError, MetaHandle, Peers, audit_log};
 use arc_swap::ArcSwap;
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -172,6 +172,11 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::CountDownload { .. }
         | Command::StartUpload { .. } => gateway,
         Command::ChangeIdentities { .. } | Command::SetQuota { .. } => gateway || operator || meta,
+        Command::Audited(audited) => {
+            let inner = |command: Option<Command>| command.is_none_or(|command| permitted(&command, caller));
+            (gateway || operator || meta) && audited.command().is_ok_and(inner)
+        }
+        Command::SetAuditRetention { .. } => operator || meta,
         // Members carry out lifecycle rules, which move objects between pools.
         Command::MoveContent { .. } => meta,
         Command::NoteCursor { .. }
@@ -228,6 +233,7 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         Ask::AuthorityNow(_) | Ask::TokenOf(_) | Ask::IsToken(_) | Ask::KeyringNow(_) => false,
         Ask::AdminTokenOf(_) => false,
         Ask::AdminTokens(_) => caller.has(Role::Operator),
+        Ask::AuditStateNow(_) | Ask::AuditEntries(_) => caller.has(Role::Operator) || caller.has(Role::Meta),
         Ask::AccessKeys(_) | Ask::IdentitiesNow(_) => {
             [Role::Gateway, Role::Operator, Role::Meta].iter().any(|role| caller.has(*role))
         }
@@ -388,7 +394,7 @@ fn check_caller(handle: &MetaHandle, from: Caller) -> Result<Caller, Failure> {
 
 fn submit(handle: &MetaHandle, from: Caller, payload: &[u8]) -> BoxFuture<'static, Answer> {
     let requests = command::decode_requests(payload);
-    let requests = match requests {
+    let mut requests = match requests {
         Ok(requests) => requests,
         Err(error) => {
             let failure = Failure::new(Code::BadRequest, error.to_string());
@@ -399,9 +405,17 @@ fn submit(handle: &MetaHandle, from: Caller, payload: &[u8]) -> BoxFuture<'stati
         let text = format!("the caller may not do that: {:.40}", format!("{:?}", request.command));
         return at_once(Err(Failure::new(Code::Denied, text)));
     }
+    let unstored = match from.has(Role::Operator) {
+        true => audit_log::attribute_to_operator(&mut requests, handle.cluster_version()),
+        false => Vec::new(),
+    };
     // Queued before this returns, so that calls of one connection keep their order.
     let submitted = handle.submit(requests);
-    Box::pin(async move { done(command::encode_outcomes(submitted.await.map_err(failure)?)) })
+    Box::pin(async move {
+        let outcomes = submitted.await.map_err(failure)?;
+        audit_log::log_unstored(unstored, &outcomes);
+        done(command::encode_outcomes(outcomes))
+    })
 }
 
 async fn ask(handle: MetaHandle, from: Caller, payload: Bytes) -> Answer {

@@ -3,7 +3,7 @@
 //! It has an authentication of its own: bearer tokens, which "holdfast admin create" makes. Of a token the cluster keeps
 //! the hash. It is served over TLS with the host's certificate of the cluster's authority.
 
-use super::Cluster;
+use super::{Cluster, audit};
 use crate::{
     args::{PoolArgs, storage_class},
     model::{
@@ -12,7 +12,7 @@ use crate::{
     system::SystemError,
 };
 use axum::{
-    Json, Router,
+    Extension, Json, Router,
     extract::{Path, Query, Request, State},
     http::{StatusCode, header},
     middleware::{self, Next},
@@ -21,9 +21,9 @@ use axum::{
 use holdfast_core::seats::{Seats, address_of};
 use holdfast_meta_raft_machine::{
     ask::{AdminTokenOf, HeaderNow},
-    records::{AdminToken, Job},
+    records::{AdminToken, AuditClass, Job},
 };
-use holdfast_meta_raft_server::{Meta, MetaHandle, RemoteMeta};
+use holdfast_meta_raft_server::{Meta, MetaHandle, RemoteMeta, audit_log::Action};
 use holdfast_net::{Tls, accept_anybody};
 use hyper::server::conn::http1;
 use hyper_util::{
@@ -31,7 +31,7 @@ use hyper_util::{
     service::TowerToHyperService,
 };
 use serde::{Deserialize, Serialize};
-use std::{io, sync::Arc, time::Duration};
+use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 use tokio::{net::TcpListener, sync::Semaphore};
 use utoipa::{
     IntoParams, Modify, OpenApi, ToSchema,
@@ -126,18 +126,36 @@ async fn in_time(request: Request, next: Next) -> Response {
     tokio::time::timeout(PATIENCE, next.run(request)).await.unwrap_or_else(|_| late())
 }
 
-async fn authenticate(State(api): State<Api>, request: Request, next: Next) -> Response {
+/// Checks the token, and records every request except reads in the audit log.
+async fn authenticate(
+    State(api): State<Api>,
+    Extension(client): Extension<SocketAddr>,
+    request: Request,
+    next: Next,
+) -> Response {
     let given = request.headers().get(header::AUTHORIZATION);
     let given = given.and_then(|value| value.to_str().ok()).map(str::to_owned);
+    let (meta, source) = (Meta::Remote(api.meta.clone()), client.ip().to_canonical().to_string());
+    let has_token = given.is_some();
     let token = match api.token_of(given).await {
         Ok(token) => token,
-        Err(refused) => return refused.into_response(),
+        Err(refused) => {
+            if has_token && refused.0 == StatusCode::UNAUTHORIZED {
+                let action = Action::new(AuditClass::Anonymous, "anonymous", source, "admin.login");
+                meta.audit_failed_login(action, client, "the admin token is unknown or has expired").await;
+            }
+            return refused.into_response();
+        }
     };
-    if token.read_only && request.method() != axum::http::Method::GET {
-        return Refused(StatusCode::FORBIDDEN, "this token may look and not touch".to_owned())
-            .into_response();
-    }
-    next.run(request).await
+    let origin = audit::Origin { actor: format!("token:{}", token.name), source };
+    let serve = |request: Request| async move {
+        if token.read_only && request.method() != axum::http::Method::GET {
+            return Refused(StatusCode::FORBIDDEN, "this token may look and not touch".to_owned())
+                .into_response();
+        }
+        next.run(request).await
+    };
+    audit::record(&meta, &origin, request, serve).await
 }
 
 /// Connections that are served at once.
@@ -176,7 +194,8 @@ pub async fn serve(listener: TcpListener, tls: Tls, api: Api) -> io::Result<()> 
             }
         };
         let Some(seat) = of_address.take(address_of(address)) else { continue };
-        let (tls, service) = (tls.clone(), TowerToHyperService::new(router.clone()));
+        let (tls, service) =
+            (tls.clone(), TowerToHyperService::new(router.clone().layer(Extension(address))));
         tokio::spawn(async move {
             let Ok(stream) = accept_anybody(stream, &tls).await else { return };
             let mut server = http1::Builder::new();
@@ -196,6 +215,7 @@ fn router(api: Api) -> Router {
         .merge(super::kms::routes())
         .merge(super::events::routes())
         .merge(super::remotes::routes())
+        .merge(audit::routes())
         .with_state(Meta::Remote(api.meta.clone()));
     let (router, description) = OpenApiRouter::with_openapi(Description::openapi())
         .merge(users)

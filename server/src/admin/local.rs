@@ -1,7 +1,7 @@
 //! The admin API of a system in one process, or of a member of the metadata: a socket in its data directory, which is for whoever may read that.
 
-use super::{events, kms, remotes, users};
-use axum::Router;
+use super::{audit, events, kms, remotes, users};
+use axum::{Extension, Router, middleware};
 use holdfast_meta_raft_server::Meta;
 use hyper::server::conn::http1;
 use hyper_util::{rt::TokioIo, service::TowerToHyperService};
@@ -25,8 +25,10 @@ pub fn router(meta: Meta) -> Router {
         .merge(kms::routes())
         .merge(events::routes())
         .merge(remotes::routes())
+        .merge(audit::routes())
         .split_for_parts()
         .0
+        .layer(middleware::from_fn_with_state(meta.clone(), audit::layer))
         .with_state(meta)
 }
 
@@ -78,7 +80,10 @@ pub async fn serve(listener: UnixListener, router: Router) {
                 continue;
             }
         };
-        let service = TowerToHyperService::new(router.clone());
+        let actor =
+            stream.peer_cred().map_or_else(|_| "uid".to_owned(), |peer| format!("uid:{}", peer.uid()));
+        let origin = audit::Origin { actor, source: NAME.to_owned() };
+        let service = TowerToHyperService::new(router.clone().layer(Extension(origin)));
         tokio::spawn(async move {
             if let Err(error) = http1::Builder::new().serve_connection(TokioIo::new(stream), service).await {
                 tracing::debug!(%error, "a connection to the admin socket ended");

@@ -51,6 +51,9 @@ pub enum UsersCommand {
     /// Manage remote clusters for bucket replication
     #[command(after_help = examples::REMOTE)]
     Remote(At<RemoteCommand>),
+    /// Read the audit log and set its retention
+    #[command(after_help = super::audit::EXAMPLES)]
+    Audit(At<super::AuditCommand>),
 }
 
 #[derive(Debug, Subcommand)]

@@ -35,7 +35,7 @@ use tower::ServiceExt;
 const ANSWER_BYTES_MAX: usize = 64 << 20;
 
 /// How the API is reached.
-enum Reach {
+pub(super) enum Reach {
     Local(PathBuf),
     Https { url: String, token: String, authority: Option<String> },
     Operator(RemoteMeta),
@@ -68,11 +68,17 @@ impl Reach {
         refuse("name the system: --data DIR of one on this host, --admin URL, or --operator DIR of a cluster")
     }
 
-    async fn send(&self, method: Method, path: &str, body: &impl Serialize) -> Result<Value, SystemError> {
+    pub(super) async fn send(
+        &self,
+        method: Method,
+        path: &str,
+        body: &impl Serialize,
+    ) -> Result<Value, SystemError> {
         let body = serde_json::to_vec(body).map_err(|error| SystemError::Cluster(error.to_string()))?;
         let mut request = Request::builder()
             .method(method)
             .uri(path)
+            .extension(super::audit::origin())
             .header(header::HOST, "holdfast")
             .header(header::CONTENT_TYPE, "application/json");
         if let Self::Https { token, .. } = self {
@@ -113,7 +119,7 @@ impl Reach {
 }
 
 /// A name as a part of a path or a query.
-fn encoded(name: &str) -> impl std::fmt::Display + '_ {
+pub(super) fn encoded(name: &str) -> impl std::fmt::Display + '_ {
     utf8_percent_encode(name, NON_ALPHANUMERIC)
 }
 
@@ -162,6 +168,7 @@ pub async fn run(operator: &Path, json: bool, command: UsersCommand) -> Result<(
         UsersCommand::Kms(At { way, command: KmsCommand::Key(command) }) => {
             kms(&reach(way)?, json, command).await
         }
+        UsersCommand::Audit(At { way, command }) => super::audit::run(&reach(way)?, json, command).await,
         UsersCommand::Remote(At { way, command }) => remote(&reach(way)?, json, command).await,
         UsersCommand::Webhook(At { way, command }) => webhook(&reach(way)?, json, command).await,
     }

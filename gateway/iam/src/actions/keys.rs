@@ -41,6 +41,7 @@ fn create(call: &Call<'_>, records: &mut Records) -> Outcome {
         return Err(Refusal::limit(format!("Cannot exceed quota for AccessKeysPerUser: {KEYS_MAX}")));
     }
     let Pair { access, secret } = Pair::random();
+    holdfast_meta_raft_server::audit_log::add_detail("access_key", &access);
     let key = Key { user: holder, secret: secret.clone(), created_ms: call.now_ms, disabled: false };
     write(records, format!("key/{access}"), &key)?;
     let mut answer = Xml::default();

@@ -49,6 +49,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let protected = self.oldest_lease()?.unwrap_or(u64::MAX);
         self.release(before, steps, &mut done)?;
         self.condemn(before.min(protected), steps, &mut done)?;
+        done.steps += self.trim_audit_log(steps.saturating_sub(done.steps))?;
         Ok(Outcome::Collected(done))
     }
 

@@ -116,6 +116,11 @@ impl Command {
             Self::FoundClassPool { .. } | Self::SetDeviceClass { .. } | Self::MoveContent { .. } => {
                 cluster_version::STORAGE_CLASSES
             }
+            Self::Audited(audited) => {
+                let inner = audited.command().ok().flatten();
+                inner.map_or(0, |command| command.since_version()).max(cluster_version::AUDIT_LOG)
+            }
+            Self::SetAuditRetention { .. } => cluster_version::AUDIT_LOG,
             Self::KeepSegments { .. } => cluster_version::STAGED_SEGMENTS,
             Self::ChangeTree { changes, .. }
                 if changes.iter().any(|of| matches!(of.change, TreeChange::TouchDirectory { .. })) =>

@@ -13,7 +13,7 @@ fn address(cluster: &Cluster) -> String {
 }
 
 /// The admin API of a member, as curl sees it: status and body.
-fn curl(
+pub fn curl(
     cluster: &Cluster,
     token: Option<&str>,
     method: &str,
@@ -36,7 +36,7 @@ fn curl(
     (status.parse().unwrap_or(0), serde_json::from_str(body).unwrap_or(Value::Null))
 }
 
-fn json(cluster: &Cluster, args: &[&str]) -> Value {
+pub fn json(cluster: &Cluster, args: &[&str]) -> Value {
     serde_json::from_str(&cluster.order(&[args, &["--json"]].concat())).expect("JSON")
 }
 

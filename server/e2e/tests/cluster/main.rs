@@ -1,6 +1,7 @@
 //! End-to-end tests of storage and operations: crashes, repair, recovery, administration and upgrades.
 
 mod admin;
+mod audit;
 mod chaos;
 mod cluster;
 mod crash;

@@ -1,0 +1,57 @@
+//! Arguments of `holdfast audit`.
+
+use clap::Subcommand;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+pub const EXAMPLES: &str = "\
+Examples:
+  holdfast audit list --since 24h
+  holdfast audit list --actor alice --action link --json
+  holdfast audit retention --max-age 2years";
+
+#[derive(Debug, Subcommand)]
+pub enum AuditCommand {
+    /// List audit log entries, newest first
+    List {
+        /// Only entries from this time on: 2026-03-01, 2026-03-01T12:00:00Z, or an age such as 24h
+        #[arg(long, value_name = "TIME", value_parser = time_ms)]
+        since: Option<u64>,
+        /// Only entries before this time
+        #[arg(long, value_name = "TIME", value_parser = time_ms)]
+        until: Option<u64>,
+        /// Only this actor, such as operator, token:NAME, root or a user name
+        #[arg(long)]
+        actor: Option<String>,
+        /// Only this action, such as user.create, or this group of actions, such as user
+        #[arg(long)]
+        action: Option<String>,
+        /// Largest number of entries to print
+        #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..))]
+        limit: u32,
+        /// Only entries with a lower number; continues an earlier listing
+        #[arg(long, value_name = "NUMBER")]
+        before: Option<u64>,
+    },
+    /// Show or change how long audit log entries are kept
+    Retention {
+        /// Remove entries older than this, such as 90d; at least one day
+        #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
+        max_age: Option<Duration>,
+        /// Keep this many entries of administrators, and as many of users; at least 100
+        #[arg(long, value_name = "N")]
+        max_entries: Option<u64>,
+    },
+}
+
+/// Reads a UTC date, a UTC time or an age, as milliseconds since 1970.
+fn time_ms(text: &str) -> Result<u64, String> {
+    let time = match humantime::parse_duration(text) {
+        Ok(age) => Ok(SystemTime::now().checked_sub(age).unwrap_or(UNIX_EPOCH)),
+        Err(_) => humantime::parse_rfc3339_weak(text)
+            .or_else(|_| humantime::parse_rfc3339(&format!("{text}T00:00:00Z"))),
+    };
+    let time = time.map_err(
+        |_| "write a time in UTC, such as 2026-03-01 or 2026-03-01T12:00:00Z, or an age such as 24h",
+    )?;
+    Ok(time.duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64))
+}
