@@ -214,7 +214,8 @@ impl Iam {
         }
     }
 
-    /// Who sends a request, and under which name keys have them, unless it is by a session.
+    /// Who sends a request, and under which name keys have them, unless it is by a session. The root key is
+    /// named by its id.
     async fn identify(
         &self,
         signed: &Signed<'_>,
@@ -242,7 +243,7 @@ impl Iam {
             false => unknown_token(),
         })?;
         let holder = match (&who, signed.token) {
-            (Who::Owner, None) => Some(String::new()),
+            (Who::Owner, None) => Some(signed.access_key.to_owned()),
             (_, None) => self.identities.directory.now().holder_of(signed.access_key),
             (_, Some(_)) => None,
         };
@@ -267,7 +268,7 @@ impl Iam {
             let text = "Must specify userName when calling with non-User credentials";
             return Err(Refusal::invalid(text));
         }
-        let holder = holder.as_deref().filter(|holder| !holder.is_empty());
+        let holder = holder.as_deref().filter(|_| !matches!(who, Who::Owner));
         let call = Call { action, params, account, me, holder, now_ms };
         let meta = &self.meta;
         let qualified = format!("iam:{action}");

@@ -275,7 +275,7 @@ impl Iam {
             "GetSessionToken" => {
                 // Who has a session already does not get another by it.
                 let holder = match (who, holder) {
-                    (Who::Owner, Some(_)) => Holder::Owner,
+                    (Who::Owner, Some(access)) => self.identities.directory.root_session_holder(&access),
                     (Who::User(principal), Some(holder)) if principal.kind != PrincipalKind::AssumedRole => {
                         Holder::Principal { name: holder, id: principal.id.clone() }
                     }

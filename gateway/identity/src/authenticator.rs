@@ -60,8 +60,8 @@ impl Authenticator {
             (false, None) => self.directory.holder(access, secret).ok_or(AuthenticationError::UnknownKey),
             (false, Some(_)) | (true, None) => Err(AuthenticationError::InvalidToken),
             (true, Some(token)) => {
-                let known = self.directory.now();
-                let resolved = session::resolve(&self.keyring, &known, access, token, unix_ms()).await;
+                let resolved =
+                    session::resolve(&self.keyring, &self.directory, access, token, unix_ms()).await;
                 resolved.map_err(|bad| match bad {
                     BadToken::Invalid => AuthenticationError::InvalidToken,
                     BadToken::Expired => AuthenticationError::ExpiredToken,

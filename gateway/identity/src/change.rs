@@ -1,7 +1,10 @@
 //! Changing identities: each change reads them, and counts only if nobody changed them meanwhile.
 
 use super::{Key, OWNER, OWNER_ACCOUNT, User};
-use crate::targets::{Remote, Webhook};
+use crate::{
+    root_key,
+    targets::{Remote, Webhook},
+};
 use holdfast_gateway_policy::Policy;
 use holdfast_meta_raft_machine::{
     ask::{AccessKeys, IdentitiesNow},
@@ -267,7 +270,10 @@ pub async fn create_key(
     let pair = given.unwrap_or_else(Pair::random);
     add_detail("access_key", &pair.access);
     let owners = meta.ask(AccessKeys {}).await?;
-    if owners.iter().any(|key| key.access == pair.access) {
+    let rotated = root_key::list(meta).await?;
+    if owners.iter().any(|key| key.access == pair.access)
+        || rotated.iter().any(|key| key.access == pair.access)
+    {
         return Err(IdentityError::Exists("access key"));
     }
     change(meta, |records| {
@@ -283,15 +289,16 @@ pub async fn create_key(
     Ok(pair)
 }
 
-/// Removes an access key.
+/// Removes a user's access key, or a root key that was replaced.
 ///
 /// # Errors
 /// See [`create_user`].
 pub async fn delete_key(meta: &Meta, access: &str) -> Result<(), IdentityError> {
-    change(meta, |records| {
-        records.remove(&format!("key/{access}")).map(drop).ok_or(IdentityError::Unknown("access key"))
-    })
-    .await
+    let remove = |records: &mut Records| Ok::<_, IdentityError>(records.remove(&format!("key/{access}")));
+    match change(meta, remove).await? {
+        Some(_) => Ok(()),
+        None => root_key::delete(meta, access).await,
+    }
 }
 
 /// Keeps a policy that users can share.

@@ -25,6 +25,7 @@ pub mod iam;
 pub mod keyring;
 pub mod kms;
 mod principal;
+pub mod root_key;
 pub mod session;
 pub mod targets;
 
@@ -120,6 +121,8 @@ pub struct Identities {
     pub kms: BTreeMap<String, Arc<KmsKey>>,
     /// Starts of sync doors.
     pub lives: Vec<String>,
+    /// `None` until the root key is first rotated.
+    root_keys: Option<Vec<root_key::RootKey>>,
 }
 
 impl Identities {
@@ -155,6 +158,7 @@ impl Identities {
         identities.managed = managed;
         identities.providers = iam::providers(records);
         identities.lives = boot_ids(records);
+        identities.root_keys = root_key::parse(records);
         for (access, text) in of("key/") {
             match serde_json::from_str(text) {
                 Ok(key) => drop(identities.keys.insert(access.to_owned(), key)),
@@ -237,11 +241,18 @@ impl Identities {
 pub struct Credentials {
     access_key: String,
     secret_key: SecretKey,
+    fixed: bool,
 }
 
 impl Credentials {
+    /// A key from the configuration. It overrides the root keys in the metadata, and no rotation replaces it.
+    pub fn fixed(access_key: String, secret_key: String) -> Self {
+        Self { fixed: true, ..Self::new(access_key, secret_key) }
+    }
+
+    /// The founding key from the metadata. It counts until the root key is rotated.
     pub fn new(access_key: String, secret_key: String) -> Self {
-        Self { access_key, secret_key: SecretKey::from(secret_key) }
+        Self { access_key, secret_key: SecretKey::from(secret_key), fixed: false }
     }
 }
 
@@ -309,11 +320,11 @@ impl Directory {
     /// # Errors
     /// Where the metadata does not answer.
     pub async fn secret_of(&self, access: &str) -> Result<Option<SecretKey>, MetaError> {
-        if access == self.owner.access_key {
-            return Ok(Some(self.owner.secret_key.clone()));
-        }
-        if who_has(&self.known.load(), access).is_none() {
+        if self.root_secret(access).is_none() && who_has(&self.known.load(), access).is_none() {
             self.look_again().await?;
+        }
+        if let Some(secret) = self.root_secret(access) {
+            return Ok(Some(secret));
         }
         let known = self.known.load();
         let good = known.keys.get(access).filter(|_| who_has(&known, access).is_some());
@@ -322,8 +333,8 @@ impl Directory {
 
     /// Whose a key is that has just been checked; `None` where it is no longer good, or another now.
     pub fn holder(&self, access: &str, secret: &SecretKey) -> Option<Who> {
-        if access == self.owner.access_key {
-            return Some(Who::Owner);
+        if let Some(root) = self.root_secret(access) {
+            return bool::from(root.ct_eq(secret)).then_some(Who::Owner);
         }
         let known = self.known.load();
         let same = known

@@ -2,7 +2,7 @@
 //! follows, and the token says, sealed with the same key, whose they are and until when.
 
 use crate::{
-    Identities, OWNER_ACCOUNT, Principal, Read, Who,
+    Directory, Identities, OWNER_ACCOUNT, Principal, Read, Who,
     change::{ID_LETTERS, random_text},
     keyring::{Keyring, KeyringError, SESSION_KEY},
     read_policy,
@@ -20,7 +20,7 @@ pub const PREFIX: &str = "ASIA";
 /// Whose a session is.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Holder {
-    /// The system's owner.
+    /// The system's owner, by the founding root key or a fixed one.
     Owner,
     /// An account's principal or a user's, by the name that keys have of it, and its id: names are used again.
     Principal { name: String, id: String },
@@ -32,6 +32,8 @@ pub enum Holder {
         #[serde(default)]
         tags: BTreeMap<String, String>,
     },
+    /// The system's owner, by the root key with this id, which a rotation made.
+    RootKey(String),
 }
 
 /// Beyond which a session may do nothing.
@@ -128,7 +130,7 @@ pub async fn secret_of(keyring: &Keyring, access: &str) -> Option<String> {
 /// Where the token is not the access key's, is over, or its holder is gone.
 pub async fn resolve(
     keyring: &Keyring,
-    identities: &Identities,
+    directory: &Directory,
     access: &str,
     token: &str,
     now_ms: u64,
@@ -144,11 +146,13 @@ pub async fn resolve(
     if token.expires_ms <= now_ms {
         return Err(BadToken::Expired);
     }
-    let session_ms = Some(token.began_ms);
+    let (session_ms, identities) = (Some(token.began_ms), &*directory.now());
     let limit = |account: &str| token.limit.read(identities, account);
     match token.holder {
-        Holder::Owner if limit(OWNER_ACCOUNT).is_none() => Ok(Who::Owner),
-        Holder::Owner => Err(BadToken::Invalid),
+        Holder::Owner | Holder::RootKey(_) if limit(OWNER_ACCOUNT).is_some() => Err(BadToken::Invalid),
+        // A root session ends with the key that asked for it.
+        Holder::Owner => directory.founding_key_works().then_some(Who::Owner).ok_or(BadToken::Invalid),
+        Holder::RootKey(key) => directory.root_secret(&key).map(|_| Who::Owner).ok_or(BadToken::Invalid),
         Holder::Principal { name, id } => {
             let found = identities.principal(&name).filter(|principal| principal.id == id);
             let principal = found.ok_or(BadToken::Invalid)?;

@@ -7,9 +7,10 @@ use axum::{
     http::StatusCode,
 };
 use holdfast_gateway_identity::{
-    User,
+    OWNER, User,
     change::{self, IdentityError, NewUser, Pair},
     devices,
+    root_key::{self, RootKey},
 };
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, IdentitiesNow, UsedByOwners},
@@ -19,7 +20,7 @@ use holdfast_meta_raft_server::{Meta, MetaError};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeMap,
-    time::{SystemTime, UNIX_EPOCH},
+    time::{Duration, SystemTime, UNIX_EPOCH},
 };
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -136,8 +137,35 @@ pub struct KeyShown {
     pub access_key: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub secret_key: Option<String>,
-    /// Milliseconds since 1970.
+    /// Milliseconds since 1970; 0 for the root key that the cluster was created with.
     pub created_ms: u64,
+    /// Whether it is a root key.
+    pub root: bool,
+    /// When a replaced root key stops working, as RFC 3339.
+    pub expires: Option<String>,
+}
+
+impl KeyShown {
+    fn of_root(key: &RootKey) -> Self {
+        let time = |ms| humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(ms)).to_string();
+        Self {
+            user: OWNER.to_owned(),
+            access_key: key.access.clone(),
+            secret_key: None,
+            created_ms: key.created_ms,
+            root: true,
+            expires: key.expires_ms.map(time),
+        }
+    }
+}
+
+/// How the root key is replaced.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RootKeyRotation {
+    /// How long earlier root keys still work; 90 days at most.
+    #[serde(default)]
+    pub overlap_seconds: u64,
 }
 
 /// A key to be made: a random one, or the one that is given.
@@ -176,6 +204,7 @@ pub fn routes() -> OpenApiRouter<Meta> {
         .routes(routes!(make_code))
         .routes(routes!(keys, create_key))
         .routes(routes!(delete_key))
+        .routes(routes!(rotate_root_key))
         .routes(routes!(policies, put_policy))
         .routes(routes!(delete_policy))
 }
@@ -297,11 +326,26 @@ async fn keys(State(meta): State<Meta>, Query(of): Query<Of>) -> Answer<Vec<KeyS
             access_key: access.to_owned(),
             secret_key: None,
             created_ms,
+            root: false,
+            expires: None,
         };
         let keys = identities.keys_of(name);
         keys.iter().map(|(access, key)| (*access, key.created_ms)).map(show).collect::<Vec<_>>()
     };
-    Ok(Json(identities.users.keys().filter(wanted).flat_map(shown).collect()))
+    let root = root_key::list(&meta).await?;
+    let root = root.iter().map(KeyShown::of_root).filter(|key| wanted(&&key.user));
+    Ok(Json(identities.users.keys().filter(wanted).flat_map(shown).chain(root).collect()))
+}
+
+/// Replaces the root key, and returns the new one with its secret.
+#[utoipa::path(post, path = "/v1/root-key/rotate", request_body = RootKeyRotation,
+    responses((status = 200, body = KeyShown), (status = 400, body = Problem)))]
+async fn rotate_root_key(
+    State(meta): State<Meta>,
+    Json(rotation): Json<RootKeyRotation>,
+) -> Answer<KeyShown> {
+    let key = root_key::rotate(&meta, rotation.overlap_seconds.saturating_mul(1000)).await?;
+    Ok(Json(KeyShown { secret_key: Some(key.secret.clone()), ..KeyShown::of_root(&key) }))
 }
 
 /// Makes an access key.
@@ -319,7 +363,7 @@ async fn create_key(State(meta): State<Meta>, Json(order): Json<KeyOrder>) -> An
     let created_ms = now_ms();
     let pair = change::create_key(&meta, &order.user, given, created_ms).await?;
     let (access_key, secret_key) = (pair.access, Some(pair.secret));
-    Ok(Json(KeyShown { user: order.user, access_key, secret_key, created_ms }))
+    Ok(Json(KeyShown { user: order.user, access_key, secret_key, created_ms, root: false, expires: None }))
 }
 
 /// Removes an access key.

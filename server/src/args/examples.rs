@@ -122,7 +122,8 @@ Examples:
 pub const KEY: &str = "\
 Examples:
   holdfast key create --user alice --data ./data
-  holdfast key list --user alice --data ./data";
+  holdfast key list --user alice --data ./data
+  holdfast key rotate-root --overlap 1h";
 
 pub const POLICY: &str = "\
 Examples:

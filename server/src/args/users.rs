@@ -132,13 +132,22 @@ pub enum KeyCommand {
         )]
         secret_key: Option<String>,
     },
-    /// List access keys
+    /// List access keys; root keys belong to the user "holdfast"
     List {
         /// List only this user's keys
         #[arg(long)]
         user: Option<String>,
     },
-    /// Delete an access key
+    /// Replace the root key; the new secret is printed only once
+    ///
+    /// All gateways follow at once. Presigned URLs and session tokens of the old key end with it. A server
+    /// that is given a root key by its flags or its configuration keeps using that key.
+    RotateRoot {
+        /// How long the old key still works, such as 30m or 7d; 90 days at most
+        #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = humantime::parse_duration)]
+        overlap: std::time::Duration,
+    },
+    /// Delete an access key, or end the overlap of a replaced root key
     Delete {
         /// Access key ID
         access_key: String,

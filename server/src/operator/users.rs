@@ -8,7 +8,7 @@ use crate::{
         kms::{KmsKeyChange, KmsKeyOrder},
         local,
         remotes::RemoteOrder,
-        users::{KeyOrder, UserChange, UserOrder},
+        users::{KeyOrder, RootKeyRotation, UserChange, UserOrder},
     },
     args::{
         self, At, KeyCommand, KmsCommand, KmsKeyCommand, PolicyCommand, RemoteCommand, UserCommand,
@@ -236,13 +236,17 @@ async fn key(reach: &Reach, json: bool, command: KeyCommand) -> Result<(), Syste
             let query = user.map(|user| format!("?user={}", encoded(&user))).unwrap_or_default();
             reach.send(Method::GET, &format!("/v1/keys{query}"), &()).await?
         }
+        KeyCommand::RotateRoot { overlap } => {
+            let rotation = RootKeyRotation { overlap_seconds: overlap.as_secs() };
+            reach.send(Method::POST, "/v1/root-key/rotate", &rotation).await?
+        }
         KeyCommand::Delete { access_key } => {
             reach.send(Method::DELETE, &format!("/v1/keys/{}", encoded(&access_key)), &()).await?
         }
     };
     let columns: &[&str] = match answer["secret_key"].is_string() {
         true => &["user", "access_key", "secret_key"],
-        false => &["user", "access_key", "created_ms"],
+        false => &["user", "access_key", "created_ms", "root", "expires"],
     };
     show(json, columns, answer);
     Ok(())

@@ -9,6 +9,7 @@ mod damage;
 mod pools;
 mod recovery;
 mod released_data;
+mod root_key;
 mod startup;
 mod storage;
 mod upgrade;
