@@ -42,6 +42,7 @@ test)
     wish exfat-fuse mount.exfat-fuse
     wish exfatprogs mkfs.exfat
     wish fuse3 fusermount3
+    wish nginx-light nginx
     wish nodejs node
     wish npm
     wish rclone

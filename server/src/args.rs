@@ -106,6 +106,8 @@ pub struct DevArgs {
     /// Disconnect an S3 client that leaves an upload silent or a download unread for this long [default: 60s]
     #[arg(long, value_name = "DURATION", value_parser = crate::config::client_timeout)]
     pub client_timeout: Option<Duration>,
+    #[command(flatten)]
+    pub proxy: crate::config::proxies::ProxyArgs,
     /// Listen address for Prometheus metrics, served at /metrics
     #[arg(long, value_name = "ADDR:PORT", default_value = "127.0.0.1:9001")]
     pub metrics: SocketAddr,

@@ -1,12 +1,13 @@
 //! What to run: from the command line or from a file, checked before anything starts.
 
 pub mod host;
+pub mod proxies;
 
 use crate::args::{DevArgs, class_pool};
 use holdfast_core::{profile::Profile, topology::Place};
 use holdfast_gateway_pipeline::engine::CLIENT_TIMEOUT;
 use holdfast_gateway_s3::Domains;
-use holdfast_gateway_server::{DoorTls, Doorway, TlsError, TlsFiles};
+use holdfast_gateway_server::{DoorTls, Doorway, IDLE_TIMEOUT, Proxies, TlsError, TlsFiles};
 use serde::Deserialize;
 use std::{
     fmt,
@@ -65,6 +66,8 @@ pub struct DoorConfig {
     pub encrypt: bool,
     /// How long a client may leave an upload silent or a download unread.
     pub client_timeout: Duration,
+    pub idle_timeout: Duration,
+    pub proxies: Proxies,
 }
 
 impl DoorConfig {
@@ -85,7 +88,7 @@ impl DoorConfig {
             Some(url) => domains.known_at(url),
             None => domains,
         };
-        Ok(Doorway { domains, tls })
+        Ok(Doorway { domains, tls, proxies: self.proxies.clone(), idle_timeout: self.idle_timeout })
     }
 
     /// With what addresses of the door begin.
@@ -178,6 +181,8 @@ impl<'a> Mistakes<'a> {
             public_url,
             encrypt: raw.encrypt,
             client_timeout,
+            idle_timeout: IDLE_TIMEOUT,
+            proxies: Proxies::default(),
         }
     }
 
@@ -336,6 +341,8 @@ impl Config {
                 public_url: dev.public_url,
                 encrypt: dev.encrypt,
                 client_timeout: dev.client_timeout.unwrap_or(CLIENT_TIMEOUT),
+                idle_timeout: dev.proxy.idle_timeout.unwrap_or(IDLE_TIMEOUT),
+                proxies: dev.proxy.proxies(),
             },
             devices: (0..dev.devices).map(device).collect(),
             s3: dev.s3,

@@ -223,7 +223,8 @@ pub async fn run(config: Config) -> Result<(), SystemError> {
         let _either = stopped.wait_for(|stop| *stop).await;
     };
     let mut serving = tokio::spawn(serve(s3, files, doorway, Box::pin(until(stopped.clone()))));
-    let syncing = tokio::spawn(sync.serve(sync_listener, until(stopped.clone())));
+    let syncing =
+        tokio::spawn(sync.serve(sync_listener, config.door.proxies.clone(), until(stopped.clone())));
     let metrics_page = tokio::spawn(serve_metrics(metrics_listener, registry, until(stopped)));
     let mut background = tokio::spawn(async move {
         tokio::try_join!(

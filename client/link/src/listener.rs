@@ -110,6 +110,14 @@ impl Arriving {
         }
     }
 
+    /// The socket of a TCP connection and its address, so that a server can read a proxy's header before TLS.
+    pub fn tcp(&mut self) -> Option<(&mut TcpStream, &mut SocketAddr)> {
+        match &mut self.0 {
+            Knock::Quic(_) => None,
+            Knock::Tcp(socket, _, address) => Some((socket, address)),
+        }
+    }
+
     /// Has one whose address may be another's show first that it is there, if that is asked for: it knocks again then.
     pub fn unless_unseen(self, asked: bool) -> Option<Self> {
         match self.0 {

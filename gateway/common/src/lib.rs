@@ -3,13 +3,14 @@
 pub mod clock;
 pub mod guesses;
 pub mod outbound;
+pub mod proxy;
 mod request;
 pub mod seal;
 pub mod signing;
 pub mod text;
 pub mod turns;
 
-pub use request::{Peer, RequestIds};
+pub use request::{Operation, Peer, RequestIds, Tls};
 
 /// The region that every bucket is in.
 pub const REGION: &str = "us-east-1";

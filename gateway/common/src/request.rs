@@ -1,18 +1,57 @@
 //! Facts about a client connection and a request that every front end records.
 
-use std::net::SocketAddr;
+use hyper::http::Extensions;
+use std::{
+    net::SocketAddr,
+    sync::{Arc, OnceLock},
+};
 
-/// Where a connection comes from, and whether it is encrypted. What headers say of it is not believed.
+/// The client of a request, and whether its connection is encrypted. Behind a [trusted proxy](crate::proxy) these are the facts
+/// that the proxy reports. Policies, rate limits, cookies and logs all read them here.
 #[derive(Debug, Clone, Copy)]
 pub struct Peer {
+    /// The port is 0 if a proxy does not report it.
     pub address: SocketAddr,
-    /// The version of TLS, such as `1.3`.
-    pub tls: Option<&'static str>,
+    pub tls: Option<Tls>,
+}
+
+/// What is known of a client's TLS.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Tls {
+    /// Such as `1.3`.
+    Version(&'static str),
+    /// A proxy terminated it and did not report the version.
+    AtProxy,
 }
 
 impl Peer {
     pub fn is_secure(&self) -> bool {
         self.tls.is_some()
+    }
+
+    pub fn tls_version(&self) -> Option<&'static str> {
+        match self.tls? {
+            Tls::Version(version) => Some(version),
+            Tls::AtProxy => None,
+        }
+    }
+}
+
+/// A request extension that receives the name of the request's operation, for metrics.
+#[derive(Debug, Clone, Default)]
+pub struct Operation(Arc<OnceLock<Box<str>>>);
+
+impl Operation {
+    /// Names a request's operation; the first name stays. A name is a metric label, so it must not be the client's text.
+    pub fn set(extensions: &Extensions, name: &str) {
+        if let Some(Self(slot)) = extensions.get() {
+            slot.get_or_init(|| name.into());
+        }
+    }
+
+    /// `Unknown` if the request was refused before its operation was identified.
+    pub fn name(&self) -> &str {
+        self.0.get().map_or("Unknown", |name| name)
     }
 }
 

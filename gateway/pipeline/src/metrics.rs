@@ -10,6 +10,8 @@ use prometheus::{
 pub struct GatewayMetrics {
     pub requests: IntCounterVec,
     pub request_seconds: HistogramVec,
+    pub operations: IntCounterVec,
+    pub operation_seconds: HistogramVec,
     pub in_flight: IntGauge,
     pub body_bytes_in: IntCounter,
     pub body_bytes_out: IntCounter,
@@ -52,6 +54,16 @@ impl GatewayMetrics {
                 .buckets(exponential_buckets(100e-6, 2.0, 16)?);
         let request_seconds = HistogramVec::new(seconds, &["method"])?;
         registry.register(Box::new(request_seconds.clone()))?;
+        let operations = Opts::new("holdfast_s3_operations_total", "S3 requests by operation and status");
+        let operations = IntCounterVec::new(operations, &["operation", "status"])?;
+        registry.register(Box::new(operations.clone()))?;
+        let seconds = HistogramOpts::new(
+            "holdfast_s3_operation_seconds",
+            "Time from a request to its response headers, by operation",
+        )
+        .buckets(exponential_buckets(500e-6, 2.0, 18)?);
+        let operation_seconds = HistogramVec::new(seconds, &["operation"])?;
+        registry.register(Box::new(operation_seconds.clone()))?;
         let fill = HistogramOpts::new("holdfast_pack_plain_bytes", "Plain bytes in a pack when it is closed")
             .buckets(exponential_buckets(4096.0, 2.0, 12)?);
         let pack_fill = Histogram::with_opts(fill)?;
@@ -65,6 +77,8 @@ impl GatewayMetrics {
         Ok(Self {
             requests,
             request_seconds,
+            operations,
+            operation_seconds,
             in_flight: gauge("holdfast_s3_requests_in_flight", "S3 requests being served")?,
             body_bytes_in: counter("holdfast_s3_body_bytes_in_total", "Bytes of object bodies received")?,
             body_bytes_out: counter("holdfast_s3_body_bytes_out_total", "Bytes of object bodies sent")?,

@@ -234,6 +234,7 @@ impl S3Route for Routes {
     /// Whatever is asked for is judged where it is carried out; S3 Control is for nobody in particular.
     async fn check_access(&self, request: &mut S3Request<Body>) -> S3Result<()> {
         if self.is_of_control(request) {
+            holdfast_gateway_common::Operation::set(&request.extensions, "S3Control");
             return self.control.check_access(request).await;
         }
         // A completion is read before it is judged, and nobody may complete anything.

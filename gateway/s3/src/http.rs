@@ -31,7 +31,7 @@ use heard::{Answered, Heard};
 use hoisted::hoist;
 use holdfast_core::seats::{Seats, address_of};
 use holdfast_gateway_bucket::{BucketView, Gateway};
-use holdfast_gateway_common::{LINK_PREFIX, Peer, RequestIds};
+use holdfast_gateway_common::{LINK_PREFIX, Operation, Peer, RequestIds};
 use holdfast_gateway_pipeline::metrics::GatewayMetrics;
 use holdfast_gateway_workers::access_log::AccessLog;
 use hyper::{Method, Request, Response, StatusCode, body::Incoming, header};
@@ -321,6 +321,7 @@ impl Front {
             return Ok(answer.unwrap_or_else(|refused| refusal_of(&refused)));
         }
         if let Some(bucket) = &place.website {
+            Operation::set(request.extensions(), "Website");
             let (head, _) = request.into_parts();
             let host = head.headers.get(header::HOST).and_then(|host| host.to_str().ok());
             let visit = Visit {
@@ -343,6 +344,7 @@ impl Front {
         let query = Query::parse(request.uri().query().unwrap_or_default());
         if is_like_form(&request) {
             if !of_object && query.get("delete").is_none() {
+                Operation::set(request.extensions(), "PostObject");
                 return self.take_form(request, &place.bucket).await;
             }
             hide_type(&mut request);

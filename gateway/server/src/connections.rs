@@ -1,6 +1,7 @@
 //! Accepts HTTP connections, limits them, and hands their requests to the front ends.
 
 use crate::{
+    idle::HeadTimer,
     listener::usable,
     patience,
     routes::Routes,
@@ -10,14 +11,17 @@ use crate::{
 use async_recursion::async_recursion as boxed;
 use futures::future::BoxFuture;
 use holdfast_core::seats::{Seats, address_of};
-use holdfast_gateway_common::Peer;
+use holdfast_gateway_common::{
+    Operation, Peer, Tls,
+    proxy::{Proxies, read_proxy_header},
+};
 use holdfast_gateway_files::Files;
 use holdfast_gateway_iam::Iam;
 use holdfast_gateway_pipeline::Engine;
-use holdfast_gateway_s3::{Domains, FLUSH_EVERY, Front, READ_BUFFER, method_label, slow_down};
+use holdfast_gateway_s3::{Domains, FLUSH_EVERY, Front, READ_BUFFER, method_label, refuse, slow_down};
 use holdfast_gateway_web::Links;
 use hyper::{
-    Request, Response,
+    Method, Request, Response, StatusCode,
     body::Incoming,
     server::conn::{http1, http2},
     service::service_fn,
@@ -27,10 +31,14 @@ use hyper_util::{
     server::graceful::{GracefulShutdown, Watcher},
 };
 use rustls::ProtocolVersion;
-use std::{sync::Arc, time::Duration};
+use std::{
+    net::{IpAddr, SocketAddr},
+    sync::{Arc, Once},
+    time::{Duration, Instant},
+};
 use tokio::{
     io::{AsyncRead, AsyncWrite},
-    net::TcpListener,
+    net::{TcpListener, TcpStream},
     sync::Semaphore,
     task::JoinSet,
     time::timeout,
@@ -69,24 +77,27 @@ const REQUESTS_MAX: usize = CONNECTIONS_MAX / 8 * 7;
 const REQUESTS_OF_ONE: usize = REQUESTS_MAX / 4 * 3;
 
 /// How a door is called, and whether it speaks TLS.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub struct Doorway {
     pub domains: Domains,
     pub tls: Option<DoorTls>,
+    pub proxies: Proxies,
+    /// How long an HTTP/1 connection may be idle between requests.
+    pub idle_timeout: Duration,
 }
 
 /// Serves S3, IAM and share links on `listener` until `stop` ends, then lets requests finish.
 #[boxed]
 pub async fn serve(listener: TcpListener, files: Files, doorway: Doorway, mut stop: BoxFuture<'static, ()>) {
-    let Doorway { domains, tls } = doorway;
+    let Doorway { domains, tls, proxies, idle_timeout } = doorway;
     let gateway = files.gateway().clone();
-    let header_timeout = header_timeout(&gateway.engine);
     let routes = Routes {
         iam: Iam::new(gateway.meta().clone(), gateway.identities.clone()),
         links: Links::new(files),
     };
     let front = Front::new(gateway.clone(), domains, Arc::new(routes), (REQUESTS_MAX, REQUESTS_OF_ONE));
-    let server = Connections { front, engine: gateway.engine, streams: Streams::new() };
+    let server =
+        Connections { front, engine: gateway.engine, streams: Streams::new(), proxies, idle_timeout };
     let graceful = GracefulShutdown::new();
     let (connections, of_address) =
         (Arc::new(Semaphore::new(CONNECTIONS_MAX)), Seats::new(CONNECTIONS_OF_ONE));
@@ -119,33 +130,11 @@ pub async fn serve(listener: TcpListener, files: Files, doorway: Doorway, mut st
             () = &mut stop => break,
         };
         let Some((stream, address)) = usable(accepted).await else { continue };
-        let Some(seat) = of_address.take(address_of(address)) else {
-            tracing::debug!(%address, "closed: it has too many connections");
-            continue;
-        };
         let (server, tls, watcher) = (server.clone(), tls.clone(), graceful.watcher());
+        let of_address = of_address.clone();
         tasks.spawn(async move {
-            match tls {
-                Some(tls) => {
-                    if let Ok(Ok(stream)) = timeout(header_timeout, tls.acceptor.accept(stream)).await {
-                        let session = stream.get_ref().1;
-                        let is_2 = session.alpn_protocol() == Some(b"h2");
-                        let old = session.protocol_version() == Some(ProtocolVersion::TLSv1_2);
-                        let peer = Peer { address, tls: Some(if old { "1.2" } else { "1.3" }) };
-                        server.converse(stream, is_2, peer, watcher).await;
-                    }
-                }
-                None => {
-                    let mut first = [0; 4];
-                    let begun = timeout(header_timeout, stream.peek(&mut first)).await;
-                    if let Ok(Ok(_)) = begun {
-                        let peer = Peer { address, tls: None };
-                        // No method of version 1 begins so.
-                        server.converse(stream, first.starts_with(b"PRI "), peer, watcher).await;
-                    }
-                }
-            }
-            drop((permit, seat));
+            server.open(stream, address, tls, &of_address, watcher).await;
+            drop(permit);
         });
     }
     drop(listener);
@@ -159,7 +148,7 @@ pub async fn serve(listener: TcpListener, files: Files, doorway: Doorway, mut st
     }
 }
 
-/// How long a client may take to send a request's head, or leave a connection idle between requests.
+/// How long a client may take to send a request's head.
 fn header_timeout(engine: &Engine) -> Duration {
     engine.config().client_timeout / 2
 }
@@ -170,26 +159,90 @@ struct Connections {
     front: Front,
     engine: Engine,
     streams: Streams,
+    proxies: Proxies,
+    idle_timeout: Duration,
+}
+
+/// The other end of a connection, after any PROXY protocol header.
+#[derive(Clone, Copy)]
+struct Origin {
+    peer: Peer,
+    /// It is a trusted HTTP proxy, whose requests come from many clients.
+    is_proxy: bool,
+}
+
+/// Tells the operator, once, about a proxy that is missing from the configuration.
+fn warn_of_untrusted_proxy(peer: Peer, request: &Request<Incoming>) {
+    static WARNED: Once = Once::new();
+    if !WARNED.is_completed()
+        && ["x-forwarded-for", "forwarded"].iter().any(|name| request.headers().contains_key(*name))
+    {
+        let address = peer.address.ip();
+        WARNED.call_once(|| tracing::warn!(%address, "ignoring forwarding headers: if this address is your proxy, add it to trusted_proxies"));
+    }
 }
 
 impl Connections {
+    /// Reads what precedes HTTP on a new connection (PROXY protocol, then TLS), and serves it.
+    async fn open(
+        self,
+        mut stream: TcpStream,
+        address: SocketAddr,
+        tls: Option<DoorTls>,
+        of_address: &Seats<IpAddr>,
+        watcher: Watcher,
+    ) {
+        let mut origin =
+            Origin { peer: Peer { address, tls: None }, is_proxy: self.proxies.trusts(address.ip()) };
+        if origin.is_proxy && self.proxies.protocol {
+            let Ok(client) = read_proxy_header(&mut stream, address).await else { return };
+            // A TCP proxy passes the client's headers on. They count only if that client is a trusted proxy too.
+            origin.is_proxy = client.is_some_and(|client| self.proxies.trusts(client.address.ip()));
+            origin.peer = client.unwrap_or(origin.peer);
+        }
+        let seat = (!origin.is_proxy).then(|| of_address.take(address_of(origin.peer.address)));
+        if matches!(seat, Some(None)) {
+            tracing::debug!(address = %origin.peer.address, "closed: it has too many connections");
+            return;
+        }
+        // Load balancers open connections before they need them.
+        let wait = if origin.is_proxy { self.idle_timeout } else { header_timeout(&self.engine) };
+        match tls {
+            Some(tls) => {
+                let Ok(Ok(stream)) = timeout(wait, tls.acceptor.accept(stream)).await else { return };
+                let session = stream.get_ref().1;
+                let is_2 = session.alpn_protocol() == Some(b"h2");
+                let old = session.protocol_version() == Some(ProtocolVersion::TLSv1_2);
+                origin.peer.tls.get_or_insert(Tls::Version(if old { "1.2" } else { "1.3" }));
+                self.converse(stream, is_2, origin, watcher).await;
+            }
+            None => {
+                let mut first = [0; 4];
+                let Ok(Ok(_)) = timeout(wait, stream.peek(&mut first)).await else { return };
+                // No method of version 1 begins so.
+                self.converse(stream, first.starts_with(b"PRI "), origin, watcher).await;
+            }
+        }
+    }
+
     /// Answers the requests of one connection.
-    async fn converse<I>(self, stream: I, is_2: bool, peer: Peer, watcher: Watcher)
+    async fn converse<I>(self, stream: I, is_2: bool, origin: Origin, watcher: Watcher)
     where
         I: AsyncRead + AsyncWrite + Send + 'static,
     {
-        let streams = is_2.then(|| self.streams.of_connection(address_of(peer.address)));
+        let streams = is_2.then(|| self.streams.of_connection(address_of(origin.peer.address)));
         let (header_timeout, write_timeout) =
             (header_timeout(&self.engine), self.engine.config().client_timeout);
-        let own = streams.clone();
-        let answer = service_fn(move |request| self.clone().answer_patiently(peer, request, own.clone()));
+        let (own, idle_timeout) = (streams.clone(), self.idle_timeout);
+        let answer = service_fn(move |request| self.clone().answer(origin, request, own.clone()));
         let mut stream = TimeoutStream::new(stream);
         stream.set_write_timeout(Some(write_timeout));
         if is_2 {
             // Whoever is there answers a ping. One that only began is not pinged yet.
             stream.set_read_timeout(Some(3 * PING_EVERY));
         }
-        let stream = TokioIo::new(Box::pin(stream));
+        let (timer, stream) = HeadTimer::over(Box::pin(stream), header_timeout, origin.is_proxy);
+        let stream = TokioIo::new(stream);
         let ended = if let Some(streams) = streams {
             let mut server = http2::Builder::new(TokioExecutor::new());
             server
@@ -207,8 +260,8 @@ impl Connections {
         } else {
             let mut server = http1::Builder::new();
             server
-                .timer(TokioTimer::new())
-                .header_read_timeout(header_timeout)
+                .timer(timer)
+                .header_read_timeout(idle_timeout)
                 .max_buf_size(READ_BUFFER)
                 .max_headers(HEADER_LINES_MAX);
             watcher.watch(server.serve_connection(stream, answer)).await
@@ -218,9 +271,46 @@ impl Connections {
         }
     }
 
+    /// Finds a request's client, answers it, and counts it by operation.
+    async fn answer(
+        self,
+        origin: Origin,
+        mut request: Request<Incoming>,
+        streams: Option<Arc<OfConnection>>,
+    ) -> Result<Response<s3s::Body>, s3s::HttpError> {
+        let (start, operation) = (Instant::now(), Operation::default());
+        request.extensions_mut().insert(operation.clone());
+        if request.method() == Method::OPTIONS {
+            Operation::set(request.extensions(), "Preflight");
+        }
+        let client = match origin.is_proxy {
+            true => self.proxies.client(origin.peer, request.headers()),
+            false => {
+                warn_of_untrusted_proxy(origin.peer, &request);
+                Ok(origin.peer)
+            }
+        };
+        let metrics = self.engine.metrics();
+        let response = match client {
+            Ok(peer) => self.answer_patiently(peer, request, streams).await?,
+            Err(error) => {
+                tracing::warn!(proxy = %origin.peer.address, %error, "request refused");
+                metrics.requests.with_label_values(&[method_label(request.method()), "400"]).inc();
+                let refusal = refuse(StatusCode::BAD_REQUEST, "InvalidRequest", &error.to_string());
+                refusal.map(|body| if request.method() == Method::HEAD { s3s::Body::empty() } else { body })
+            }
+        };
+        metrics.operations.with_label_values(&[operation.name(), response.status().as_str()]).inc();
+        metrics
+            .operation_seconds
+            .with_label_values(&[operation.name()])
+            .observe(start.elapsed().as_secs_f64());
+        Ok(response)
+    }
+
     /// An answer that holds little, and not for long, where its client does not take it.
     async fn answer_patiently(
-        self,
+        &self,
         peer: Peer,
         request: Request<Incoming>,
         streams: Option<Arc<OfConnection>>,

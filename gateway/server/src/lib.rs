@@ -1,6 +1,7 @@
 //! The gateway's HTTP listeners: connections, TLS, limits, and routing to the front ends.
 
 mod connections;
+mod idle;
 mod listener;
 mod metrics_page;
 mod patience;
@@ -9,6 +10,8 @@ mod streams;
 mod tls;
 
 pub use connections::{Doorway, serve};
+pub use holdfast_gateway_common::proxy::{AddressRange, Proxies, ProxyHeaders};
+pub use idle::IDLE_TIMEOUT;
 pub use listener::listen;
 pub use metrics_page::serve_metrics;
 pub use tls::{DoorTls, TlsError, TlsFiles};

@@ -1,6 +1,6 @@
 //! The front ends that share the S3 port: IAM and STS, and share links.
 
-use holdfast_gateway_common::Peer;
+use holdfast_gateway_common::{Operation, Peer};
 use holdfast_gateway_iam::{self as iam, Iam};
 use holdfast_gateway_s3::{ExtraRoutes, RequestBody, read_whole, refuse, sender, slow_down};
 use holdfast_gateway_web::{Links, Overloaded};
@@ -14,6 +14,7 @@ pub struct Routes {
 #[async_trait::async_trait]
 impl ExtraRoutes for Routes {
     async fn link(&self, request: Request<RequestBody>) -> Response<s3s::Body> {
+        Operation::set(request.extensions(), "Link");
         self.links
             .answer(request.map(s3s::Body::http_body_unsync))
             .await
@@ -25,6 +26,7 @@ impl ExtraRoutes for Routes {
     }
 
     async fn iam(&self, request: Request<RequestBody>, request_id: &str) -> Response<s3s::Body> {
+        Operation::set(request.extensions(), "IAM");
         let (head, body) = request.into_parts();
         let read = read_whole(body, iam::FORM_BYTES_MAX, sender(&head.extensions)).await.ok();
         let Some(body) = read.filter(|body| body.len() <= iam::FORM_BYTES_MAX) else {

@@ -30,7 +30,11 @@ use holdfast_core::{
     seats::{Seat, Seats, address_of},
 };
 use holdfast_gateway_bucket::Gateway;
-use holdfast_gateway_common::guesses::Guesses;
+use holdfast_gateway_common::{
+    Tls,
+    guesses::Guesses,
+    proxy::{Proxies, read_proxy_header},
+};
 use holdfast_gateway_files::{Caller, ErrorKind, Files, GatewayError, Space, VersionRef, parse_pinned};
 use holdfast_gateway_identity::IdentityError;
 use holdfast_gateway_pipeline::engine::EngineError;
@@ -255,7 +259,7 @@ impl SyncDoor {
     }
 
     /// Serves devices until `stop`.
-    pub async fn serve(self, listener: Listener, stop: impl Future<Output = ()>) {
+    pub async fn serve(self, listener: Listener, proxies: Proxies, stop: impl Future<Output = ()>) {
         let mut connections = JoinSet::new();
         let mut stop = std::pin::pin!(stop);
         let (parking, _until_it_stops) = self.clone().park_uploads().remote_handle();
@@ -267,16 +271,22 @@ impl SyncDoor {
                     let Some(arriving) = arriving else { break };
                     // One whose address may be another's shows first that it is there, where many come.
                     let crowded = self.strangers.available_permits() < STRANGERS_MAX / 2;
-                    let Some(arriving) = arriving.unless_unseen(crowded) else { continue };
+                    let Some(mut arriving) = arriving.unless_unseen(crowded) else { continue };
                     let stranger = self.strangers.clone().try_acquire_owned();
-                    let seat = self.seats.take(address_of(arriving.address()));
-                    let free = connections.len() < CONNECTIONS_MAX;
-                    let (Ok(stranger), Some(seat), true) = (stranger, seat, free) else {
+                    let (Ok(stranger), true) = (stranger, connections.len() < CONNECTIONS_MAX) else {
                         arriving.refuse();
                         continue;
                     };
                     let door = self.clone();
+                    let is_proxied = proxies.sync_protocol && proxies.trusts(arriving.address().ip());
                     connections.spawn(async move {
+                        if is_proxied && let Some((socket, address)) = arriving.tcp() {
+                            let Ok(client) = read_proxy_header(socket, *address).await else { return };
+                            *address = client.map_or(*address, |client| client.address);
+                        }
+                        let Some(seat) = door.seats.take(address_of(arriving.address())) else {
+                            return arriving.refuse();
+                        };
                         match arriving.shake().await {
                             Ok(peer) => door.connection(peer, (stranger, seat)).await,
                             Err(error) => tracing::debug!(%error, "a device did not come through"),
@@ -393,7 +403,7 @@ impl Session {
         let Some(signed) = self.signed.load_full() else {
             return refuse(Code::NotSignedIn, "sign in first: \"hf login\"");
         };
-        let peer = holdfast_gateway_common::Peer { address: self.address, tls: Some(SYNC_TLS) };
+        let peer = holdfast_gateway_common::Peer { address: self.address, tls: Some(Tls::Version(SYNC_TLS)) };
         let caller = Caller { user: signed.user.clone(), device: Some(signed.device.clone()), peer };
         Ok((signed, caller))
     }

@@ -12,6 +12,7 @@ pub mod hook;
 pub mod marker;
 pub mod mounted;
 pub mod network;
+pub mod nginx;
 pub mod random;
 pub mod suites;
 

@@ -209,9 +209,9 @@ pub async fn run(config: HostConfig) -> Result<(), SystemError> {
                 identity.fingerprint()
             );
             ready.push_str(&format!(" sync={}", listener.address().map_err(io_at("sync"))?));
-            let stop = until(host.stopped.clone());
+            let (proxies, stop) = (host.config.door.proxies.clone(), until(host.stopped.clone()));
             running.duties.spawn(async move {
-                sync.serve(listener, stop).await;
+                sync.serve(listener, proxies, stop).await;
                 Ok(())
             });
         }

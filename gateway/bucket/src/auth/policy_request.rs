@@ -103,7 +103,7 @@ impl Request for PolicyRequest<'_> {
             "s3:objectcreationoperation" if self.action == Action::PutObject => {
                 visit(if attributes.creates_object() { "true" } else { "false" });
             }
-            "s3:tlsversion" => some(peer.and_then(|peer| peer.tls)),
+            "s3:tlsversion" => some(peer.and_then(|peer| peer.tls_version())),
             _ if let Some(wanted) = key.strip_prefix("s3:existingobjecttag/") => {
                 let tags = self.object.into_iter().flat_map(|extra| &extra.tags);
                 tags.filter(|(name, _)| name.eq_ignore_ascii_case(wanted))

@@ -65,6 +65,8 @@ impl S3Auth for Guard {
 #[async_trait::async_trait]
 impl S3Access for Guard {
     async fn check(&self, context: &mut S3AccessContext<'_>) -> S3Result<()> {
+        let name = context.s3_op().name().to_owned();
+        holdfast_gateway_common::Operation::set(context.extensions_mut(), &name);
         self.0.judge(context).await
     }
 }

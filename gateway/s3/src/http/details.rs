@@ -61,7 +61,10 @@ impl Failed<'_> {
                 self.heard.condition.iter().map(|name| ("Condition", (*name).to_owned())).collect()
             }
             "SignatureDoesNotMatch" => {
-                self.heard.access_key().map(|key| ("AWSAccessKeyId", key)).into_iter().collect()
+                let key = self.heard.access_key().map(|key| ("AWSAccessKeyId", key));
+                let host = self.heard.host.iter().flat_map(|host| host.to_str());
+                let hint = ("Hint", "A proxy must pass on the Host header and the path unchanged".to_owned());
+                key.into_iter().chain(host.map(|host| ("Host", host.to_owned()))).chain([hint]).collect()
             }
             "AccessDenied" if text.contains("Request has expired") => expired(&query).unwrap_or_default(),
             // What a bucket does not have, or that there is none.

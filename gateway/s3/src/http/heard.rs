@@ -21,7 +21,7 @@ pub struct Heard {
     version: Version,
     referer: Option<HeaderValue>,
     agent: Option<HeaderValue>,
-    host: Option<HeaderValue>,
+    pub host: Option<HeaderValue>,
     authorization: Option<HeaderValue>,
     /// Bytes of an object that it brings.
     brings: Option<HeaderValue>,
@@ -148,7 +148,7 @@ impl Heard {
                 (false, false) => None,
             },
             signature: if by_version_2 { "SigV2" } else { "SigV4" },
-            tls: peer.tls,
+            tls: peer.tls_version(),
         };
         door.log.note(target, &line);
         for deleted in self.note.deleted() {

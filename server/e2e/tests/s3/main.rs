@@ -7,6 +7,7 @@ mod federation;
 mod hostile;
 mod notifications;
 mod programs;
+mod proxies;
 mod races;
 mod replication;
 mod rust_sdk;

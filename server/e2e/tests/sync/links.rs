@@ -290,3 +290,24 @@ fn a_link_ends_with_its_time_or_its_downloads() {
     // Nobody makes links to what is another's.
     assert!(a.refused(&["link", "create", "nobodys/file"]).contains("not yours"));
 }
+
+#[test]
+fn behind_a_proxy_passwords_are_limited_by_client_and_the_cookie_is_secure() {
+    let world = World::with(&["--trusted-proxy", "127.0.0.1", "--proxy-headers", "Forwarded"]);
+    let [a] = world.devices(["laptop"]);
+    a.write("plan.txt", "the plan");
+    a.wait();
+    let made = feed(a.command(&["link", "create", "docs/plan.txt", "--password"]), PASSWORD);
+    let url = String::from_utf8(made.stdout).expect("text").trim().to_owned();
+    let say = |client: &str, password: &str| {
+        let header = format!("Forwarded: for={client};proto=https");
+        curl(&["--header", &header, "--data-urlencode", &format!("password={password}"), &url])
+    };
+    for guess in 0..10 {
+        assert_eq!(say("192.0.2.1", &format!("guess {guess}")).status, "403");
+    }
+    assert_eq!(say("192.0.2.1", PASSWORD).status, "429");
+    assert!(
+        say("192.0.2.2", PASSWORD).header("set-cookie").is_some_and(|cookie| cookie.ends_with("; Secure"))
+    );
+}

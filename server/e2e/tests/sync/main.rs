@@ -21,6 +21,7 @@ mod sync_meetings;
 mod sync_mysteries;
 mod sync_names;
 mod sync_network;
+mod sync_proxy;
 mod sync_scale;
 mod sync_set_back;
 mod sync_shares;
