@@ -14,5 +14,6 @@ pub mod pack;
 pub mod profile;
 pub mod roles;
 pub mod seats;
+pub mod size;
 pub mod text;
 pub mod topology;
