@@ -4,7 +4,7 @@ use hmac::{Hmac, KeyInit, Mac};
 use sha2::{Digest, Sha256};
 use std::{
     collections::BTreeMap,
-    io::{self, BufRead, BufReader, Write},
+    io::{self, BufRead, BufReader, Read, Write},
     net::{TcpStream, ToSocketAddrs},
     time::Duration,
 };
@@ -151,6 +151,20 @@ impl Client {
         exchange_within(self.patience, &self.address, head.as_bytes(), body, method == "HEAD")
     }
 
+    /// As [`Client::try_request`], on a connection that the caller has opened.
+    pub(crate) fn request_on(
+        &self,
+        stream: impl Read + Write,
+        method: &str,
+        path: &str,
+        query: &[(&str, &str)],
+        headers: &[(&str, &str)],
+        body: &[u8],
+    ) -> io::Result<Response> {
+        let head = self.head("s3", method, path, query, headers, body.len()) + "connection: close\r\n\r\n";
+        exchange_on(stream, head.as_bytes(), body, method == "HEAD")
+    }
+
     /// Begins to fetch an object. What answers is read from the connection, as slowly as wanted.
     ///
     /// # Errors
@@ -249,13 +263,22 @@ fn exchange_within(
     no_body: bool,
 ) -> io::Result<Response> {
     let address = address.to_socket_addrs()?.next().ok_or_else(|| io::Error::other("no address"))?;
-    let mut stream = TcpStream::connect_timeout(&address, patience)?;
+    let stream = TcpStream::connect_timeout(&address, patience)?;
     stream.set_nodelay(true)?;
     stream.set_read_timeout(Some(patience))?;
     stream.set_write_timeout(Some(patience))?;
+    exchange_on(stream, head, body, no_body)
+}
+
+fn exchange_on(
+    mut stream: impl Read + Write,
+    head: &[u8],
+    body: &[u8],
+    no_body: bool,
+) -> io::Result<Response> {
     stream.write_all(head)?;
     // A server may answer and close before it has read everything.
-    let sent = stream.write_all(body);
+    let sent = stream.write_all(body).and_then(|()| stream.flush());
     let mut reader = BufReader::new(stream);
     match read_response(&mut reader, no_body) {
         Err(_) if sent.is_err() => Err(sent.expect_err("it failed")),
@@ -271,7 +294,11 @@ fn read_response(reader: &mut impl BufRead, no_body: bool) -> io::Result<Respons
     let mut headers = BTreeMap::new();
     loop {
         line.clear();
-        if reader.read_line(&mut line)? == 0 || line.trim().is_empty() {
+        if reader.read_line(&mut line)? == 0 {
+            // Otherwise a server that dies here would seem to have returned an empty object.
+            return Err(io::Error::other("the connection closed in the response headers"));
+        }
+        if line.trim().is_empty() {
             break;
         }
         if let Some((name, value)) = line.split_once(':') {

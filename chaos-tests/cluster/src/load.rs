@@ -4,6 +4,7 @@ use crate::{
     Client, Lab,
     client::Response,
     history::{Call, Operation, Outcome},
+    workload::{LARGEST_OBJECT, PAUSE, Registers, object_body, object_size, request_for, value_of},
 };
 use rand::{Rng, SeedableRng, rngs::StdRng};
 use std::{
@@ -23,9 +24,6 @@ const ERA: Duration = Duration::from_secs(4);
 
 /// How long a client waits for an answer.
 const PATIENCE: Duration = Duration::from_secs(8);
-
-/// The pause between two operations of a client.
-const PAUSE: Duration = Duration::from_millis(25);
 
 /// What all clients did.
 #[derive(Default)]
@@ -54,15 +52,8 @@ pub fn lock(record: &Mutex<Record>) -> MutexGuard<'_, Record> {
     record.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Bytes that no compressor shrinks, of a length that follows from the seed.
-pub fn body(seed: u64) -> Vec<u8> {
-    let len = [600, 9_000, 200_000, 1_200_000][seed as usize % 4];
-    let mut random = StdRng::seed_from_u64(seed);
-    (0..len).map(|_| random.random()).collect()
-}
-
-fn value_of(body: &[u8]) -> Option<u64> {
-    std::str::from_utf8(body).ok()?.parse().ok()
+fn body(seed: u64) -> Vec<u8> {
+    object_body(seed, object_size(seed, LARGEST_OBJECT))
 }
 
 struct Worker {
@@ -75,8 +66,7 @@ struct Worker {
     values: Arc<AtomicU64>,
     record: Arc<Mutex<Record>>,
     began: Instant,
-    /// The value and entity tag that this client last read or wrote, by register.
-    known: BTreeMap<String, (u64, String)>,
+    registers: Registers,
 }
 
 impl Worker {
@@ -92,24 +82,22 @@ impl Worker {
     fn register(&mut self) {
         let era = self.began.elapsed().as_millis() / ERA.as_millis();
         let key = format!("/registers/{era}-{}", self.random.random_range(0..REGISTERS));
-        let (call, tag) = match self.random.random_range(0..10) {
-            0..=3 => (Call::Read, None),
-            4..=5 => (Call::Write(self.next_value()), None),
-            6 => (Call::Delete, None),
-            7 => (Call::Swap(None, self.next_value()), None),
-            _ => match self.known.get(&key).cloned() {
-                Some((value, tag)) => (Call::Swap(Some(value), self.next_value()), Some(tag)),
-                None => (Call::Read, None),
-            },
-        };
+        let (call, tag) =
+            self.registers.choose(&mut self.random, &key, self.values.fetch_add(1, Ordering::Relaxed));
         let called = self.now();
-        let answer = self.send(&key, call, tag);
+        let (method, headers, body) = request_for(call, &tag);
+        let answer = self.client.try_request(method, &key, &[], &headers, &body);
         if answer.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused) {
             // Never sent: it cannot have done anything.
             lock(&self.record).refused += 1;
             return;
         }
-        let outcome = self.outcome(&key, call, answer);
+        let outcome =
+            answer.map_or(Ok(Outcome::Unknown), |answer| self.registers.outcome(&key, call, &answer));
+        let outcome = outcome.unwrap_or_else(|violation| {
+            lock(&self.record).violations.push(violation);
+            Outcome::Unknown
+        });
         let operation = Operation { called, returned: self.now(), call, outcome };
         let mut record = lock(&self.record);
         match outcome {
@@ -117,50 +105,6 @@ impl Worker {
             Outcome::Found(_) | Outcome::Done | Outcome::Refused => record.done += 1,
         }
         record.histories.entry(key).or_default().push(operation);
-    }
-
-    fn send(&self, key: &str, call: Call, tag: Option<String>) -> io::Result<Response> {
-        let put = |value: u64, headers: &[(&str, &str)]| {
-            self.client.try_request("PUT", key, &[], headers, value.to_string().as_bytes())
-        };
-        match call {
-            Call::Read => self.client.try_request("GET", key, &[], &[], b""),
-            Call::Write(value) => put(value, &[]),
-            Call::Delete => self.client.try_request("DELETE", key, &[], &[], b""),
-            Call::Swap(None, value) => put(value, &[("if-none-match", "*")]),
-            Call::Swap(Some(_), value) => put(value, &[("if-match", &tag.unwrap_or_default())]),
-        }
-    }
-
-    fn outcome(&mut self, key: &str, call: Call, answer: io::Result<Response>) -> Outcome {
-        let Ok(answer) = answer else { return Outcome::Unknown };
-        let tag = answer.headers.get("etag").cloned().unwrap_or_default();
-        match (call, answer.status) {
-            (Call::Read, 200) => match value_of(&answer.body) {
-                Some(value) => {
-                    self.known.insert(key.to_owned(), (value, tag));
-                    Outcome::Found(Some(value))
-                }
-                None => {
-                    lock(&self.record).violations.push(format!("{key} holds what nobody wrote"));
-                    Outcome::Unknown
-                }
-            },
-            (Call::Read, 404) => Outcome::Found(None),
-            (Call::Write(value) | Call::Swap(_, value), 200) => {
-                self.known.insert(key.to_owned(), (value, tag));
-                Outcome::Done
-            }
-            (Call::Delete, 204) => Outcome::Done,
-            (Call::Swap(..), 412 | 404) => Outcome::Refused,
-            (_, 200..=499) => {
-                let text = format!("{call:?} of {key} was answered {} {}", answer.status, answer.text());
-                lock(&self.record).violations.push(text);
-                Outcome::Unknown
-            }
-            // It may have been carried out all the same.
-            _ => Outcome::Unknown,
-        }
     }
 
     /// Writes an object once, and reads one that is there.
@@ -246,7 +190,7 @@ impl Load {
                 values: values.clone(),
                 record: record.clone(),
                 began,
-                known: BTreeMap::new(),
+                registers: Registers::default(),
             };
             let stop = stop.clone();
             thread::spawn(move || {

@@ -1,19 +1,23 @@
-//! `holdfast-chaos`: injects faults into a cluster in network namespaces and writes a report.
+//! `holdfast-chaos`: injects faults into a cluster in network namespaces and writes a report. Its `verify`
+//! command checks a cluster that already runs.
 
-use clap::Parser;
-use holdfast_chaos_tests_cluster::{can_run, run};
+use clap::{Parser, Subcommand};
+use holdfast_chaos_tests_cluster::{can_run, paths, run, verify};
 use std::{path::PathBuf, process::ExitCode, time::Duration};
 
 /// Run a cluster in network namespaces under faults, and check for lost writes and stale reads
 #[derive(Debug, Parser)]
+#[command(name = "holdfast-chaos", args_conflicts_with_subcommands = true)]
 struct Args {
+    #[command(subcommand)]
+    command: Option<Command>,
     /// Path of the holdfast binary
     #[arg(long, default_value = "target/release/holdfast")]
     program: PathBuf,
     /// Start the cluster on this older holdfast binary and upgrade it during the run
     #[arg(long)]
     previous: Option<PathBuf>,
-    /// Directory for the cluster; DELETED at the start of the run, and kept afterwards
+    /// Directory for the cluster; must be new, empty, or left by an earlier run, whose data is deleted
     #[arg(long, default_value = "chaos-data")]
     dir: PathBuf,
     /// Random seed that selects the faults
@@ -27,14 +31,27 @@ struct Args {
     report: PathBuf,
 }
 
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Check your own cluster for outages and lost or wrong data while you inject the faults
+    #[command(after_help = verify::AFTER_HELP)]
+    Verify(verify::Options),
+}
+
 fn main() -> ExitCode {
     let args = Args::parse();
-    if let Err(missing) = can_run() {
-        eprintln!("holdfast-chaos: {missing}");
+    if let Some(Command::Verify(options)) = &args.command {
+        return ExitCode::from(verify::main(options));
+    }
+    let ready = paths::check_dir(&args.dir)
+        .and_then(|()| paths::check_report(&args.report, "# Chaos, seed "))
+        .and_then(|()| can_run())
+        .and_then(|()| paths::reset_dir(&args.dir));
+    if let Err(error) = ready {
+        eprintln!("holdfast-chaos: {error}");
         return ExitCode::from(2);
     }
     let program = std::fs::canonicalize(&args.program).unwrap_or(args.program);
-    let _begins_anew = std::fs::remove_dir_all(&args.dir);
     let dir = std::path::absolute(&args.dir).unwrap_or(args.dir);
     let previous = args.previous.map(|path| std::fs::canonicalize(&path).unwrap_or(path));
     match run(&dir, &program, previous.as_deref(), args.seed, 1, Duration::from_secs(args.seconds)) {
