@@ -11,7 +11,7 @@ pub use users::{
 };
 
 use clap::{Args as ClapArgs, Parser, Subcommand};
-use holdfast_core::{profile::Profile, roles::Role, topology::FailureDomain};
+use holdfast_core::{profile::Profile, roles::Role, size, topology::FailureDomain};
 use holdfast_gateway_bucket::classes::{STANDARD, STORAGE_CLASSES};
 use holdfast_meta_raft_machine::records::Job;
 use std::{net::SocketAddr, path::PathBuf, time::Duration};
@@ -25,7 +25,7 @@ pub const OPERATOR: &str = "./operator";
 const TOKEN_LIFE_MAX: Duration = Duration::from_secs(10 * 366 * 24 * 60 * 60);
 
 fn token_life(text: &str) -> Result<Duration, String> {
-    let life = humantime::parse_duration(text).map_err(|error| error.to_string())?;
+    let life = crate::config::values::duration_flag(text)?;
     if life <= TOKEN_LIFE_MAX { Ok(life) } else { Err("a token is good for ten years at most".to_owned()) }
 }
 
@@ -55,6 +55,9 @@ pub enum Command {
     /// in one process. Invalid values are reported together, with line numbers.
     #[command(after_help = examples::SERVER)]
     Server(ServerArgs),
+    /// Check a configuration file
+    #[command(subcommand)]
+    Config(crate::config::check::ConfigCommand),
     /// Create a cluster, join tokens and recovery keys
     #[command(subcommand, after_help = examples::CLUSTER)]
     Cluster(FoundCommand),
@@ -130,10 +133,10 @@ pub struct DevArgs {
     )]
     pub secret_key: Option<String>,
     /// How long deleted data is kept before garbage collection, such as 30s, 10m or 1h
-    #[arg(long, value_name = "DURATION", default_value = "1h", value_parser = humantime::parse_duration)]
+    #[arg(long, value_name = "DURATION", default_value = "1h", value_parser = crate::config::values::duration_flag)]
     pub gc_grace: Duration,
     /// Interval in which every shard is read and verified once
-    #[arg(long, value_name = "DURATION", default_value = "14d", value_parser = humantime::parse_duration)]
+    #[arg(long, value_name = "DURATION", default_value = "14d", value_parser = crate::config::values::duration_flag)]
     pub scrub_period: Duration,
     /// Add a pool for a storage class on the same devices, such as STANDARD_IA=2+1; can be repeated
     #[arg(long = "pool", value_name = "CLASS=K+M", value_parser = class_pool)]
@@ -240,7 +243,7 @@ pub struct TokenArgs {
     #[arg(long, required = true, value_delimiter = ',', value_name = "ROLE")]
     pub role: Vec<Role>,
     /// Lifetime of the token
-    #[arg(long, value_name = "DURATION", default_value = "1h", value_parser = humantime::parse_duration)]
+    #[arg(long, value_name = "DURATION", default_value = "1h", value_parser = crate::config::values::duration_flag)]
     pub ttl: Duration,
 }
 
@@ -316,8 +319,9 @@ pub enum JobCommand {
     ResumeCollection,
     /// Limit the disk traffic of background jobs on each node
     Limit {
-        /// Limit in MB/s; 0 restores the default of 200 MiB/s
-        megabytes_per_s: u64,
+        /// Limit per second, such as 50MB or 1GiB/s; a number without a unit is MB/s; 0 restores the default of 200 MiB/s
+        #[arg(value_name = "RATE", value_parser = |text: &str| size::parse_rate(text, size::MB))]
+        bytes_per_s: u64,
     },
 }
 
@@ -387,7 +391,8 @@ pub enum DeviceCommand {
     Reweigh {
         /// Device ID, from "holdfast device list"
         device: u32,
-        /// New weight; a device starts with its capacity in GiB
+        /// New weight as a size, such as 4TB; a number without a unit is GiB; a device starts with its capacity
+        #[arg(value_parser = |text: &str| size::parse_in(text, size::GIB))]
         weight: u64,
     },
     /// Set or clear a device's class

@@ -1,21 +1,23 @@
 //! What to run: from the command line or from a file, checked before anything starts.
 
+pub mod check;
+pub mod file;
 pub mod host;
 pub mod proxies;
+pub mod values;
 
 use crate::args::{DevArgs, class_pool};
-use holdfast_core::{profile::Profile, topology::Place};
+use file::{Checked, File};
+use holdfast_core::{profile::Profile, text, topology::Place};
 use holdfast_gateway_pipeline::engine::CLIENT_TIMEOUT;
 use holdfast_gateway_s3::Domains;
 use holdfast_gateway_server::{DoorTls, Doorway, IDLE_TIMEOUT, Proxies, TlsError, TlsFiles};
-use serde::Deserialize;
 use std::{
     fmt,
     net::SocketAddr,
     path::{Path, PathBuf},
     time::Duration,
 };
-use toml::Spanned;
 
 /// Every shard is verified once in this time, unless told otherwise.
 const SCRUB_PERIOD: Duration = Duration::from_secs(14 * 24 * 60 * 60);
@@ -107,17 +109,6 @@ pub fn url(text: &str) -> Result<String, String> {
     }
 }
 
-/// The same as it is written in a file.
-#[derive(Debug, Default)]
-pub struct RawDoor {
-    pub domains: Option<Spanned<Vec<String>>>,
-    pub tls_cert: Option<Spanned<PathBuf>>,
-    pub tls_key: Option<Spanned<PathBuf>>,
-    pub public_url: Option<Spanned<String>>,
-    pub client_timeout: Option<Spanned<String>>,
-    pub encrypt: bool,
-}
-
 /// All that is wrong with a configuration, a line each.
 #[derive(Debug)]
 pub struct ConfigError(pub Vec<String>);
@@ -131,106 +122,41 @@ impl fmt::Display for ConfigError {
 
 impl std::error::Error for ConfigError {}
 
-/// The mistakes of a file, each with its line.
-pub struct Mistakes<'a> {
-    name: &'a str,
-    text: &'a str,
-    found: Vec<String>,
-}
-
-impl<'a> Mistakes<'a> {
-    /// How long lifecycle rules take a day to be.
-    pub fn lifecycle_day(&mut self, seconds: Option<&Spanned<u32>>) -> Duration {
-        match seconds {
-            Some(seconds) if *seconds.get_ref() == 0 => {
-                self.at(seconds, "a day has a second at least");
-                Duration::from_secs(1)
-            }
-            Some(seconds) => Duration::from_secs(u64::from(*seconds.get_ref())),
-            None => Duration::from_secs(24 * 60 * 60),
-        }
-    }
-
-    /// How the S3 door is called.
-    pub fn door(&mut self, raw: &RawDoor) -> DoorConfig {
-        let domains = raw.domains.as_ref().map(|wanted| {
-            Domains::new(wanted.get_ref()).unwrap_or_else(|wrong| {
-                self.at(wanted, &wrong);
-                Domains::default()
-            })
-        });
-        let tls = match (&raw.tls_cert, &raw.tls_key) {
-            (Some(certificate), Some(key)) => {
-                Some(TlsFiles { certificate: certificate.get_ref().clone(), key: key.get_ref().clone() })
-            }
-            (None, None) => None,
-            (Some(alone), None) => {
-                self.at(alone, "tls_cert needs tls_key");
-                None
-            }
-            (None, Some(alone)) => {
-                self.at(alone, "tls_key needs tls_cert");
-                None
-            }
-        };
-        let public_url = self.parse(raw.public_url.as_ref(), None, |text| url(text).map(Some));
-        let client_timeout = self.parse(raw.client_timeout.as_ref(), CLIENT_TIMEOUT, client_timeout);
+impl File<'_> {
+    /// Reads the settings of the S3 port. The certificate is loaded only if the host `serves` that port.
+    pub fn door(&mut self, serves: bool) -> DoorConfig {
+        let domain = |name: &str| Domains::new(&[name.to_owned()]).map(|_| name.to_owned());
+        let domains = self
+            .list("domains", domain)
+            .and_then(|names| Domains::new(&names).map_err(|error| self.error("domains", &error)).ok());
         DoorConfig {
             domains: domains.unwrap_or_default(),
-            tls,
-            public_url,
-            encrypt: raw.encrypt,
-            client_timeout,
-            idle_timeout: IDLE_TIMEOUT,
-            proxies: Proxies::default(),
+            tls: self.tls(serves),
+            public_url: self.parsed("public_url", url),
+            encrypt: self.boolean("encrypt").unwrap_or(false),
+            client_timeout: self.parsed("client_timeout", client_timeout).unwrap_or(CLIENT_TIMEOUT),
+            idle_timeout: self.parsed("idle_timeout", proxies::idle_timeout).unwrap_or(IDLE_TIMEOUT),
+            proxies: self.proxies(),
         }
     }
 
-    pub fn new(name: &'a str, text: &'a str) -> Self {
-        Self { name, text, found: Vec::new() }
-    }
-
-    fn line(&self, at: usize) -> usize {
-        self.text[..at.min(self.text.len())].matches('\n').count() + 1
-    }
-
-    /// The only mistake of a file that is no TOML of the right shape.
-    pub fn syntax(&self, error: &toml::de::Error) -> ConfigError {
-        let line = error.span().map_or(1, |span| self.line(span.start));
-        ConfigError(vec![format!("{}:{line}: {}", self.name, error.message())])
-    }
-
-    pub fn at<T>(&mut self, value: &Spanned<T>, text: &str) {
-        let line = self.line(value.span().start);
-        self.found.push(format!("{}:{line}: {text}", self.name));
-    }
-
-    /// A mistake of no single place.
-    pub fn whole(&mut self, text: &str) {
-        self.found.push(format!("{}: {text}", self.name));
-    }
-
-    /// A value as `parse` reads it; `default` where it is absent or wrong.
-    pub fn parse<T>(
-        &mut self,
-        field: Option<&Spanned<String>>,
-        default: T,
-        parse: impl FnOnce(&str) -> Result<T, String>,
-    ) -> T {
-        let Some(value) = field else { return default };
-        match parse(value.get_ref()) {
-            Ok(value) => value,
-            Err(error) => {
-                self.at(value, &error);
-                default
+    fn tls(&mut self, serves: bool) -> Option<TlsFiles> {
+        let [certificate, key] = [("tls_cert", "tls_key"), ("tls_key", "tls_cert")].map(|(key, other)| {
+            let path = self.path(key)?;
+            if !self.has(other) {
+                self.error(key, &format!("{key} needs {other}"));
             }
+            if serves && let Err(error) = std::fs::File::open(&path) {
+                self.error(key, &format!("cannot read {}: {error} (in `{key}`)", path.display()));
+                return None;
+            }
+            Some(path)
+        });
+        let files = TlsFiles { certificate: certificate?, key: key? };
+        if serves && let Err(error) = DoorTls::new(files.clone()) {
+            self.error("tls_cert", &error.to_string());
         }
-    }
-
-    /// # Errors
-    /// With all mistakes, if there is one.
-    pub fn finish<T>(self, config: T) -> Result<T, ConfigError> {
-        if self.found.is_empty() { Ok(config) } else { Err(ConfigError(self.found)) }
+        Some(files)
     }
 }
 
@@ -244,7 +170,7 @@ pub fn local_port(port: u16) -> SocketAddr {
 /// # Errors
 /// What is wrong with it, as the others.
 pub fn address(text: &str) -> Result<SocketAddr, String> {
-    text.parse().map_err(|_| format!("{text:?} is not an address and port"))
+    text.parse().map_err(|_| format!("{text:?} is not an IP address and port, such as \"10.0.0.5:9000\""))
 }
 
 /// Reads a duration, as `14d`.
@@ -274,45 +200,14 @@ pub fn client_timeout(text: &str) -> Result<Duration, String> {
 /// Where it cannot be read.
 pub fn read(path: &Path) -> Result<(String, String), ConfigError> {
     let name = path.display().to_string();
-    match std::fs::read_to_string(path) {
+    match read_text(path) {
         Ok(text) => Ok((name, text)),
         Err(error) => Err(ConfigError(vec![format!("{name}: {error}")])),
     }
 }
 
-/// The file as it is written: every value with its place, checked in [`validate`].
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct RawFile {
-    data: Spanned<String>,
-    s3: Option<Spanned<String>>,
-    domains: Option<Spanned<Vec<String>>>,
-    tls_cert: Option<Spanned<PathBuf>>,
-    tls_key: Option<Spanned<PathBuf>>,
-    public_url: Option<Spanned<String>>,
-    client_timeout: Option<Spanned<String>>,
-    #[serde(default)]
-    encrypt: bool,
-    metrics: Option<Spanned<String>>,
-    sync: Option<Spanned<String>>,
-    ec: Option<Spanned<String>>,
-    gc_grace: Option<Spanned<String>>,
-    scrub_period: Option<Spanned<String>>,
-    /// In seconds.
-    lifecycle_day: Option<Spanned<u32>>,
-    #[serde(default)]
-    pools: Vec<Spanned<String>>,
-    access_key: Option<Spanned<String>>,
-    secret_key_file: Option<Spanned<String>>,
-    #[serde(default)]
-    device: Vec<Spanned<RawDevice>>,
-}
-
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct RawDevice {
-    dir: Spanned<String>,
-    place: Option<Spanned<String>>,
+fn read_text(path: &Path) -> Result<String, String> {
+    text::decode(&std::fs::read(path).map_err(|error| error.to_string())?)
 }
 
 /// Where devices sync that are told nothing but where S3 is: two ports on.
@@ -365,19 +260,36 @@ impl Config {
     /// Where the file cannot be read, or with all its mistakes.
     pub fn from_file(path: &Path) -> Result<Self, ConfigError> {
         let (name, text) = read(path)?;
-        validate(&name, &text)
+        Self::check(&name, &text).map(Checked::logged)
     }
 
-    /// What is wrong beyond single values.
-    fn mistakes(&self) -> Vec<String> {
-        let mut mistakes = Vec::new();
+    /// Errors in the number of devices and in the root key, each with the key of the file that it concerns.
+    fn conflicts(&self) -> Vec<(&'static str, String)> {
+        let mut conflicts = Vec::new();
         let have = self.devices.len();
-        for profile in [self.profile].into_iter().chain(self.pools.iter().map(|(_, profile)| *profile)) {
+        let pools = self.pools.iter().map(|(_, profile)| ("pools", *profile));
+        for (key, profile) in [("ec", self.profile)].into_iter().chain(pools) {
             let need = profile.total();
             if have < need {
-                mistakes.push(format!("the profile {profile} needs {need} devices, and there are {have}"));
+                conflicts
+                    .push((key, format!("the profile {profile} needs {need} devices, and there are {have}")));
             }
         }
+        if let Some((access, secret)) = &self.keys
+            && (access.len() < 3
+                || secret.len() < 8
+                || access.chars().any(|c| c.is_whitespace() || c == '/' || c == ','))
+        {
+            let text =
+                "an access key needs 3 characters, without spaces, slashes and commas, and a secret key 8";
+            conflicts.push(("access_key", text.to_owned()));
+        }
+        conflicts
+    }
+
+    /// Errors in the flags of `holdfast dev`.
+    fn mistakes(&self) -> Vec<String> {
+        let mut mistakes: Vec<String> = self.conflicts().into_iter().map(|(_, text)| text).collect();
         if self.s3 == self.metrics && self.s3.port() != 0 {
             mistakes.push(format!("S3 and metrics cannot both listen on {}", self.s3));
         }
@@ -387,85 +299,61 @@ impl Config {
         if self.scrub_period < Duration::from_secs(1) {
             mistakes.push("the scrub period is shorter than a second".to_owned());
         }
-        if let Some((access, secret)) = &self.keys
-            && (access.len() < 3
-                || secret.len() < 8
-                || access.chars().any(|c| c.is_whitespace() || c == '/' || c == ','))
-        {
-            mistakes.push(
-                "an access key needs 3 characters, without spaces, slashes and commas, and a secret key 8"
-                    .to_owned(),
-            );
-        }
         mistakes
+    }
+
+    /// Turns the text of a file without `roles` into a configuration.
+    ///
+    /// # Errors
+    /// With all errors in it.
+    pub fn check(name: &str, text: &str) -> Result<Checked<Self>, ConfigError> {
+        let mut file = File::new(name, text);
+        file.require(&["data"]);
+        let s3 = file.parsed("s3", address).unwrap_or(local_port(9000));
+        let secret = |path: &str| match read_text(Path::new(path)) {
+            Ok(text) => Ok(text.trim().to_owned()),
+            Err(error) => Err(format!("cannot read {path}: {error}")),
+        };
+        for (key, other) in [("access_key", "secret_key_file"), ("secret_key_file", "access_key")] {
+            if file.has(key) && !file.has(other) {
+                file.error(key, &format!("{key} needs {other}"));
+            }
+        }
+        let mut devices: Vec<DeviceConfig> = Vec::new();
+        file.tables("device", |device| {
+            let dir = device.device_dir(devices.iter().map(|other| &other.dir));
+            devices.push(DeviceConfig { dir, place: device.parsed("place", from_str).unwrap_or_else(local) });
+        });
+        let config = Self {
+            data: file.path("data").unwrap_or_default(),
+            s3,
+            door: file.door(true),
+            metrics: file.parsed("metrics", address).unwrap_or(local_port(9001)),
+            sync: file.parsed("sync", address).unwrap_or(beside(s3)),
+            devices,
+            profile: file.parsed("ec", from_str).unwrap_or(Profile::new(4, 2).expect("a profile")),
+            pools: file.list("pools", class_pool).unwrap_or_default(),
+            gc_grace: file.gc_grace(),
+            scrub_period: file.scrub_period(),
+            lifecycle_day: file.lifecycle_day(),
+            accept_lost: false,
+            keys: file.string("access_key").zip(file.parsed("secret_key_file", secret)),
+        };
+        file.distinct_ports(&[
+            ("s3", Some(s3)),
+            ("metrics", Some(config.metrics)),
+            ("sync", Some(config.sync)),
+        ]);
+        config.conflicts().iter().for_each(|(key, text)| file.error(key, text));
+        for key in ["name", "place", "listen", "advertise", "members", "transport", "admin", "out_after"] {
+            file.reject(key, &format!("`{key}` is a key of cluster hosts, and this file has no `roles`"));
+        }
+        file.finish(config)
     }
 }
 
-/// Turns a file's text into a configuration, or into all its mistakes.
-fn validate(name: &str, text: &str) -> Result<Config, ConfigError> {
-    let mut mistakes = Mistakes::new(name, text);
-    let raw: RawFile = toml::from_str(text).map_err(|error| mistakes.syntax(&error))?;
-    let s3 = mistakes.parse(raw.s3.as_ref(), local_port(9000), address);
-    let door = mistakes.door(&RawDoor {
-        domains: raw.domains,
-        tls_cert: raw.tls_cert,
-        tls_key: raw.tls_key,
-        public_url: raw.public_url,
-        client_timeout: raw.client_timeout,
-        encrypt: raw.encrypt,
-    });
-    let metrics = mistakes.parse(raw.metrics.as_ref(), local_port(9001), address);
-    let sync = mistakes.parse(raw.sync.as_ref(), beside(s3), address);
-    let four_two = Profile::new(4, 2).expect("a profile");
-    let profile = mistakes.parse(raw.ec.as_ref(), four_two, |text| {
-        text.parse().map_err(|e: holdfast_core::profile::ProfileError| e.to_string())
-    });
-    let pools = raw.pools.iter();
-    let pools = pools.filter_map(|pool| mistakes.parse(Some(pool), None, |text| class_pool(text).map(Some)));
-    let pools = pools.collect();
-    let gc_grace = mistakes.parse(raw.gc_grace.as_ref(), Duration::from_secs(3600), duration);
-    let scrub_period = mistakes.parse(raw.scrub_period.as_ref(), SCRUB_PERIOD, duration);
-    let lifecycle_day = mistakes.lifecycle_day(raw.lifecycle_day.as_ref());
-    let secret = |path: &str| {
-        std::fs::read_to_string(path).map(|s| Some(s.trim().to_owned())).map_err(|e| format!("{path}: {e}"))
-    };
-    let secret_key = mistakes.parse(raw.secret_key_file.as_ref(), None, secret);
-    let access_key = raw.access_key.as_ref().map(|key| key.get_ref().clone());
-    match (&raw.access_key, &raw.secret_key_file) {
-        (Some(key), None) => mistakes.at(key, "access_key needs secret_key_file"),
-        (None, Some(file)) => mistakes.at(file, "secret_key_file needs access_key"),
-        (Some(_), Some(_)) | (None, None) => {}
-    }
-    let mut devices: Vec<DeviceConfig> = Vec::new();
-    for device in &raw.device {
-        let dir = PathBuf::from(device.get_ref().dir.get_ref());
-        let place = device.get_ref().place.as_ref();
-        let place = mistakes.parse(place, local(), |text| {
-            text.parse().map_err(|e: holdfast_core::topology::PlaceError| e.to_string())
-        });
-        if devices.iter().any(|other| other.dir == dir) {
-            mistakes.at(&device.get_ref().dir, &format!("device {} is there twice", dir.display()));
-        }
-        devices.push(DeviceConfig { dir, place });
-    }
-    let data = PathBuf::from(raw.data.get_ref());
-    let config = Config {
-        data,
-        s3,
-        door,
-        metrics,
-        sync,
-        devices,
-        profile,
-        pools,
-        gc_grace,
-        scrub_period,
-        lifecycle_day,
-        accept_lost: false,
-        keys: access_key.zip(secret_key),
-    };
-    config.mistakes().iter().for_each(|mistake| mistakes.whole(mistake));
-    mistakes.finish(config)
+fn from_str<T: std::str::FromStr<Err: fmt::Display>>(text: &str) -> Result<T, String> {
+    text.parse().map_err(|error: T::Err| error.to_string())
 }
 
 #[cfg(test)]
@@ -475,8 +363,9 @@ mod tests {
     #[test]
     fn a_minimal_file_gets_the_defaults() {
         let devices: String = (0..6).map(|n| format!("[[device]]\ndir = \"/d/{n}\"\n")).collect();
-        let config =
-            validate("f", &format!("data = \"/var/lib/holdfast\"\n{devices}")).expect("a valid file");
+        let config = Config::check("f", &format!("data = \"/var/lib/holdfast\"\n{devices}"))
+            .expect("a valid file")
+            .config;
         assert_eq!((config.devices.len(), config.profile.to_string()), (6, "4+2".to_owned()));
         assert_eq!(config.s3.to_string(), "127.0.0.1:9000");
         assert_eq!(config.sync.to_string(), "127.0.0.1:9002");
@@ -486,7 +375,7 @@ mod tests {
     fn every_mistake_is_reported_with_its_place() {
         let text = "data = \"d\"\ns3 = \"nowhere\"\nec = \"4\"\ngc_grace = \"soon\"\naccess_key = \"key\"\n\
                     [[device]]\ndir = \"a\"\nplace = \"x\"\n[[device]]\ndir = \"a\"\n";
-        let error = validate("f.toml", text).expect_err("mistakes").to_string();
+        let error = Config::check("f.toml", text).expect_err("mistakes").to_string();
         for expected in [
             "f.toml:2: \"nowhere\"",
             "f.toml:3: an erasure profile",
@@ -502,7 +391,7 @@ mod tests {
 
     #[test]
     fn unknown_settings_are_refused_with_their_line() {
-        let error = validate("f.toml", "data = \"d\"\nport = 1\n").expect_err("a mistake").to_string();
+        let error = Config::check("f.toml", "data = \"d\"\nport = 1\n").expect_err("a mistake").to_string();
         assert!(error.contains("f.toml:2") && error.contains("port"), "{error}");
     }
 }

@@ -2,6 +2,7 @@
 
 use bytesize::ByteSize;
 use holdfast_core::profile::Profile;
+use holdfast_core::size;
 use holdfast_meta_raft_machine::ask::Topology;
 use holdfast_meta_raft_planner::durability::{Durability, Group, Inputs, nines};
 use holdfast_proto::HealthNow;
@@ -86,8 +87,15 @@ impl Figures {
             "packs" => self.inputs.packs = count()?.max(1),
             "afr" => self.inputs.afr = number()?.clamp(1e-6, 100.0),
             "latent" => self.inputs.latent = number()?.clamp(0.0, 1.0),
-            "rate" => self.rate = (number()? * 1e6).max(1.0),
-            "live" => self.live = (number()? * 1e12) as u64,
+            "rate" => {
+                self.rate = number()
+                    .map(|mb| mb * 1e6)
+                    .or_else(|_| size::parse_rate(value, size::MB).map(|rate| rate as f64))?
+                    .max(1.0)
+            }
+            "live" => {
+                self.live = number().map(|tb| (tb * 1e12) as u64).or_else(|_| size::parse(value, size::TB))?
+            }
             "detect" => self.inputs.detect_hours = hours()?,
             "scrub" => self.inputs.scrub_hours = hours()?,
             "replace" => self.inputs.replace_hours = hours()?,

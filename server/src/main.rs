@@ -7,9 +7,7 @@ mod operator;
 mod recover;
 mod system;
 
-use args::{
-    Args, ClusterCommand, Command, FoundCommand, OperatorArgs, OperatorCommand, ServerArgs, TokenCommand,
-};
+use args::{Args, ClusterCommand, Command, FoundCommand, OperatorArgs, OperatorCommand, TokenCommand};
 use clap::Parser;
 use config::{Config, host::HostConfig};
 use holdfast_server::{args, config, credentials, figures, model};
@@ -50,18 +48,16 @@ fn main() -> ExitCode {
     let OperatorArgs { operator, json } = args.operator;
     match args.command {
         Command::Dev(dev) => with(Config::from_dev(dev), system::run),
-        Command::Server(server) if !is_host(&server.config) => {
-            let config = Config::from_file(&server.config);
-            with(config.map(|config| Config { accept_lost: server.accept_lost, ..config }), system::run)
+        Command::Config(command) => config::check::run(command, json),
+        Command::Server(server) if !config::check::is_host(&server.config) => {
+            with(config::check::single_host(&server), system::run)
         }
-        Command::Server(ServerArgs { config, join, token, accept_lost: _ }) => {
-            with(HostConfig::from_file(&config), async |config| {
-                if let (Some(seed), Some(token)) = (join, token) {
-                    cluster::found::join(&config, &seed, &token).await?;
-                }
-                cluster::run(config).await
-            })
-        }
+        Command::Server(server) => with(config::check::cluster_host(&server), async |config| {
+            if let (Some(seed), Some(token)) = (server.join, server.token) {
+                cluster::found::join(&config, &seed, &token).await?;
+            }
+            cluster::run(config).await
+        }),
         Command::Cluster(FoundCommand::Init { config }) => {
             with(HostConfig::from_file(&config), async |config| {
                 cluster::found::init(&config, &operator).await
@@ -82,12 +78,6 @@ fn main() -> ExitCode {
         Command::Recover(recover) => with(Ok(()), async |()| recover::run(recover, &operator).await),
         Command::ResumeCollection(resume) => finish(system::resume_collection(&resume.data)),
     }
-}
-
-/// Whether a configuration is a cluster host's: it names roles.
-fn is_host(path: &std::path::Path) -> bool {
-    let text = std::fs::read_to_string(path).unwrap_or_default();
-    toml::from_str::<toml::Table>(&text).is_ok_and(|table| table.contains_key("roles"))
 }
 
 /// Does something with a valid configuration, on a runtime.

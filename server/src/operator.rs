@@ -87,8 +87,8 @@ impl Operator {
             OperatorCommand::Job(JobCommand::ResumeCollection) => {
                 self.said(cluster.resume_collection().await?)
             }
-            OperatorCommand::Job(JobCommand::Limit { megabytes_per_s }) => {
-                self.said(cluster.limit_jobs(megabytes_per_s.saturating_mul(1_000_000)).await?)
+            OperatorCommand::Job(JobCommand::Limit { bytes_per_s }) => {
+                self.said(cluster.limit_jobs(bytes_per_s).await?)
             }
             OperatorCommand::Scrub(ScrubCommand::Start) => self.said(cluster.start_scrub().await?),
             OperatorCommand::Meta(MetaCommand::Members) => self.members().await,

@@ -29,9 +29,8 @@ impl FromStr for Rate {
         if text == "none" {
             return Ok(Self(None));
         }
-        let bytes: ByteSize =
-            text.parse().map_err(|_| "write bytes in a second, as 500K or 2M, or none".to_owned())?;
-        let rate = u32::try_from(bytes.as_u64()).ok().filter(|rate| *rate >= 1000).and_then(NonZeroU32::new);
+        let bytes = holdfast_core::size::parse_rate(text, 1)?;
+        let rate = u32::try_from(bytes).ok().filter(|rate| *rate >= 1000).and_then(NonZeroU32::new);
         rate.map(|rate| Self(Some(rate))).ok_or_else(|| "between 1K and 4G in a second".to_owned())
     }
 }

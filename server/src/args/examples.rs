@@ -114,7 +114,7 @@ Examples:
   echo 'a long password' | holdfast user create alice --password-stdin --data ./data
 
   # Limit the user to 100 GB
-  holdfast user quota alice 100000000000 --data ./data
+  holdfast user quota alice 100GB --data ./data
 
   # List the users of a cluster
   holdfast user list --operator ./operator";

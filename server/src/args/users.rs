@@ -84,8 +84,8 @@ pub enum UserCommand {
     Quota {
         /// User name
         name: String,
-        /// Quota in bytes, or "none" to remove it
-        #[arg(value_parser = quota)]
+        /// Quota as a size, such as 500GB or 1.5TiB, or "none" to remove it
+        #[arg(value_name = "SIZE", value_parser = quota)]
         bytes: Quota,
     },
     /// Create a single-use code for "hf login --code-stdin", valid for 15 minutes
@@ -144,7 +144,7 @@ pub enum KeyCommand {
     /// that is given a root key by its flags or its configuration keeps using that key.
     RotateRoot {
         /// How long the old key still works, such as 30m or 7d; 90 days at most
-        #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = humantime::parse_duration)]
+        #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = crate::config::values::duration_flag)]
         overlap: std::time::Duration,
     },
     /// Delete an access key, or end the overlap of a replaced root key
@@ -301,5 +301,5 @@ fn quota(text: &str) -> Result<Quota, String> {
     if text == "none" {
         return Ok(Quota(None));
     }
-    text.parse().map(|bytes| Quota(Some(bytes))).map_err(|_| "write a number of bytes, or none".to_owned())
+    holdfast_core::size::parse(text, 1).map(|bytes| Quota(Some(bytes)))
 }

@@ -1,22 +1,28 @@
 //! The configuration of a host of a cluster, checked in one pass.
 
-use super::{ConfigError, DoorConfig, Mistakes, RawDoor, address, duration, local_port, read};
+use super::{
+    ConfigError, DoorConfig, address,
+    file::{Checked, File},
+    from_str, local_port, read,
+    values::reachable,
+};
 use holdfast_core::{
     roles::{Role, Roles},
     topology::Place,
 };
 use holdfast_meta_raft_machine::records::Host;
 use holdfast_net::transport::named;
-use serde::Deserialize;
 use std::{
     net::SocketAddr,
     path::{Path, PathBuf},
     time::Duration,
 };
-use toml::Spanned;
 
 /// A device that is silent for so long is given up, unless told otherwise.
 const OUT_AFTER: Duration = Duration::from_secs(10 * 60);
+
+/// Below this, a healthy device would be given up between two heartbeats.
+const OUT_AFTER_MIN: Duration = Duration::from_secs(1);
 
 /// A host of a cluster.
 #[derive(Debug, Clone)]
@@ -52,44 +58,30 @@ pub struct HostConfig {
     pub members: Vec<String>,
 }
 
-/// The file as it is written.
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct RawFile {
-    data: Spanned<String>,
-    name: Spanned<String>,
-    roles: Vec<Spanned<String>>,
-    place: Spanned<String>,
-    listen: Spanned<String>,
-    advertise: Option<Spanned<String>>,
-    s3: Option<Spanned<String>>,
-    domains: Option<Spanned<Vec<String>>>,
-    tls_cert: Option<Spanned<PathBuf>>,
-    tls_key: Option<Spanned<PathBuf>>,
-    public_url: Option<Spanned<String>>,
-    client_timeout: Option<Spanned<String>>,
-    #[serde(default)]
-    encrypt: bool,
-    metrics: Option<Spanned<String>>,
-    admin: Option<Spanned<String>>,
-    sync: Option<Spanned<String>>,
-    gc_grace: Option<Spanned<String>>,
-    scrub_period: Option<Spanned<String>>,
-    /// In seconds.
-    lifecycle_day: Option<Spanned<u32>>,
-    out_after: Option<Spanned<String>>,
-    transport: Option<Spanned<String>>,
-    #[serde(default)]
-    members: Vec<String>,
-    #[serde(default)]
-    device: Vec<RawDevice>,
-}
-
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct RawDevice {
-    dir: Spanned<String>,
-}
+/// Keys that only one role uses.
+const ROLE_KEYS: [(Role, &str, &[&str]); 3] = [
+    (Role::Meta, "meta", &["admin", "out_after", "lifecycle_day"]),
+    (Role::Storage, "storage", &["scrub_period"]),
+    (
+        Role::Gateway,
+        "gateway",
+        &[
+            "s3",
+            "sync",
+            "domains",
+            "tls_cert",
+            "tls_key",
+            "public_url",
+            "encrypt",
+            "client_timeout",
+            "idle_timeout",
+            "trusted_proxies",
+            "proxy_headers",
+            "proxy_protocol",
+            "sync_proxy_protocol",
+        ],
+    ),
+];
 
 impl HostConfig {
     /// The host as the metadata knows it.
@@ -115,78 +107,144 @@ impl HostConfig {
     /// # Errors
     /// With the mistakes.
     pub fn from_text(name: &str, text: &str) -> Result<Self, ConfigError> {
-        let mut mistakes = Mistakes::new(name, text);
-        let raw: RawFile = toml::from_str(text).map_err(|error| mistakes.syntax(&error))?;
-        let nowhere = Place { zone: String::new(), rack: String::new(), node: String::new() };
-        let listen = mistakes.parse(Some(&raw.listen), local_port(7400), address);
-        let hour = Duration::from_secs(3600);
-        let place = mistakes.parse(Some(&raw.place), nowhere, |text| {
-            text.parse::<Place>().map_err(|error| error.to_string())
-        });
-        let mut roles = Roles::NONE;
-        for role in &raw.roles {
-            let operator = || "an operator is no host: the roles are meta, storage and gateway".to_owned();
-            let parsed = mistakes.parse(Some(role), None, |text| match text.parse() {
-                Ok(Role::Operator) => Err(operator()),
-                Ok(role) => Ok(Some(role)),
-                Err(error) => Err(error.to_string()),
-            });
-            roles = parsed.map_or(roles, |role| roles.with(role));
-        }
-        if raw.roles.is_empty() {
-            mistakes.whole("a host needs a role: meta, storage or gateway");
-        }
-        let host_name = raw.name.get_ref().clone();
-        let letter = |letter: char| letter.is_ascii_alphanumeric() || letter == '-' || letter == '.';
-        if host_name.is_empty() || host_name.len() > 64 || !host_name.chars().all(letter) {
-            mistakes.at(&raw.name, "a host's name has 1 to 64 letters, digits, hyphens and dots");
-        }
-        let mut devices: Vec<PathBuf> = Vec::new();
-        for device in &raw.device {
-            let dir = PathBuf::from(device.dir.get_ref());
-            if devices.contains(&dir) {
-                mistakes.at(&device.dir, &format!("device {} is there twice", dir.display()));
-            }
-            devices.push(dir);
-        }
-        if roles.has(Role::Storage) == devices.is_empty() {
-            mistakes.whole(if devices.is_empty() {
-                "a storage node needs a [[device]]"
-            } else {
-                "only a storage node has devices"
-            });
-        }
-        let advertise = raw.advertise.map_or_else(|| listen.to_string(), Spanned::into_inner);
-        let config = Self {
-            data: PathBuf::from(raw.data.get_ref()),
-            name: host_name,
-            roles,
-            place,
-            listen,
-            advertise,
-            s3: mistakes.parse(raw.s3.as_ref(), local_port(9000), address),
-            metrics: mistakes.parse(raw.metrics.as_ref(), local_port(9001), address),
-            door: mistakes.door(&RawDoor {
-                domains: raw.domains,
-                tls_cert: raw.tls_cert,
-                tls_key: raw.tls_key,
-                public_url: raw.public_url,
-                client_timeout: raw.client_timeout,
-                encrypt: raw.encrypt,
-            }),
-            admin: mistakes.parse(raw.admin.as_ref(), None, |text| address(text).map(Some)),
-            sync: mistakes.parse(raw.sync.as_ref(), None, |text| address(text).map(Some)),
-            devices,
-            gc_grace: mistakes.parse(raw.gc_grace.as_ref(), hour, duration),
-            scrub_period: mistakes.parse(raw.scrub_period.as_ref(), 14 * 24 * hour, duration),
-            lifecycle_day: mistakes.lifecycle_day(raw.lifecycle_day.as_ref()),
-            out_after: mistakes.parse(raw.out_after.as_ref(), OUT_AFTER, duration),
-            transport: mistakes
-                .parse(raw.transport.as_ref(), "tcp".to_owned(), |text| named(text).map(|_| text.to_owned())),
-            members: raw.members,
-        };
-        mistakes.finish(config)
+        Self::check(name, text).map(Checked::logged)
     }
+
+    /// As [`Self::from_text`], but returns the warnings instead of logging them.
+    ///
+    /// # Errors
+    /// With all errors in the text.
+    pub fn check(name: &str, text: &str) -> Result<Checked<Self>, ConfigError> {
+        let mut file = File::new(name, text);
+        file.require(&["data", "name", "roles", "place", "listen"]);
+        let known_roles = roles(&mut file);
+        let roles = known_roles.unwrap_or(Roles::NONE);
+        let mut devices: Vec<PathBuf> = Vec::new();
+        file.tables("device", |device| {
+            devices.push(device.device_dir(devices.iter()));
+            device.reject("place", "a cluster host has one `place`: write it above the first [[device]]");
+        });
+        let listen = file.parsed("listen", address);
+        let nowhere = Place { zone: String::new(), rack: String::new(), node: String::new() };
+        let transport = file.parsed("transport", |text| named(text).map(|_| text.to_owned()));
+        let config = Self {
+            data: file.path("data").unwrap_or_default(),
+            name: file.parsed("name", host_name).unwrap_or_default(),
+            roles,
+            place: file.parsed("place", from_str).unwrap_or(nowhere),
+            listen: listen.unwrap_or(local_port(0)),
+            advertise: advertise(&mut file, listen),
+            s3: file.parsed("s3", address).unwrap_or(local_port(9000)),
+            metrics: file.parsed("metrics", address).unwrap_or(local_port(9001)),
+            door: file.door(roles.has(Role::Gateway)),
+            admin: file.parsed("admin", address),
+            sync: file.parsed("sync", address),
+            devices,
+            gc_grace: file.gc_grace(),
+            scrub_period: file.scrub_period(),
+            lifecycle_day: file.lifecycle_day(),
+            out_after: file.duration("out_after").unwrap_or(OUT_AFTER),
+            transport: transport.clone().unwrap_or_else(|| "tcp".to_owned()),
+            members: file.list("members", from_str).unwrap_or_default(),
+        };
+        for error in config.members.iter().filter_map(|member| reachable(member).err()) {
+            file.error_if_new("members", &format!("{error} (in `members`)"));
+        }
+        if let Some(saved) = transport.and_then(|_| saved_transport(&config.data))
+            && saved != config.transport
+        {
+            file.warn("transport", &format!("`transport` has no effect: this host joined with {saved:?}"));
+        }
+        if known_roles.is_some() {
+            config.check_roles(&mut file);
+        }
+        for key in ["ec", "pools"] {
+            file.reject(
+                key,
+                &format!("`{key}` is for a single host: in a cluster, use \"holdfast pool create\""),
+            );
+        }
+        for key in ["access_key", "secret_key_file"] {
+            file.reject(
+                key,
+                &format!("`{key}` is for a single host: \"holdfast cluster init\" creates the root key"),
+            );
+        }
+        file.finish(config)
+    }
+
+    /// The checks that depend on the roles.
+    fn check_roles(&self, file: &mut File<'_>) {
+        let [meta, storage, gateway] =
+            [Role::Meta, Role::Storage, Role::Gateway].map(|role| self.roles.has(role));
+        if storage && self.devices.is_empty() {
+            file.error("roles", "a storage node needs a [[device]]");
+        } else if !storage && !self.devices.is_empty() {
+            file.error("device", "only a storage node has devices: add \"storage\" to `roles`");
+        }
+        if meta && self.out_after < OUT_AFTER_MIN {
+            let text = "`out_after` below one second would rebuild healthy disks; the default is \"10m\"";
+            file.error("out_after", text);
+        }
+        for (_, role, keys) in ROLE_KEYS.into_iter().filter(|(role, ..)| !self.roles.has(*role)) {
+            for key in keys {
+                if file.has(key) {
+                    file.warn(key, &format!("`{key}` has no effect without the role \"{role}\""));
+                }
+            }
+        }
+        file.distinct_ports(&[
+            ("listen", Some(self.listen)),
+            ("metrics", Some(self.metrics)),
+            ("s3", gateway.then_some(self.s3)),
+            ("sync", self.sync.filter(|_| gateway)),
+            ("admin", self.admin.filter(|_| meta)),
+        ]);
+    }
+}
+
+/// The host's roles, or `None` if none could be read.
+fn roles(file: &mut File<'_>) -> Option<Roles> {
+    let listed = file.list("roles", |text| match from_str(text)? {
+        Role::Operator => Err("an operator is no host: the roles are meta, storage and gateway".to_owned()),
+        role @ (Role::Meta | Role::Storage | Role::Gateway) => Ok(role),
+    })?;
+    if listed.is_empty() {
+        file.error("roles", "a host needs a role: meta, storage or gateway");
+        return None;
+    }
+    Some(listed.into_iter().fold(Roles::NONE, |roles, role| roles.with(role)))
+}
+
+fn host_name(text: &str) -> Result<String, String> {
+    let letter = |letter: char| letter.is_ascii_alphanumeric() || letter == '-' || letter == '.';
+    if text.is_empty() || text.len() > 64 || !text.chars().all(letter) {
+        return Err("a host's name has 1 to 64 letters, digits, hyphens and dots".to_owned());
+    }
+    Ok(text.to_owned())
+}
+
+/// The address at which other hosts reach this one.
+fn advertise(file: &mut File<'_>, listen: Option<SocketAddr>) -> String {
+    if let Some(given) = file.string("advertise") {
+        if let Err(error) = reachable(&given) {
+            file.error_if_new("advertise", &format!("{error} (in `advertise`)"));
+        }
+        return given;
+    }
+    let Some(listen) = listen.map(|listen| listen.to_string()) else { return String::new() };
+    if let Err(error) = reachable(&listen)
+        && !file.has("advertise")
+    {
+        file.error_if_new("listen", &format!("{error}: set `advertise` to this host's own address and port"));
+    }
+    listen
+}
+
+/// The transport that the host saved when it joined.
+fn saved_transport(data: &Path) -> Option<String> {
+    let identity: toml::Table = std::fs::read_to_string(data.join("identity.toml")).ok()?.parse().ok()?;
+    Some(identity.get("transport")?.as_str()?.to_owned())
 }
 
 #[cfg(test)]
@@ -219,5 +277,57 @@ mod tests {
         ] {
             assert!(error.contains(expected), "{expected:?} is missing in {error}");
         }
+    }
+
+    const HOST: &str = "name = \"h\"\nroles = [\"meta\", \"gateway\"]\nplace = \"z/r/n\"\n";
+
+    /// The findings for a valid host with the `extra` lines, which start at line 5.
+    fn findings(data: &Path, extra: &str) -> Result<String, String> {
+        let listen = if extra.contains("listen") { "" } else { "listen = \"10.0.0.1:7400\"" };
+        let text = format!("data = {data:?}\n{HOST}{extra}\n{listen}");
+        let checked = HostConfig::check("f", &text).map_err(|error| error.0.join("\n"))?;
+        Ok(checked.warnings.join("\n"))
+    }
+
+    #[test]
+    fn syntax_errors_unknown_keys_and_wrong_types_are_reported_together() {
+        let extra = "out_afer = \"1m\"\nencrypt = \"yes\"\ngc_grace = 10m\nec = \"4+2\"\nlifecycle_day = -1";
+        let found = findings(Path::new("d"), extra).expect_err("errors");
+        let expected = [
+            "f:5: unknown key `out_afer`: did you mean `out_after`?",
+            "f:6: `encrypt` must be true or false",
+            "f:7: invalid TOML",
+            "f:8: `ec` is for a single host",
+            "f:9: `lifecycle_day` must be a whole number",
+        ];
+        assert_eq!(found.lines().count(), expected.len(), "{found}");
+        assert!(found.lines().zip(expected).all(|(line, start)| line.starts_with(start)), "{found}");
+    }
+
+    #[test]
+    fn harmful_values_stop_a_new_host_and_only_warn_an_existing_one() {
+        let dir = tempfile::tempdir().expect("a directory");
+        std::fs::write(dir.path().join("identity.toml"), "").expect("a file");
+        for (extra, expected) in [
+            ("listen = \"0.0.0.0:7400\"", "set `advertise`"),
+            ("advertise = \"[::]:7400\"", "wildcard"),
+            ("advertise = \"10.0.0.1\"", "not HOST:PORT"),
+            ("members = [\"http://a:1\"]", "not HOST:PORT"),
+            ("out_after = \"10M\"", "months"),
+            ("scrub_period = \"0s\"", "below one second"),
+            ("gc_grace = \"0s\"", "from one second"),
+        ] {
+            let refused = findings(&dir.path().join("new"), extra).expect_err(extra);
+            assert!(refused.starts_with("f:5: ") && refused.contains(expected), "{refused}");
+            let warned = findings(dir.path(), extra).expect(extra);
+            assert!(warned.starts_with("f:5: warning: ") && warned.contains(expected), "{warned}");
+        }
+        for extra in
+            ["out_after = \"10ms\"", "admin = \"0.0.0.0:9000\"", "tls_cert = \"/no\"\ntls_key = \"/no\""]
+        {
+            assert!(findings(dir.path(), extra).expect_err(extra).starts_with("f:5: "));
+        }
+        assert!(findings(Path::new("~/hf"), "").expect_err("a tilde").contains("not expanded"));
+        assert_eq!(findings(Path::new("d"), "listen = \"[::]:1\"\nadvertise = \"a.b:1\""), Ok(String::new()));
     }
 }

@@ -1,5 +1,6 @@
 //! The settings for reverse proxies and idle connections.
 
+use super::{file::File, from_str};
 use holdfast_gateway_server::{AddressRange, Proxies, ProxyHeaders};
 use std::time::Duration;
 
@@ -30,6 +31,33 @@ impl ProxyArgs {
             headers: self.proxy_headers.unwrap_or_default(),
             protocol: self.proxy_protocol,
             sync_protocol: self.sync_proxy_protocol,
+        }
+    }
+}
+
+impl File<'_> {
+    /// Reads the keys for reverse proxies.
+    pub fn proxies(&mut self) -> Proxies {
+        let trusted: Vec<AddressRange> = self.list("trusted_proxies", from_str).unwrap_or_default();
+        let headers = self.list("proxy_headers", from_str::<String>).and_then(|names| {
+            let names: Vec<&str> = names.iter().map(String::as_str).collect();
+            ProxyHeaders::from_names(&names).map_err(|error| self.error("proxy_headers", &error)).ok()
+        });
+        let protocol = self.boolean("proxy_protocol").unwrap_or(false);
+        let sync_protocol = self.boolean("sync_proxy_protocol").unwrap_or(false);
+        let set = [
+            ("proxy_headers", headers.is_some()),
+            ("proxy_protocol", protocol),
+            ("sync_proxy_protocol", sync_protocol),
+        ];
+        for (key, _) in set.into_iter().filter(|(_, is_set)| *is_set && trusted.is_empty()) {
+            self.error(key, &format!("`{key}` needs the addresses of the proxies in `trusted_proxies`"));
+        }
+        Proxies {
+            trusted: trusted.as_slice().into(),
+            headers: headers.unwrap_or_default(),
+            protocol,
+            sync_protocol,
         }
     }
 }

@@ -297,7 +297,9 @@ fn memory_mib() -> Result<u32> {
         let mib = (machine.totalram as u64 * u64::from(machine.mem_unit)) >> 20;
         return Ok(u32::try_from(mib / 2).unwrap_or(u32::MAX).max(engine::LEAST_MIB));
     };
-    said.parse().or_else(|_| plain("HF_MEMORY_MIB is a number of MiB, such as 1024"))
+    let mib = holdfast_core::size::parse_in(&said, holdfast_core::size::MIB).ok();
+    let mib = mib.and_then(|mib| u32::try_from(mib).ok());
+    mib.map_or_else(|| plain("HF_MEMORY_MIB is a number of MiB or a size, such as 1024 or 2GiB"), Ok)
 }
 
 /// How often a directory is looked at that is not watched: a large one not so often that one look follows the other.
