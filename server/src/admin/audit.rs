@@ -125,7 +125,7 @@ pub async fn record<F: Future<Output = Response>>(
 }
 
 /// The action and its target, from a path of the form `/v1/NOUNS[/TARGET][/VERB]`.
-fn action_name(method: &Method, path: &str) -> (String, Option<String>) {
+pub fn action_name(method: &Method, path: &str) -> (String, Option<String>) {
     let decode = |part: &str| percent_decode_str(part).decode_utf8_lossy().into_owned();
     let mut parts: Vec<String> = path.split('/').skip(2).map(decode).collect();
     let nouns = if parts.is_empty() { String::new() } else { parts.remove(0) };

@@ -148,14 +148,14 @@ async fn authenticate(
         }
     };
     let origin = audit::Origin { actor: format!("token:{}", token.name), source };
-    let serve = |request: Request| async move {
-        if token.read_only && request.method() != axum::http::Method::GET {
-            return Refused(StatusCode::FORBIDDEN, "this token may look and not touch".to_owned())
-                .into_response();
-        }
-        next.run(request).await
-    };
-    audit::record(&meta, &origin, request, serve).await
+    if token.read_only && request.method() != axum::http::Method::GET {
+        // Limited like a failed login, so that such a token cannot push administrators' entries out of the log.
+        let action = origin.action(&audit::action_name(request.method(), request.uri().path()).0);
+        meta.audit_failed_login(action, client, "the token is read-only").await;
+        return Refused(StatusCode::FORBIDDEN, "this token may look and not touch".to_owned())
+            .into_response();
+    }
+    audit::record(&meta, &origin, request, |request| next.run(request)).await
 }
 
 /// Connections that are served at once.

@@ -66,6 +66,8 @@ fn programs_see_and_order_over_https_with_tokens() {
     assert_eq!((status, health["profile"].as_str()), (200, Some("2+1")), "{health}");
     let (status, refused) = curl(&cluster, Some(&looker), "POST", "/v1/jobs/rebuild/pause", None);
     assert_eq!(status, 403, "{refused}");
+    let (_, log) = curl(&cluster, Some(&looker), "GET", "/v1/audit?actor=a%20dashboard", None);
+    assert_eq!(log["entries"][0]["error"], "the token is read-only", "{log}");
     for path in [
         "/v1/devices",
         "/v1/nodes",
