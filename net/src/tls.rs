@@ -206,6 +206,11 @@ impl Secret {
     pub fn new(authority: &[u8], secret: [u8; 32]) -> Self {
         Self { authority: Sha256::digest(authority).into(), secret: hex::encode(secret) }
     }
+
+    /// Whether the token is for the cluster that has this authority certificate.
+    pub fn is_for(&self, authority: &[u8]) -> bool {
+        Sha256::digest(authority)[..] == self.authority
+    }
 }
 
 impl std::fmt::Display for Secret {

@@ -114,10 +114,19 @@ pub struct DevArgs {
     /// Listen address for Prometheus metrics, served at /metrics
     #[arg(long, value_name = "ADDR:PORT", default_value = "127.0.0.1:9001")]
     pub metrics: SocketAddr,
-    /// Number of devices, created as DIR/devices/dev-0, dev-1, ...; fixed after the first start
+    /// Listen address for other hosts that join this one [default: a free port on 127.0.0.1]
+    #[arg(long, value_name = "ADDR:PORT")]
+    pub listen: Option<SocketAddr>,
+    /// Address at which other hosts reach this one [default: the address of --listen]
+    #[arg(long, value_name = "HOST:PORT", requires = "listen")]
+    pub advertise: Option<String>,
+    /// Listen address for the HTTPS admin API [default: off]
+    #[arg(long, value_name = "ADDR:PORT")]
+    pub admin: Option<SocketAddr>,
+    /// Number of devices, created as DIR/devices/dev-0, dev-1, ...; a larger number adds devices
     #[arg(long, value_name = "N", default_value_t = 6)]
     pub devices: u32,
-    /// Erasure profile: K data and M parity shards; survives M lost devices; fixed after the first start
+    /// Erasure profile: K data and M parity shards; survives M lost devices; later use "holdfast pool set"
     #[arg(long, value_name = "K+M", default_value = "4+2")]
     pub ec: Profile,
     /// Root access key ID; requires --secret-key [default: generated at the first start]
@@ -144,7 +153,7 @@ pub struct DevArgs {
     /// Length of a day for lifecycle rules; shorten it to test rules
     #[arg(long, value_name = "SECONDS", default_value_t = 86_400, value_parser = clap::value_parser!(u64).range(1..))]
     pub lifecycle_day: u64,
-    /// Treat empty device directories as lost disks even if there are more than the profile tolerates
+    /// Treat all empty device directories as replaced disks, and rebuild them
     #[arg(long)]
     pub accept_lost: bool,
 }
@@ -159,7 +168,10 @@ pub struct RecoverArgs {
     /// Continue with this member alone; the other members must never be started again
     #[arg(long)]
     pub force_survivor: bool,
-    /// Configuration file of the cluster host that will hold the metadata
+    /// With --from-devices: restore only this host's certificate, so that it can serve its disks to a recovery
+    #[arg(long, requires_all = ["from_devices", "config"])]
+    pub identity_only: bool,
+    /// Configuration file of the host that will hold the metadata
     #[arg(long, value_name = "FILE", conflicts_with = "data")]
     pub config: Option<PathBuf>,
     /// Data directory of a single-host server
@@ -196,8 +208,7 @@ pub struct ServerArgs {
     /// Join token from "holdfast cluster token create"
     #[arg(long, value_name = "T", env = "HOLDFAST_JOIN_TOKEN", hide_env_values = true)]
     pub token: Option<String>,
-    /// Single host only: treat empty device directories as lost disks even if there are more than the
-    /// profile tolerates
+    /// Single host only: treat all empty device directories as replaced disks, and rebuild them
     #[arg(long)]
     pub accept_lost: bool,
 }
@@ -205,7 +216,7 @@ pub struct ServerArgs {
 /// Options that every command accepts.
 #[derive(Debug, ClapArgs)]
 pub struct OperatorArgs {
-    /// Directory of the operator identity, created by "holdfast cluster init"
+    /// Directory of the operator identity from "holdfast cluster init", or the data directory of a single host
     #[arg(long, global = true, value_name = "DIR", env = "HOLDFAST_OPERATOR", default_value = OPERATOR)]
     pub operator: PathBuf,
     /// Print JSON instead of tables
@@ -413,6 +424,13 @@ pub enum NodeCommand {
     List,
     /// Move all shards off the devices of a host
     Drain {
+        /// Host name, from "holdfast node list"
+        node: String,
+    },
+    /// Let a stopped host that lost its data directory join again with its disks
+    ///
+    /// Revokes the host's old certificate and prints the command to run on it. Nothing is rebuilt.
+    Rejoin {
         /// Host name, from "holdfast node list"
         node: String,
     },

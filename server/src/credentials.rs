@@ -6,7 +6,7 @@ use holdfast_meta_raft_machine::records::Keyring;
 use serde::{Deserialize, Serialize};
 use std::{io, path::Path};
 
-const FILE: &str = "credentials.toml";
+pub const FILE: &str = "credentials.toml";
 
 /// Letters of an access key: upper case and digits, as AWS's are.
 const ACCESS_LETTERS: &[u8; 32] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
@@ -33,6 +33,27 @@ pub fn make() -> Keys {
     Keys { access_key, secret_key: letters(SECRET_LETTERS, 40) }
 }
 
+/// Writes the keys into the data directory.
+///
+/// # Errors
+/// If the file cannot be written.
+pub fn save(data: &Path, keys: &Keys) -> io::Result<()> {
+    let text = toml::to_string(keys).map_err(io::Error::other)?;
+    durable::replace(&data.join(FILE), text.as_bytes(), 0o600)
+}
+
+/// Renames an existing recovery key to `recovery.key.old-N`. It may be the only key to some archive.
+///
+/// # Errors
+/// If it cannot be renamed.
+pub fn set_aside(path: &Path) -> io::Result<()> {
+    let old = |number: u32| path.with_file_name(format!("{RECOVERY_FILE}.old-{number}"));
+    match (1..u32::MAX).map(old).find(|old| !old.exists()) {
+        Some(free) if path.exists() => std::fs::rename(path, free),
+        Some(_) | None => Ok(()),
+    }
+}
+
 /// Reads the kept keys, or makes them; and whether they are new.
 ///
 /// # Errors
@@ -50,8 +71,7 @@ pub fn load_or_make(data: &Path) -> io::Result<(Keys, bool)> {
         }
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             let keys = make();
-            let text = toml::to_string(&keys).map_err(io::Error::other)?;
-            durable::replace(&path, text.as_bytes(), 0o600)?;
+            save(data, &keys)?;
             Ok((keys, true))
         }
         Err(error) => Err(error),
@@ -66,6 +86,7 @@ pub const RECOVERY_FILE: &str = "recovery.key";
 /// # Errors
 /// Where the file cannot be written.
 pub fn make_recovery(path: &Path) -> io::Result<Keyring> {
+    set_aside(path)?;
     let recovery = RecoveryKey::new(rand::random());
     let archive = ArchiveKey::new(rand::random());
     durable::replace(path, format!("{recovery}\n").as_bytes(), 0o600)?;

@@ -1,9 +1,9 @@
-//! What a data directory is: which cluster, which profile, how many devices.
+//! `cluster.toml`: the cluster, profile and number of devices that a single host first started with.
 //!
 //! The identity is written before anything else is made, and again when the system has been set up. From then on a
 //! missing metadata store is a loss to be reported, and never a reason to begin anew over devices that hold data.
 
-use crate::config::Config;
+use crate::{cluster::{has_metadata, identity::HostIdentity}, config::Config};
 use holdfast_core::profile::Profile;
 use holdfast_kv::durable;
 use holdfast_storage_node_server::Superblock;
@@ -43,18 +43,20 @@ pub enum IdentityError {
     )]
     StrayDevice(String, String),
     #[error(
-        "the system was made with the erasure profile {have}, and {asked} was asked for: the profile of a pool \
-             cannot be changed"
+        "{0} is the data directory of a cluster host: start it with its configuration file, which has the key \
+         `roles`. Nothing was changed"
     )]
-    Profile { have: String, asked: String },
-    #[error(
-        "the system was made with {have} devices, and {asked} were asked for: adding and removing devices is not \
-             possible in this version"
-    )]
-    Devices { have: u32, asked: u32 },
+    ClusterHost(String),
+    #[error("{0} holds metadata, but no {FILE}: restore that file, or choose an empty directory. Nothing was changed")]
+    StrayMetadata(String),
 }
 
 impl Identity {
+    /// Whether `data` is the data directory of a host that started alone.
+    pub fn exists(data: &Path) -> bool {
+        data.join(FILE).exists()
+    }
+
     /// Reads the identity of a data directory, or gives it one.
     ///
     /// # Errors
@@ -79,16 +81,13 @@ impl Identity {
         if found.format != FORMAT {
             return Err(IdentityError::Damaged(shown));
         }
-        let metadata = config.data.join("meta").join("db").join("CURRENT");
-        if found.ready && !metadata.exists() {
-            return Err(IdentityError::MetadataGone(metadata.display().to_string()));
+        // A host with other members can serve without metadata of its own.
+        let has_peers = HostIdentity::read(&config.data).ok().flatten().is_some_and(|host| host.members.len() > 1);
+        if found.ready && !has_metadata(&config.data) && !has_peers {
+            return Err(IdentityError::MetadataGone(config.data.join("meta").display().to_string()));
         }
-        let (profile, devices) = (config.profile.to_string(), config.devices.len() as u32);
-        if found.profile != profile {
-            return Err(IdentityError::Profile { have: found.profile, asked: profile });
-        }
-        if found.devices != devices {
-            return Err(IdentityError::Devices { have: found.devices, asked: devices });
+        if !found.ready {
+            return Ok(Self { cluster: found.cluster, ..Self::fresh(config) });
         }
         Ok(found)
     }
@@ -118,10 +117,16 @@ impl Identity {
 
 /// A system is set up over fresh devices only.
 fn no_strays(config: &Config) -> Result<(), IdentityError> {
+    let data = config.data.display().to_string();
+    if HostIdentity::exists(&config.data) {
+        return Err(IdentityError::ClusterHost(data));
+    }
+    if has_metadata(&config.data) {
+        return Err(IdentityError::StrayMetadata(data));
+    }
     for device in &config.devices {
         if let Ok(Some(_)) = Superblock::read(&device.dir) {
-            let (dir, data) = (device.dir.display().to_string(), config.data.display().to_string());
-            return Err(IdentityError::StrayDevice(dir, data));
+            return Err(IdentityError::StrayDevice(device.dir.display().to_string(), data));
         }
     }
     Ok(())

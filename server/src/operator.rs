@@ -13,6 +13,7 @@ use crate::{
     },
     cluster::identity::{HostIdentity, members_of},
     credentials,
+    identity::Identity,
     model::{DeviceOrder, DutyOrder},
     system::{SystemError, io_at},
 };
@@ -28,6 +29,9 @@ use std::{path::Path, time::Duration};
 
 /// How long a host may take over formatting a disk.
 const ADD_PATIENCE: Duration = Duration::from_secs(60);
+
+/// How long a member may take to answer at a new address.
+const PROBE: Duration = Duration::from_secs(1);
 
 /// How long a token for a new metadata member is good.
 const MEMBER_TOKEN: Duration = Duration::from_secs(60 * 60);
@@ -46,8 +50,8 @@ pub struct Operator {
 pub async fn run(dir: &Path, json: bool, command: OperatorCommand) -> Result<(), SystemError> {
     let identity = HostIdentity::read(dir)?.ok_or_else(|| {
         SystemError::Cluster(format!(
-            "{} holds no operator's identity: name a cluster's with --operator. A system in one process has none: see \
-             its log and metrics",
+            "{} holds no operator's identity. Pass --operator with the directory from \"holdfast cluster init\", or with \
+             the data directory of a single host",
             dir.display()
         ))
     })?;
@@ -55,7 +59,7 @@ pub async fn run(dir: &Path, json: bool, command: OperatorCommand) -> Result<(),
     // Whoever leads is found among all members, and not only those that were known before.
     let cluster = Cluster::look(meta, identity.cluster.clone()).await?;
     let operator = Operator { identity, cluster, json };
-    operator.keep_members(dir)?;
+    operator.keep_members(dir).await?;
     audit::record(Meta::Remote(operator.cluster.meta.clone()), operator.carry_out(dir, command)).await
 }
 
@@ -70,6 +74,7 @@ impl Operator {
             OperatorCommand::Device(order) => self.order_device(order).await,
             OperatorCommand::Node(NodeCommand::List) => self.nodes().await,
             OperatorCommand::Node(NodeCommand::Drain { node }) => self.said(cluster.drain_node(&node).await?),
+            OperatorCommand::Node(NodeCommand::Rejoin { node }) => self.rejoin(&node).await,
             OperatorCommand::Node(NodeCommand::Remove { node, force }) => {
                 self.said(cluster.remove_node(&node, force).await?)
             }
@@ -105,10 +110,24 @@ impl Operator {
         }
     }
 
-    /// The members that are known now are asked the next time.
-    fn keep_members(&self, dir: &Path) -> Result<(), SystemError> {
-        let members = members_of(&self.cluster.topology);
-        if !members.is_empty() && members != self.identity.members {
+    /// Remembers the members' addresses for the next command. An address that the file does not have is kept only
+    /// if its member answers there: after a move, the metadata has the old addresses for a while.
+    async fn keep_members(&self, dir: &Path) -> Result<(), SystemError> {
+        let (tls, known) = (self.identity.tls()?, &self.identity.members);
+        let new = self.cluster.topology.members().filter(|(_, host)| !known.contains(&host.address));
+        let probes = new.map(|(id, host)| {
+            let remote = Remote::new(tls.clone(), Target::Host(id), host.address.clone(), BufferPool::new(0));
+            async move {
+                let answer = remote.call(Method::Health(proto::Health {}), Bytes::new(), PROBE).await;
+                answer.ok().map(|_| host.address.clone())
+            }
+        });
+        let confirmed = futures::future::join_all(probes).await;
+        let members = match confirmed.iter().all(Option::is_some) {
+            true => members_of(&self.cluster.topology),
+            false => known.iter().cloned().chain(confirmed.into_iter().flatten()).collect(),
+        };
+        if !members.is_empty() && members != *known {
             let mut identity = self.identity.clone();
             identity.members = members;
             identity.write(dir)?;
@@ -152,18 +171,34 @@ impl Operator {
         ))
     }
 
+    /// Lets a host that lost its data directory join again with its disks.
+    async fn rejoin(&self, node: &str) -> Result<(), SystemError> {
+        let roles = self.cluster.retire_identity(node).await?;
+        let secret = self.cluster.make_token(roles, MEMBER_TOKEN).await?;
+        let token = Secret::new(&self.identity.authority()?, secret).to_string();
+        let leader = self.health().await?.leader;
+        let seed = self.cluster.topology.members().find(|(id, _)| id.0 == leader).map(|(_, host)| &host.address);
+        let seed = seed.or(self.identity.members.first()).cloned().unwrap_or_default();
+        match self.json {
+            true => say(json!({ "join": seed, "token": token })),
+            false => say(format!(
+                "{node} can join again within an hour, and keeps its disks. With an empty data directory, run there:\n  \
+                 holdfast server --config FILE --join {seed} --token {token}"
+            )),
+        }
+        Ok(())
+    }
+
     /// Makes another recovery key; the archive is begun anew under it.
     async fn make_recovery_key(&self, dir: &Path) -> Result<(), SystemError> {
+        // A host that started alone has its key in the data directory.
+        let dir = dir.parent().filter(|data| Identity::exists(data)).unwrap_or(dir);
         let path = dir.join(credentials::RECOVERY_FILE);
         // The old one goes when the new one counts, and is kept until the archive is written anew.
         let fresh = dir.join(format!("{}.new", credentials::RECOVERY_FILE));
         let keyring = credentials::make_recovery(&fresh).map_err(io_at(&fresh))?;
         self.cluster.order(Command::SetKeyring { keyring }).await?;
-        if path.exists() {
-            let old = |number: u32| dir.join(format!("{}.old-{number}", credentials::RECOVERY_FILE));
-            let free = (1..).map(old).find(|old| !old.exists()).unwrap_or_else(|| old(0));
-            std::fs::rename(&path, &free).map_err(io_at(&path))?;
-        }
+        credentials::set_aside(&path).map_err(io_at(&path))?;
         std::fs::rename(&fresh, &path).map_err(io_at(&path))?;
         self.said(format!(
             "the recovery key is {}: keep copies of it elsewhere. The key before is good until \"holdfast status\" says that \

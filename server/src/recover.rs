@@ -5,8 +5,8 @@ mod settle;
 
 use crate::{
     args::RecoverArgs,
-    cluster::identity::{HostIdentity, Parts},
-    config::host::HostConfig,
+    cluster::{disk_map::dirs_of, found::{issue_host, issue_operator}, identity::HostIdentity},
+    config::{Config, ConfigError, check::is_host, host::HostConfig},
     credentials,
     identity::Identity,
     system::{SystemError, io_at, lock, refuse},
@@ -17,16 +17,16 @@ use holdfast_core::{
     roles::{Role, Roles},
 };
 use holdfast_gateway_sync as sync;
-use holdfast_kv::durable::{self, DirLock};
+use holdfast_kv::durable;
 use holdfast_meta_raft_archive::RecoveryKey;
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
+    ask::AccessKeys,
     command::{Command, Request},
     query,
     records::{Archive, Host},
 };
-use holdfast_meta_raft_server::{MemberId, Meta, MetaConfig, MetaMetrics, MetaNode, NoPeers, survive};
-use holdfast_net::authority;
+use holdfast_meta_raft_server::{MemberId, Meta, MetaConfig, MetaError, MetaMetrics, MetaNode, NoPeers, survive};
 use prometheus::Registry;
 use std::{
     path::{Path, PathBuf},
@@ -52,24 +52,46 @@ fn remove(dir: &Path) -> Result<(), SystemError> {
 /// # Errors
 /// Where there is not enough to recover from. What is there is not changed then.
 pub async fn run(args: RecoverArgs, operator: &Path) -> Result<(), SystemError> {
-    match (&args.config, &args.data) {
-        (Some(config), _) if args.force_survivor => {
-            let config = HostConfig::from_file(config);
-            force_survivor(&config.map_err(|error| SystemError::Cluster(error.to_string()))?).await
+    let invalid = |error: ConfigError| SystemError::Cluster(error.to_string());
+    let (config, single) = match (&args.config, &args.data) {
+        (Some(path), _) if is_host(path) => (HostConfig::from_file(path).map_err(invalid)?, false),
+        (Some(path), _) => (Config::from_file(path).map_err(invalid)?.host(), true),
+        (None, Some(_)) if args.force_survivor => {
+            return refuse("--force-survivor needs the host's configuration file: pass --config FILE");
         }
-        (_, Some(_)) if args.force_survivor => {
-            refuse("a system in one process has no other members: there is nothing to survive")
+        (None, Some(data)) => {
+            let key = recovery_key(&args.key.clone().unwrap_or_else(|| data.join(credentials::RECOVERY_FILE)))?;
+            let _lock = lock(data)?;
+            let dirs = if args.device.is_empty() { devices_below(data)? } else { args.device.clone() };
+            let found = Sources::open(&dirs, &[], None).await?.find(&key).await?;
+            return recover_single(data, &found, &key).await;
         }
-        (Some(config), _) => {
-            let config = HostConfig::from_file(config);
-            let config = config.map_err(|error| SystemError::Cluster(error.to_string()))?;
-            recover_host(&config, &args, operator).await
-        }
-        (None, Some(data)) => recover_data(data, &args).await,
         (None, None) => {
-            refuse("say what is to be recovered: --config FILE for a cluster's host, or --data DIR")
+            return refuse("say what is to be recovered: --config FILE, or --data DIR of a single host");
         }
+    };
+    if args.force_survivor {
+        return force_survivor(&config).await;
     }
+    let places = [operator, &config.data].map(|dir| dir.join(credentials::RECOVERY_FILE));
+    let kept = places.iter().find(|path| path.exists()).unwrap_or(&places[0]);
+    let key = recovery_key(args.key.as_ref().unwrap_or(kept))?;
+    let _lock = lock(&config.data)?;
+    let dirs = [dirs_of(&config)?, args.device.clone()].concat();
+    let sources = Sources::open(&dirs, &args.storage, HostIdentity::read(operator)?).await?;
+    if args.identity_only {
+        return recover_identity(&config, sources, &key);
+    }
+    let found = sources.find(&key).await?;
+    let is_alone = found.contents.hosts.iter().all(|(id, host)| *id == HostId::LOCAL || host.revoked);
+    if single && is_alone {
+        return recover_single(&config.data, &found, &key).await;
+    }
+    recover_host(&config, &found, operator, single).await?;
+    if single {
+        restore_single_files(&config.data, &found, &key)?;
+    }
+    Ok(())
 }
 
 /// A member's directory while its metadata is put together: what is interrupted is begun anew.
@@ -107,41 +129,93 @@ fn recovery_key(path: &Path) -> Result<RecoveryKey, SystemError> {
     text.parse().map_err(|error| SystemError::Cluster(format!("{}: {error}", path.display())))
 }
 
-/// A system in one process: its devices are below its data directory.
-async fn recover_data(data: &Path, args: &RecoverArgs) -> Result<(), SystemError> {
-    let key_path = args.key.clone().unwrap_or_else(|| data.join(credentials::RECOVERY_FILE));
-    let key = recovery_key(&key_path)?;
-    let _lock = lock(data)?;
-    let dirs = if args.device.is_empty() { devices_below(data)? } else { args.device.clone() };
-    let sources = Sources::open(&dirs, &[], operator_of(None)?).await?;
-    let found = sources.find(&key).await?;
+/// Recovers a host that is the only one of its cluster. It keeps its number.
+async fn recover_single(data: &Path, found: &Found, key: &RecoveryKey) -> Result<(), SystemError> {
+    check_same_cluster(data, found)?;
     let recovering = Recovering::begin(data)?;
-    let restored = archive::restore(&found, &recovering.meta).await?;
-    let profile = found.contents.pool.profile;
+    let restored = archive::restore(found, &recovering.meta).await?;
+    let hosts = query::hosts(restored.state()).map_err(MetaError::from)?;
+    if hosts.iter().any(|(id, host)| *id != HostId::LOCAL && !host.revoked) {
+        return refuse("these devices belong to a cluster of several hosts: recover it with --config FILE");
+    }
     restored.finish(recovering.meta.member)?;
     let node = start(&recovering.meta)?;
-    let advance = Command::TakeOver {
-        id: HostId::LOCAL,
-        host: Host {
-            name: "local".to_owned(),
-            roles: Roles::NONE,
-            address: String::new(),
-            place: "local/local/local".parse().map_err(|_| SystemError::Cluster("a place".to_owned()))?,
-            revoked: false,
-        },
-        skip_epochs: SKIPPED_EPOCHS,
+    // Version 0.1.0 kept no record of a single host. The next start fills it in.
+    let unrecorded = Host {
+        name: "local".to_owned(),
+        roles: Roles::NONE,
+        address: String::new(),
+        place: "local/local/local".parse().map_err(|_| SystemError::Cluster("a place".to_owned()))?,
+        revoked: false,
     };
-    take_over_with(&node, advance).await?;
+    let host = hosts.into_iter().find(|(id, _)| *id == HostId::LOCAL).map_or(unrecorded, |(_, host)| host);
+    take_over_with(&node, Command::TakeOver { id: HostId::LOCAL, host, skip_epochs: SKIPPED_EPOCHS }).await?;
     settle::compare(&node.handle(), &found.devices).await?;
+    let has_root_key = restore_root_key(data, &node)?;
     drop(node);
-    Identity::recovered(found.cluster.clone(), profile, found.contents.devices.len() as u32)
-        .write(data)
-        .map_err(io_at(data))?;
+    restore_single_files(data, found, key)?;
     recovering.finish()?;
     println!(
         "recovered: start it as before, with \"holdfast dev --data {}\" or \"holdfast server\"",
         data.display()
     );
+    if !has_root_key {
+        println!("This archive has no root key. Pass the old keys at the next start, or it prints new keys.");
+    }
+    Ok(())
+}
+
+/// Writes the root key from the metadata into the data directory if its file is lost. Returns whether there is a file.
+fn restore_root_key(data: &Path, node: &MetaNode) -> Result<bool, SystemError> {
+    if data.join(credentials::FILE).exists() {
+        return Ok(true);
+    }
+    let Some(key) = node.handle().glance(&AccessKeys {})?.pop() else { return Ok(false) };
+    let keys = credentials::Keys { access_key: key.access, secret_key: key.secret };
+    credentials::save(data, &keys).map_err(io_at(data))?;
+    Ok(true)
+}
+
+/// Writes the other files that a single host has in its data directory.
+fn restore_single_files(data: &Path, found: &Found, key: &RecoveryKey) -> Result<(), SystemError> {
+    let path = data.join(credentials::RECOVERY_FILE);
+    if !path.exists() {
+        durable::replace(&path, format!("{key}\n").as_bytes(), 0o600).map_err(io_at(&path))?;
+    }
+    let (profile, devices) = (found.contents.pool.profile, found.contents.devices.len() as u32);
+    Identity::recovered(found.cluster.clone(), profile, devices).write(data).map_err(io_at(data))
+}
+
+/// Refuses a data directory that belongs to another cluster than the devices.
+fn check_same_cluster(data: &Path, found: &Found) -> Result<(), SystemError> {
+    match HostIdentity::read(data)? {
+        Some(host) if host.cluster != found.cluster => refuse(format!(
+            "{} belongs to cluster {}, and the devices to {}: recover into an empty data directory",
+            data.display(),
+            host.cluster,
+            found.cluster
+        )),
+        Some(_) | None => Ok(()),
+    }
+}
+
+/// Gives a host that lost its data directory its identity back, from the archive's root on its own disks.
+fn recover_identity(config: &HostConfig, sources: Sources, key: &RecoveryKey) -> Result<(), SystemError> {
+    if HostIdentity::exists(&config.data) {
+        return refuse(format!("{} has an identity already: start the host", config.data.display()));
+    }
+    let contents = sources.local_contents(key)?;
+    let record = contents.hosts.iter().find(|(_, host)| host.name == config.name && !host.revoked);
+    let (Some(signer), Some((id, record))) = (&contents.authority, record) else {
+        return refuse(format!("the cluster of these devices has no host named {}", config.name));
+    };
+    let mut identity = issue_host(signer, &HostConfig { roles: record.roles, ..config.clone() }, *id)?;
+    let members = contents.hosts.iter().filter(|(_, host)| host.roles.has(Role::Meta) && !host.revoked);
+    identity.members = members.map(|(_, host)| host.address.clone()).collect();
+    // If it was a member, it must not vote again.
+    identity.started = true;
+    identity.write(&config.data)?;
+    println!("{} is host {id} again. Start it, then recover the metadata on another host.", config.name);
     Ok(())
 }
 
@@ -151,10 +225,6 @@ fn devices_below(data: &Path) -> Result<Vec<PathBuf>, SystemError> {
     let mut dirs: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
     dirs.sort();
     Ok(dirs)
-}
-
-fn operator_of(dir: Option<&Path>) -> Result<Option<HostIdentity>, SystemError> {
-    Ok(dir.map(HostIdentity::read).transpose()?.flatten())
 }
 
 /// The lost members may not have agreed on the version that knows the command: this one is all that there is.
@@ -172,29 +242,18 @@ fn start(config: &MetaConfig) -> Result<MetaNode, SystemError> {
 }
 
 /// The first metadata host of a cluster that has none left.
-async fn recover_host(config: &HostConfig, args: &RecoverArgs, operator: &Path) -> Result<(), SystemError> {
+async fn recover_host(config: &HostConfig, found: &Found, operator: &Path, single: bool) -> Result<(), SystemError> {
     if !config.roles.has(Role::Meta) {
         return refuse("the host that is recovered keeps the metadata: give it the role meta");
     }
-    let key_path = args.key.clone().unwrap_or_else(|| operator.join(credentials::RECOVERY_FILE));
-    let key = recovery_key(&key_path)?;
-    let _lock: DirLock = lock(&config.data)?;
-    if HostIdentity::read(&config.data)?.is_some() {
-        return refuse(format!(
-            "{} is a host of a cluster: recover into an empty data directory, or, if its metadata is whole, use \
-             --force-survivor",
-            config.data.display()
-        ));
-    }
-    let sources = Sources::open(&args.device, &args.storage, operator_of(Some(operator))?).await?;
-    let found = sources.find(&key).await?;
+    check_same_cluster(&config.data, found)?;
     let Some(signer) = &found.contents.authority else {
         return refuse("these devices are a system's in one process: recover it with --data DIR");
     };
     // The member's number is known when the state is: it is a new one, since raft remembers the old.
     let mut recovering = Recovering::begin(&config.data)?;
-    let restored = archive::restore(&found, &recovering.meta).await?;
-    let hosts = query::hosts(restored.state()).map_err(holdfast_meta_raft_server::MetaError::from)?;
+    let restored = archive::restore(found, &recovering.meta).await?;
+    let hosts = query::hosts(restored.state()).map_err(MetaError::from)?;
     // Hosts that joined behind the archive's end have certificates for the numbers that follow.
     let id = HostId(hosts.last().map_or(HostId::LOCAL.0, |(id, _)| id.0) + SKIPPED_HOSTS);
     restored.finish(MemberId(id.0))?;
@@ -203,26 +262,24 @@ async fn recover_host(config: &HostConfig, args: &RecoverArgs, operator: &Path) 
     let take_over = Command::TakeOver { id, host: config.record(), skip_epochs: SKIPPED_EPOCHS };
     take_over_with(&node, take_over).await?;
     settle::compare(&node.handle(), &found.devices).await?;
+    if single {
+        restore_root_key(&config.data, &node)?;
+    }
     drop(node);
-    let (key, request) = authority::request()?;
-    let signed = authority::Signed { certificate: signer.certificate.clone(), key: signer.key.clone() };
-    let certificate = authority::sign(&signed, &request, id, config.roles, authority::HOST_LIFE)?;
-    let mut identity = HostIdentity::new(Parts {
-        cluster: found.cluster.clone(),
-        host: id,
-        roles: config.roles,
-        transport: config.transport.clone(),
-        members: vec![config.advertise.clone()],
-        authority: signer.certificate.clone(),
-        certificate,
-        key,
-    });
+    if !HostIdentity::exists(operator) {
+        issue_operator(signer, config, operator)?;
+        println!("wrote a new operator identity to {}", operator.display());
+    }
+    let mut identity = issue_host(signer, config, id)?;
     identity.started = true;
+    // An old identity must not start with the new member's metadata.
+    HostIdentity::remove(&config.data)?;
     recovering.finish()?;
     // Written last: what has an identity is whole.
     identity.write(&config.data)?;
     println!(
-        "recovered as host {id}. Start it with \"holdfast server --config FILE\", then let new members join it."
+        "recovered as host {id}. Start it with \"holdfast server --config FILE\". To make other hosts members again, \
+         use \"holdfast node rejoin NAME\"."
     );
     println!(
         "Hosts that do not find it by themselves: set members = [\"{}\"] in their configuration.",
@@ -263,9 +320,9 @@ async fn force_survivor(config: &HostConfig) -> Result<(), SystemError> {
     drop(node);
     println!("{} goes on alone, without {}.", config.name, gone.join(", "));
     println!(
-        "What only the others had acknowledged is lost. Never start them again: empty their data directories, and let"
+        "What only the others had acknowledged is lost. Never start them with their old data. For each of them, empty"
     );
-    println!("them join anew.");
+    println!("its data directory and run \"holdfast node rejoin NAME\".");
     Ok(())
 }
 

@@ -254,6 +254,9 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             }
             Command::AdmitHost { token, host } => self.admit_host(&token, &host),
             Command::MoveHost { id, address, place } => self.move_host(id, address, place),
+            Command::UpdateHost { id, name, place } => self.update_host(id, name, &place),
+            Command::ReplaceFoundingKey { key } => self.replace_founding_key(&key),
+            Command::RestoreDevice { id } => self.restore_device(id),
             Command::RevokeHost { id } => self.revoke_host(id),
             Command::AddDevice { id, host, device } => self.add_device(id, host, device),
             Command::SetDuty { id, duty } => self.set_duty(id, duty),

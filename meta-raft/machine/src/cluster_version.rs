@@ -150,3 +150,9 @@ pub const AUDIT_LOG: u32 = 21;
 
 /// Gateways read the root key from the identities, so it can be rotated. Only the admin API checks this constant.
 pub const ROOT_KEY_ROTATION: u32 = 21;
+
+/// `Command::UpdateHost` and `Command::ReplaceFoundingKey` apply changes of a host's configuration file.
+pub const HOST_UPDATES: u32 = 21;
+
+/// A drain continues after its device was out: see `Command::RestoreDevice`.
+pub const RESUMED_DRAINS: u32 = 21;

@@ -614,4 +614,18 @@ pub enum Command {
         max_age_ms: Option<u64>,
         max_entries: Option<u64>,
     },
+    /// Changes a host's name and place. Its devices move with it.
+    UpdateHost {
+        id: HostId,
+        name: String,
+        place: Place,
+    },
+    /// Replaces the root key that the cluster was founded with.
+    ReplaceFoundingKey {
+        key: AccessKey,
+    },
+    /// Gives a device that is out the state that it had before: serving or draining.
+    RestoreDevice {
+        id: DeviceId,
+    },
 }

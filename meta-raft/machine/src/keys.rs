@@ -77,6 +77,8 @@ pub enum Table {
     /// Pools beside the first one.
     ClassPool = b'R',
     DeviceClass = b'S',
+    /// Devices that were draining when they were marked out.
+    InterruptedDrain = b'5',
     /// What owners of buckets store, where that is limited.
     Account = b'T',
     /// What of a bucket is shared, by its user.
@@ -352,6 +354,10 @@ pub fn class_pool(id: PoolId) -> Vec<u8> {
 }
 
 /// The class of a device that has one.
+pub fn interrupted_drain(id: DeviceId) -> Vec<u8> {
+    key(Table::InterruptedDrain, &[&id.0.to_be_bytes()])
+}
+
 pub fn device_class(id: DeviceId) -> Vec<u8> {
     key(Table::DeviceClass, &[&id.0.to_be_bytes()])
 }

@@ -265,10 +265,15 @@ impl MetaHandle {
         self.known.cluster_version.load(Ordering::Acquire)
     }
 
+    /// Whether this member leads and is the only voter.
+    pub fn leads_alone(&self) -> bool {
+        self.status.read().unwrap_or_else(PoisonError::into_inner).alone
+    }
+
     /// Waits until this member's state is as new as any that was acknowledged before the call.
     async fn catch_up(&self) -> Result<(), MetaError> {
         // Nobody else can have led since, and what was acknowledged is applied.
-        if self.status.read().unwrap_or_else(PoisonError::into_inner).alone {
+        if self.leads_alone() {
             return Ok(());
         }
         let (reader, ready) = oneshot::channel();

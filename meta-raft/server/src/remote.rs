@@ -3,10 +3,11 @@
 //! Every request may be sent twice: those with a name are carried out once, and the others change nothing the second
 //! time. So a request goes on until it is answered or its patience ends, whoever leads meanwhile.
 
-use crate::{MetaError, gate::Gated, room::Room};
+use crate::{MetaError, MetaHandle, gate::Gated, room::Room};
 use arc_swap::ArcSwap;
 use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
+use futures::future::Either;
 use holdfast_core::{buffer::BufferPool, codec, ids::HostId, kv::KvError, roles::Role};
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
@@ -95,6 +96,8 @@ struct Inner {
 pub struct RemoteMeta {
     inner: Arc<Inner>,
     queue: mpsc::Sender<Job>,
+    /// The member in this process, if there is one.
+    member: Option<Arc<MetaHandle>>,
 }
 
 impl RemoteMeta {
@@ -117,7 +120,17 @@ impl RemoteMeta {
         });
         let (queue, jobs) = mpsc::channel(QUEUE);
         tokio::spawn(run(inner.clone(), jobs));
-        Self { inner, queue }
+        Self { inner, queue, member: None }
+    }
+
+    /// Calls `member`, which runs in this process, without the network for as long as it is the only voter.
+    #[must_use]
+    pub fn with_member(self, member: Option<MetaHandle>) -> Self {
+        Self { member: member.map(Arc::new), ..self }
+    }
+
+    fn only_voter(&self) -> Option<&MetaHandle> {
+        self.member.as_deref().filter(|member| member.leads_alone())
     }
 
     /// See [`crate::MetaHandle::submit`].
@@ -125,6 +138,16 @@ impl RemoteMeta {
     /// # Errors
     /// The future's: where nobody answered in time, when it is unknown whether the requests are carried out.
     pub fn submit(
+        &self,
+        requests: Vec<Request>,
+    ) -> impl Future<Output = Result<Vec<Outcome>, MetaError>> + Send + use<> {
+        match self.only_voter() {
+            Some(member) => Either::Left(member.submit(requests)),
+            None => Either::Right(self.send(requests)),
+        }
+    }
+
+    fn send(
         &self,
         requests: Vec<Request>,
     ) -> impl Future<Output = Result<Vec<Outcome>, MetaError>> + Send + use<> {
@@ -157,6 +180,9 @@ impl RemoteMeta {
     /// # Errors
     /// Where nobody answered in time.
     pub async fn ask<Q: Question>(&self, question: Q) -> Result<Q::Answer, MetaError> {
+        if let Some(member) = self.only_voter() {
+            return member.ask(question).await;
+        }
         let ask: Ask = question.into();
         let payload = Bytes::from(ask.to_bytes());
         let (_, bytes) = self.inner.call(Method::Ask(proto::Ask {}), payload, PATIENCE).await?;

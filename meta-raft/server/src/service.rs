@@ -196,6 +196,8 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::SettlePg { .. } => storage,
         // Only of itself.
         Command::MoveHost { id, address, .. } => caller.host() == Some(*id) && address.len() <= ADDRESS_MAX,
+        Command::UpdateHost { id, name, .. } => caller.host() == Some(*id) && name.len() <= NAME_MAX,
+        Command::ReplaceFoundingKey { .. } => meta,
         Command::AddDevice { host, .. } => caller.host() == Some(*host),
         Command::MakeToken { .. }
         | Command::RevokeHost { .. }
@@ -220,6 +222,7 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::NoteArchive { .. }
         | Command::TakeOver { .. }
         | Command::ReassignPg { .. }
+        | Command::RestoreDevice { .. }
         | Command::Collect { .. }
         | Command::PutDevice { .. }
         | Command::CreatePool { .. }

@@ -174,7 +174,10 @@ impl Steward {
                 // Clearly: what is on the edge would come and go.
                 Duty::Out if alive && silent < UP.min(self.config.out_after) / 2 => {
                     tracing::info!(device = %id, "a device that was out is back");
-                    self.set_duty(*id, Duty::Out, Duty::Serving).await?;
+                    match self.meta.cluster_version() {
+                        0..cluster_version::RESUMED_DRAINS => self.set_duty(*id, Duty::Out, Duty::Serving).await?,
+                        _ => self.command(Command::RestoreDevice { id: *id }).await?,
+                    }
                 }
                 Duty::Serving | Duty::Draining | Duty::Out | Duty::Removed => {}
             }

@@ -137,6 +137,26 @@ impl Cluster {
         Ok(format!("{node} does not belong to the cluster any more, and may be unplugged"))
     }
 
+    /// Revokes the identity of a stopped host and leaves its devices as they are. Returns the roles that it may
+    /// have when it joins again.
+    pub async fn retire_identity(&self, node: &str) -> Result<Roles, SystemError> {
+        // A recovery may have taken the role meta from it, and an earlier token may have expired.
+        let last = self.topology.hosts.iter().rfind(|(_, host)| host.name == node);
+        let (id, host) = match (self.host_named(node), last) {
+            (Ok(found), _) => found,
+            (Err(_), Some((id, host))) => (*id, host),
+            (Err(error), None) => return Err(error),
+        };
+        if !host.revoked {
+            if is_host_up(&self.health().await?, id) {
+                return refuse(format!("{node} is running: stop it first"));
+            }
+            self.check_members_left(id, node).await?;
+            self.order(Command::RevokeHost { id }).await?;
+        }
+        Ok(host.roles.with(Role::Meta))
+    }
+
     /// Refuses to take a metadata member away without whom nothing could be agreed on any more.
     async fn check_members_left(&self, host: HostId, name: &str) -> Result<(), SystemError> {
         if !self.topology.members().any(|(id, _)| id != host) {

@@ -39,7 +39,7 @@ pub struct HostIdentity {
 pub enum IdentityError {
     #[error("{0}: {1}")]
     Io(String, io::Error),
-    #[error("{0} is damaged: revoke this host, and let it join again with an empty data directory")]
+    #[error("{0} is damaged: run \"holdfast node rejoin NAME\", and let this host join again with an empty data directory")]
     Damaged(String),
     #[error(transparent)]
     Tls(#[from] TlsError),
@@ -91,6 +91,18 @@ impl HostIdentity {
 
     pub fn host(&self) -> HostId {
         HostId(self.host)
+    }
+
+    pub fn exists(dir: &Path) -> bool {
+        dir.join(FILE).exists()
+    }
+
+    /// # Errors
+    /// If there is an identity in `dir` and it cannot be removed.
+    pub fn remove(dir: &Path) -> Result<(), IdentityError> {
+        let removed = if Self::exists(dir) { std::fs::remove_file(dir.join(FILE)) } else { Ok(()) };
+        let durable = removed.and_then(|()| durable::sync_dir(dir));
+        durable.map_err(|error| IdentityError::Io(dir.join(FILE).display().to_string(), error))
     }
 
     /// Reads the identity in `dir`; `None` where there is none.

@@ -1,18 +1,22 @@
 //! Running a host's roles: metadata member, storage node, gateway, in any mixture.
 
 use super::{
-    identity::{HostIdentity, members_of, now},
+    found,
+    identity::HostIdentity,
+    ports::{Ports, listening},
+    renewal::renew_for_ever,
     storage::{Disks, Seen, Shelf},
     watch::Watch,
 };
 use crate::{
     admin::{http as admin, local},
     config::host::HostConfig,
-    system::{SystemError, flatten, io_at, lock, panicked, told_to_stop},
+    single::SingleHost,
+    system::{SystemError, flatten, io_at, panicked, refuse, told_to_stop},
 };
 use bytes::Bytes;
 use futures::{FutureExt, future::BoxFuture};
-use holdfast_client_link::{Bound, Listener as SyncListener};
+use holdfast_client_link::Listener as SyncListener;
 use holdfast_core::{buffer::BufferPool, ids::HostId, roles::Role};
 use holdfast_gateway_bucket::Gateway;
 use holdfast_gateway_files::Files;
@@ -23,14 +27,16 @@ use holdfast_gateway_sync::SyncDoor;
 use holdfast_gateway_workers::{Lifecycle, journal::Journals, notify::Notifier, replicate::Replicator};
 use holdfast_kv::durable::DirLock;
 use holdfast_meta_raft_machine::{
-    ask::{AccessKeys, Topology},
-    command::{Command, Request},
+    CLUSTER_VERSION,
+    ask::{AccessKeys, Topology, TopologyNow},
+    cluster_version::HOST_UPDATES,
+    command::{Command, Outcome, Request},
 };
 use holdfast_meta_raft_server::{
     Collector, CollectorConfig, MemberId, Meta, MetaConfig, MetaError, MetaMetrics, MetaNode, MetaService,
     NetPeers, RemoteMeta, Steward, StewardConfig,
 };
-use holdfast_net::{Answer, Caller, Handler, Listener, Tls, at_once, authority};
+use holdfast_net::{Answer, Caller, Handler, Listener, at_once};
 use holdfast_proto::{self as proto, Failure, call::Method, failure::Code, reply};
 use holdfast_storage_node_maintenance::{Archivist, Maintenance, MaintenanceConfig, OpenDevice};
 use holdfast_storage_node_server::{Foreground, Revoked, ShardService};
@@ -44,7 +50,7 @@ use tokio::{
     net::TcpListener,
     sync::watch,
     task::{JoinHandle, JoinSet},
-    time::{MissedTickBehavior, interval},
+    time::interval,
 };
 
 /// Buffers for payloads that are kept for the next ones.
@@ -52,9 +58,6 @@ const IDLE_BUFFERS: usize = 32;
 
 const RECONCILE_EVERY: Duration = Duration::from_secs(10 * 60);
 const AUDIT_EVERY: Duration = Duration::from_secs(60 * 60);
-
-/// How often a host looks at the age of its certificate, and at its record.
-const RENEW_PACE: Duration = Duration::from_secs(10);
 
 /// Calls go to the role that they are for.
 struct Services {
@@ -115,6 +118,7 @@ struct Running {
 #[derive(Clone)]
 struct Host {
     config: Arc<HostConfig>,
+    single: Option<Arc<SingleHost>>,
     id: HostId,
     cluster: String,
     registry: Registry,
@@ -137,17 +141,16 @@ async fn until(mut stopped: watch::Receiver<bool>) {
 ///
 /// # Errors
 /// Where it cannot start, or a role fails while it runs.
-pub async fn run(config: HostConfig) -> Result<(), SystemError> {
+pub async fn run(
+    config: HostConfig,
+    lock: DirLock,
+    ports: Ports,
+    single: Option<SingleHost>,
+) -> Result<(), SystemError> {
     let (stop, stopped) = watch::channel(false);
-    let s3 = match config.roles.has(Role::Gateway) {
-        true => Some(bind("S3", config.s3)?),
-        false => None,
-    };
-    let admin = match config.admin.filter(|_| config.roles.has(Role::Meta)) {
-        Some(address) => Some(bind("the admin API", address)?),
-        None => None,
-    };
-    let mut running = start(config, stopped).await?;
+    let Ports { s3, sync, admin, metrics } = ports;
+    let metrics_address = metrics.local_addr().map_err(io_at("metrics"))?;
+    let mut running = start(config, lock, metrics, single, stopped).await?;
     let host = running.host.clone();
     let stopping = told_to_stop();
     tokio::pin!(stopping);
@@ -162,6 +165,7 @@ pub async fn run(config: HostConfig) -> Result<(), SystemError> {
         // A member is of use before there is a leader.
         println!("{ready}");
     }
+    let admin_address = admin.as_ref().and_then(|listener| listener.local_addr().ok());
     if let (Some(listener), Some(node)) = (admin, &running.node) {
         // Before there is a pool: it is how one is made.
         let (meta, member, cluster) = (host.remote.clone(), node.handle(), host.cluster.clone());
@@ -197,10 +201,17 @@ pub async fn run(config: HostConfig) -> Result<(), SystemError> {
     let mut ready = ready;
     if let (Some(listener), Some(gateway)) = (s3, gateway) {
         let address = listener.local_addr().map_err(io_at("S3"))?;
-        ready.push_str(&format!(" s3={}://{address}", host.config.door.scheme()));
+        let url = format!("{}://{address}", host.config.door.scheme());
+        match &host.single {
+            Some(single) => {
+                println!("Holdfast serves S3 at {url}, metrics at http://{metrics_address}/metrics");
+                single.announce(&url);
+                ready = format!("ready s3={url} metrics=http://{metrics_address}");
+            }
+            None => ready.push_str(&format!(" s3={url}")),
+        }
         let files = Files::new(gateway, host.config.door.url(address));
-        if let Some(address) = host.config.sync {
-            let bound = Bound::to(address).map_err(io_at(format!("listening on {address}")))?;
+        if let Some(bound) = sync {
             let (sync, identity) = SyncDoor::new(files.clone()).await?;
             let listener = SyncListener::over(bound, &identity)?;
             println!(
@@ -218,6 +229,7 @@ pub async fn run(config: HostConfig) -> Result<(), SystemError> {
         serving = Some(host.serve_s3(files, listener)?);
     }
     if serves_data {
+        ready.extend(admin_address.map(|address| format!(" admin=https://{address}")));
         println!("{ready}");
     }
     let served = async {
@@ -243,24 +255,31 @@ pub async fn run(config: HostConfig) -> Result<(), SystemError> {
     result.and(drained)
 }
 
-fn bind(what: &str, address: std::net::SocketAddr) -> Result<TcpListener, SystemError> {
-    holdfast_gateway_server::listen(address).map_err(io_at(format!("{what}: listening on {address}")))
-}
-
 /// Starts what a host is before it can ask anybody anything.
-async fn start(config: HostConfig, stopped: watch::Receiver<bool>) -> Result<Running, SystemError> {
+async fn start(
+    mut config: HostConfig,
+    lock: DirLock,
+    metrics_listener: TcpListener,
+    single: Option<SingleHost>,
+    stopped: watch::Receiver<bool>,
+) -> Result<Running, SystemError> {
     let identity = HostIdentity::read(&config.data)?.ok_or_else(|| {
         SystemError::Cluster(
             "this host belongs to no cluster: make one with \"holdfast cluster init\", or join one with --join and --token"
                 .to_owned(),
         )
     })?;
-    let lock = lock(&config.data)?;
+    let keeps_metadata = found::check_metadata(&config, &identity)?;
     let tls = identity.tls()?;
     let pool = BufferPool::new(IDLE_BUFFERS);
     let listener = Listener::bind(config.listen, tls.clone()).await;
-    let listener = listener.map_err(io_at(format!("listening on {}", config.listen)))?;
-    let metrics_listener = bind("metrics", config.metrics)?;
+    let listener = listener.map_err(io_at(listening("listen", config.listen)))?;
+    let any_port = config.listen.port() == 0;
+    if any_port {
+        config.listen = listener.address().map_err(io_at("the cluster port"))?;
+        config.advertise = config.listen.to_string();
+    }
+    found::update_local_operator(&config);
     let registry = Registry::new();
     let mut duties = Duties::new();
     let metrics_page = serve_metrics(metrics_listener, registry.clone(), until(stopped.clone()));
@@ -271,10 +290,11 @@ async fn start(config: HostConfig, stopped: watch::Receiver<bool>) -> Result<Run
 
     // Members must be able to speak with each other, and who recovers a cluster with devices, before anybody can be asked
     // anything.
-    let meta_service = config.roles.has(Role::Meta).then(MetaService::new);
+    let meta_service = keeps_metadata.then(MetaService::new);
     let revoked = Revoked::default();
     let shelf = Arc::new(Shelf::default());
-    if config.roles.has(Role::Storage) {
+    // A host without others is never read by a recovery while it runs.
+    if config.roles.has(Role::Storage) && !any_port {
         shelf.open_early(&config, &identity.cluster)?;
     }
     let foreground = Foreground::default();
@@ -292,8 +312,18 @@ async fn start(config: HostConfig, stopped: watch::Receiver<bool>) -> Result<Run
     let mut identity = identity;
     if let Some(service) = meta_service {
         let known = Arc::new(NetPeers::new(tls.clone(), pool.clone()));
-        check_metadata(&config, &identity)?;
-        node = Some(start_member(&config, &identity, known.clone(), service, &registry, &mut duties)?);
+        let member = start_member(&config, &identity, known.clone(), service, &registry, &mut duties)?;
+        let hosts = member.handle().glance(&TopologyNow {})?.hosts;
+        let others = hosts.iter().any(|(id, host)| *id != identity.host() && !host.revoked);
+        if others && any_port {
+            return refuse("other hosts must reach this one: set `listen` in the file, or pass --listen");
+        }
+        if !others && member.handle().leads_alone() && member.handle().cluster_version() < CLUSTER_VERSION {
+            // Nobody else has to be upgraded first.
+            let raise = Command::RaiseClusterVersion { version: CLUSTER_VERSION };
+            member.handle().request(Request::idempotent(raise)).await?;
+        }
+        node = Some(member);
         if !identity.started {
             identity.started = true;
             identity.write(&config.data)?;
@@ -301,11 +331,11 @@ async fn start(config: HostConfig, stopped: watch::Receiver<bool>) -> Result<Run
         peers = Some(known);
     }
     let mut members = [identity.members.clone(), config.members.clone()].concat();
-    if config.roles.has(Role::Meta) {
+    if keeps_metadata {
         // It may be the only one that is left.
         members.push(config.advertise.clone());
     }
-    let remote = RemoteMeta::start(tls.clone(), &members, pool.clone());
+    let remote = RemoteMeta::start(tls.clone(), &members, pool.clone()).with_member(node.as_ref().map(MetaNode::handle));
     let seen = Seen::default();
     let watch = Arc::new(Watch {
         host: identity.host(),
@@ -324,6 +354,7 @@ async fn start(config: HostConfig, stopped: watch::Receiver<bool>) -> Result<Run
     });
     let host = Host {
         config: Arc::new(config),
+        single: single.map(Arc::new),
         id: identity.host(),
         cluster: identity.cluster.clone(),
         registry,
@@ -336,20 +367,6 @@ async fn start(config: HostConfig, stopped: watch::Receiver<bool>) -> Result<Run
     };
     duties.spawn(renew_for_ever(host.config.clone(), identity, tls, remote, seen));
     Ok(Running { duties, node, _lock: lock, host })
-}
-
-/// A member whose metadata is gone is not a new one.
-fn check_metadata(config: &HostConfig, identity: &HostIdentity) -> Result<(), SystemError> {
-    if !identity.started || config.data.join("meta/db/CURRENT").exists() {
-        return Ok(());
-    }
-    Err(SystemError::Cluster(format!(
-        "the metadata of this member is gone from {}: it must not vote without what it has promised. Mount its disk; or \
-         remove this host with \"holdfast node remove {}\", and let it join again with an empty data directory. If no member \
-         is left, see \"holdfast recover\"",
-        config.data.display(),
-        config.name
-    )))
 }
 
 /// Starts the metadata member and what its leader does.
@@ -393,10 +410,18 @@ impl Host {
             let (config, seen) = (self.config.clone(), self.watch.seen.clone());
             let (cluster, remote) = (self.cluster.clone(), self.remote.clone());
             let disks = Arc::new(Disks::new(config, cluster, self.id, remote, seen, &self.registry)?);
+            if self.single.as_ref().is_some_and(|single| single.accepts_lost()) {
+                disks.replace_empty().await?;
+            }
             self.shelf.serve(disks.open_all().await?, disks.clone());
             let open_device: OpenDevice = Arc::new(move |slot| disks.open(slot));
             opener = Some(open_device);
         }
+        if let Some(single) = &self.single {
+            single.apply(&Meta::Remote(self.remote.clone())).await?;
+        }
+        // With what this start has changed.
+        self.watch.take(self.look().await?);
         let watch = self.watch.clone();
         let watching = tokio::spawn(async move { watch.run().await });
         self.until_there_is_a_pool().await;
@@ -447,15 +472,28 @@ impl Host {
             if record.revoked {
                 return Err(SystemError::Cluster("this host was revoked".to_owned()));
             }
-            if self.config.roles.has(Role::Meta) && !record.roles.has(Role::Meta) {
+            if self.peers.is_some() && !record.roles.has(Role::Meta) {
                 return Err(SystemError::Cluster(
                     "this host does not keep the metadata any more: take the role meta out of its configuration".to_owned(),
                 ));
             }
-            if record.address == self.config.advertise && record.place == self.config.place {
+            // A single host's file has no name or place.
+            let named = self.single.is_none() && (record.name != self.config.name || record.place != self.config.place);
+            if named && Meta::Remote(self.remote.clone()).has_version(HOST_UPDATES).await? {
+                let (name, place) = (self.config.name.clone(), self.config.place.clone());
+                let update = Request::idempotent(Command::UpdateHost { id: self.id, name, place });
+                match self.remote.submit(vec![update]).await?.pop() {
+                    Some(Outcome::Rejected(_)) => {
+                        return refuse(format!("another host is named {}: choose another `name`", self.config.name));
+                    }
+                    Some(_) | None => continue,
+                }
+            }
+            let place = if self.single.is_some() { record.place.clone() } else { self.config.place.clone() };
+            if record.address == self.config.advertise && record.place == place {
                 return Ok(());
             }
-            let (address, place) = (self.config.advertise.clone(), self.config.place.clone());
+            let address = self.config.advertise.clone();
             let moved = Command::MoveHost { id: self.id, address, place };
             self.remote.submit(vec![Request::idempotent(moved)]).await?;
         }
@@ -509,40 +547,3 @@ impl Host {
     }
 }
 
-/// Renews the certificate in time, and keeps the addresses of members.
-async fn renew_for_ever(
-    config: Arc<HostConfig>,
-    mut identity: HostIdentity,
-    tls: Tls,
-    remote: RemoteMeta,
-    seen: Seen,
-) -> Result<(), SystemError> {
-    let mut ticks = interval(RENEW_PACE);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        ticks.tick().await;
-        let members = members_of(&seen.load());
-        if !members.is_empty() && identity.members != members {
-            identity.members = members;
-            if let Err(error) = identity.write(&config.data) {
-                tracing::warn!(%error, "the members' addresses are kept later");
-            }
-        }
-        if now().saturating_sub(identity.issued) < authority::RENEWED_AFTER.as_secs() {
-            continue;
-        }
-        let (key, request) = authority::request()?;
-        match remote.call(Method::Renew(proto::Renew { request }), Bytes::new()).await {
-            Ok(reply::Result::Renewed(renewed)) => {
-                identity.renew(&tls, &key, &renewed.certificate)?;
-                match identity.write(&config.data) {
-                    Ok(()) => tracing::info!("the host's certificate was renewed"),
-                    // Made again in a moment; connections use the new one already.
-                    Err(error) => tracing::warn!(%error, "the renewed certificate cannot be kept yet"),
-                }
-            }
-            Ok(_) => tracing::warn!("the certificate could not be renewed yet: a strange answer"),
-            Err(error) => tracing::warn!(%error, "the certificate could not be renewed yet"),
-        }
-    }
-}

@@ -1,13 +1,13 @@
-//! The devices of a storage node: which directory is which device, and what an empty one may become.
+//! Opening, adding and adopting the devices of a storage node.
 
+use super::disk_map::{Added, DiskMap, absolute, assign, dirs_of, numbers_of, owned_by};
 use crate::{
     config::host::HostConfig,
-    system::{SystemError, io_at},
+    system::{SystemError, io_at, refuse},
 };
 use arc_swap::ArcSwap;
 use holdfast_core::ids::{DeviceId, HostId, Incarnation};
 use holdfast_gateway_pipeline::DeviceSlots;
-use holdfast_kv::durable;
 use holdfast_meta_raft_machine::{
     ask::Topology,
     command::{Command, Request},
@@ -16,61 +16,14 @@ use holdfast_meta_raft_machine::{
 use holdfast_meta_raft_server::RemoteMeta;
 use holdfast_storage_node_server::{Device, DeviceError, DeviceSeries, DeviceSet, Superblock};
 use prometheus::Registry;
-use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
-    io,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError},
 };
 
-/// Devices that a host may have: its share of the numbers of devices.
-const DEVICES_MAX: u32 = 256;
-
-/// The numbers of a host's devices.
-fn numbers_of(host: HostId) -> impl Iterator<Item = DeviceId> {
-    let base = (host.0 as u32).saturating_mul(DEVICES_MAX);
-    (base..base + DEVICES_MAX).map(DeviceId)
-}
-
 /// The topology as it was last read.
 pub type Seen = Arc<ArcSwap<Topology>>;
-
-/// Which directory holds which device. What has a superblock says it itself; an empty directory takes the place of a
-/// device whose disk is gone, if there is one, and is a new device otherwise.
-fn assign(
-    dirs: &[PathBuf],
-    host: HostId,
-    topology: &Topology,
-) -> Result<BTreeMap<DeviceId, PathBuf>, SystemError> {
-    let mut assigned = BTreeMap::new();
-    let mut empty = Vec::new();
-    for dir in dirs {
-        match Superblock::read(dir).map_err(DeviceError::from)? {
-            Some(found) => {
-                if let Some(other) = assigned.insert(found.slot, dir.clone()) {
-                    let (a, b) = (other.display(), dir.display());
-                    return Err(SystemError::Cluster(format!("{a} and {b} say that they are one device")));
-                }
-            }
-            None => empty.push(dir.clone()),
-        }
-    }
-    let mine = topology.devices.iter().filter(|(_, device)| device.host == host);
-    let known: BTreeSet<DeviceId> = mine.clone().map(|(id, _)| *id).collect();
-    let lost = mine.filter(|(id, device)| device.duty != Duty::Removed && !assigned.contains_key(id));
-    let mut slots: Vec<DeviceId> = lost.map(|(id, _)| *id).collect();
-    if slots.is_empty() {
-        slots.extend(numbers_of(host).filter(|id| !known.contains(id) && !assigned.contains_key(id)));
-    } else if empty.len() > slots.len() {
-        // Which of them is new, and which the mount point of a disk that is not there, cannot be known.
-        tracing::error!(
-            "empty directories are left out until every known disk of this host is there, or removed"
-        );
-    }
-    assigned.extend(slots.into_iter().zip(empty));
-    Ok(assigned)
-}
 
 /// The host's devices as others reach them.
 #[derive(Default)]
@@ -165,45 +118,11 @@ pub struct Disks {
     adding: tokio::sync::Mutex<()>,
 }
 
-/// Directories that operators added while the host ran, in its data directory.
-const ADDED: &str = "devices.toml";
-
-#[derive(Default, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Added {
-    dirs: Vec<PathBuf>,
-}
-
-impl Added {
-    fn read(data: &Path) -> Result<Self, SystemError> {
-        let path = data.join(ADDED);
-        match std::fs::read_to_string(&path) {
-            Ok(text) => toml::from_str(&text)
-                .map_err(|error| SystemError::Cluster(format!("{}: {}", path.display(), error.message()))),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Self::default()),
-            Err(error) => Err(io_at(&path)(error)),
-        }
-    }
-
-    fn write(&self, data: &Path) -> Result<(), SystemError> {
-        let path = data.join(ADDED);
-        let text = toml::to_string(self).map_err(|error| io_at(&path)(io::Error::other(error)))?;
-        durable::replace(&path, text.as_bytes(), 0o600).map_err(io_at(&path))
-    }
-}
-
-/// All directories of a host's devices.
-fn dirs_of(config: &HostConfig) -> Result<Vec<PathBuf>, SystemError> {
-    let added = Added::read(&config.data)?.dirs;
-    let added = added.into_iter().filter(|dir| !config.devices.contains(dir));
-    Ok(config.devices.iter().cloned().chain(added).collect())
-}
-
 impl Disks {
     /// Finds out which directory is which device.
     ///
     /// # Errors
-    /// Where a directory cannot be read, or two say that they are one device.
+    /// If the host's lists of directories cannot be read.
     pub fn new(
         config: Arc<HostConfig>,
         cluster: String,
@@ -212,7 +131,7 @@ impl Disks {
         seen: Seen,
         registry: &Registry,
     ) -> Result<Self, SystemError> {
-        let dirs = Mutex::new(assign(&dirs_of(&config)?, host, &seen.load())?);
+        let dirs = Mutex::new(assign(&config, &cluster, host, &seen.load())?);
         let series = DeviceSeries::new(registry)?;
         Ok(Self { config, cluster, host, meta, seen, series, dirs, adding: tokio::sync::Mutex::default() })
     }
@@ -230,7 +149,7 @@ impl Disks {
         let topology = self.seen.load();
         let record = topology.devices.iter().find(|(id, _)| *id == slot).map(|(_, device)| device);
         // An empty directory in the place of a known device may be a disk that is not mounted.
-        if record.is_some_and(|record| !record.replaceable) && Superblock::read(&dir)?.is_none() {
+        if record.is_some_and(|record| !record.replaceable || record.duty == Duty::Removed) && Superblock::read(&dir)?.is_none() {
             return Err(DeviceError::Empty { path: dir, slot });
         }
         let fresh = Incarnation(rand::random());
@@ -246,12 +165,39 @@ impl Disks {
         Ok(device)
     }
 
+    /// Orders the replacement of every device whose directory is empty.
+    ///
+    /// # Errors
+    /// If the metadata service fails.
+    pub async fn replace_empty(&self) -> Result<(), SystemError> {
+        let is_empty = |dir: &Path| Superblock::read(dir).is_ok_and(|found| found.is_none());
+        let empty = self.dirs().clone().into_iter().filter(|(_, dir)| is_empty(dir));
+        let orders = empty.map(|(id, _)| Request::idempotent(Command::AllowReplacement { id }));
+        // A new device has no record yet, and needs no order.
+        self.meta.submit(orders.collect()).await?;
+        self.seen.store(Arc::new(self.meta.topology().await?));
+        Ok(())
+    }
+
+    /// Takes over the devices that this host had before a reinstallation, also those that are missing now.
+    async fn adopt_own_devices(&self) -> Result<(), SystemError> {
+        let topology = self.seen.load_full();
+        let own: BTreeSet<DeviceId> =
+            owned_by(self.host, &topology).filter(|(_, duty)| *duty != Duty::Removed).map(|(id, _)| id).collect();
+        for (id, old) in topology.devices.iter().filter(|(id, old)| own.contains(id) && old.host != self.host) {
+            let device = DeviceSpec { incarnation: old.incarnation, place: old.place.clone(), weight: old.weight };
+            let adopt = Command::AddDevice { id: *id, host: self.host, device };
+            self.meta.submit(vec![Request::idempotent(adopt)]).await?;
+        }
+        Ok(())
+    }
+
     /// Opens all devices, and tells the metadata of new ones.
     ///
     /// # Errors
     /// Where the metadata refuses.
     pub async fn open_all(self: &Arc<Self>) -> Result<DeviceSlots, SystemError> {
-        // A host that lost who it was has a new number, and keeps its disks.
+        self.adopt_own_devices().await?;
         let seen = self.seen.load_full();
         let mine = seen.devices.iter().filter(|(_, device)| device.host == self.host);
         let known: BTreeSet<DeviceId> = mine.map(|(id, _)| *id).collect();
@@ -263,10 +209,23 @@ impl Disks {
                 tracing::error!(device = %slot, %error, "the device is out of service");
             }
             let device = opened.ok();
-            if let Some(device) = device.as_ref().filter(|_| !known.contains(&slot)) {
-                self.introduce(device).await?;
+            let has_record = seen.devices.iter().any(|(id, _)| *id == slot);
+            let introduced = match &device {
+                Some(device) if !known.contains(&slot) => self.introduce(device).await,
+                None if !has_record => refuse("it is not tried again before the next start"),
+                Some(_) | None => Ok(()),
+            };
+            match introduced {
+                Ok(()) => slots.push((slot, device)),
+                Err(SystemError::Meta(error)) => return Err(error.into()),
+                Err(error) => {
+                    let path = self.dirs().remove(&slot).unwrap_or_default();
+                    tracing::error!(device = %slot, path = %path.display(), %error, "a disk is left out");
+                }
             }
-            slots.push((slot, device));
+        }
+        if let Err(error) = DiskMap::record(&self.config.data, &self.dirs()) {
+            tracing::warn!(%error, "the directories of the devices cannot be recorded");
         }
         Ok(DeviceSlots::new(slots))
     }
@@ -294,7 +253,11 @@ impl Disks {
         let known = self.seen.load().devices.iter().map(|(id, _)| *id).collect::<BTreeSet<_>>();
         // What an earlier try has formatted, and the metadata was not told of, is gone on with.
         let begun = Superblock::read(dir).map_err(DeviceError::from)?;
-        let ours = |found: &Superblock| found.cluster == self.cluster && !known.contains(&found.slot);
+        // So is a disk of this host whose directory was forgotten in a reinstallation.
+        let forgotten = |id| owned_by(self.host, &self.seen.load()).any(|(own, _)| own == id) && slots.local(id).is_none();
+        let ours = |found: &Superblock| {
+            found.cluster == self.cluster && (!known.contains(&found.slot) || forgotten(found.slot))
+        };
         if begun.as_ref().is_some_and(|found| !ours(found)) {
             return refuse(format!("{shown} is a device already"));
         }
@@ -304,8 +267,15 @@ impl Disks {
         }
         let slot = {
             let mut dirs = self.dirs();
-            if dirs.values().any(|other| other == dir) {
-                return refuse(format!("{shown} is in the host's configuration already"));
+            let topology = self.seen.load();
+            let is_removed = |id| owned_by(self.host, &topology).any(|device| device == (id, Duty::Removed));
+            // A new disk may be mounted where a removed one was.
+            dirs.retain(|id, other| absolute(other) != dir || !is_removed(*id));
+            if let Some((id, _)) = dirs.iter().find(|(_, other)| absolute(other) == dir) {
+                return refuse(format!(
+                    "{shown} is in the host's configuration already, as device {id}. If its disk is new, run \"holdfast \
+                     device replace {id}\""
+                ));
             }
             let free = || numbers_of(self.host).find(|id| !taken.contains(id) && !dirs.contains_key(id));
             let slot = begun.map(|found| found.slot).or_else(free);
@@ -317,11 +287,8 @@ impl Disks {
         };
         let added = async {
             let device = self.open_blocking(slot).await??;
-            let mut added = Added::read(&self.config.data)?;
-            if !added.dirs.iter().any(|other| other == dir) {
-                added.dirs.push(dir.to_owned());
-            }
-            added.write(&self.config.data)?;
+            Added::insert(&self.config.data, dir)?;
+            DiskMap::record(&self.config.data, &BTreeMap::from([(slot, dir.to_owned())]))?;
             self.introduce(&device).await?;
             Ok(device)
         };

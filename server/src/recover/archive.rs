@@ -59,9 +59,10 @@ impl Sources {
     ) -> Result<Self, SystemError> {
         let mut known = BTreeMap::new();
         for dir in dirs {
-            match Superblock::read(dir).map_err(DeviceError::from)? {
-                Some(superblock) => drop(known.insert(superblock.slot, (superblock, dir.clone()))),
-                None => tracing::warn!(dir = %dir.display(), "the directory is empty: it is left out"),
+            match Superblock::read(dir) {
+                Ok(Some(superblock)) => drop(known.insert(superblock.slot, (superblock, dir.clone()))),
+                Ok(None) => tracing::warn!(dir = %dir.display(), "the directory is empty: it is left out"),
+                Err(error) => tracing::warn!(%error, "a disk cannot be read: it is left out"),
             }
         }
         let series = DeviceSeries::new(&Registry::new())?;
@@ -78,6 +79,12 @@ impl Sources {
             }
         }
         Ok(Self { local, storage: storage.to_vec(), operator })
+    }
+
+    /// What the newest root on the local devices says about the cluster.
+    pub fn local_contents(self, key: &RecoveryKey) -> Result<Contents, SystemError> {
+        let roots = self.local.values().filter_map(Device::root);
+        Ok(newest(roots.filter_map(|(_, bytes)| Root::from_bytes(&bytes).ok()).collect(), key)?.2)
     }
 
     /// The newest root on the devices, opened.

@@ -65,7 +65,7 @@ impl Maintenance {
         let (slot, incarnation) = (device.slot(), device.incarnation());
         let replaced = known.iter().any(|(id, record)| *id == slot && record.incarnation != incarnation);
         if replaced {
-            tracing::warn!(device = %slot, %incarnation, "AN EMPTY DEVICE DIRECTORY WAS FOUND: it counts as a replaced disk, and everything that was on it is rebuilt");
+            tracing::warn!(device = %slot, %incarnation, "a new disk counts as a replaced disk: everything that was on the old one is rebuilt");
             let command = Command::ReplaceDevice { id: slot, incarnation };
             if let Err(rejection) = self.engine.meta().request(Request::idempotent(command)).await?.accepted()
             {

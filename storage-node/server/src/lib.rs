@@ -88,11 +88,6 @@ pub enum DeviceError {
              \"holdfast device replace {slot}\""
     )]
     Another { path: PathBuf, slot: DeviceId },
-    #[error(
-        "{path} is empty, and so are more devices than can be lost. Mount their disks; or, if they were lost for good, start \
-             once with --accept-lost"
-    )]
-    Lost { path: PathBuf },
 }
 
 type FsStore = ShardStore<FsDisk, Family>;

@@ -4,7 +4,7 @@ use super::{Step, Tx};
 use crate::{
     command::{Outcome, Rejection},
     keys::{self, Table},
-    records::{AccessKey, Authority, Host, Record, Token, UsedToken},
+    records::{AccessKey, Authority, Device, Host, Record, Token, UsedToken},
 };
 use holdfast_core::{
     ids::HostId,
@@ -98,6 +98,29 @@ impl<V: View + ?Sized> Tx<'_, V> {
     pub(super) fn move_host(&mut self, id: HostId, address: String, place: Place) -> Step<Outcome> {
         let host: Host = self.read(&keys::host(id))?.ok_or(Rejection::NoSuchHost)?;
         self.write(keys::host(id), &Host { address, place, ..host });
+        Ok(Outcome::Done)
+    }
+
+    pub(super) fn update_host(&mut self, id: HostId, name: String, place: &Place) -> Step<Outcome> {
+        let host: Host = self.read(&keys::host(id))?.ok_or(Rejection::NoSuchHost)?;
+        if self.hosts()?.iter().any(|(other, host)| *other != id && host.name == name && !host.revoked) {
+            return Err(Rejection::NameTaken.into());
+        }
+        for (key, value) in scan_prefix(&self.kv, &keys::table(Table::Device), usize::MAX)? {
+            let device = Device::from_bytes(&value)?;
+            if device.host == id && host.place != *place {
+                self.write(key, &Device { place: place.clone(), ..device });
+            }
+        }
+        self.write(keys::host(id), &Host { name, place: place.clone(), ..host });
+        Ok(Outcome::Done)
+    }
+
+    pub(super) fn replace_founding_key(&mut self, key: &AccessKey) -> Step<Outcome> {
+        for (old, _) in scan_prefix(&self.kv, &keys::table(Table::AccessKey), usize::MAX)? {
+            self.kv.delete(old);
+        }
+        self.write(keys::access_key(&key.access), key);
         Ok(Outcome::Done)
     }
 

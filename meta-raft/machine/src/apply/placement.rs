@@ -168,7 +168,20 @@ impl<V: View + ?Sized> Tx<'_, V> {
     }
 
     pub(super) fn set_duty(&mut self, id: DeviceId, duty: Duty) -> Step<Outcome> {
+        let was = self.read::<Device>(&keys::device(id))?.ok_or(Rejection::NoSuchDevice)?.duty;
+        if self.header.cluster_version >= cluster_version::RESUMED_DRAINS {
+            match (was, duty) {
+                (Duty::Draining, Duty::Out) => self.kv.put(keys::interrupted_drain(id), Vec::new()),
+                (_, Duty::Out) => {}
+                (_, _) => self.remove(keys::interrupted_drain(id))?,
+            }
+        }
         self.change_device(id, |device| device.duty = duty)
+    }
+
+    pub(super) fn restore_device(&mut self, id: DeviceId) -> Step<Outcome> {
+        let was_draining = self.kv.get(&keys::interrupted_drain(id))?.is_some();
+        self.change_duty(id, Duty::Out, if was_draining { Duty::Draining } else { Duty::Serving })
     }
 
     pub(super) fn change_duty(&mut self, id: DeviceId, was: Duty, duty: Duty) -> Step<Outcome> {

@@ -121,6 +121,8 @@ impl Command {
                 inner.map_or(0, |command| command.since_version()).max(cluster_version::AUDIT_LOG)
             }
             Self::SetAuditRetention { .. } => cluster_version::AUDIT_LOG,
+            Self::UpdateHost { .. } | Self::ReplaceFoundingKey { .. } => cluster_version::HOST_UPDATES,
+            Self::RestoreDevice { .. } => cluster_version::RESUMED_DRAINS,
             Self::KeepSegments { .. } => cluster_version::STAGED_SEGMENTS,
             Self::ChangeTree { changes, .. }
                 if changes.iter().any(|of| matches!(of.change, TreeChange::TouchDirectory { .. })) =>

@@ -389,6 +389,9 @@ fn a_removal_takes_only_what_it_demands() {
         | other @ Command::MakeToken { .. }
         | other @ Command::AdmitHost { .. }
         | other @ Command::MoveHost { .. }
+        | other @ Command::UpdateHost { .. }
+        | other @ Command::ReplaceFoundingKey { .. }
+        | other @ Command::RestoreDevice { .. }
         | other @ Command::RevokeHost { .. }
         | other @ Command::AddDevice { .. }
         | other @ Command::SetDuty { .. }
