@@ -4,6 +4,7 @@ pub mod check;
 pub mod file;
 pub mod host;
 pub mod proxies;
+pub mod single;
 pub mod values;
 
 use crate::args::{DevArgs, class_pool};
@@ -49,6 +50,7 @@ pub struct Config {
     pub accept_lost: bool,
     /// Access and secret key; made and kept where not given.
     pub keys: Option<(String, String)>,
+    pub cluster: single::ClusterPorts,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -250,6 +252,7 @@ impl Config {
             lifecycle_day: Duration::from_secs(dev.lifecycle_day),
             accept_lost: dev.accept_lost,
             keys: dev.access_key.zip(dev.secret_key),
+            cluster: single::ClusterPorts { listen: dev.listen, advertise: dev.advertise, admin: dev.admin },
             data: dev.data,
         };
         let mistakes = config.mistakes();
@@ -293,6 +296,11 @@ impl Config {
         if self.s3 == self.metrics && self.s3.port() != 0 {
             mistakes.push(format!("S3 and metrics cannot both listen on {}", self.s3));
         }
+        if self.cluster.listen.is_some()
+            && let Err(error) = values::reachable(&self.host().advertise)
+        {
+            mistakes.push(format!("{error}: pass --advertise with this host's own address and port"));
+        }
         if self.gc_grace > GRACE_MAX {
             mistakes.push("the grace period is longer than a year".to_owned());
         }
@@ -324,7 +332,13 @@ impl Config {
             let dir = device.device_dir(devices.iter().map(|other| &other.dir));
             devices.push(DeviceConfig { dir, place: device.parsed("place", from_str).unwrap_or_else(local) });
         });
+        let listen = file.parsed("listen", address);
+        if file.has("advertise") && !file.has("listen") {
+            file.error("advertise", "advertise needs listen");
+        }
+        let advertise = listen.map(|_| host::advertise(&mut file, listen));
         let config = Self {
+            cluster: single::ClusterPorts { listen, advertise, admin: file.parsed("admin", address) },
             data: file.path("data").unwrap_or_default(),
             s3,
             door: file.door(true),
@@ -343,9 +357,11 @@ impl Config {
             ("s3", Some(s3)),
             ("metrics", Some(config.metrics)),
             ("sync", Some(config.sync)),
+            ("listen", listen),
+            ("admin", config.cluster.admin),
         ]);
         config.conflicts().iter().for_each(|(key, text)| file.error(key, text));
-        for key in ["name", "place", "listen", "advertise", "members", "transport", "admin", "out_after"] {
+        for key in ["name", "place", "members", "transport", "out_after"] {
             file.reject(key, &format!("`{key}` is a key of cluster hosts, and this file has no `roles`"));
         }
         file.finish(config)

@@ -5,6 +5,7 @@ mod cluster;
 mod identity;
 mod operator;
 mod recover;
+mod single;
 mod system;
 
 use args::{Args, ClusterCommand, Command, FoundCommand, OperatorArgs, OperatorCommand, TokenCommand};
@@ -46,17 +47,24 @@ fn main() -> ExitCode {
         .with_target(false)
         .init();
     let OperatorArgs { operator, json } = args.operator;
+    let operator = match args.command {
+        // These write a new identity there.
+        Command::Cluster(FoundCommand::Init { .. }) | Command::Recover(_) => operator,
+        _ => single::operator_dir(operator),
+    };
     match args.command {
-        Command::Dev(dev) => with(Config::from_dev(dev), system::run),
+        Command::Dev(dev) => with(Config::from_dev(dev), single::run),
         Command::Config(command) => config::check::run(command, json),
         Command::Server(server) if !config::check::is_host(&server.config) => {
-            with(config::check::single_host(&server), system::run)
+            with(config::check::single_host(&server), single::run)
         }
         Command::Server(server) => with(config::check::cluster_host(&server), async |config| {
+            let lock = system::lock(&config.data)?;
             if let (Some(seed), Some(token)) = (server.join, server.token) {
                 cluster::found::join(&config, &seed, &token).await?;
             }
-            cluster::run(config).await
+            let ports = cluster::Ports::bind(&config)?;
+            cluster::run(config, lock, ports, None).await
         }),
         Command::Cluster(FoundCommand::Init { config }) => {
             with(HostConfig::from_file(&config), async |config| {
@@ -76,7 +84,7 @@ fn main() -> ExitCode {
             with(Ok(()), async |()| operator::users::run(&operator, json, command).await)
         }
         Command::Recover(recover) => with(Ok(()), async |()| recover::run(recover, &operator).await),
-        Command::ResumeCollection(resume) => finish(system::resume_collection(&resume.data)),
+        Command::ResumeCollection(resume) => finish(single::resume_collection(&resume.data)),
     }
 }
 

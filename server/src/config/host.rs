@@ -19,7 +19,7 @@ use std::{
 };
 
 /// A device that is silent for so long is given up, unless told otherwise.
-const OUT_AFTER: Duration = Duration::from_secs(10 * 60);
+pub(super) const OUT_AFTER: Duration = Duration::from_secs(10 * 60);
 
 /// Below this, a healthy device would be given up between two heartbeats.
 const OUT_AFTER_MIN: Duration = Duration::from_secs(1);
@@ -225,7 +225,7 @@ fn host_name(text: &str) -> Result<String, String> {
 }
 
 /// The address at which other hosts reach this one.
-fn advertise(file: &mut File<'_>, listen: Option<SocketAddr>) -> String {
+pub(super) fn advertise(file: &mut File<'_>, listen: Option<SocketAddr>) -> String {
     if let Some(given) = file.string("advertise") {
         if let Err(error) = reachable(&given) {
             file.error_if_new("advertise", &format!("{error} (in `advertise`)"));
