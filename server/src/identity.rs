@@ -3,7 +3,10 @@
 //! The identity is written before anything else is made, and again when the system has been set up. From then on a
 //! missing metadata store is a loss to be reported, and never a reason to begin anew over devices that hold data.
 
-use crate::{cluster::{has_metadata, identity::HostIdentity}, config::Config};
+use crate::{
+    cluster::{has_metadata, identity::HostIdentity},
+    config::Config,
+};
 use holdfast_core::profile::Profile;
 use holdfast_kv::durable;
 use holdfast_storage_node_server::Superblock;
@@ -47,7 +50,9 @@ pub enum IdentityError {
          `roles`. Nothing was changed"
     )]
     ClusterHost(String),
-    #[error("{0} holds metadata, but no {FILE}: restore that file, or choose an empty directory. Nothing was changed")]
+    #[error(
+        "{0} holds metadata, but no {FILE}: restore that file, or choose an empty directory. Nothing was changed"
+    )]
     StrayMetadata(String),
 }
 
@@ -82,7 +87,8 @@ impl Identity {
             return Err(IdentityError::Damaged(shown));
         }
         // A host with other members can serve without metadata of its own.
-        let has_peers = HostIdentity::read(&config.data).ok().flatten().is_some_and(|host| host.members.len() > 1);
+        let has_peers =
+            HostIdentity::read(&config.data).ok().flatten().is_some_and(|host| host.members.len() > 1);
         if found.ready && !has_metadata(&config.data) && !has_peers {
             return Err(IdentityError::MetadataGone(config.data.join("meta").display().to_string()));
         }

@@ -5,7 +5,11 @@ mod settle;
 
 use crate::{
     args::RecoverArgs,
-    cluster::{disk_map::dirs_of, found::{issue_host, issue_operator}, identity::HostIdentity},
+    cluster::{
+        disk_map::dirs_of,
+        found::{issue_host, issue_operator},
+        identity::HostIdentity,
+    },
     config::{Config, ConfigError, check::is_host, host::HostConfig},
     credentials,
     identity::Identity,
@@ -26,7 +30,9 @@ use holdfast_meta_raft_machine::{
     query,
     records::{Archive, Host},
 };
-use holdfast_meta_raft_server::{MemberId, Meta, MetaConfig, MetaError, MetaMetrics, MetaNode, NoPeers, survive};
+use holdfast_meta_raft_server::{
+    MemberId, Meta, MetaConfig, MetaError, MetaMetrics, MetaNode, NoPeers, survive,
+};
 use prometheus::Registry;
 use std::{
     path::{Path, PathBuf},
@@ -60,7 +66,8 @@ pub async fn run(args: RecoverArgs, operator: &Path) -> Result<(), SystemError> 
             return refuse("--force-survivor needs the host's configuration file: pass --config FILE");
         }
         (None, Some(data)) => {
-            let key = recovery_key(&args.key.clone().unwrap_or_else(|| data.join(credentials::RECOVERY_FILE)))?;
+            let key =
+                recovery_key(&args.key.clone().unwrap_or_else(|| data.join(credentials::RECOVERY_FILE)))?;
             let _lock = lock(data)?;
             let dirs = if args.device.is_empty() { devices_below(data)? } else { args.device.clone() };
             let found = Sources::open(&dirs, &[], None).await?.find(&key).await?;
@@ -242,7 +249,12 @@ fn start(config: &MetaConfig) -> Result<MetaNode, SystemError> {
 }
 
 /// The first metadata host of a cluster that has none left.
-async fn recover_host(config: &HostConfig, found: &Found, operator: &Path, single: bool) -> Result<(), SystemError> {
+async fn recover_host(
+    config: &HostConfig,
+    found: &Found,
+    operator: &Path,
+    single: bool,
+) -> Result<(), SystemError> {
     if !config.roles.has(Role::Meta) {
         return refuse("the host that is recovered keeps the metadata: give it the role meta");
     }

@@ -53,7 +53,9 @@ pub async fn run(mut config: Config) -> Result<(), SystemError> {
     let mut identity = Identity::read_or_make(&config)?;
     let (keys, new_keys) = match config.keys.clone() {
         Some((access_key, secret_key)) => (Keys { access_key, secret_key }, false),
-        None => credentials::load_or_make(&config.data).map_err(io_at(config.data.join(credentials::FILE)))?,
+        None => {
+            credentials::load_or_make(&config.data).map_err(io_at(config.data.join(credentials::FILE)))?
+        }
     };
     if HostIdentity::read(&config.data)?.is_none() {
         setup::make_cluster(&config, &mut identity, &keys).await?;
@@ -158,8 +160,9 @@ impl SingleHost {
                 }
                 continue;
             }
-            let id =
-                topology.next_pool().ok_or_else(|| SystemError::Plan("there can be no more pools".to_owned()))?;
+            let id = topology
+                .next_pool()
+                .ok_or_else(|| SystemError::Plan("there can be no more pools".to_owned()))?;
             let pool = setup::pool_of(*profile);
             let pgs = groups_of(id, &pool, &topology.devices_of(None))?;
             let pool = ClassPool { class: class.clone(), pool, devices: None };
@@ -173,7 +176,10 @@ impl SingleHost {
         let data = &self.config.data;
         let kept = data.join(credentials::FILE);
         if self.new_keys {
-            println!("\nThese keys were just made. They are not shown again, and are kept in {}:", kept.display());
+            println!(
+                "\nThese keys were just made. They are not shown again, and are kept in {}:",
+                kept.display()
+            );
             println!("  export AWS_ACCESS_KEY_ID={}", self.keys.access_key);
             println!("  export AWS_SECRET_ACCESS_KEY={}", self.keys.secret_key);
             println!("  export AWS_DEFAULT_REGION=us-east-1");

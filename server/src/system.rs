@@ -119,4 +119,3 @@ pub fn groups_of(
     }
     Ok(table.into_iter().map(|(pg, record)| (id.group(pg.0), record.spec())).collect())
 }
-

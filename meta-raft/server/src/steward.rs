@@ -175,7 +175,9 @@ impl Steward {
                 Duty::Out if alive && silent < UP.min(self.config.out_after) / 2 => {
                     tracing::info!(device = %id, "a device that was out is back");
                     match self.meta.cluster_version() {
-                        0..cluster_version::RESUMED_DRAINS => self.set_duty(*id, Duty::Out, Duty::Serving).await?,
+                        0..cluster_version::RESUMED_DRAINS => {
+                            self.set_duty(*id, Duty::Out, Duty::Serving).await?
+                        }
                         _ => self.command(Command::RestoreDevice { id: *id }).await?,
                     }
                 }

@@ -9,6 +9,7 @@ pub mod devices;
 pub mod door;
 pub mod forger;
 pub mod hook;
+pub mod hosts;
 pub mod marker;
 pub mod mounted;
 pub mod network;
@@ -93,6 +94,13 @@ impl Server {
 
     pub fn client(&self) -> Client {
         Client::with_keys(&self.s3, ACCESS_KEY, SECRET_KEY)
+    }
+
+    /// Runs an operator command, which must succeed, and returns its output.
+    pub fn order(&self, args: &[&str]) -> String {
+        let (succeeded, text) = hosts::operate(&self.data, args);
+        assert!(succeeded, "{args:?}: {text}");
+        text
     }
 
     pub fn pid(&self) -> u32 {

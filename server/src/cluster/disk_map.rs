@@ -9,7 +9,10 @@ use crate::{
 };
 use holdfast_core::ids::{DeviceId, HostId};
 use holdfast_kv::durable;
-use holdfast_meta_raft_machine::{ask::Topology, records::{Device, Duty}};
+use holdfast_meta_raft_machine::{
+    ask::Topology,
+    records::{Device, Duty},
+};
 use holdfast_storage_node_server::Superblock;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::{
@@ -105,8 +108,13 @@ impl DiskMap {
 /// The devices of `host`, and those of a removed host with the same name: the same machine, reinstalled.
 pub fn owned_by(host: HostId, topology: &Topology) -> impl Iterator<Item = (DeviceId, Duty)> {
     let name = topology.host(host).map(|record| &record.name);
-    let is_own = move |id| id == host || topology.host(id).is_some_and(|old| old.revoked && Some(&old.name) == name);
-    topology.devices.iter().filter(move |(_, device)| is_own(device.host)).map(|(id, device)| (*id, device.duty))
+    let is_own =
+        move |id| id == host || topology.host(id).is_some_and(|old| old.revoked && Some(&old.name) == name);
+    topology
+        .devices
+        .iter()
+        .filter(move |(_, device)| is_own(device.host))
+        .map(|(id, device)| (*id, device.duty))
 }
 
 /// Finds the device for each directory. A directory that cannot be used is left out, and never stops the host.
@@ -123,11 +131,16 @@ pub fn assign(
     for dir in dirs_of(config)? {
         match Superblock::read(&dir) {
             Ok(Some(found)) if found.cluster == cluster => {
-                let known = |(id, device): &(_, Device)| *id == found.slot && device.incarnation == found.incarnation;
+                let known =
+                    |(id, device): &(_, Device)| *id == found.slot && device.incarnation == found.incarnation;
                 let is_current = topology.devices.iter().any(known);
                 let is_better = |other: &PathBuf| {
                     let twin = Superblock::read(other).is_ok_and(|other| other.as_ref() == Some(&found));
-                    if twin { map.get(&dir) == Some(found.slot) && map.get(other).is_none() } else { is_current }
+                    if twin {
+                        map.get(&dir) == Some(found.slot) && map.get(other).is_none()
+                    } else {
+                        is_current
+                    }
                 };
                 let left_out = match assigned.get(&found.slot).is_none_or(is_better) {
                     true => assigned.insert(found.slot, dir),
@@ -165,7 +178,9 @@ pub fn assign(
     let missing = mine.iter().filter(|(id, duty)| **duty != Duty::Removed && !assigned.contains_key(id));
     let missing: Vec<DeviceId> = missing.map(|(id, _)| *id).collect();
     if missing.is_empty() {
-        let taken = |id: &DeviceId| assigned.contains_key(id) || topology.devices.iter().any(|(known, _)| known == id);
+        let taken = |id: &DeviceId| {
+            assigned.contains_key(id) || topology.devices.iter().any(|(known, _)| known == id)
+        };
         let free: Vec<DeviceId> = numbers_of(host).filter(|id| !taken(id)).collect();
         // `device add` has formatted its directories. If one is empty now, its disk is gone.
         let new = unknown.into_iter().filter(|(dir, empty)| *empty && config.devices.contains(dir));
@@ -173,7 +188,9 @@ pub fn assign(
     } else {
         if unknown.len() > missing.len() {
             // A new disk cannot be told from the mount point of a missing one.
-            tracing::error!("empty directories are left out until every known disk of this host is there, or removed");
+            tracing::error!(
+                "empty directories are left out until every known disk of this host is there, or removed"
+            );
         }
         assigned.extend(missing.into_iter().zip(unknown.into_iter().map(|(dir, _)| dir)));
     }

@@ -1,6 +1,9 @@
 //! Making a cluster, and joining one.
 
-use super::{has_metadata, identity::{HostIdentity, Parts}};
+use super::{
+    has_metadata,
+    identity::{HostIdentity, Parts},
+};
 use crate::{
     config::host::HostConfig,
     credentials,
@@ -44,7 +47,12 @@ pub fn make_authority(cluster: &str) -> Result<Authority, SystemError> {
     Ok(Authority { cluster: cluster.to_owned(), certificate, key })
 }
 
-fn issue(signer: &Authority, config: &HostConfig, host: HostId, roles: Roles) -> Result<HostIdentity, SystemError> {
+fn issue(
+    signer: &Authority,
+    config: &HostConfig,
+    host: HostId,
+    roles: Roles,
+) -> Result<HostIdentity, SystemError> {
     let life = if host == OPERATOR { OPERATOR_LIFE } else { authority::HOST_LIFE };
     let signed = authority::Signed { certificate: signer.certificate.clone(), key: signer.key.clone() };
     let (key, request) = authority::request()?;
@@ -171,7 +179,8 @@ pub async fn init(config: &HostConfig, operator: &Path) -> Result<(), SystemErro
     // By itself: what follows is known from then on.
     let raise = Command::RaiseClusterVersion { version: CLUSTER_VERSION };
     node.handle().submit(vec![Request::idempotent(raise)]).await?;
-    let commands = [Command::FoundCluster { authority: authority.clone(), host, key }, Command::SetKeyring { keyring }];
+    let commands =
+        [Command::FoundCluster { authority: authority.clone(), host, key }, Command::SetKeyring { keyring }];
     let outcomes = node.handle().submit(commands.map(Request::idempotent).to_vec()).await?;
     if let Some(Outcome::Rejected(rejection)) =
         outcomes.iter().find(|outcome| matches!(outcome, Outcome::Rejected(_)))
@@ -260,7 +269,8 @@ async fn join_as_new_host(config: &HostConfig, seed: &str, secret: &Secret) -> R
                 let leftovers = config.data.join("meta");
                 if leftovers.exists() && !has_metadata(&config.data) {
                     let aside = config.data.join(format!("meta.lost-{}", joined.host));
-                    let empty = std::fs::read_dir(&leftovers).is_ok_and(|mut entries| entries.next().is_none());
+                    let empty =
+                        std::fs::read_dir(&leftovers).is_ok_and(|mut entries| entries.next().is_none());
                     if !empty {
                         std::fs::rename(&leftovers, aside).map_err(io_at(&leftovers))?;
                     }

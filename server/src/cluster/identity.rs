@@ -39,7 +39,9 @@ pub struct HostIdentity {
 pub enum IdentityError {
     #[error("{0}: {1}")]
     Io(String, io::Error),
-    #[error("{0} is damaged: run \"holdfast node rejoin NAME\", and let this host join again with an empty data directory")]
+    #[error(
+        "{0} is damaged: run \"holdfast node rejoin NAME\", and let this host join again with an empty data directory"
+    )]
     Damaged(String),
     #[error(transparent)]
     Tls(#[from] TlsError),

@@ -26,7 +26,8 @@ impl Ports {
     /// # Errors
     /// If a port is in use, or the TLS certificate cannot be read.
     pub fn bind(config: &HostConfig) -> Result<Self, SystemError> {
-        let tcp = |key, address| holdfast_gateway_server::listen(address).map_err(io_at(listening(key, address)));
+        let tcp =
+            |key, address| holdfast_gateway_server::listen(address).map_err(io_at(listening(key, address)));
         let sync = |address| Bound::to(address).map_err(io_at(listening("sync", address)));
         let (gateway, meta) = (config.roles.has(Role::Gateway), config.roles.has(Role::Meta));
         if gateway {

@@ -52,4 +52,3 @@ pub async fn renew_for_ever(
         }
     }
 }
-

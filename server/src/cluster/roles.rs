@@ -335,7 +335,8 @@ async fn start(
         // It may be the only one that is left.
         members.push(config.advertise.clone());
     }
-    let remote = RemoteMeta::start(tls.clone(), &members, pool.clone()).with_member(node.as_ref().map(MetaNode::handle));
+    let remote = RemoteMeta::start(tls.clone(), &members, pool.clone())
+        .with_member(node.as_ref().map(MetaNode::handle));
     let seen = Seen::default();
     let watch = Arc::new(Watch {
         host: identity.host(),
@@ -478,13 +479,17 @@ impl Host {
                 ));
             }
             // A single host's file has no name or place.
-            let named = self.single.is_none() && (record.name != self.config.name || record.place != self.config.place);
+            let named = self.single.is_none()
+                && (record.name != self.config.name || record.place != self.config.place);
             if named && Meta::Remote(self.remote.clone()).has_version(HOST_UPDATES).await? {
                 let (name, place) = (self.config.name.clone(), self.config.place.clone());
                 let update = Request::idempotent(Command::UpdateHost { id: self.id, name, place });
                 match self.remote.submit(vec![update]).await?.pop() {
                     Some(Outcome::Rejected(_)) => {
-                        return refuse(format!("another host is named {}: choose another `name`", self.config.name));
+                        return refuse(format!(
+                            "another host is named {}: choose another `name`",
+                            self.config.name
+                        ));
                     }
                     Some(_) | None => continue,
                 }
@@ -546,4 +551,3 @@ impl Host {
         Ok(tokio::spawn(serve(listener, files, doorway, Box::pin(until(self.stopped.clone())))))
     }
 }
-

@@ -149,7 +149,9 @@ impl Disks {
         let topology = self.seen.load();
         let record = topology.devices.iter().find(|(id, _)| *id == slot).map(|(_, device)| device);
         // An empty directory in the place of a known device may be a disk that is not mounted.
-        if record.is_some_and(|record| !record.replaceable || record.duty == Duty::Removed) && Superblock::read(&dir)?.is_none() {
+        if record.is_some_and(|record| !record.replaceable || record.duty == Duty::Removed)
+            && Superblock::read(&dir)?.is_none()
+        {
             return Err(DeviceError::Empty { path: dir, slot });
         }
         let fresh = Incarnation(rand::random());
@@ -182,10 +184,14 @@ impl Disks {
     /// Takes over the devices that this host had before a reinstallation, also those that are missing now.
     async fn adopt_own_devices(&self) -> Result<(), SystemError> {
         let topology = self.seen.load_full();
-        let own: BTreeSet<DeviceId> =
-            owned_by(self.host, &topology).filter(|(_, duty)| *duty != Duty::Removed).map(|(id, _)| id).collect();
-        for (id, old) in topology.devices.iter().filter(|(id, old)| own.contains(id) && old.host != self.host) {
-            let device = DeviceSpec { incarnation: old.incarnation, place: old.place.clone(), weight: old.weight };
+        let own: BTreeSet<DeviceId> = owned_by(self.host, &topology)
+            .filter(|(_, duty)| *duty != Duty::Removed)
+            .map(|(id, _)| id)
+            .collect();
+        for (id, old) in topology.devices.iter().filter(|(id, old)| own.contains(id) && old.host != self.host)
+        {
+            let device =
+                DeviceSpec { incarnation: old.incarnation, place: old.place.clone(), weight: old.weight };
             let adopt = Command::AddDevice { id: *id, host: self.host, device };
             self.meta.submit(vec![Request::idempotent(adopt)]).await?;
         }
@@ -254,7 +260,9 @@ impl Disks {
         // What an earlier try has formatted, and the metadata was not told of, is gone on with.
         let begun = Superblock::read(dir).map_err(DeviceError::from)?;
         // So is a disk of this host whose directory was forgotten in a reinstallation.
-        let forgotten = |id| owned_by(self.host, &self.seen.load()).any(|(own, _)| own == id) && slots.local(id).is_none();
+        let forgotten = |id| {
+            owned_by(self.host, &self.seen.load()).any(|(own, _)| own == id) && slots.local(id).is_none()
+        };
         let ours = |found: &Superblock| {
             found.cluster == self.cluster && (!known.contains(&found.slot) || forgotten(found.slot))
         };

@@ -66,14 +66,18 @@ pub async fn compare(meta: &MetaHandle, devices: &LooseDevices) -> Result<(), Sy
     let topology = meta.ask(TopologyNow {}).await?;
     let groups: BTreeMap<PgId, Pg> = topology.pgs.iter().cloned().collect();
     let reached: BTreeSet<DeviceId> = devices.ids().collect();
-    let unreached = topology.devices.iter().filter(|(id, device)| !reached.contains(id) && device.duty != Duty::Removed);
+    let unreached =
+        topology.devices.iter().filter(|(id, device)| !reached.contains(id) && device.duty != Duty::Removed);
     let unreached: Vec<String> = unreached.map(|(id, _)| id.to_string()).collect();
     if reached.is_empty() {
         println!("no device could be reached, so the metadata was not compared with the devices");
         return Ok(());
     }
     if !unreached.is_empty() {
-        println!("these devices could not be reached, and their shards were not checked: {}", unreached.join(", "));
+        println!(
+            "these devices could not be reached, and their shards were not checked: {}",
+            unreached.join(", ")
+        );
     }
     let device = |error| SystemError::Cluster(format!("a device's inventory cannot be read: {error}"));
     let mut known = Known { meta, page: VecDeque::new(), after: None, ended: false };

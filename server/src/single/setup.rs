@@ -61,7 +61,8 @@ pub async fn make_cluster(config: &Config, identity: &mut Identity, keys: &Keys)
             adopt_devices(config, identity, &meta).await?;
             let authority = found::make_authority(&identity.cluster)?;
             let key = AccessKey { access: keys.access_key.clone(), secret: keys.secret_key.clone() };
-            submit(&meta, Command::FoundCluster { authority: authority.clone(), host: host.record(), key }).await?;
+            submit(&meta, Command::FoundCluster { authority: authority.clone(), host: host.record(), key })
+                .await?;
             authority
         }
     };
@@ -84,7 +85,8 @@ async fn create_pool(config: &Config, cluster: &str, meta: &Meta) -> Result<(), 
         submit(meta, Command::PutDevice { id, device: spec }).await?;
     }
     let pgs = groups_of(PoolId::FIRST, &pool_of(config.profile), &records)?;
-    submit(meta, Command::CreatePool { pool: PoolSpec { profile: config.profile, pg_count: PG_COUNT }, pgs }).await
+    submit(meta, Command::CreatePool { pool: PoolSpec { profile: config.profile, pg_count: PG_COUNT }, pgs })
+        .await
 }
 
 /// Records the directory of each device, and weighs it in GiB as the devices of other hosts will be.
@@ -93,7 +95,8 @@ async fn adopt_devices(config: &Config, identity: &Identity, meta: &Meta) -> Res
     let dirs = config.devices.iter().map(|device| device.dir.clone());
     let dirs: BTreeMap<_, _> = (0..identity.devices).map(DeviceId).zip(dirs).collect();
     DiskMap::record(&config.data, &dirs)?;
-    let sizes: BTreeMap<DeviceId, u64> = dirs.iter().filter_map(|(id, dir)| Some((*id, gibibytes(dir)?))).collect();
+    let sizes: BTreeMap<DeviceId, u64> =
+        dirs.iter().filter_map(|(id, dir)| Some((*id, gibibytes(dir)?))).collect();
     let smallest = sizes.values().copied().min().unwrap_or(1);
     for (id, _) in meta.topology().await?.devices {
         submit(meta, Command::Reweigh { id, weight: sizes.get(&id).copied().unwrap_or(smallest) }).await?;

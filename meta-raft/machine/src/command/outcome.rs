@@ -129,7 +129,9 @@ pub enum Rejection {
     TokenExpired,
     #[error("the token does not allow these roles")]
     RolesNotAllowed,
-    #[error("another host has that name. If this is the same host after a reinstallation, run \"holdfast node rejoin NAME\"")]
+    #[error(
+        "another host has that name. If this is the same host after a reinstallation, run \"holdfast node rejoin NAME\""
+    )]
     NameTaken,
     #[error("the host does not exist")]
     NoSuchHost,

@@ -151,7 +151,7 @@ fn each_kind_of_harm_while_the_system_is_off_is_survived_and_repaired() {
 }
 
 #[test]
-fn an_emptied_device_counts_as_a_replaced_disk_and_is_rebuilt() {
+fn an_emptied_device_is_rebuilt_once_it_is_declared_replaced() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let data = dir.path().join("data");
     let server = filled(&data);
@@ -162,6 +162,7 @@ fn an_emptied_device_counts_as_a_replaced_disk_and_is_rebuilt() {
             .expect("a removal");
     }
     check_all(&server);
+    server.order(&["device", "replace", "2"]);
     // How many shards there are is no measure: small packs are merged meanwhile, and have none to be rebuilt then.
     let rebuilt = |server: &Server, devices: usize| {
         eventually("the shards are rebuilt", || {
@@ -177,7 +178,7 @@ fn an_emptied_device_counts_as_a_replaced_disk_and_is_rebuilt() {
     for device in [0, 5] {
         std::fs::remove_dir_all(data.join(format!("devices/dev-{device}"))).expect("a removal");
     }
-    let server = Server::start(&data, &[]);
+    let server = Server::start(&data, &["--accept-lost"]);
     check_all(&server);
     rebuilt(&server, 3);
     check_all(&server);
@@ -243,10 +244,6 @@ fn packs_that_are_lost_keep_no_others_from_giving_space_back() {
     for device in 0..3 {
         std::fs::remove_dir_all(data.join(format!("devices/dev-{device}"))).expect("a removal");
     }
-    // So many at once are disks that are not mounted, unless somebody says otherwise.
-    let refused = common::command(&data, &[]).output().expect("it ends");
-    let said = String::from_utf8_lossy(&refused.stderr);
-    assert!(!refused.status.success() && said.contains("start once with --accept-lost"), "{said}");
     let server = Server::start(&data, &["--gc-grace", "1s", "--accept-lost"]);
     shorten(&server, 1000..1010, 1_200_000);
     eventually("what is readable is compacted", || server.metric("holdfast_compacted_packs_total") >= 5.0);

@@ -6,6 +6,8 @@ mod chaos;
 mod cluster;
 mod crash;
 mod damage;
+mod growth;
+mod hosts;
 mod pools;
 mod recovery;
 mod released_data;

@@ -74,7 +74,7 @@ fn a_system_whose_metadata_disk_is_lost_comes_back_from_its_devices() {
     let (good, text) = holdfast(&["recover", "--from-devices", "--data", &shown]);
     assert!(!good && text.contains("there is metadata already"), "{text}");
 
-    let server = Server::start(&data, &[]);
+    let server = Server::start(&data, &["--accept-lost"]);
     let client = server.client();
     check_all(&client, 0..3);
     check_all(&client, 4..12);

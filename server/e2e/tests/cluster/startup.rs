@@ -1,7 +1,7 @@
 //! Starting, stopping, and refusing to start.
 
 use crate::common;
-use common::{Server, command, files, noise};
+use common::{Server, command, eventually, files, hosts::length, noise};
 use std::{os::unix::fs::FileExt, path::Path, process::Output};
 
 fn refused(data: &Path, extra: &[&str]) -> String {
@@ -21,14 +21,24 @@ fn a_second_process_on_the_same_data_is_refused() {
 }
 
 #[test]
-fn another_profile_or_number_of_devices_is_refused() {
+fn a_single_host_takes_operator_commands_and_more_devices() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let data = dir.path().join("data");
+    assert!(refused(&data, &["--devices", "4"]).contains("needs 6 devices"));
     assert_eq!(Server::start(&data, &[]).stop(), Some(0));
-    assert!(refused(&data, &["--ec", "3+3"]).contains("cannot be changed"));
-    assert!(refused(&data, &["--devices", "7"]).contains("made with 6 devices"));
-    assert!(refused(&dir.path().join("new"), &["--devices", "4"]).contains("needs 6 devices"));
-    assert_eq!(Server::start(&data, &[]).stop(), Some(0));
+    let server = Server::start(&data, &["--ec", "3+3", "--devices", "7"]);
+    assert!(server.log().contains("holdfast pool set --profile 3+3"), "{}", server.log());
+    assert_eq!(server.stop(), Some(0));
+    // The seventh device stays without the option.
+    let server = Server::start(&data, &[]);
+    eventually("seven devices serve", || {
+        let status: serde_json::Value =
+            serde_json::from_str(&server.order(&["status", "--json"])).expect("JSON");
+        status["healthy"] == true && status["profile"] == "4+2" && length(&status["devices"]) == 7
+    });
+    assert!(server.order(&["durability"]).contains("nines"));
+    server.order(&["scrub", "start"]);
+    assert_eq!(server.stop(), Some(0));
 }
 
 #[test]
@@ -156,7 +166,9 @@ fn damaged_metadata_is_refused_and_never_served() {
     // All of it gone, devices still there.
     std::fs::remove_dir_all(original.join("meta")).expect("a removal");
     assert!(refused(&original, &[]).contains("metadata of this system is gone"));
-    std::fs::remove_file(original.join("cluster.toml")).expect("a removal");
+    for file in ["cluster.toml", "identity.toml"] {
+        std::fs::remove_file(original.join(file)).expect("a removal");
+    }
     assert!(refused(&original, &[]).contains("is a device with data"));
 }
 
