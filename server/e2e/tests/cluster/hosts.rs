@@ -1,13 +1,14 @@
 //! Hosts with several roles that lose a disk, their metadata or their whole data directory.
 
 use crate::common::{
-    Client,
+    Client, eventually,
     hosts::{Host, Operator, length, operate},
     noise,
 };
 use serde_json::Value;
 use std::{
     fs,
+    net::TcpStream,
     path::Path,
     time::{SystemTime, UNIX_EPOCH},
 };
@@ -188,7 +189,7 @@ fn hosts_with_all_roles_recover_from_the_loss_of_all_metadata() {
                 .matches("127.0.0.1")
                 .count()
         };
-        crate::common::eventually("the host knows all members", || members() == 3);
+        eventually("the host knows all members", || members() == 3);
     }
     hosts.iter_mut().for_each(Host::kill);
     let [h1, h2, h3] = &mut hosts;
@@ -198,7 +199,8 @@ fn hosts_with_all_roles_recover_from_the_loss_of_all_metadata() {
     operator.order(&["recover", "--from-devices", "--identity-only", "--config", &h3.config()]);
     for host in [&mut *h2, &mut *h3] {
         host.spawn(&[]);
-        host.until_logged("waiting for the cluster's metadata");
+        host.until_logged("so it does not vote");
+        eventually("it listens", || TcpStream::connect(&host.listen).is_ok());
     }
     let text = operator.order(&["recover", "--from-devices", "--config", &h1.config()]);
     assert!(!text.contains("could not be reached"), "{text}");
