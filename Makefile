@@ -22,8 +22,8 @@ setup:
 setup-test: setup
 	@deploy/packages.sh test
 
-build: setup ## Build target/release/holdfast and target/release/hf
-	@$(CARGO) build --release --locked -p holdfast-server -p holdfast-client-cli
+build: setup ## Build holdfast, hf and holdfast-chaos in target/release
+	@$(CARGO) build --release --locked -p holdfast-server -p holdfast-client-cli -p holdfast-chaos-tests-cluster
 
 run: build ## Build and start a whole system in one process
 	@target/release/holdfast dev $(ARGS)
