@@ -194,7 +194,8 @@ impl HostConfig {
             }
         }
         file.distinct_ports(&[
-            ("listen", Some(self.listen)),
+            // QUIC listens on UDP, and can share a number with a TCP port.
+            ("listen", Some(self.listen).filter(|_| self.transport == "tcp")),
             ("metrics", Some(self.metrics)),
             ("s3", gateway.then_some(self.s3)),
             ("sync", self.sync.filter(|_| gateway)),

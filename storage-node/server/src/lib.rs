@@ -6,6 +6,7 @@
 
 mod access;
 mod foreground;
+mod index;
 mod metrics;
 mod notes;
 mod remote;
@@ -25,9 +26,9 @@ use bytes::Bytes;
 use crossbeam_channel::{Receiver, Sender, bounded};
 use holdfast_core::ids::{DeviceId, Incarnation};
 use holdfast_core::kv::KvError;
-use holdfast_kv::{Database, Family, Tuning, durable::DirLock};
+use holdfast_kv::{Family, durable::DirLock};
 use holdfast_storage_node_store::{
-    FsDisk, Inventory, PutShard, Recovered, ShardError, ShardId, ShardStore, Space, StoreConfig, Usage,
+    FsDisk, Inventory, PutShard, Recovered, ShardError, ShardId, ShardStore, Space, Usage,
 };
 use std::{
     io,
@@ -58,12 +59,6 @@ const WAITING_MAX: usize = 32;
 
 /// How long a disk is waited for.
 const PATIENCE: Duration = Duration::from_secs(30);
-
-const INDEX: &str = "index";
-
-/// Memory and files of a device's index. Records are small, and lookups few beside the shards' own I/O.
-const INDEX_TUNING: Tuning =
-    Tuning { block_cache_bytes: 8 << 20, memtable_bytes: 2 << 20, open_files: 64, background_jobs: 1 };
 
 /// A device that cannot serve.
 #[derive(Debug, Error)]
@@ -129,7 +124,10 @@ impl Health {
     /// Marks the device as failed. It returns to service only by being reopened.
     fn take_out_of_service(&self, error: &ShardError) {
         tracing::error!(device = %self.slot, path = %self.dir.display(), %error, "disk out of service");
-        self.failed.store(true, Ordering::Release);
+        let had_failed = self.failed.swap(true, Ordering::AcqRel);
+        if !had_failed && let ShardError::Index(error) = error {
+            index::count_error(&self.dir, error, Instant::now());
+        }
     }
 }
 
@@ -168,7 +166,7 @@ impl Device {
         let lock = DirLock::acquire(dir).map_err(io)?.ok_or_else(|| DeviceError::InUse(dir.to_owned()))?;
         let superblock = Superblock::open_or_format(dir, cluster, slot, fresh)?;
         let incarnation = superblock.incarnation;
-        let (store, recovered) = open_store(dir, incarnation)?;
+        let (store, recovered) = index::open_store(dir, incarnation)?;
         let store = Arc::new(store);
         let (sender, receiver) = bounded(QUEUE);
         let health = Arc::new(Health { slot, dir: dir.to_owned(), failed: AtomicBool::new(false) });
@@ -295,7 +293,7 @@ impl Device {
     /// # Errors
     /// Where the index fails.
     pub fn delete(&self, ids: &[ShardId]) -> Result<(), ShardError> {
-        self.store.delete(ids)
+        self.noticed(self.store.delete(ids))
     }
 
     /// As [`ShardStore::inventory`].
@@ -315,7 +313,21 @@ impl Device {
         if self.root().is_some_and(|(known, _)| known > version) {
             return Err(ShardError::Another);
         }
-        Ok(notes::write(&self.dir, notes::ROOT, version, bytes)?)
+        self.write_note(notes::ROOT, version, bytes)
+    }
+
+    /// Replaces a note durably. Any failure but a full disk takes the device out of service, and is not retried.
+    fn write_note(&self, name: &str, version: notes::Version, bytes: &[u8]) -> Result<(), ShardError> {
+        if self.has_failed() {
+            return Err(ShardError::Disk(io::Error::other("the device is out of service")));
+        }
+        let written = notes::write(&self.dir, name, version, bytes).map_err(|error| {
+            ShardError::from(io::Error::new(error.kind(), format!("cannot write the file {name}: {error}")))
+        });
+        if let Err(error @ ShardError::Disk(_)) = &written {
+            self.health.take_out_of_service(error);
+        }
+        written
     }
 
     /// The root of the metadata's archive, if there is one that is whole.
@@ -328,7 +340,7 @@ impl Device {
     /// # Errors
     /// Where it cannot be written.
     pub fn keep_scrub(&self, progress: &[u8]) -> Result<(), ShardError> {
-        Ok(notes::write(&self.dir, notes::SCRUB, (0, 0), progress)?)
+        self.write_note(notes::SCRUB, (0, 0), progress)
     }
 
     /// What was last [kept](Self::keep_scrub).
@@ -403,37 +415,6 @@ impl Device {
     pub fn space(&self) -> io::Result<Space> {
         self.store.space()
     }
-}
-
-/// Opens index and segments; an index that is damaged is made anew from the segments.
-fn open_store(dir: &Path, incarnation: Incarnation) -> Result<(FsStore, Recovered), DeviceError> {
-    let io = |source| DeviceError::Io { path: dir.to_owned(), source };
-    let disk = || FsDisk::open(&dir.join("segments")).map_err(io);
-    let config = StoreConfig::for_capacity(disk()?.capacity().map_err(io)?);
-    let index_dir = dir.join("index");
-    let open = |path: &Path| -> Result<Family, KvError> {
-        let database = Database::open(path, &INDEX_TUNING, &[INDEX])?;
-        database.verify()?;
-        Ok(database.family(INDEX))
-    };
-    let opened =
-        open(&index_dir).and_then(|index| Ok((ShardStore::<FsDisk, Family>::is_built(&index)?, index)));
-    let damage = match opened {
-        Ok((false, index)) => return Ok(ShardStore::rebuild(disk()?, index, incarnation, config)?),
-        Ok((true, index)) => match ShardStore::open(disk()?, index, incarnation, config) {
-            Err(ShardError::Index(error @ (KvError::Damaged(_) | KvError::Decode(_)))) => error,
-            other => return Ok(other?),
-        },
-        Err(error @ KvError::Damaged(_)) => error,
-        Err(error) => return Err(error.into()),
-    };
-    tracing::error!(dir = %dir.display(), error = %damage, "the device's index is damaged: making it anew from the segments");
-    // Kept for whoever wants to know what happened: it also holds the small shards, which are rebuilt from others.
-    let mut aside =
-        (1..).map(|number| dir.join(format!("index.damaged-{number}"))).find(|path| !path.exists());
-    let aside = aside.take().ok_or_else(|| io(io::Error::other("no name is free for the damaged index")))?;
-    std::fs::rename(&index_dir, &aside).and_then(|()| holdfast_kv::durable::sync_dir(dir)).map_err(io)?;
-    Ok(ShardStore::rebuild(disk()?, open(&index_dir)?, incarnation, config)?)
 }
 
 /// Marks a device as failed where the thread that writes to it panics.

@@ -13,7 +13,10 @@ use std::{
     num::NonZeroUsize,
     os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt},
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, OnceLock, PoisonError},
+    sync::{
+        Arc, Mutex, OnceLock, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
 const PAGE: usize = 4096;
@@ -37,6 +40,8 @@ pub struct FsDisk {
     open: Mutex<LruCache<SegmentId, Arc<Handles>>>,
     /// Why the directory could not be synced. Later reservations and syncs fail with the same message.
     dir_sync_error: OnceLock<String>,
+    /// A direct read or write failed with EINVAL, so all I/O is buffered from then on.
+    direct_refused: AtomicBool,
 }
 
 impl FsDisk {
@@ -50,6 +55,7 @@ impl FsDisk {
             dir: dir.to_owned(),
             open: Mutex::new(LruCache::new(OPEN_SEGMENTS)),
             dir_sync_error: OnceLock::new(),
+            direct_refused: AtomicBool::new(false),
         })
     }
 
@@ -73,6 +79,26 @@ impl FsDisk {
         let handles = Arc::new(Handles { cached, direct });
         open.put(segment, handles.clone());
         Ok(handles)
+    }
+
+    /// Runs `operation` with direct I/O. `None` means that the caller must use buffered I/O instead.
+    ///
+    /// Some file systems open a file for direct I/O and then refuse 4 KiB alignment, such as ZFS with larger pages.
+    fn try_direct(
+        &self,
+        handles: &Handles,
+        operation: impl FnOnce(&File) -> io::Result<()>,
+    ) -> Option<io::Result<()>> {
+        let direct = handles.direct.as_ref().filter(|_| !self.direct_refused.load(Ordering::Relaxed))?;
+        match operation(direct) {
+            Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
+                if !self.direct_refused.swap(true, Ordering::Relaxed) {
+                    tracing::warn!(path = %self.dir.display(), %error, "direct I/O was refused: using buffered I/O");
+                }
+                None
+            }
+            result => Some(result),
+        }
     }
 
     fn forget(&self, segment: SegmentId) {
@@ -173,14 +199,16 @@ impl Disk for FsDisk {
 
     fn write(&self, segment: SegmentId, offset: u64, parts: &[&[u8]]) -> io::Result<()> {
         let handles = self.handles(segment)?;
-        let Some(direct) = &handles.direct else { return write_all(&handles.cached, offset, parts) };
-        if parts.iter().all(|part| is_aligned(part)) {
-            return write_all(direct, offset, parts);
-        }
-        let mut copy: AVec<u8, ConstAlign<PAGE>> = AVec::new(PAGE);
-        parts.iter().for_each(|part| copy.extend_from_slice(part));
-        copy.resize(copy.len().next_multiple_of(PAGE), 0);
-        write_all(direct, offset, &[&copy])
+        let written = self.try_direct(&handles, |direct| {
+            if parts.iter().all(|part| is_aligned(part)) {
+                return write_all(direct, offset, parts);
+            }
+            let mut copy: AVec<u8, ConstAlign<PAGE>> = AVec::new(PAGE);
+            parts.iter().for_each(|part| copy.extend_from_slice(part));
+            copy.resize(copy.len().next_multiple_of(PAGE), 0);
+            write_all(direct, offset, &[&copy])
+        });
+        written.unwrap_or_else(|| write_all(&handles.cached, offset, parts))
     }
 
     fn sync(&self, segment: SegmentId) -> io::Result<()> {
@@ -194,14 +222,16 @@ impl Disk for FsDisk {
 
     fn read_medium(&self, segment: SegmentId, offset: u64, into: &mut [u8]) -> io::Result<()> {
         let handles = self.handles(segment)?;
-        let Some(direct) = &handles.direct else { return read_evicted(&handles.cached, offset, into) };
-        let start = offset / PAGE as u64 * PAGE as u64;
-        let skip = (offset - start) as usize;
-        let mut copy: AVec<u8, ConstAlign<PAGE>> = AVec::new(PAGE);
-        copy.resize((skip + into.len()).next_multiple_of(PAGE), 0);
-        read_whole(direct, start, &mut copy)?;
-        into.copy_from_slice(&copy[skip..skip + into.len()]);
-        Ok(())
+        let read = self.try_direct(&handles, |direct| {
+            let start = offset / PAGE as u64 * PAGE as u64;
+            let skip = (offset - start) as usize;
+            let mut copy: AVec<u8, ConstAlign<PAGE>> = AVec::new(PAGE);
+            copy.resize((skip + into.len()).next_multiple_of(PAGE), 0);
+            read_whole(direct, start, &mut copy)?;
+            into.copy_from_slice(&copy[skip..skip + into.len()]);
+            Ok(())
+        });
+        read.unwrap_or_else(|| read_evicted(&handles.cached, offset, into))
     }
 
     fn punch(&self, segment: SegmentId, offset: u64, len: u64) -> io::Result<()> {

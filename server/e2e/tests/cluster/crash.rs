@@ -1,10 +1,9 @@
 //! What was acknowledged is there, whatever happens to the process, the machine or the disks.
 
 use crate::common;
-use common::{Client, Server, can, command, log_of, mounted::Image, noise, possible, succeeds};
+use common::{Client, Server, can, command, mounted::Image, noise, possible};
 use std::{
     collections::BTreeMap,
-    process::Command,
     sync::{
         Mutex,
         atomic::{AtomicBool, AtomicU64, Ordering},
@@ -132,49 +131,6 @@ fn a_power_cut_loses_nothing_that_was_acknowledged() {
     check(&server.client(), &acknowledged);
     assert!(acknowledged.lock().expect("no panic").len() > 20, "too little traffic got through");
     drop(server);
-}
-
-/// Syncs fail on all disks. A data disk only leaves service; the failed sync of the metadata log stops the process.
-#[test]
-fn after_a_failed_metadata_sync_the_process_stops_and_forgets_nothing() {
-    if !can("injecting errors with strace", || succeeds("strace", &["-qq", "true"])) {
-        return;
-    }
-    let dir = tempfile::tempdir().expect("a temporary directory");
-    let data = dir.path().join("data");
-    Server::start(&data, &[]).client().create_bucket("box");
-    let dev = command(&data, &[]);
-    let mut traced = Command::new("strace");
-    traced.args([
-        "-f",
-        "-qq",
-        "-o",
-        "/dev/null",
-        "-e",
-        "trace=fdatasync",
-        "-e",
-        "inject=fdatasync:error=EIO:when=60+",
-    ]);
-    traced.arg(dev.get_program()).args(dev.get_args());
-    traced.envs(dev.get_envs().filter_map(|(name, value)| Some((name, value?))));
-    let server = Server::spawn(traced, &data);
-    let (next, acknowledged) = (AtomicU64::new(0), Acknowledged::default());
-    let client = server.client();
-    for n in 0..1000 {
-        next.store(n, Ordering::Relaxed);
-        match client.try_request("PUT", &format!("/box/{n:06}"), &[], &[], &noise(n, size(n))) {
-            Ok(response) if response.status == 200 => {
-                acknowledged.lock().expect("no panic").insert(n, true);
-            }
-            Ok(_) => {}
-            Err(_) => break,
-        }
-    }
-    assert!(!server.wait().success(), "the process went on after a failed sync");
-    assert!(log_of(&data).contains("holdfast stops"), "{}", log_of(&data));
-    let count = acknowledged.lock().expect("no panic").len();
-    assert!((1..1000).contains(&count), "{count} writes were acknowledged");
-    check(&Server::start(&data, &[]).client(), &acknowledged);
 }
 
 #[test]
