@@ -2,7 +2,7 @@
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help run build everything test test-all quick lint deny bench sim torment scale chaos setup setup-test
+.PHONY: help run build everything test test-all quick lint deny bench sim torment scale chaos fuzz setup setup-test
 
 # RocksDB is built once for a machine and linked by every later build.
 ROCKSDB = ROCKSDB_LIB_DIR="$$(deploy/rocksdb.sh)" && export ROCKSDB_LIB_DIR ROCKSDB_STATIC=1
@@ -36,12 +36,14 @@ test: lint ## Run the linters and the regular tests; FILTER='test(name)' selects
 
 test-all: lint ## Run the linters and all tests, the long suites too
 	@$(NEXTEST) --profile all
+	@$(MAKE) --no-print-directory fuzz SECONDS=5
 
 quick: setup ## Test one crate without optimization: make quick CRATE=gateway-files
 	@$(CARGO) test --locked -p holdfast-$(or $(CRATE),$(error name a crate, as in: make quick CRATE=gateway-files))
 
 lint: everything ## Run rustfmt, clippy, the layout rules, ruff and mypy
 	@cargo fmt --all --check
+	@cargo fmt --check --manifest-path chaos-tests/fuzz/Cargo.toml
 	@target/release/xtask tidy
 	@$(CARGO) clippy --release --locked --workspace --all-targets -- -D warnings
 	@export PYTHONPATH="$(PYTHON_TOOLS)" && "$(PYTHON_TOOLS)/bin/ruff" check --no-cache --quiet $(TYPED_PYTHON) && \
@@ -66,6 +68,10 @@ scale: everything ## Sync very many files in one directory: make scale COUNT=100
 chaos: everything ## Inject faults into a cluster: make chaos SECONDS=600 SEED=1, with PREVIOUS=COMMIT for an upgrade
 	@target/release/holdfast-chaos --seconds $(or $(SECONDS),300) --seed $(or $(SEED),1) \
 		$(if $(PREVIOUS),--previous "$$(deploy/previous.sh $(PREVIOUS))")
+
+fuzz: setup ## Fuzz each parser for some seconds: make fuzz SECONDS=60, with TARGET=packs for one
+	@deploy/packages.sh fuzz
+	@chaos-tests/fuzz/run $(or $(SECONDS),60) $(TARGET)
 
 bench: everything ## Run the benchmarks; HOLDFAST_BIN_DIR=DIR measures another build of the server
 	@$(CARGO) bench --locked --workspace --bench '*'

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs what building ("build") or testing ("test") needs on Debian 12. Does nothing, and needs no network, when
-# everything is installed. A test client that cannot be installed is a warning, or an error when CI is set.
+# Installs what building ("build"), testing ("test") or fuzzing ("fuzz") needs on Debian 12. Does nothing, and needs no
+# network, when everything is installed. A test client that cannot be installed is a warning, or an error when CI is set.
 set -euo pipefail
 export PIP_ROOT_USER_ACTION=ignore
 
@@ -20,7 +20,7 @@ wished=()
 wish() { # package, and its command where that is called otherwise
     PATH="$PATH:/usr/sbin" command -v "${2:-$1}" >/dev/null || wished+=("$1")
 }
-case "${1:?build or test}" in
+case "${1:?build, test or fuzz}" in
 build)
     want clang "command -v clang"
     want libclang-dev "ls /usr/lib/llvm-*/lib/libclang*.so*"
@@ -51,8 +51,11 @@ test)
     wish s3fs
     wish strace
     ;;
+fuzz)
+    want g++ "command -v c++"
+    ;;
 *)
-    echo "usage: $0 build|test" >&2
+    echo "usage: $0 build|test|fuzz" >&2
     exit 2
     ;;
 esac
@@ -69,6 +72,10 @@ fi
 if [ "${#wished[@]}" -gt 0 ]; then
     $sudo timeout 60 apt-get update -qq || true
     install "${wished[@]}" || unavailable "${wished[*]}"
+fi
+
+if [ "$1" = fuzz ]; then
+    cargo fuzz --version >/dev/null 2>&1 || cargo install --debug --locked cargo-fuzz@0.13.2 >&2
 fi
 
 [ "$1" = test ] || exit 0
