@@ -336,7 +336,7 @@ impl Config {
         if file.has("advertise") && !file.has("listen") {
             file.error("advertise", "advertise needs listen");
         }
-        let advertise = listen.map(|_| host::advertise(&mut file, listen));
+        let advertise = Some(host::advertise(&mut file, listen)).filter(|_| listen.is_some());
         let config = Self {
             cluster: single::ClusterPorts { listen, advertise, admin: file.parsed("admin", address) },
             data: file.path("data").unwrap_or_default(),
