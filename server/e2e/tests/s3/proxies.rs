@@ -64,7 +64,21 @@ fn nginx_with_the_documented_file_serves_s3_and_reports_the_client() {
 
 #[test]
 fn the_proxy_protocol_names_the_client_and_is_required_of_proxies_only() {
-    let (_dir, server) = with_secret_and(&["--trusted-proxy", "127.0.0.2/31", "--proxy-protocol"]);
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let devices: String = (0..3).map(|n| format!("[[device]]\ndir = 'disk{n}'\n")).collect();
+    let config = format!(
+        "data = 'data'\ns3 = '127.0.0.1:0'\nmetrics = '127.0.0.1:0'\nec = '2+1'\n\
+         access_key = '{}'\nsecret_key_file = 'secret'\n\
+         trusted_proxies = ['127.0.0.2/31']\nproxy_headers = ['X-Forwarded-For']\nproxy_protocol = true\n{devices}",
+        common::ACCESS_KEY
+    );
+    std::fs::write(dir.path().join("holdfast.toml"), config).expect("a file");
+    std::fs::write(dir.path().join("secret"), common::SECRET_KEY).expect("a file");
+    let mut command = Command::new(common::holdfast());
+    command.args(["server", "--config", "holdfast.toml"]).current_dir(dir.path());
+    let server = Server::spawn(command, &dir.path().join("data"));
+    server.client().create_bucket("box");
+    server.client().put("/box/secret", b"secret");
     let url = format!("http://{}/box/secret", server.s3);
     allow(&server, "192.0.2.1", false);
     let send = |from: &str, header: &[u8], more: &str| {
@@ -83,7 +97,7 @@ fn the_proxy_protocol_names_the_client_and_is_required_of_proxies_only() {
     };
     let v1 = |client: &str| format!("PROXY TCP4 {client} 127.0.0.1 5 80\r\n").into_bytes();
     let v2 = b"\r\n\r\n\0\r\nQUIT\n\x21\x11\0\x0c\xc0\0\x02\x01\x7f\0\0\x01\0\x05\0\x50";
-    let claim = "x-forwarded-for: 192.0.2.1\r\n";
+    let claim = "x-forwarded-for: 192.0.2.1\r\nx-forwarded-proto: https\r\n";
     assert_eq!(send("127.0.0.2", &v1("192.0.2.1"), ""), "200");
     assert_eq!(send("127.0.0.2", v2, ""), "200");
     assert_eq!(send("127.0.0.2", &v1("192.0.2.9"), claim), "403");
