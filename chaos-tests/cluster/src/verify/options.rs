@@ -62,15 +62,7 @@ fn endpoint(text: &str) -> Result<Url, String> {
 }
 
 fn size(text: &str) -> Result<u64, String> {
-    let expected = || "expected a size such as 65536, 64KiB or 10MB".to_owned();
-    let (number, unit) =
-        text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len()));
-    let unit = unit.trim().to_ascii_lowercase();
-    let units = ["", "k", "m", "g", "t"];
-    let prefix = unit.strip_suffix('b').unwrap_or(&unit);
-    let (prefix, base) = prefix.strip_suffix('i').map_or((prefix, 1000f64), |prefix| (prefix, 1024.0));
-    let power = units.iter().position(|unit| *unit == prefix).ok_or_else(expected)?;
-    Ok((number.parse::<f64>().map_err(|_| expected())? * base.powi(power as i32)).round() as u64)
+    holdfast_core::size::parse(text, 1)
 }
 
 fn object_size(text: &str) -> Result<u64, String> {

@@ -17,5 +17,6 @@ mod root_key;
 mod startup;
 mod storage;
 mod upgrade;
+mod verify;
 
 use holdfast_e2e as common;
