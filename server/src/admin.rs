@@ -6,6 +6,7 @@ pub mod http;
 pub mod kms;
 pub mod local;
 mod orders;
+mod pools;
 pub mod remotes;
 pub mod users;
 mod view;

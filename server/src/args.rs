@@ -446,19 +446,38 @@ pub enum NodeCommand {
 
 #[derive(Debug, Subcommand)]
 pub enum PoolCommand {
-    /// List pools
+    /// List pools, with the progress of their changes
     List,
-    /// Create a pool; it cannot be changed or removed later
+    /// Create a pool; it cannot be removed later
     #[command(after_help = examples::POOL)]
     Create(PoolArgs),
+    /// Change a pool's failure domain, profile or number of placement groups while it serves
+    #[command(after_help = examples::POOL_SET)]
+    Set(PoolSetArgs),
+}
+
+#[derive(Debug, ClapArgs)]
+pub struct PoolSetArgs {
+    /// Erasure profile: K data and M parity shards [default: unchanged]
+    #[arg(long, value_name = "K+M")]
+    pub profile: Option<Profile>,
+    /// Failure domain: device, node, rack or zone [default: unchanged]
+    #[arg(long)]
+    pub domain: Option<FailureDomain>,
+    /// Number of placement groups [default: as for a new pool]
+    #[arg(long, value_name = "N")]
+    pub groups: Option<u32>,
+    /// S3 storage class of the pool to change; omit it for the first pool
+    #[arg(long, value_name = "CLASS", value_parser = storage_class)]
+    pub class: Option<String>,
 }
 
 #[derive(Debug, ClapArgs)]
 pub struct PoolArgs {
-    /// Erasure profile: K data and M parity shards [default: the most durable one that fits the devices]
+    /// Erasure profile: K data and M parity shards [default: one that takes writes while a failure domain is down]
     #[arg(long, value_name = "K+M")]
     pub profile: Option<Profile>,
-    /// Failure domain: device, node, rack or zone [default: the first of rack, node, device that fits]
+    /// Failure domain: device, node, rack or zone [default: the widest one that fits]
     #[arg(long)]
     pub domain: Option<FailureDomain>,
     /// Number of placement groups [default: 64 * devices / (K+M), rounded up to a power of two]

@@ -104,6 +104,35 @@ pub struct Pool {
     pub domain: String,
     pub groups: u32,
     pub survives: String,
+    /// Present until all data has the pool's profile and failure domain.
+    pub change: Option<PoolProgress>,
+}
+
+/// What is left to rewrite after a change of a pool.
+#[derive(Debug, Clone, PartialEq, Serialize, ToSchema)]
+pub struct PoolProgress {
+    /// The earlier layouts that data may still have.
+    pub from: Vec<String>,
+    /// Retired placement groups, and how many of them still hold packs.
+    pub groups: u32,
+    pub groups_left: u32,
+    pub packs_left: u64,
+    pub bytes_left: u64,
+    /// More packs and bytes are left than were counted.
+    pub truncated: bool,
+    pub waits_for: Option<String>,
+}
+
+#[derive(Debug, Clone, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PoolSetOrder {
+    /// K+M
+    pub profile: Option<String>,
+    /// device, node, rack or zone
+    pub domain: Option<String>,
+    pub groups: Option<u32>,
+    /// The storage class of the pool to change; without one it is the first pool.
+    pub class: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, ToSchema)]

@@ -78,7 +78,8 @@ impl Operator {
             OperatorCommand::Node(NodeCommand::Remove { node, force }) => {
                 self.said(cluster.remove_node(&node, force).await?)
             }
-            OperatorCommand::Pool(PoolCommand::List) => self.pools(),
+            OperatorCommand::Pool(PoolCommand::List) => self.pools().await,
+            OperatorCommand::Pool(PoolCommand::Set(wanted)) => self.said(cluster.set_pool(&wanted).await?),
             OperatorCommand::Pool(PoolCommand::Create(wanted)) => {
                 self.said(cluster.create_pool(&wanted).await?)
             }

@@ -37,9 +37,7 @@ impl Shared {
             }
         }
         // Who reaches too few devices to write is cut off, and knows nothing of them.
-        let pool = domain.pool();
-        let quorum = self.placement.pool(pool).map(|pool| pool.profile().write_quorum());
-        let is_cut_off = quorum.is_none_or(|quorum| !self.placement.has_able_group(pool, true, quorum));
+        let is_cut_off = !self.placement.has_able_group(domain.pool(), true);
         if !weak.is_empty() && !is_cut_off {
             tracing::warn!(
                 packs = weak.len(),

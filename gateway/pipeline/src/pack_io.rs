@@ -3,12 +3,12 @@
 use crate::{
     ReadFuture,
     engine::{EngineError, Shared, new_pack_id},
-    placement::{Group, PoolInUse},
+    placement::Group,
 };
 use bytes::Bytes;
 use futures::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use holdfast_core::{
-    ids::{ChunkId, DeviceId, DomainId, Epoch, PackId, PgId, PoolId},
+    ids::{ChunkId, DeviceId, DomainId, Epoch, PackId, PoolId},
     pack::Entry,
     profile::Profile,
 };
@@ -105,32 +105,24 @@ impl Shared {
             if class == WriteClass::User {
                 self.config.foreground.served();
             }
-            let id = domain.pool();
-            let pool = self.placement.pool(id).ok_or(EngineError::Full)?;
-            let choice = self.choose_group(id, pool.profile(), class).await?;
+            let choice = self.choose_group(domain.pool(), class).await?;
             self.metrics.pack_fill.observe(builder.plain() as f64);
             self.metrics.plain_bytes.inc_by(builder.plain() as u64);
             self.metrics.stored_bytes.inc_by(builder.stored() as u64);
-            let sealed = builder.seal(new_pack_id(choice.0.id), domain, &pool.code);
-            self.write_sealed(sealed, &pool, choice, class).await
+            let sealed = builder.seal(new_pack_id(choice.0.id), domain, &choice.0.pool.code);
+            self.write_sealed(sealed, choice, class).await
         })
     }
 
     /// A group for a new pack, and the mask of its devices that take no writes. Where devices are only too busy for a quorum,
     /// they are waited for.
-    async fn choose_group(
-        &self,
-        pool: PoolId,
-        profile: Profile,
-        class: WriteClass,
-    ) -> Result<(Group, u32), EngineError> {
-        let (for_user, quorum) = (class == WriteClass::User, profile.write_quorum());
+    async fn choose_group(&self, pool: PoolId, class: WriteClass) -> Result<(Group, u32), EngineError> {
+        let for_user = class == WriteClass::User;
         let given_up = tokio::time::Instant::now() + self.config.write_timeout;
         loop {
             let choice = self.placement.choose(pool, for_user).ok_or(EngineError::Full)?;
-            let able = profile.total() - choice.1.count_ones() as usize >= quorum;
-            if able
-                || !self.placement.has_able_group(pool, for_user, quorum)
+            if choice.0.has_quorum_without(choice.1)
+                || !self.placement.has_able_group(pool, for_user)
                 || tokio::time::Instant::now() >= given_up
             {
                 return Ok(choice);
@@ -145,46 +137,56 @@ impl Shared {
         pack: Written,
     ) -> BoxFuture<'a, Result<Written, EngineError>> {
         Box::pin(async move {
-            self.placement.refresh().await?;
-            let id = pack.sealed.id.pg();
-            let pool = self.placement.pool(id.pool()).ok_or(EngineError::Full)?;
-            let group = self.placement.group(id).ok_or(EngineError::Full)?;
-            self.write_sealed(pack.sealed, &pool, (group, 0), WriteClass::User).await
+            let class = WriteClass::User;
+            let (sealed, choice) = self.place_again(pack.sealed, pack.profile, class).await?;
+            self.write_sealed(sealed, choice, class).await
         })
+    }
+
+    /// Reads the table again, and finds the pack's group at its new epoch. If the group was dropped because its pool
+    /// changed, the pack is sealed for another one.
+    async fn place_again(
+        &self,
+        sealed: SealedPack,
+        profile: Profile,
+        class: WriteClass,
+    ) -> Result<(SealedPack, (Group, u32)), EngineError> {
+        self.placement.refresh().await?;
+        if let Some(group) = self.placement.group(sealed.id.pg()) {
+            return Ok((sealed, (group, 0)));
+        }
+        let choice = self.choose_group(sealed.domain.pool(), class).await?;
+        Ok((self.seal_again(&sealed, profile, &choice.0), choice))
     }
 
     /// Makes a pack's shards durable, in another group where this one turns out not to take it.
     async fn write_sealed(
         self: &Arc<Self>,
         mut sealed: SealedPack,
-        pool: &PoolInUse,
         (mut group, mut unavailable): (Group, u32),
         class: WriteClass,
     ) -> Result<Written, EngineError> {
         let id = sealed.domain.pool();
-        let (profile, quorum) = (pool.profile(), pool.profile().write_quorum());
         for _ in 0..PLACEMENT_RETRIES {
+            let (profile, quorum) = (group.pool.profile(), group.pool.profile().write_quorum());
             let since = SystemTime::now();
-            let attempt = self.write_shards(&sealed, pool, &group, unavailable, class).await;
+            let attempt = self.write_shards(&sealed, &group, unavailable, class).await;
             match attempt.outcome {
                 WriteOutcome::Durable { missing } => {
                     return Ok(Written { sealed, profile, epoch: group.epoch, missing, since });
                 }
                 WriteOutcome::Failed { .. } if attempt.stale => {
-                    self.placement.refresh().await?;
-                    // The pack's name says its group; only the epoch is new.
-                    group = self.placement.group(sealed.id.pg()).ok_or(EngineError::Full)?;
-                    unavailable = 0;
+                    (sealed, (group, unavailable)) = self.place_again(sealed, profile, class).await?;
                 }
                 WriteOutcome::Failed { durable } => {
                     // Devices failed that seemed to be up. What is known of them now may show a group that is whole enough.
-                    let choice = self.choose_group(id, profile, class).await.ok();
+                    let choice = self.choose_group(id, class).await.ok();
                     let nobody_else = choice.as_ref().is_none_or(|(_, mask)| *mask != 0);
                     let able = |(other, mask): &(Group, u32)| {
-                        other.id != group.id && other.devices.len() - mask.count_ones() as usize >= quorum
+                        other.id != group.id && other.has_quorum_without(*mask)
                     };
                     if let Some((other, mask)) = choice.filter(|choice| !attempt.full && able(choice)) {
-                        sealed = self.seal_again(&sealed, pool, other.id);
+                        sealed = self.seal_again(&sealed, profile, &other);
                         (group, unavailable) = (other, mask);
                         continue;
                     }
@@ -197,7 +199,7 @@ impl Shared {
                 }
             }
         }
-        Err(EngineError::BelowQuorum { durable: 0, quorum })
+        Err(EngineError::BelowQuorum { durable: 0, quorum: group.pool.profile().write_quorum() })
     }
 
     /// Writes one chunk as a pack of a given name; `None` where that name's placement group does not take it, or, where it
@@ -211,7 +213,7 @@ impl Shared {
     ) -> BoxFuture<'a, Result<Option<NewPack>, EngineError>> {
         Box::pin(async move {
             let Some(group) = self.placement.group(id.pg()) else { return Ok(None) };
-            let Some(pool) = self.placement.pool(id.pg().pool()) else { return Ok(None) };
+            let pool = &group.pool;
             let unavailable = self.placement.unavailable(&group.devices, false);
             if whole && unavailable != 0 {
                 return Ok(None);
@@ -220,7 +222,7 @@ impl Shared {
             builder.add(ChunkId::of(chunk), chunk);
             let sealed = builder.seal(id, domain, &pool.code);
             let (class, since) = (WriteClass::Maintenance, SystemTime::now());
-            let attempt = self.write_shards(&sealed, &pool, &group, unavailable, class).await;
+            let attempt = self.write_shards(&sealed, &group, unavailable, class).await;
             if attempt.stale {
                 self.placement.refresh().await?;
             }
@@ -231,21 +233,20 @@ impl Shared {
     }
 
     /// The same pack for another group. What was written of the first is no pack's, and is removed in time.
-    fn seal_again(&self, sealed: &SealedPack, pool: &PoolInUse, group: PgId) -> SealedPack {
-        let data: Vec<u8> = sealed.shards[..pool.profile().data()].concat();
+    fn seal_again(&self, sealed: &SealedPack, profile: Profile, group: &Group) -> SealedPack {
+        let data: Vec<u8> = sealed.shards[..profile.data()].concat();
         let mut builder = PackBuilder::new(self.buffers.take());
         for entry in &sealed.entries {
             let stored = &data[entry.offset as usize..(entry.offset + entry.stored) as usize];
             builder.add_stored(entry, stored);
         }
-        builder.seal(new_pack_id(group), sealed.domain, &pool.code)
+        builder.seal(new_pack_id(group.id), sealed.domain, &group.pool.code)
     }
 
     async fn write_shards(
         self: &Arc<Self>,
         sealed: &SealedPack,
-        pool: &PoolInUse,
-        &Group { ref devices, epoch, .. }: &Group,
+        &Group { ref devices, epoch, ref pool, .. }: &Group,
         unavailable: u32,
         class: WriteClass,
     ) -> Attempt {
@@ -309,7 +310,7 @@ impl Shared {
         Box::pin(async move {
             let devices =
                 self.placement.devices_of(pack, epoch).await?.ok_or(EngineError::Unreadable(pack))?;
-            let code = &self.placement.pool(pack.pg().pool()).ok_or(EngineError::Unreadable(pack))?.code;
+            let code = &self.placement.pool_of(pack.pg()).ok_or(EngineError::Unreadable(pack))?.code;
             let slow = self.slow_shards(&devices, code.profile(), avoid);
             if slow != 0 {
                 let range = (pack, epoch, shard_len, offset, len);
@@ -432,7 +433,7 @@ impl Shared {
             return Ok(chunks);
         }
         // Every block has its checksum, and still a chunk is not itself: a device lies.
-        let pool = self.placement.pool(first.pack.pg().pool());
+        let pool = self.placement.pool_of(first.pack.pg());
         let parity = pool.map_or(0, |pool| pool.profile().parity());
         for avoid in suspects(used, parity) {
             let Ok((pieces, _)) = read(avoid).await else { continue };

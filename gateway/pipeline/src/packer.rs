@@ -219,7 +219,10 @@ impl Shared {
     ) -> Result<(), EngineError> {
         let mut outcomes = outcome.await?;
         for _ in 0..PLACEMENT_RETRIES {
-            if !matches!(outcomes.as_slice(), [Outcome::Rejected(Rejection::StaleEpoch { .. })]) {
+            if !matches!(
+                outcomes.as_slice(),
+                [Outcome::Rejected(Rejection::StaleEpoch { .. } | Rejection::NoSuchPg)]
+            ) {
                 break;
             }
             pack = self.write_again(pack).await?;

@@ -8,7 +8,7 @@ use holdfast_core::{
 use holdfast_erasure::ErasureCode;
 use holdfast_meta_raft_machine::{
     ask::Topology,
-    records::{Duty, Pg},
+    records::{Duty, Layout, Pg},
 };
 use holdfast_meta_raft_server::{Meta, MetaError};
 use holdfast_storage_node_server::{Device, DeviceAccess, RemoteDevice};
@@ -88,9 +88,17 @@ pub struct Group {
     pub id: PgId,
     pub epoch: Epoch,
     pub devices: Vec<DeviceId>,
+    pub pool: Arc<PoolInUse>,
 }
 
-/// A pool as a gateway uses it.
+impl Group {
+    /// Whether a write can succeed without the devices in the mask.
+    pub fn has_quorum_without(&self, unavailable: u32) -> bool {
+        self.devices.len() - unavailable.count_ones() as usize >= self.pool.profile().write_quorum()
+    }
+}
+
+/// What the current groups of a pool, or one set of its retired groups, have in common.
 #[derive(Debug)]
 pub struct PoolInUse {
     pub code: ErasureCode,
@@ -104,12 +112,49 @@ impl PoolInUse {
     }
 }
 
+/// The groups and their erasure codes, from one topology.
+#[derive(Default)]
+struct Table {
+    groups: Arc<Vec<(PgId, Pg)>>,
+    /// By the first group that each applies to.
+    pools: BTreeMap<PgId, Arc<PoolInUse>>,
+    layouts: BTreeMap<PoolId, Layout>,
+}
+
+impl Table {
+    fn pg(&self, id: PgId) -> Option<&Pg> {
+        let at = self.groups.binary_search_by_key(&id, |(id, _)| *id).ok()?;
+        self.groups.get(at).map(|(_, pg)| pg)
+    }
+
+    fn pool_of(&self, id: PgId) -> Option<Arc<PoolInUse>> {
+        self.pg(id)?;
+        self.pools.range(..=id).next_back().map(|(_, pool)| pool.clone())
+    }
+
+    fn group(&self, id: PgId) -> Option<Group> {
+        let (pg, pool) = (self.pg(id)?, self.pool_of(id)?);
+        Some(Group { id, epoch: pg.epoch, devices: pg.devices.clone(), pool })
+    }
+
+    /// The first group of a pool that takes new packs.
+    fn first(&self, pool: PoolId) -> PgId {
+        pool.group(self.layouts.get(&pool).map_or(0, |layout| layout.first))
+    }
+
+    /// The groups of a pool that take new packs.
+    fn writable(&self, pool: PoolId) -> &[(PgId, Pg)] {
+        let first = self.first(pool);
+        let rest = &self.groups[self.groups.partition_point(|(id, _)| *id < first)..];
+        &rest[..rest.partition_point(|(id, _)| id.pool() == pool)]
+    }
+}
+
 /// The placement table, as it was last read, and the devices.
 pub struct Placement {
     meta: Meta,
     pub devices: DeviceSlots,
-    pools: ArcSwap<BTreeMap<PoolId, Arc<PoolInUse>>>,
-    table: ArcSwap<Vec<(PgId, Pg)>>,
+    table: ArcSwap<Table>,
     /// Devices of which nothing is expected.
     given_up: ArcSwap<BTreeMap<DeviceId, Duty>>,
     /// Devices that have shards of a group, or may have them yet.
@@ -122,10 +167,10 @@ impl Placement {
     /// # Errors
     /// Where the table cannot be read.
     pub async fn new(meta: Meta, devices: DeviceSlots) -> Result<Self, MetaError> {
-        let (pools, table) = (ArcSwap::default(), ArcSwap::default());
+        let table = ArcSwap::default();
         let (given_up, holders) = (ArcSwap::default(), ArcSwap::default());
         let taking = Mutex::default();
-        let placement = Self { meta, devices, pools, table, given_up, holders, taking };
+        let placement = Self { meta, devices, table, given_up, holders, taking };
         placement.refresh().await?;
         Ok(placement)
     }
@@ -144,9 +189,13 @@ impl Placement {
         let _taking = self.taking.lock().unwrap_or_else(PoisonError::into_inner);
         let is_passed = |(id, pg): &(PgId, Pg)| self.pg(*id).is_some_and(|known| known.epoch > pg.epoch);
         let is_fresh = |(id, pg): &(PgId, Pg)| self.pg(*id).is_some_and(|known| known.epoch < pg.epoch);
-        // A cluster that was recovered may have fewer groups than before.
-        let lacks_some = topology.pgs.len() < self.table.load().len() && !topology.pgs.iter().any(is_fresh);
-        if topology.pgs.iter().any(is_passed) || lacks_some {
+        let known = self.table.load();
+        let revision = topology.layouts.iter().map(|(_, layout)| layout.revision).max().unwrap_or(0);
+        let known_revision = known.layouts.values().map(|layout| layout.revision).max().unwrap_or(0);
+        // A cluster that was recovered may have gone back to earlier groups. Its epochs are newer.
+        let is_older = (revision, topology.pgs.len()) < (known_revision, known.groups.len())
+            && !topology.pgs.iter().any(is_fresh);
+        if topology.pgs.iter().any(is_passed) || is_older {
             return;
         }
         let given_up = topology.devices.iter().filter(|(_, device)| device.duty.is_gone());
@@ -156,36 +205,61 @@ impl Placement {
             pg.devices.iter().chain(before).copied()
         });
         self.holders.store(Arc::new(holders.collect()));
-        // A pool is never changed, and its code is costly to make.
-        let known = self.pools.load();
-        let fresh: Vec<_> = topology.pools().filter(|pool| !known.contains_key(&pool.id)).collect();
-        if !fresh.is_empty() {
-            let mut pools = BTreeMap::clone(&known);
-            for pool in fresh {
-                let (code, class) = (ErasureCode::new(pool.pool.profile), pool.class.map(str::to_owned));
-                pools.insert(pool.id, Arc::new(PoolInUse { code, class }));
-            }
-            self.pools.store(Arc::new(pools));
+        let mut pools = BTreeMap::new();
+        for shown in topology.pools().chain(topology.retired_pools()) {
+            let Some((first, _)) = shown.groups.first() else { continue };
+            // A code is costly to make.
+            let is_same = |pool: &&Arc<PoolInUse>| {
+                pool.profile() == shown.pool.profile && pool.class.as_deref() == shown.class
+            };
+            let pool = known.pools.get(first).filter(is_same).cloned().unwrap_or_else(|| {
+                let (code, class) = (ErasureCode::new(shown.pool.profile), shown.class.map(str::to_owned));
+                Arc::new(PoolInUse { code, class })
+            });
+            pools.insert(*first, pool);
         }
-        // Afterwards: no group is to be seen without its pool.
-        self.table.store(Arc::new(topology.pgs.clone()));
+        let (groups, layouts) = (Arc::new(topology.pgs.clone()), topology.layouts.iter().cloned().collect());
+        self.table.store(Arc::new(Table { groups, pools, layouts }));
     }
 
-    /// A pool whose groups are in the table.
-    pub fn pool(&self, id: PoolId) -> Option<Arc<PoolInUse>> {
-        self.pools.load().get(&id).cloned()
+    /// The erasure code of a group in the table.
+    pub fn pool_of(&self, id: PgId) -> Option<Arc<PoolInUse>> {
+        self.table.load().pool_of(id)
     }
 
     /// Whether there are pools beside the first one.
     pub fn has_class_pools(&self) -> bool {
-        self.pools.load().len() > 1
+        self.table.load().pools.values().any(|pool| pool.class.is_some())
     }
 
     /// Where objects of a storage class are written.
     pub fn pool_for(&self, class: &str) -> PoolId {
-        let pools = self.pools.load();
-        let found = pools.iter().find(|(_, pool)| pool.class.as_deref() == Some(class));
-        found.map_or(PoolId::FIRST, |(id, _)| *id)
+        let table = self.table.load();
+        let found = table.pools.iter().find(|(_, pool)| pool.class.as_deref() == Some(class));
+        found.map_or(PoolId::FIRST, |(id, _)| id.pool())
+    }
+
+    /// See [`Layout::awaits_archive`].
+    pub fn awaits_archive(&self, pool: PoolId) -> bool {
+        self.table.load().layouts.get(&pool).is_some_and(|layout| layout.awaits_archive)
+    }
+
+    /// The retired groups whose packs may be rewritten now.
+    pub fn groups_to_rewrite(&self) -> Vec<PgId> {
+        let table = self.table.load();
+        let is_ready = |id: &PgId| table.layouts.get(&id.pool()).is_some_and(|layout| !layout.awaits_archive);
+        let ids = table.groups.iter().map(|(id, _)| *id);
+        ids.filter(|id| *id < table.first(id.pool()) && is_ready(id)).collect()
+    }
+
+    /// The groups that were retired and dropped. They have no packs, but a device may still have shards of them.
+    pub fn dropped_groups(&self) -> Vec<PgId> {
+        let table = self.table.load();
+        let earlier = table
+            .layouts
+            .iter()
+            .flat_map(|(pool, layout)| (0..layout.first).map(|number| pool.group(number)));
+        earlier.filter(|id| table.pg(*id).is_none()).collect()
     }
 
     /// Whether nothing is expected of a device any more.
@@ -195,19 +269,17 @@ impl Placement {
 
     /// The record of the group `id`.
     pub fn pg(&self, id: PgId) -> Option<Pg> {
-        let table = self.table.load();
-        let at = table.binary_search_by_key(&id, |(id, _)| *id).ok()?;
-        table.get(at).map(|(_, pg)| pg.clone())
+        self.table.load().pg(id).cloned()
     }
 
     /// All groups.
     pub fn table(&self) -> Arc<Vec<(PgId, Pg)>> {
-        self.table.load_full()
+        self.table.load().groups.clone()
     }
 
     /// The group `id`, for writing.
     pub fn group(&self, id: PgId) -> Option<Group> {
-        self.pg(id).map(|pg| Group { id, epoch: pg.epoch, devices: pg.devices })
+        self.table.load().group(id)
     }
 
     /// Where the shards of a pack of `epoch` are. A table that is older than the pack is read again first.
@@ -233,8 +305,8 @@ impl Placement {
     /// The group of a pool with the fewest devices that are out of service or full, by chance among equals; and the mask
     /// of those.
     pub fn choose(&self, pool: PoolId, for_user: bool) -> Option<(Group, u32)> {
-        let table = self.table.load();
-        let table = groups_of(&table, pool);
+        let all = self.table.load();
+        let table = all.writable(pool);
         let start = rand::random::<u64>() as usize % table.len().max(1);
         let mut best: Option<(usize, u32)> = None;
         for step in 0..table.len() {
@@ -248,8 +320,7 @@ impl Placement {
             }
         }
         let (at, unavailable) = best?;
-        let (id, pg) = &table[at];
-        Some((Group { id: *id, epoch: pg.epoch, devices: pg.devices.clone() }, unavailable))
+        Some((all.group(table[at].0)?, unavailable))
     }
 
     /// Whether a device will never come back, by an operator's word.
@@ -265,7 +336,7 @@ impl Placement {
     /// Whether devices are away that may come back.
     pub fn awaits_devices(&self) -> bool {
         let table = self.table.load();
-        let mut devices = table.iter().flat_map(|(_, pg)| &pg.devices);
+        let mut devices = table.groups.iter().flat_map(|(_, pg)| &pg.devices);
         let is_away = |id: &DeviceId| self.devices.get(*id).is_none() && !self.is_given_up(*id);
         devices.any(is_away)
     }
@@ -273,17 +344,19 @@ impl Placement {
     /// Whether a pool has devices that take no new data.
     pub fn is_full(&self, pool: PoolId) -> bool {
         let table = self.table.load();
-        let mut devices = groups_of(&table, pool).iter().flat_map(|(_, pg)| &pg.devices);
+        let mut devices = table.writable(pool).iter().flat_map(|(_, pg)| &pg.devices);
         devices.any(|id| self.devices.get(*id).is_some_and(|device| device.nearly_full()))
     }
 
-    /// Whether a group of a pool has so many devices that are in service, be they busy.
-    pub fn has_able_group(&self, pool: PoolId, for_user: bool, quorum: usize) -> bool {
+    /// Whether a group of a pool has a write quorum of devices that are in service, be they busy.
+    pub fn has_able_group(&self, pool: PoolId, for_user: bool) -> bool {
         let table = self.table.load();
+        let Some(code) = table.pool_of(table.first(pool)) else { return false };
+        let quorum = code.profile().write_quorum();
         let takes = |slot: &&DeviceId| {
             self.devices.get(**slot).is_some_and(|device| !for_user || !device.nearly_full())
         };
-        groups_of(&table, pool).iter().any(|(_, pg)| pg.devices.iter().filter(takes).count() >= quorum)
+        table.writable(pool).iter().any(|(_, pg)| pg.devices.iter().filter(takes).count() >= quorum)
     }
 
     /// Bit `i`: the group's device `i` takes no writes now.
@@ -295,11 +368,4 @@ impl Placement {
         };
         devices.iter().enumerate().fold(0, |mask, (i, slot)| mask | u32::from(!usable(slot)) << i)
     }
-}
-
-/// A pool's part of the table.
-fn groups_of(table: &[(PgId, Pg)], pool: PoolId) -> &[(PgId, Pg)] {
-    let start = table.partition_point(|(id, _)| id.pool() < pool);
-    let rest = &table[start..];
-    &rest[..rest.partition_point(|(id, _)| id.pool() == pool)]
 }

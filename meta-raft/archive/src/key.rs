@@ -1,5 +1,6 @@
 //! The keys of the archive, and sealing with them.
 
+use crate::Origin;
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, UnboundKey};
 use holdfast_core::ids::{PackId, PgId};
 use std::{fmt, str::FromStr};
@@ -142,15 +143,18 @@ impl ArchiveKey {
 
     /// The pack that holds a piece, if the writer succeeded with that attempt. Attempts lie in different placement groups, so
     /// that one that cannot be written holds up nothing.
-    pub fn name(&self, stream: &StreamId, number: u64, attempt: u32, groups: u32) -> PackId {
+    pub fn name(&self, stream: &StreamId, number: u64, attempt: u32, groups: u32, origin: Origin) -> PackId {
         let mut hasher = blake3::Hasher::new_derive_key(NAMES);
         hasher.update(&self.0).update(stream).update(&number.to_le_bytes()).update(&attempt.to_le_bytes());
+        if origin != Origin::default() {
+            hasher.update(&origin.changed_at.to_le_bytes());
+        }
         let hash = hasher.finalize();
         let (group, rest) = hash.as_bytes().split_at(8);
         let group = group.iter().fold(0u64, |sum, &byte| sum << 8 | u64::from(byte));
         let mut random = [0; 12];
         random.copy_from_slice(&rest[..12]);
-        PackId::new(PgId((group % u64::from(groups.max(1))) as u32), random)
+        PackId::new(PgId(origin.first_group + (group % u64::from(groups.max(1))) as u32), random)
     }
 }
 
@@ -192,9 +196,15 @@ mod tests {
     fn names_are_spread_over_the_groups() {
         let key = ArchiveKey::new([5; 32]);
         let groups: std::collections::BTreeSet<_> =
-            (0..64).map(|attempt| key.name(&[6; 16], 1, attempt, 32).pg()).collect();
+            (0..64).map(|attempt| key.name(&[6; 16], 1, attempt, 32, Origin::default()).pg()).collect();
         assert!(groups.len() > 16 && groups.iter().all(|group| group.0 < 32));
-        assert_ne!(key.name(&[6; 16], 1, 0, 32), key.name(&[6; 16], 2, 0, 32));
-        assert_ne!(key.name(&[6; 16], 1, 0, 32), key.name(&[7; 16], 1, 0, 32));
+        assert_ne!(
+            key.name(&[6; 16], 1, 0, 32, Origin::default()),
+            key.name(&[6; 16], 2, 0, 32, Origin::default())
+        );
+        assert_ne!(
+            key.name(&[6; 16], 1, 0, 32, Origin::default()),
+            key.name(&[7; 16], 1, 0, 32, Origin::default())
+        );
     }
 }

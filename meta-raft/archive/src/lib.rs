@@ -17,7 +17,7 @@ mod root;
 
 pub use key::{ArchiveKey, Nonce, RecoveryKey, SealError, StreamId};
 pub use piece::{ATTEMPTS, LoggedEntry, Piece, is_worth_archiving};
-pub use root::{Contents, Root, RootVersion};
+pub use root::{Contents, Origin, Root, RootVersion};
 
 use holdfast_core::ids::DomainId;
 

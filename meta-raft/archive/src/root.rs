@@ -6,9 +6,12 @@ use crate::{
 };
 use holdfast_core::{
     codec,
-    ids::{DeviceId, HostId},
+    ids::{DeviceId, HostId, PoolId},
 };
-use holdfast_meta_raft_machine::records::{Archive, Authority, Host, Pool};
+use holdfast_meta_raft_machine::{
+    ask::Topology,
+    records::{Archive, Authority, Host, Pool},
+};
 use serde::{Deserialize, Serialize};
 
 const WHAT: &str = "root";
@@ -43,11 +46,30 @@ pub struct Contents {
     /// Which host has which device.
     pub devices: Vec<(DeviceId, HostId)>,
     pub archive: Archive,
+    /// Stored beside the other fields, from version 2 on.
+    #[serde(skip)]
+    pub origin: Origin,
+}
+
+/// The layout of the first pool that an archive was written in. The default is a pool that never changed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Origin {
+    pub first_group: u32,
+    /// The raft index of the pool's last change. It is part of each piece's name, so layouts share no names.
+    pub changed_at: u64,
+}
+
+impl Origin {
+    pub fn of(topology: &Topology) -> Self {
+        let layout = topology.layout(PoolId::FIRST);
+        Self { first_group: layout.first, changed_at: layout.changed_at }
+    }
 }
 
 #[derive(Serialize, Deserialize)]
 enum VersionedContents {
     V1(Contents),
+    V2(Origin, Contents),
 }
 
 impl Root {
@@ -61,7 +83,11 @@ impl Root {
         contents: Contents,
     ) -> Self {
         let about = about(&cluster, version);
-        let sealed = seal(&key.contents(), nonce, &about, &codec::encode(&VersionedContents::V1(contents)));
+        let versioned = match contents.origin == Origin::default() {
+            true => VersionedContents::V1(contents),
+            false => VersionedContents::V2(contents.origin, contents),
+        };
+        let sealed = seal(&key.contents(), nonce, &about, &codec::encode(&versioned));
         Self { cluster, version, wrapped, sealed }
     }
 
@@ -73,7 +99,10 @@ impl Root {
         let key = ArchiveKey::unwrap(recovery, &self.wrapped)?;
         let plain = open(WHAT, &key.contents(), &about(&self.cluster, self.version), &self.sealed)?;
         let decoded = codec::decode(WHAT, &plain).map_err(|_| SealError::Malformed(WHAT))?;
-        let VersionedContents::V1(contents) = decoded;
+        let contents = match decoded {
+            VersionedContents::V1(contents) => contents,
+            VersionedContents::V2(origin, contents) => Contents { origin, ..contents },
+        };
         Ok((key, contents))
     }
 
@@ -112,6 +141,7 @@ mod tests {
             hosts: Vec::new(),
             devices: vec![(DeviceId(1), HostId(2))],
             archive: Archive::default(),
+            origin: Origin { first_group: 32, changed_at: 9 },
         };
         let wrapped = key.wrap(&recovery, [3; 12]);
         let root = Root::seal("c".into(), (4, 5), wrapped, &key, [6; 12], contents.clone());

@@ -10,6 +10,7 @@ mod collect;
 mod ends;
 mod hosts;
 mod journal;
+mod layout;
 mod links;
 mod names;
 mod namespace;
@@ -317,6 +318,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             Command::ChangeIdentities { number, changes } => self.change_identities(number, changes),
             Command::NoteCursor { bucket, name, position } => self.note_cursor(bucket, &name, position),
             Command::FoundClassPool { id, pool, pgs } => self.create_class_pool(id, &pool, pgs),
+            Command::ChangePool { id, change } => self.change_pool(id, change),
             Command::SetDeviceClass { id, class } => self.set_device_class(id, class),
             Command::MoveContent { bucket, key, version, judged, segments, document, from, to } => {
                 self.move_content(bucket, &key, (version, judged), segments, document, (from, to))

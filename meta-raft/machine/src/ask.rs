@@ -5,14 +5,15 @@
 
 use crate::{
     audit_log::{self, AuditFilter, AuditPage},
+    layout::{self, Rewrite},
     list::{self, ListRequest, Page, VersionPage},
     names::{self, ChangesPage, Named, NamesPage},
     people, query,
     records::{
         AccessKey, Account, AdminToken, Archive, AuditState, Authority, Bucket, BucketConfig, BucketUsage,
         ChecksumAlgorithm, Chunk, ClassPool, Device, Extra, Header, Host, JournalLine, JournalRecord,
-        Keyring, Link, Pack, Part, Pg, PgBefore3, PlainChunks, Pool, STORAGE_CLASS, Segment, Settings,
-        Shares, Token, Tombstone, Upload, Version, VersionName,
+        Keyring, Layout, Link, Pack, Part, Pg, PgBefore3, PlainChunks, Pool, STORAGE_CLASS, Segment,
+        Settings, Shares, Token, Tombstone, Upload, Version, VersionName,
     },
     renames::{self, RenamesPage},
 };
@@ -109,6 +110,25 @@ pub struct Topology {
     pub class_pools: Vec<(PoolId, ClassPool)>,
     /// The classes of devices that have one.
     pub device_classes: Vec<(DeviceId, String)>,
+    /// How the pools have changed.
+    pub layouts: Vec<(PoolId, Layout)>,
+}
+
+/// A [`Topology`] as versions 6 to 20 sent it.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct TopologyV20 {
+    pub pool: Option<Pool>,
+    pub pgs: Vec<(PgId, Pg)>,
+    pub devices: Vec<(DeviceId, Device)>,
+    pub hosts: Vec<(HostId, Host)>,
+    pub class_pools: Vec<(PoolId, ClassPool)>,
+    pub device_classes: Vec<(DeviceId, String)>,
+}
+
+impl From<TopologyV20> for Topology {
+    fn from(TopologyV20 { pool, pgs, devices, hosts, class_pools, device_classes }: TopologyV20) -> Self {
+        Self { pool, pgs, devices, hosts, class_pools, device_classes, layouts: Vec::new() }
+    }
 }
 
 /// A [`Topology`] as version 5 sent it.
@@ -152,6 +172,7 @@ pub struct PoolShown<'a> {
     /// The class of devices that it is on; `None` for those that have none.
     pub on: Option<&'a str>,
     pub devices: BTreeMap<DeviceId, Device>,
+    /// The groups with these settings. [`Topology::retired_pools`] has the others.
     pub groups: &'a [(PgId, Pg)],
 }
 
@@ -162,9 +183,8 @@ impl Topology {
         let others = self.class_pools.iter();
         let others = others.map(|(id, of)| (*id, &of.pool, Some(of.class.as_str()), of.devices.as_deref()));
         first.chain(others).map(|(id, pool, class, on)| {
-            let start = self.pgs.partition_point(|(pg, _)| pg.pool() < id);
-            let end = self.pgs.partition_point(|(pg, _)| pg.pool() <= id);
-            PoolShown { id, pool, class, on, devices: self.devices_of(on), groups: &self.pgs[start..end] }
+            let groups = self.groups_from(id, self.layout(id).first, pool.pg_count);
+            PoolShown { id, pool, class, on, devices: self.devices_of(on), groups }
         })
     }
 
@@ -174,7 +194,7 @@ impl Topology {
         last.checked_add(1).map(PoolId)
     }
 
-    /// The erasure profile of a pool.
+    /// The erasure profile of a pool's new packs. For stored packs, see [`Topology::profile_of_group`].
     pub fn profile_of(&self, id: PoolId) -> Option<Profile> {
         if id == PoolId::FIRST {
             return self.pool.as_ref().map(|pool| pool.profile);
@@ -426,7 +446,8 @@ questions! {
         let find = |(node, version): &(NodeId, VersionId)| query::version(view, question.bucket, *node, *version);
         question.wanted.iter().map(find).collect()
     };
-    false TopologyNow {} => Topology: |_question, view| Ok(Topology {
+    /// [`TopologyNow`] as hosts of versions 6 to 20 understand it.
+    false TopologyBefore21 {} => TopologyV20: |_question, view| Ok(TopologyV20 {
         pool: query::pool(view)?,
         pgs: query::pgs(view)?,
         devices: query::devices(view)?,
@@ -511,6 +532,13 @@ questions! {
     /// See [`audit_log::page`].
     false AuditEntries { filter: AuditFilter, before: Option<u64>, limit: u32 } => AuditPage:
         |question, view| audit_log::page(view, &question.filter, question.before, question.limit);
+    false TopologyNow {} => Topology: |_question, view| Ok(Topology {
+        layouts: layout::all(view)?,
+        ..TopologyBefore21 {}.answer(view)?.into()
+    });
+    /// See [`layout::rewrite`].
+    false RewriteLeft { pool: PoolId, limit: u32 } => Rewrite:
+        |question, view| layout::rewrite(view, question.pool, question.limit as usize);
 }
 
 #[cfg(test)]
@@ -535,6 +563,6 @@ mod tests {
         assert_eq!(Ask::from(AccessKeys {}).to_bytes(), [21]);
         assert_eq!(Ask::from(IdentitiesNow {}).to_bytes(), [34]);
         assert_eq!(Ask::from(ConfiguredBuckets {}).to_bytes(), [37]);
-        assert_eq!(Ask::from(TopologyNow {}).to_bytes(), [42]);
+        assert_eq!(Ask::from(TopologyBefore21 {}).to_bytes(), [42]);
     }
 }

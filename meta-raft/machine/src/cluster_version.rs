@@ -156,3 +156,6 @@ pub const HOST_UPDATES: u32 = 21;
 
 /// A drain continues after its device was out: see `Command::RestoreDevice`.
 pub const RESUMED_DRAINS: u32 = 21;
+
+/// `Command::ChangePool` changes a pool's profile, failure domain and number of placement groups.
+pub const POOL_CHANGES: u32 = 21;

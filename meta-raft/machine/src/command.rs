@@ -26,10 +26,12 @@ use serde::{Deserialize, Serialize};
 mod audited;
 mod kinds;
 mod outcome;
+mod pool;
 mod tree;
 
 pub use audited::Audited;
 pub use outcome::{Collected, Committed, Outcome, Rejection, Removed};
+pub use pool::PoolChange;
 pub use tree::{Changed, Guarded, TreeChange, Within};
 
 /// One raft entry: commands that share an fsync but not a fate.
@@ -627,5 +629,10 @@ pub enum Command {
     /// Gives a device that is out the state that it had before: serving or draining.
     RestoreDevice {
         id: DeviceId,
+    },
+    /// One step of a pool's change.
+    ChangePool {
+        id: PoolId,
+        change: PoolChange,
     },
 }

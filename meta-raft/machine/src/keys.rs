@@ -87,6 +87,8 @@ pub enum Table {
     Link = b'V',
     /// What the chunks of encrypted segments are before they are sealed.
     PlainChunks = b'W',
+    /// How pools have changed.
+    Layout = b'9',
     AuditState = b'0',
     /// Audit log entries, by class and position.
     AuditEntry = b'1',
@@ -351,6 +353,10 @@ pub fn pool() -> Vec<u8> {
 /// A pool beside the first one.
 pub fn class_pool(id: PoolId) -> Vec<u8> {
     key(Table::ClassPool, &[&[id.0]])
+}
+
+pub fn layout(id: PoolId) -> Vec<u8> {
+    key(Table::Layout, &[&[id.0]])
 }
 
 /// The class of a device that has one.

@@ -14,6 +14,7 @@ pub mod audit_log;
 pub mod cluster_version;
 pub mod command;
 mod keys;
+pub mod layout;
 pub mod list;
 pub mod names;
 pub mod people;

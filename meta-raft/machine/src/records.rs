@@ -57,6 +57,7 @@ pub const FILE: &str = "file";
 mod archive;
 mod audit_log;
 mod cluster;
+mod layout;
 mod people;
 mod settings;
 mod versions;
@@ -68,6 +69,7 @@ pub use cluster::{
     Previous, Token, UsedToken,
 };
 
+pub use layout::{Layout, Retired};
 pub use people::{Account, Link, Share, Shares};
 pub use settings::{AdminToken, Job, Settings};
 pub use versions::{

@@ -37,11 +37,21 @@ pub struct Change {
 /// Plans the next changes of all pools.
 pub fn plan(topology: &Topology) -> Plan {
     let of_pool = |of: PoolShown<'_>| change(of.pool.profile, of.pool.domain, &of.devices, of.groups);
-    topology.pools().map(of_pool).fold(Plan::default(), |mut all, plan| {
-        all.changes.extend(plan.changes);
-        all.stuck.extend(plan.stuck);
-        all
-    })
+    // Retired groups are being emptied. They move only to replace devices that are gone.
+    let of_retired = |of: PoolShown<'_>| {
+        let is_gone = |id: &DeviceId| of.devices.get(id).is_some_and(|device| device.duty.is_gone());
+        let damaged = of.groups.iter().filter(|(_, pg)| pg.devices.iter().any(is_gone));
+        let damaged: Vec<(PgId, Pg)> = damaged.cloned().collect();
+        Plan { stuck: Vec::new(), ..change(of.pool.profile, of.pool.domain, &of.devices, &damaged) }
+    };
+    topology.pools().map(of_pool).chain(topology.retired_pools().map(of_retired)).fold(
+        Plan::default(),
+        |mut all, plan| {
+            all.changes.extend(plan.changes);
+            all.stuck.extend(plan.stuck);
+            all
+        },
+    )
 }
 
 /// Plans the next changes of `table`. Groups that move already are counted where they move to, and left alone unless what

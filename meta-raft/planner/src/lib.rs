@@ -6,10 +6,12 @@
 //! one moves only that share.
 
 mod change;
+mod defaults;
 pub mod durability;
 mod shares;
 
 pub use change::{Change, Plan, change, plan};
+pub use defaults::{GROUPS_MAX, default_groups, default_layout, domains_that_stop_writes, grown_groups};
 
 use holdfast_core::{
     ids::{DeviceId, Epoch, PgId},

@@ -11,7 +11,9 @@ use futures::future::Either;
 use holdfast_core::{buffer::BufferPool, codec, ids::HostId, kv::KvError, roles::Role};
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
-    ask::{Ask, HeaderNow, Question, Topology, TopologyBefore3, TopologyBefore6, TopologyNow},
+    ask::{
+        Ask, HeaderNow, Question, Topology, TopologyBefore3, TopologyBefore6, TopologyBefore21, TopologyNow,
+    },
     command::{self, Outcome, Request},
 };
 use holdfast_net::{NetError, Remote, RetryBudget, Target, Tls};
@@ -252,6 +254,10 @@ impl RemoteMeta {
         match self.ask(TopologyNow {}).await {
             Err(MetaError::Refused(_)) => {}
             other => return other,
+        }
+        match self.ask(TopologyBefore21 {}).await {
+            Err(MetaError::Refused(_)) => {}
+            other => return other.map(Topology::from),
         }
         match self.ask(TopologyBefore6 {}).await {
             Err(MetaError::Refused(_)) => Ok(self.ask(TopologyBefore3 {}).await?.into()),

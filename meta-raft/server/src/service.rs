@@ -212,6 +212,7 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::AllowReplacement { .. }
         | Command::FoundPool { .. }
         | Command::FoundClassPool { .. }
+        | Command::ChangePool { .. }
         | Command::SetDeviceClass { .. }
         | Command::StopCollection { .. }
         | Command::ResumeCollection => operator || meta,
@@ -260,6 +261,8 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::TopologyNow(_)
         | Ask::TopologyBefore3(_)
         | Ask::TopologyBefore6(_)
+        | Ask::TopologyBefore21(_)
+        | Ask::RewriteLeft(_)
         | Ask::DocumentsOf(_)
         | Ask::NamesAfter(_)
         | Ask::NamesIn(_)

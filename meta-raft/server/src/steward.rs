@@ -3,6 +3,8 @@
 //! Each round looks at the state and at who was heard of, and takes the next step towards what should be. A round that
 //! is lost with its leader is done again by the next one.
 
+mod pools;
+
 use crate::{Beats, MetaError, MetaHandle, NetPeers};
 use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::{DeviceId, HostId};
@@ -94,7 +96,8 @@ impl Steward {
         self.raise_version(topology).await?;
         self.members(topology).await?;
         self.devices(topology, leading_since).await?;
-        self.placement(topology).await
+        self.placement(topology).await?;
+        self.pools(topology).await
     }
 
     async fn command(&self, command: Command) -> Result<(), MetaError> {

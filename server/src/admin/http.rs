@@ -5,9 +5,10 @@
 
 use super::{Cluster, audit};
 use crate::{
-    args::{PoolArgs, storage_class},
+    args::{PoolArgs, PoolSetArgs, storage_class},
     model::{
-        Device, DeviceOrder, Group, GroupDetail, JobStatus, Member, Node, Plan, Pool, PoolOrder, Said, Status,
+        Device, DeviceOrder, Group, GroupDetail, JobStatus, Member, Node, Plan, Pool, PoolOrder,
+        PoolSetOrder, Said, Status,
     },
     system::SystemError,
 };
@@ -225,7 +226,7 @@ fn router(api: Api) -> Router {
         .routes(routes!(nodes))
         .routes(routes!(drain_node))
         .routes(routes!(remove_node))
-        .routes(routes!(pools, create_pool))
+        .routes(routes!(pools, create_pool, set_pool))
         .routes(routes!(groups))
         .routes(routes!(group))
         .routes(routes!(jobs))
@@ -304,7 +305,7 @@ async fn remove_node(
 /// Pools.
 #[utoipa::path(get, path = "/v1/pools", responses((status = 200, body = Vec<Pool>)))]
 async fn pools(State(api): State<Api>) -> Answer<Vec<Pool>> {
-    Ok(Json(api.look().await?.pools()))
+    Ok(Json(api.look().await?.pools_with_progress().await?))
 }
 
 /// Makes a pool.
@@ -320,6 +321,20 @@ async fn create_pool(State(api): State<Api>, Json(wanted): Json<PoolOrder>) -> A
     let wanted = PoolArgs { profile, domain, groups: wanted.groups, class, on: wanted.on };
     let message = api.look().await?.create_pool(&wanted).await?;
     Ok(Json(Said { message }))
+}
+
+/// Changes a pool's profile, failure domain or number of placement groups.
+#[utoipa::path(patch, path = "/v1/pools", request_body = PoolSetOrder,
+    responses((status = 200, body = Said), (status = 409, body = Problem)))]
+async fn set_pool(State(api): State<Api>, Json(wanted): Json<PoolSetOrder>) -> Answer<Said> {
+    let bad = |error: String| Refused(StatusCode::BAD_REQUEST, error);
+    let profile = wanted.profile.map(|text| text.parse()).transpose();
+    let profile = profile.map_err(|error| bad(format!("{error}")))?;
+    let domain = wanted.domain.map(|text| text.parse()).transpose();
+    let domain = domain.map_err(|error| bad(format!("{error}")))?;
+    let class = wanted.class.as_deref().map(storage_class).transpose().map_err(bad)?;
+    let wanted = PoolSetArgs { profile, domain, groups: wanted.groups, class };
+    Ok(Json(Said { message: api.look().await?.set_pool(&wanted).await? }))
 }
 
 /// Placement groups.

@@ -1,6 +1,6 @@
 //! Ordering a cluster. Each order says what it did.
 
-use super::{Cluster, view::is_host_up};
+use super::{Cluster, pools::write_warning, view::is_host_up};
 use crate::{
     args::PoolArgs,
     model::{DeviceOrder, DutyOrder},
@@ -9,25 +9,16 @@ use crate::{
 use bytes::Bytes;
 use holdfast_core::{
     ids::{DeviceId, HostId, PoolId},
-    profile::Profile,
     roles::{Role, Roles},
-    topology::FailureDomain,
 };
 use holdfast_meta_raft_machine::{
     ask::{HeaderNow, SettingsNow},
     command::{Command, Outcome, Rejection, Request},
     records::{ClassPool, Device, Duty, Host, Job, Pool, PoolSpec, Settings},
 };
-use holdfast_meta_raft_planner::first_table;
+use holdfast_meta_raft_planner::{default_groups, default_layout};
 use holdfast_proto::{self as proto, call::Method};
-use std::{collections::BTreeMap, time::Duration};
-
-/// Slots of placement groups that a device should have: enough to share its load evenly, few enough that few sets of
-/// devices can lose data together.
-const SLOTS_A_DEVICE: usize = 64;
-
-/// The profiles to choose from where none is asked for, the most durable first.
-const PROFILES: [(usize, usize); 6] = [(8, 4), (6, 3), (4, 2), (2, 2), (2, 1), (1, 1)];
+use std::time::Duration;
 
 type Said = Result<String, SystemError>;
 
@@ -181,7 +172,9 @@ impl Cluster {
     pub async fn create_pool(&self, wanted: &PoolArgs) -> Said {
         let PoolArgs { profile, domain, groups, class, on } = wanted;
         if class.is_none() && self.topology.pool.is_some() {
-            return refuse("there is a pool already: others are for a storage class, which --class names");
+            return refuse(
+                "there is a pool already: change it with \"holdfast pool set\", or add one for a storage class with --class",
+            );
         }
         if class.is_some() && self.topology.pool.is_none() {
             return refuse("the first pool takes every storage class: make it first, without --class");
@@ -190,22 +183,27 @@ impl Cluster {
             return refuse("the first pool is on the devices that have no class");
         }
         let devices = self.topology.devices_of(on.as_deref());
-        let (profile, domain) = choose(&devices, *profile, *domain)?;
-        let slots = devices.len() * SLOTS_A_DEVICE;
-        let count = groups.unwrap_or((slots / profile.total()).next_power_of_two() as u32);
+        let (profile, domain) = default_layout(&devices, *profile, *domain)
+            .map_err(|error| SystemError::Cluster(error.to_string()))?;
+        let count = groups.unwrap_or(default_groups(profile, devices.len()));
+        if count == 0 {
+            return refuse("a pool needs at least one placement group");
+        }
         let pool = Pool { profile, pg_count: count, domain };
         let made = format!("made a pool of {profile} over {domain}s, with {count} placement groups");
         let Some(class) = class else {
             let pgs = groups_of(PoolId::FIRST, &pool, &devices)?;
+            let warning = write_warning(&pool, &devices, &pgs);
             let pool = PoolSpec { profile, pg_count: count };
             self.order(Command::FoundPool { pool, domain, pgs }).await?;
-            return Ok(made);
+            return Ok(made + &warning);
         };
         let Some(id) = self.topology.next_pool() else { return refuse("there can be no more pools") };
         let pgs = groups_of(id, &pool, &devices)?;
+        let warning = write_warning(&pool, &devices, &pgs);
         let pool = ClassPool { class: class.clone(), pool, devices: on.clone() };
         self.order(Command::FoundClassPool { id, pool, pgs }).await?;
-        Ok(format!("{made}, for the storage class {class}"))
+        Ok(format!("{made}, for the storage class {class}{warning}"))
     }
 
     /// Hands leadership of the metadata to a member.
@@ -288,30 +286,4 @@ impl Cluster {
         let mine = devices.filter(|(_, device)| device.host == host && device.duty != Duty::Removed);
         mine.map(|(id, device)| (*id, device.duty)).collect()
     }
-}
-
-/// The profile and failure domain that were asked for, or the best that the devices carry.
-fn choose(
-    devices: &BTreeMap<DeviceId, Device>,
-    profile: Option<Profile>,
-    domain: Option<FailureDomain>,
-) -> Result<(Profile, FailureDomain), SystemError> {
-    let domains = match domain {
-        Some(domain) => vec![domain],
-        None => vec![FailureDomain::Rack, FailureDomain::Node, FailureDomain::Device],
-    };
-    let profiles: Vec<Profile> = match profile {
-        Some(profile) => vec![profile],
-        None => PROFILES.iter().filter_map(|(k, m)| Profile::new(*k, *m).ok()).collect(),
-    };
-    let mut refused = None;
-    for profile in profiles {
-        for domain in &domains {
-            match first_table(profile, *domain, devices, 1) {
-                Ok(_) => return Ok((profile, *domain)),
-                Err(error) => refused = Some(error.to_string()),
-            }
-        }
-    }
-    refuse(refused.unwrap_or_else(|| "there are no devices".to_owned()))
 }

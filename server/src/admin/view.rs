@@ -153,7 +153,7 @@ impl Cluster {
         let Pg { devices, previous, older, .. } = pg;
         let before = older.iter().chain(previous).map(|generation| lost(&generation.devices)).max();
         let lost = lost(devices).max(before.unwrap_or(0));
-        let spare = self.topology.profile_of(id.pool()).map_or(0, |profile| profile.parity());
+        let spare = self.topology.profile_of_group(id).map_or(0, |profile| profile.parity());
         match (lost, previous) {
             (0, None) => "clean",
             (0, Some(_)) => "moving",
@@ -223,6 +223,7 @@ impl Cluster {
             profile: shown.pool.profile.to_string(),
             domain: shown.pool.domain.to_string(),
             groups: shown.pool.pg_count,
+            change: None,
             survives: format!("any {} devices, any one {}", shown.pool.profile.parity(), shown.pool.domain),
         };
         self.topology.pools().map(pool).collect()

@@ -89,6 +89,14 @@ Examples:
   # Remove a host that is lost or stolen
   holdfast node remove storage-1 --force";
 
+pub const POOL_SET: &str = "\
+Examples:
+  # Survive the loss of a host, after growing from one host to three
+  holdfast pool set --domain node --profile 3+3
+
+  # Watch the existing data being rewritten
+  holdfast pool list";
+
 pub const POOL: &str = "\
 Examples:
   # Create the first pool, with the default profile or with your own

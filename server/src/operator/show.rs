@@ -88,9 +88,24 @@ impl Operator {
         Ok(())
     }
 
-    pub fn pools(&self) -> Result<(), SystemError> {
+    pub async fn pools(&self) -> Result<(), SystemError> {
         let columns = ["pool", "class", "on", "devices", "profile", "domain", "groups", "survives"];
-        self.print(&columns, rows_of(&self.cluster.pools()));
+        let pools = self.cluster.pools_with_progress().await?;
+        self.print(&columns, rows_of(&pools));
+        for pool in pools.iter().filter(|_| !self.json) {
+            let Some(change) = &pool.change else { continue };
+            say(format!(
+                "pool {} is being rewritten from {}: {} of {} groups left, {}{} in {} packs{}",
+                pool.pool,
+                change.from.join(" and "),
+                change.groups_left,
+                change.groups,
+                if change.truncated { "at least " } else { "" },
+                ByteSize(change.bytes_left),
+                change.packs_left,
+                change.waits_for.as_ref().map(|what| format!("; waiting for {what}")).unwrap_or_default()
+            ));
+        }
         Ok(())
     }
 

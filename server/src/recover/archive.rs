@@ -8,7 +8,7 @@ use holdfast_core::{
     roles::{Role, Roles},
 };
 use holdfast_meta_raft_archive::{
-    ATTEMPTS, ArchiveKey, Contents, Piece, RecoveryKey, Root, RootVersion, StreamId,
+    ATTEMPTS, ArchiveKey, Contents, Origin, Piece, RecoveryKey, Root, RootVersion, StreamId,
 };
 use holdfast_meta_raft_machine::{
     ask::{AuthorityNow, TopologyNow},
@@ -196,6 +196,7 @@ pub async fn devices_of(meta: &MetaHandle, member: HostIdentity) -> Result<Loose
         authority: meta.glance(&AuthorityNow {})?,
         pool,
         devices: topology.devices.iter().map(|(id, device)| (*id, device.host)).collect(),
+        origin: Origin::of(&topology),
         hosts: topology.hosts,
         archive: Archive::default(),
     };
@@ -209,7 +210,8 @@ impl Found {
     async fn piece(&self, stream: &StreamId, number: u64) -> Result<Option<Piece>, SystemError> {
         let mut there = false;
         for attempt in 0..ATTEMPTS {
-            let id = self.key.name(stream, number, attempt, self.contents.pool.pg_count);
+            let id =
+                self.key.name(stream, number, attempt, self.contents.pool.pg_count, self.contents.origin);
             let pack = self.devices.find(id).await;
             let pack =
                 pack.map_err(|error| SystemError::Cluster(format!("a device cannot be asked: {error}")))?;

@@ -109,7 +109,7 @@ pub async fn compare(meta: &MetaHandle, devices: &LooseDevices) -> Result<(), Sy
         let Some(loose) = next.take() else { break };
         let there = loose.shards.iter().map(|shard| shard.index).collect::<BTreeSet<_>>().len();
         if let Some(profile) =
-            topology.profile_of(loose.id.pg().pool()).filter(|profile| there >= profile.data())
+            topology.profile_of_group(loose.id.pg()).filter(|profile| there >= profile.data())
         {
             unknown.push((loose, profile));
         }

@@ -12,11 +12,11 @@ use holdfast_core::ids::{DeviceId, Incarnation};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_pipeline::engine::{Engine, EngineError};
 use holdfast_meta_raft_archive::{
-    ArchiveKey, Contents, LoggedEntry, Piece, Root, RootVersion, StreamId, is_worth_archiving,
+    ArchiveKey, Contents, LoggedEntry, Origin, Piece, Root, RootVersion, StreamId, is_worth_archiving,
 };
 use holdfast_meta_raft_machine::{
-    ask::{ArchiveNow, AuthorityNow, KeyringNow, TopologyNow},
-    command::{Command, LogEntry},
+    ask::{ArchiveNow, AuthorityNow, KeyringNow, Topology, TopologyNow},
+    command::{Command, LogEntry, PoolChange},
     records::{Archive, ArchivedState, Duty, Keyring, LogStream},
 };
 use holdfast_meta_raft_server::MetaHandle;
@@ -136,9 +136,14 @@ impl Archivist {
                 self.meta.archived(self.meta.glance(&ArchiveNow {})?.upto);
                 continue;
             }
-            let current = run.take().filter(|run| run.term == status.term && run.keyring == keyring);
+            // After a change of the first pool, a new archive begins in the new groups.
+            let topology = self.meta.glance(&TopologyNow {})?;
+            let origin = Origin::of(&topology);
+            let current = run.take().filter(|run| {
+                run.term == status.term && run.keyring == keyring && run.writer.origin == origin
+            });
             let result = match current {
-                Some(mut current) => self.step(&mut current).await.map(|()| current),
+                Some(mut current) => self.step(&mut current, &topology).await.map(|()| current),
                 None => self.begin(status.term, keyring).await,
             };
             match result {
@@ -197,7 +202,7 @@ impl Archivist {
         Ok(run)
     }
 
-    async fn step(&self, run: &mut Run) -> Result<(), EngineError> {
+    async fn step(&self, run: &mut Run, topology: &Topology) -> Result<(), EngineError> {
         self.finish_state(run).await?;
         if run.whole && !self.keep_root(run).await? {
             // What no root leads to is not archived.
@@ -206,6 +211,13 @@ impl Archivist {
         let began = unix_ms();
         while self.archive_log(run).await? {}
         self.meta.archived_until(if run.whole { began } else { 0 });
+        for (id, layout) in &topology.layouts {
+            // A root leads to this archive, so recovery would find the pool's new groups.
+            if run.whole && layout.awaits_archive && layout.changed_at <= run.archive.upto {
+                let change = PoolChange::Archived { changed_at: layout.changed_at };
+                run.writer.commit(vec![Command::ChangePool { id: *id, change }]).await?;
+            }
+        }
         let due = run.logged > STATE_AFTER_BYTES.max(run.state_bytes) || run.archive.logs.len() > STREAMS_MAX;
         if run.state.is_none() && (!run.whole || due) {
             let behind = LogStream { stream: run.stream, piece: run.piece, index: run.archive.upto + 1 };
@@ -275,14 +287,14 @@ impl Archivist {
             return Ok(true);
         }
         let topology = self.meta.glance(&TopologyNow {})?;
-        let Some(pool) = topology.pool.clone() else { return Ok(false) };
+        let (pool, origin) = (run.writer.pool.clone(), run.writer.origin);
         let authority = self.meta.glance(&AuthorityNow {})?;
         // Nobody waits for devices that are gone for good.
         let there = topology.devices.iter().filter(|(_, device)| device.duty != Duty::Removed);
         let devices = there.map(|(id, device)| (*id, device.host)).collect();
         let archive = Archive { upto: 0, ..run.archive.clone() };
         let hosts = topology.hosts.clone();
-        let contents = Contents { authority, pool, hosts, devices, archive };
+        let contents = Contents { authority, pool, hosts, devices, archive, origin };
         let changed = run.root.as_ref().is_none_or(|root| root.contents != contents);
         if changed {
             let counter = self.counter.fetch_add(1, Ordering::Relaxed) + 1;

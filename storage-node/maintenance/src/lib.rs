@@ -11,6 +11,7 @@ mod merge;
 mod reconcile;
 mod relocate;
 mod repair;
+mod rewrite;
 mod scrub;
 mod upkeep;
 
@@ -84,6 +85,7 @@ impl Maintenance {
         duties.spawn(self.clone().every(PACE, |this| async move { this.watch_devices().await }));
         duties.spawn(self.clone().every(PACE, |this| async move { this.repair_some().await }));
         duties.spawn(self.clone().every(PACE, |this| async move { this.relocate_some().await }));
+        duties.spawn(self.clone().every(PACE, |this| async move { this.rewrite_some().await }));
         let grace = self.config().gc_grace;
         let compaction = (grace / 8).clamp(Duration::from_millis(250), Duration::from_secs(30));
         duties.spawn(self.clone().every(compaction, |this| async move { this.compact_some().await }));

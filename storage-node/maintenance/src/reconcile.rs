@@ -1,13 +1,13 @@
 //! Comparing what a device has with what the metadata says it should have, placement group by placement group.
 
 use super::Maintenance;
-use holdfast_core::ids::{DeviceId, PackId, PgId};
+use holdfast_core::ids::{DeviceId, Epoch, PackId, PgId};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_pipeline::engine::EngineError;
 use holdfast_meta_raft_machine::{
     ask::Packs,
     command::{Command, Outcome, Request},
-    records::{Pack, Pg},
+    records::{Pack, Pg, PgSpec},
 };
 use holdfast_storage_node_server::Device;
 use holdfast_storage_node_store::{Inventory, ShardError, ShardId};
@@ -59,6 +59,14 @@ impl Maintenance {
                 }
                 after = Some(span.upto);
             }
+        }
+        for id in self.engine.shared.placement.dropped_groups() {
+            let (start, upto) = (PackId::new(id, [0; 12]), PackId::new(id, [0xff; 12]));
+            let Some(left) = inventory_between(&device, start, false, upto).await else { break };
+            // The metadata refuses to bar a pack that exists, so only orphans are deleted.
+            let span = Span { packs: BTreeMap::new(), after: None, upto, last: true };
+            let nowhere = Pg::from(PgSpec { epoch: Epoch(0), devices: Vec::new() });
+            self.remove_extra(&device, left, &nowhere, &span).await?;
         }
         Ok(())
     }

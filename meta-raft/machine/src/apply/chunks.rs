@@ -5,6 +5,7 @@ use crate::{
     cluster_version,
     command::{NewPack, Outcome, PackChunk, Rejection},
     keys::{self, Unreferenced},
+    layout,
     records::{Chunk, ChunkRef, Pack, Pg, PlainChunks, Segment, SegmentRef, SegmentUse, Tombstone},
 };
 use holdfast_core::{
@@ -45,7 +46,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
         // Whoever reads it knows its pool by its name alone.
         let pool = new.id.pg().pool();
         if self.header.cluster_version >= cluster_version::STORAGE_CLASSES
-            && (new.domain.pool() != pool || crate::query::profile_of(&self.kv, pool)? != Some(new.profile))
+            && (new.domain.pool() != pool
+                || layout::profile_of_group(&self.kv, new.id.pg())? != Some(new.profile))
         {
             return Err(Rejection::Malformed.into());
         }
@@ -234,7 +236,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         self.check_collecting()?;
         for &id in packs {
             let Some(pack) = self.read::<Pack>(&keys::pack(id))? else { continue };
-            if pack.entries > 0 {
+            if pack.entries > 0 || layout::of(&self.kv, id.pg().pool())?.awaits_archive {
                 return Err(Rejection::PackInUse.into());
             }
             if let Some(level) = reclaim_level(&pack) {

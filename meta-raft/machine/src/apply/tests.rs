@@ -35,6 +35,7 @@ const STORED: u32 = 100;
 
 mod audit_log;
 mod journal;
+mod layout;
 mod names;
 mod pools;
 mod sealed;

@@ -123,6 +123,7 @@ impl Command {
             Self::SetAuditRetention { .. } => cluster_version::AUDIT_LOG,
             Self::UpdateHost { .. } | Self::ReplaceFoundingKey { .. } => cluster_version::HOST_UPDATES,
             Self::RestoreDevice { .. } => cluster_version::RESUMED_DRAINS,
+            Self::ChangePool { .. } => cluster_version::POOL_CHANGES,
             Self::KeepSegments { .. } => cluster_version::STAGED_SEGMENTS,
             Self::ChangeTree { changes, .. }
                 if changes.iter().any(|of| matches!(of.change, TreeChange::TouchDirectory { .. })) =>

@@ -421,6 +421,7 @@ fn a_removal_takes_only_what_it_demands() {
         | other @ Command::ChangeIdentities { .. }
         | other @ Command::NoteCursor { .. }
         | other @ Command::FoundClassPool { .. }
+        | other @ Command::ChangePool { .. }
         | other @ Command::SetDeviceClass { .. }
         | other @ Command::ChangeTree { .. }
         | other @ Command::SetQuota { .. }

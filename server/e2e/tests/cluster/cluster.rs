@@ -125,7 +125,7 @@ fn device_of(cluster: &Cluster, host: &str) -> String {
 #[test]
 fn nothing_acknowledged_is_lost_while_hosts_die_and_devices_come_and_go() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let options = ["--out-after", "1h", "--gc-grace", "20s"];
+    let options = ["--profile", "4+2", "--out-after", "1h", "--gc-grace", "20s"];
     let mut cluster = Cluster::up(&dir.path().join("cluster"), &options);
     cluster.client(0).create_bucket("load");
     let load = Load::start(&cluster, 3);

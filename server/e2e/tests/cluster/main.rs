@@ -10,6 +10,7 @@ mod damage;
 mod disk_errors;
 mod growth;
 mod hosts;
+mod pool_set;
 mod pools;
 mod recovery;
 mod released_data;

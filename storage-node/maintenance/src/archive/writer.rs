@@ -5,12 +5,12 @@ use holdfast_core::{
     ids::{BucketId, ChunkId},
 };
 use holdfast_gateway_pipeline::engine::{Engine, EngineError, new_segment_id};
-use holdfast_meta_raft_archive::{ATTEMPTS, ArchiveKey, BUCKET, DOMAIN, Piece, StreamId};
+use holdfast_meta_raft_archive::{ATTEMPTS, ArchiveKey, BUCKET, DOMAIN, Origin, Piece, StreamId};
 use holdfast_meta_raft_machine::{
     ask::{BucketNamed, CurrentVersion, Listing, PackOf, TopologyNow},
     command::{Command, Condition, NewContent, NewObject, Outcome, Rejection, Request},
     list::ListRequest,
-    records::{Archive, ArchivedState, Attributes, ChunkRef, Etag, SegmentRef},
+    records::{Archive, ArchivedState, Attributes, ChunkRef, Etag, Pool, SegmentRef},
 };
 use holdfast_meta_raft_server::MetaHandle;
 
@@ -29,7 +29,9 @@ pub struct Writer {
     meta: MetaHandle,
     engine: Engine,
     key: ArchiveKey,
-    groups: u32,
+    /// The first pool as it was when the run began. The names of pieces depend on it.
+    pub pool: Pool,
+    pub origin: Origin,
     /// The archive's own.
     pub bucket: BucketId,
 }
@@ -50,6 +52,7 @@ fn parse_key(key: &[u8]) -> Option<(StreamId, u64)> {
 impl Writer {
     pub async fn new(meta: MetaHandle, engine: Engine, key: ArchiveKey) -> Result<Self, EngineError> {
         let topology = meta.ask(TopologyNow {}).await?;
+        let origin = Origin::of(&topology);
         let pool = topology.pool.ok_or(EngineError::Archive("there is no pool yet"))?;
         let named = BucketNamed { name: BUCKET.to_owned() };
         let bucket = match meta.ask(named).await? {
@@ -64,7 +67,7 @@ impl Writer {
                 id
             }
         };
-        Ok(Self { meta, engine, key, groups: pool.pg_count, bucket })
+        Ok(Self { meta, engine, key, pool, origin, bucket })
     }
 
     /// Has the metadata take commands, all of them.
@@ -89,7 +92,7 @@ impl Writer {
         let chunk = ChunkRef { id: ChunkId::of(&sealed), plain: sealed.len() as u32 };
         // Groups that are whole first, then any that take it. A name is never used for anything else.
         for attempt in 0..ATTEMPTS {
-            let id = self.key.name(stream, number, attempt, self.groups);
+            let id = self.key.name(stream, number, attempt, self.pool.pg_count, self.origin);
             let whole = attempt < ATTEMPTS / 2;
             let Some(pack) = self.engine.shared.write_named(id, DOMAIN, &sealed, whole).await? else {
                 continue;
@@ -157,7 +160,7 @@ impl Writer {
             return Ok(false);
         }
         for attempt in 0..ATTEMPTS {
-            let id = self.key.name(&state.stream, 0, attempt, self.groups);
+            let id = self.key.name(&state.stream, 0, attempt, self.pool.pg_count, self.origin);
             if self.meta.ask(PackOf { id }).await?.is_some() {
                 return Ok(true);
             }
