@@ -171,7 +171,7 @@ fn check_rules(wanted: &[ReplicationRule]) -> S3Result<()> {
 }
 
 /// # Errors
-/// Where a destination is none of the bucket's owner, cannot be reached, or keeps no versions.
+/// Where a destination is none of the bucket's owner, cannot be reached, is not Holdfast, or keeps no versions.
 async fn check_targets(door: &S3Door, owner: &str, rules: &[Rule]) -> S3Result<()> {
     let (_, records) = door.ask(IdentitiesNow {}).await?;
     let targets: BTreeSet<&Destination> = rules.iter().map(|rule| &rule.to).collect();
@@ -187,9 +187,15 @@ async fn check_targets(door: &S3Door, owner: &str, rules: &[Rule]) -> S3Result<(
             ));
         };
         let target = RemoteBucket::new(&remote, bucket).map_err(|fault| invalid(&fault.to_string()))?;
-        match target.keeps_versions().await {
-            Ok(true) => {}
-            Ok(false) => return Err(invalid("Destination bucket must have versioning enabled.")),
+        match target.probe().await {
+            Ok(found) if !found.is_holdfast => {
+                return Err(invalid(&format!(
+                    "The remote {} is not a Holdfast server. Replication needs one to copy deletions, tags and locks safely",
+                    remote.name
+                )));
+            }
+            Ok(found) if found.keeps_versions => {}
+            Ok(_) => return Err(invalid("Destination bucket must have versioning enabled.")),
             Err(Fault::Refused(404, _)) => return Err(invalid("Destination bucket must exist.")),
             Err(fault) => return Err(invalid(&format!("The destination bucket cannot be used: {fault}"))),
         }

@@ -31,6 +31,7 @@ use holdfast_meta_raft_machine::{
     records::{Bucket, BucketConfig, Change, EXPIRED, Extra, JournalRecord, Version},
 };
 use holdfast_meta_raft_server::{MetaError, MetaHandle};
+use remote::is_from_holdfast;
 use reqwest::{Body, Method};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -233,6 +234,18 @@ impl Follower for Copier {
         self.unsure = refused.is_some();
         Ok(Taken { refused, before: done.told, ..Taken::default() })
     }
+}
+
+/// Copies a delete marker to a store that is not Holdfast. New rules cannot name one, but a stored rule or a replaced remote can.
+///
+/// Such a store does not say which objects are replicas, so the marker hides whatever the key names, as on AWS.
+async fn delete_in_other_store(key: &str, target: &RemoteBucket) -> Result<(), Fault> {
+    if !target.keeps_versions().await? {
+        return Err(Fault::Setup(
+            "the bucket keeps no versions, so a deletion would be permanent".to_owned(),
+        ));
+    }
+    target.send(Method::DELETE, key, &[], Vec::new(), (Body::default(), 0)).await.map(drop)
 }
 
 impl Copier {
@@ -439,6 +452,9 @@ impl Copier {
             // A bucket that is missing looks the same.
             return target.keeps_versions().await.map(drop);
         };
+        if !is_from_holdfast(&there) {
+            return delete_in_other_store(key, target).await;
+        }
         let text = |name: &str| there.get(name).and_then(|value| value.to_str().ok());
         let (origin, marker) = (self.origin(), show(name_of(task.version.id, task.extra)));
         let copied = text(SOURCE_HEADER).and_then(|source| source.strip_prefix(&origin));
@@ -472,6 +488,9 @@ impl Copier {
     /// written or deleted there since is left alone.
     async fn amend(&self, task: &Task<'_>, key: &str, target: &RemoteBucket) -> Result<Copied, Fault> {
         let Some(there) = target.head(key).await? else { return Ok(Copied::Never) };
+        if !is_from_holdfast(&there) {
+            return Err(Fault::NotHoldfast);
+        }
         let source = there.get(SOURCE_HEADER).and_then(|value| value.to_str().ok());
         if source != Some(&(self.origin() + &show(name_of(task.version.id, task.extra)))) {
             return Ok(Copied::Never);

@@ -9,6 +9,7 @@ use aws_sigv4::{
     sign::v4::SigningParams,
 };
 use bytes::Bytes;
+use holdfast_gateway_bucket::replication::SOURCE_HEADER;
 use holdfast_gateway_common::{outbound, text::PATH};
 use holdfast_gateway_identity::targets::Remote;
 use percent_encoding::{AsciiSet, utf8_percent_encode};
@@ -41,6 +42,8 @@ pub enum Fault {
     Key,
     #[error("what is known of the object cannot be in headers: {0}")]
     Headers(String),
+    #[error("the remote is not a Holdfast server")]
+    NotHoldfast,
     /// What was to be sent could not be read here.
     #[error("the object cannot be read now: {0}")]
     Source(String),
@@ -70,7 +73,12 @@ impl Fault {
     pub fn is_of_all(&self) -> bool {
         match self {
             Self::Refused(status, code) => [429, 503, 507].contains(status) || code == "QuotaExceeded",
-            Self::Unreachable(_) | Self::Setup(_) | Self::Key | Self::Headers(_) | Self::Source(_) => false,
+            Self::Unreachable(_)
+            | Self::Setup(_)
+            | Self::Key
+            | Self::Headers(_)
+            | Self::Source(_)
+            | Self::NotHoldfast => false,
         }
     }
 
@@ -78,7 +86,7 @@ impl Fault {
     pub fn is_final(&self) -> bool {
         match self {
             Self::Refused(_, code) => FINAL.contains(&code.as_str()),
-            Self::Key | Self::Headers(_) => true,
+            Self::Key | Self::Headers(_) | Self::NotHoldfast => true,
             Self::Unreachable(_) | Self::Setup(_) | Self::Source(_) => false,
         }
     }
@@ -197,9 +205,21 @@ impl RemoteBucket {
     /// # Errors
     /// See [`send`](Self::send).
     pub async fn keeps_versions(&self) -> Result<bool, Fault> {
+        Ok(self.probe().await?.keeps_versions)
+    }
+
+    /// Asks for the bucket's versioning state.
+    ///
+    /// # Errors
+    /// See [`send`](Self::send).
+    pub async fn probe(&self) -> Result<Probe, Fault> {
         let nothing = (Body::default(), 0);
         let answer = self.send(Method::GET, "", &[("versioning", "")], Pairs::new(), nothing).await?;
-        Ok(between(&text_of(answer).await?, "Status") == Some("Enabled"))
+        let is_holdfast = is_from_holdfast(answer.headers());
+        Ok(Probe {
+            is_holdfast,
+            keeps_versions: between(&text_of(answer).await?, "Status") == Some("Enabled"),
+        })
     }
 
     /// The headers of what a key names there; `None` where it names nothing.
@@ -213,6 +233,24 @@ impl RemoteBucket {
             Err(fault) => Err(fault),
         }
     }
+}
+
+/// What [`RemoteBucket::probe`] learns.
+pub struct Probe {
+    pub is_holdfast: bool,
+    pub keeps_versions: bool,
+}
+
+/// Whether a response comes from Holdfast, which alone records the source version of a replica.
+pub fn is_from_holdfast(headers: &HeaderMap) -> bool {
+    let is_hex = |name: &str, digits: usize| {
+        let is_digit = |byte: &u8| matches!(byte, b'0'..=b'9' | b'A'..=b'F');
+        headers.get(name).is_some_and(|id| id.len() == digits && id.as_bytes().iter().all(is_digit))
+    };
+    // Proxies replace `Server`. They pass on the request IDs, whose form is the same in every release.
+    headers.get("server").is_some_and(|server| server == "Holdfast")
+        || headers.contains_key(SOURCE_HEADER)
+        || is_hex("x-amz-request-id", 16) && is_hex("x-amz-id-2", 32)
 }
 
 /// An answer's text.

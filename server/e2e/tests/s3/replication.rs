@@ -11,7 +11,12 @@ use common::{
     suites::{make_user, order},
 };
 use sha2::{Digest, Sha512};
-use std::path::{Path, PathBuf};
+use std::{
+    io::{BufRead, BufReader, Write},
+    net::TcpListener,
+    path::{Path, PathBuf},
+    sync::{Arc, Mutex},
+};
 
 fn keep_versions(client: &Client, bucket: &str) {
     let xml = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
@@ -582,5 +587,57 @@ fn access_logs_follow_the_replication_rules_of_their_bucket() {
         let text =
             |key: &String| String::from_utf8_lossy(&far.client().get(&format!("/copy/{key}"))).into_owned();
         keys.iter().any(|key| text(key).contains("REST.PUT.OBJECT logged"))
+    });
+}
+
+/// A store with versioning that has every object and takes every request. It returns its URL and the request lines that it got.
+fn other_store(headers: &'static str) -> (String, Arc<Mutex<Vec<String>>>) {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let url = format!("http://{}", listener.local_addr().expect("an address"));
+    let requests = Arc::<Mutex<Vec<String>>>::default();
+    let seen = requests.clone();
+    std::thread::spawn(move || {
+        for mut stream in listener.incoming().flatten() {
+            let lines = BufReader::new(&stream).lines().map_while(Result::ok);
+            let head: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
+            let body = if head[0].starts_with("GET") { "<Status>Enabled</Status>" } else { "" };
+            seen.lock().expect("a lock").push(head[0].clone());
+            let length = body.len();
+            write!(
+                stream,
+                "HTTP/1.1 200 OK\r\n{headers}connection: close\r\ncontent-length: {length}\r\n\r\n{body}"
+            )
+            .expect("a response");
+        }
+    });
+    (url, requests)
+}
+
+#[test]
+fn another_store_is_refused_in_new_rules_and_gets_the_deletions_of_stored_ones() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let data = dir.path().join("data");
+    let server = Server::start(&data, &[]);
+    let (client, way) = (server.client(), ["--data", data.to_str().expect("a path")]);
+    let create = |url: &str| {
+        order(&way, &["remote", "create", "far", "--url", url, "--access-key", "a", "--secret-key", "s"])
+    };
+    keep_versions(&client, "box");
+    client.put("/box/old", b"x");
+    // Holdfast behind a proxy that replaces `Server`.
+    let own = client.request("GET", "/box", &[("versioning", "")], b"").headers;
+    let (request, host) = (&own["x-amz-request-id"], &own["x-amz-id-2"]);
+    let proxied = format!("server: nginx\r\nx-amz-request-id: {request}\r\nx-amz-id-2: {host}\r\n");
+    create(&other_store(proxied.leak()).0);
+    assert_eq!(configure(&client, "box", "arn:aws:s3:far::copy", "", "").status, 200);
+
+    let (url, requests) = other_store("server: Other\r\nx-amz-request-id: 17A2B3C4D5E6F708\r\n");
+    order(&way, &["remote", "delete", "far"]);
+    create(&url);
+    let refused = configure(&client, "box", "arn:aws:s3:far::copy", "", "");
+    assert!(refused.status == 400 && refused.text().contains("not a Holdfast server"), "{}", refused.text());
+    client.delete("/box/old");
+    eventually("the deletion reaches the other store", || {
+        requests.lock().expect("a lock").iter().any(|line| line.starts_with("DELETE /copy/old "))
     });
 }
