@@ -22,6 +22,7 @@ pub mod settings;
 pub mod versions;
 pub mod write;
 pub mod xml;
+pub mod xml_input;
 
 pub use auth::{Action, AuthContext};
 pub use error::{ErrorKind, GatewayError, Result};

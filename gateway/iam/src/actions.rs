@@ -209,6 +209,7 @@ pub fn check_policy(text: &str) -> Result<(), Refusal> {
     if !policy.actions().all(|action| action == "*" || action.split(':').count() == 2) {
         return Err(Refusal::malformed_policy("Actions/Condition can contain only one colon."));
     }
+    policy.check_action_names().map_err(|wrong| Refusal::malformed_policy(wrong.to_string()))?;
     let is_arn = |resource: &str| {
         let mut parts = resource.split(':');
         let is_of_aws = |partition: &str| partition == "*" || partition.starts_with("aws");

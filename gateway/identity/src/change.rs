@@ -5,7 +5,7 @@ use crate::{
     root_key,
     targets::{Remote, Webhook},
 };
-use holdfast_gateway_policy::Policy;
+use holdfast_gateway_policy::check_identity_document;
 use holdfast_meta_raft_machine::{
     ask::{AccessKeys, IdentitiesNow},
     command::{Command, Rejection, Request},
@@ -315,12 +315,12 @@ pub async fn put_policy(meta: &Meta, name: &str, text: &str) -> Result<(), Ident
     .await
 }
 
-/// Whether a text is a policy of an identity.
+/// Checks a new policy of an identity.
 ///
 /// # Errors
 /// What is wrong with it.
 pub fn check_policy(text: &str) -> Result<(), IdentityError> {
-    Policy::of_identity(text).map(drop).map_err(|error| IdentityError::Invalid(error.to_string()))
+    check_identity_document(text).map_err(IdentityError::Invalid)
 }
 
 /// Policies that users can share, by name.

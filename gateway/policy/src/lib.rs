@@ -5,12 +5,15 @@
 //!
 //! The language is that of "IAM JSON policy elements reference" (AWS Identity and Access Management user guide).
 
+mod actions;
 mod condition;
+mod locate;
 mod once;
 mod parse;
 mod pattern;
 mod wildcards;
 
+pub use locate::check_identity_document;
 pub use parse::PolicyError;
 
 use condition::Test;
@@ -205,36 +208,6 @@ impl Policy {
             Some(_) => Err(PolicyError::Invalid("Policy has an invalid condition key".to_owned())),
             None => Ok(()),
         }
-    }
-
-    /// Holds what statements do against what they do it to. Who writes `s3:GetObject` and names the bucket, not what is in it,
-    /// means something else than what is written. `resource` is the bucket's ARN.
-    ///
-    /// # Errors
-    /// Where a statement names an action that there is not, or one that is not about any of its resources.
-    pub fn check_actions(
-        &self,
-        of_buckets: &[&str],
-        of_objects: &[&str],
-        resource: &str,
-    ) -> Result<(), PolicyError> {
-        let invalid = |text: &str| Err(PolicyError::Invalid(text.to_owned()));
-        for Statement { actions, resources, .. } in self.statements.iter().filter(|one| !one.actions.negated)
-        {
-            let is_bucket = |pattern: &Pattern| pattern.matches_as_written(resource);
-            let is_object = |pattern: &Pattern| pattern.text().contains(['/', '*']);
-            let bucket = resources.negated || resources.items.iter().any(is_bucket);
-            let objects = resources.negated || resources.items.iter().any(is_object);
-            for action in &actions.items {
-                let names = |known: &[&str]| known.iter().any(|one| action.matches_ignoring_case(one));
-                match (names(of_buckets), names(of_objects)) {
-                    (false, false) => return invalid("Policy has invalid action"),
-                    (on_bucket, on_objects) if on_bucket && bucket || on_objects && objects => {}
-                    _ => return invalid("Action does not apply to any resource(s) in statement"),
-                }
-            }
-        }
-        Ok(())
     }
 
     /// What the policy says of a request; `None` where no statement applies. Denial is final, whatever comes after it.

@@ -1,8 +1,9 @@
 //! Policies as JSON.
 
 use crate::{
-    Effect, Listed, Policy, Principal, Statement,
+    Effect, Listed, Policy, Principal, Statement, actions,
     condition::{Operator, Order, Quantifier, Test, Wanted},
+    locate::{Path, Step},
     once::Once,
     pattern::Pattern,
 };
@@ -42,6 +43,17 @@ pub enum Of<'a> {
 }
 
 pub fn policy(text: &str, of: Of<'_>) -> Result<Policy, PolicyError> {
+    policy_at(text, of, &mut Path::new())
+}
+
+/// Points `path` at a field of the object that its first `depth` steps lead to.
+fn point(path: &mut Path, depth: usize, field: &str) {
+    path.truncate(depth);
+    path.push(Step::key(field));
+}
+
+/// Parses a policy. After an error, `path` leads to its cause.
+pub fn policy_at(text: &str, of: Of<'_>, path: &mut Path) -> Result<Policy, PolicyError> {
     if text.len() > BYTES_MAX {
         return Err(PolicyError::TooLong);
     }
@@ -51,14 +63,17 @@ pub fn policy(text: &str, of: Of<'_>) -> Result<Policy, PolicyError> {
     let Once(value) = serde_json::from_str(text).map_err(|_| PolicyError::NotJson)?;
     let Value::Object(root) = value else { return Err(PolicyError::NotJson) };
     if let Some(unknown) = root.keys().find(|key| !["Version", "Id", "Statement"].contains(&key.as_str())) {
+        point(path, 0, unknown);
         return invalid(format!("Unknown field {unknown}"));
     }
+    point(path, 0, "Version");
     let pattern = match root.get("Version").map(Value::as_str) {
         Some(Some("2012-10-17")) => Pattern::new,
         // Variables came with the newer version.
         None | Some(Some("2008-10-17")) => Pattern::without_variables,
         Some(_) => return invalid("The policy must contain a valid version string"),
     };
+    point(path, 0, "Statement");
     let statements: Vec<&Value> = match root.get("Statement") {
         Some(Value::Array(statements)) => statements.iter().collect(),
         Some(one @ Value::Object(_)) => vec![one],
@@ -68,14 +83,19 @@ pub fn policy(text: &str, of: Of<'_>) -> Result<Policy, PolicyError> {
     if statements.is_empty() || statements.len() > STATEMENTS_MAX {
         return invalid("Could not parse the policy: Statement is empty!");
     }
-    let parsed: Result<_, _> = statements.into_iter().map(|value| statement(value, of, pattern)).collect();
+    let parse = |(number, value)| {
+        path.truncate(1);
+        path.push(Step::Index(number));
+        statement(value, of, pattern, path)
+    };
+    let parsed: Result<_, _> = statements.into_iter().enumerate().map(parse).collect();
     Ok(Policy { statements: parsed? })
 }
 
 /// How a text is read that may have wildcards.
 type Read = fn(String) -> Pattern;
 
-fn statement(value: &Value, of: Of<'_>, pattern: Read) -> Result<Statement, PolicyError> {
+fn statement(value: &Value, of: Of<'_>, pattern: Read, path: &mut Path) -> Result<Statement, PolicyError> {
     const FIELDS: [&str; 9] = [
         "Sid",
         "Effect",
@@ -89,14 +109,18 @@ fn statement(value: &Value, of: Of<'_>, pattern: Read) -> Result<Statement, Poli
     ];
     let Value::Object(map) = value else { return invalid("A statement is not an object") };
     if let Some(unknown) = map.keys().find(|key| !FIELDS.contains(&key.as_str())) {
+        point(path, 2, unknown);
         return invalid(format!("Unknown field {unknown}"));
     }
+    let used = |plain, negated| if map.contains_key(negated) { negated } else { plain };
+    point(path, 2, "Effect");
     let effect = match map.get("Effect").and_then(Value::as_str) {
         Some("Allow") => Effect::Allow,
         Some("Deny") => Effect::Deny,
         Some(other) => return invalid(format!("Invalid effect: {other}")),
         None => return invalid("Invalid effect"),
     };
+    point(path, 2, used("Principal", "NotPrincipal"));
     let principals = match (either(map, "Principal", "NotPrincipal")?, of) {
         // Everybody but some: nobody means that.
         (Some((_, true)), Of::Resource(_) | Of::Trust) if effect == Effect::Allow => {
@@ -109,14 +133,20 @@ fn statement(value: &Value, of: Of<'_>, pattern: Read) -> Result<Statement, Poli
         (None, Of::Resource(_) | Of::Trust) => return invalid("Missing required field Principal"),
         (Some(_), Of::Identity) => return invalid("Policy document should not specify a principal."),
     };
+    point(path, 2, used("Action", "NotAction"));
     let Some((value, negated)) = either(map, "Action", "NotAction")? else {
         return invalid("Missing required field Action");
     };
     let actions = Listed { negated, items: texts(value)?.into_iter().map(pattern).collect() };
     let is_action = |action: &Pattern| action.text() == "*" || action.text().contains(':');
-    if actions.items.is_empty() || !actions.items.iter().all(is_action) {
+    if actions.items.is_empty() {
         return invalid("Policy has invalid action");
     }
+    if let Some(at) = actions.items.iter().position(|action| !is_action(action) || action.is_malformed()) {
+        path.push(Step::Index(at));
+        return Err(actions::unknown(actions.items[at].text()));
+    }
+    point(path, 2, used("Resource", "NotResource"));
     let resources = match (either(map, "Resource", "NotResource")?, of) {
         (None, Of::Trust) => Listed { negated: true, items: Vec::new() },
         (Some(_), Of::Trust) => return invalid("Has prohibited field Resource"),
@@ -138,12 +168,14 @@ fn statement(value: &Value, of: Of<'_>, pattern: Read) -> Result<Statement, Poli
             return invalid("Policy has invalid resource");
         }
     }
-    if actions.items.iter().chain(&resources.items).any(Pattern::is_malformed) {
+    if let Some(at) = resources.items.iter().position(Pattern::is_malformed) {
+        path.push(Step::Index(at));
         return invalid("A policy variable is not closed");
     }
+    point(path, 2, "Condition");
     let conditions = match map.get("Condition") {
         None => Vec::new(),
-        Some(Value::Object(operators)) => conditions(operators, pattern)?,
+        Some(Value::Object(operators)) => conditions(operators, pattern, path)?,
         Some(_) => return invalid("Conditions must be an object"),
     };
     let id = map.get("Sid").and_then(Value::as_str).unwrap_or_default().to_owned();
@@ -217,11 +249,17 @@ fn principal(kind: &str, text: String) -> Result<Principal, PolicyError> {
     })
 }
 
-fn conditions(operators: &Map<String, Value>, pattern: Read) -> Result<Vec<Test>, PolicyError> {
+fn conditions(
+    operators: &Map<String, Value>,
+    pattern: Read,
+    path: &mut Path,
+) -> Result<Vec<Test>, PolicyError> {
     let mut tests = Vec::new();
     for (name, keys) in operators {
+        point(path, 3, name);
         let Value::Object(keys) = keys else { return invalid("Conditions must be objects") };
         for (key, values) in keys {
+            point(path, 4, key);
             tests.push(test(name, key, values, pattern)?);
         }
     }

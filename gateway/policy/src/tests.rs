@@ -420,7 +420,7 @@ fn actions_are_about_what_they_name() {
             r#"{{"Statement":[{{"Effect":"Allow","Principal":"*","Action":{actions},"Resource":"{resource}"}}]}}"#
         );
         let policy = Policy::of_resource(&text, "arn:aws:s3:::b").expect("a policy");
-        policy.check_actions(&["s3:ListBucket"], &["s3:GetObject", "s3:PutObject"], "arn:aws:s3:::b")
+        policy.check_bucket_actions("arn:aws:s3:::b")
     };
     for (actions, resource) in [
         (r#""s3:*""#, "arn:aws:s3:::b"),

@@ -5,12 +5,13 @@ mod actions;
 mod changes;
 mod facts;
 mod names;
+mod preconditions;
 mod sender;
 mod signature;
 
 pub use actions::Target;
 pub use facts::{Named, Query};
-pub use names::{OF_BUCKETS, OF_OBJECTS, is_condition_key};
+pub use names::is_condition_key;
 pub use sender::Guard;
 
 use super::{
@@ -25,11 +26,7 @@ use crate::{addressing::address_of, http::Visited};
 use actions::{Rule, is_for_anybody, rule_of};
 use facts::Facts;
 use holdfast_core::limits::LIST_KEYS_MAX;
-use holdfast_gateway_bucket::{
-    Action, AuthContext, BucketView,
-    auth::{Grant, requester},
-    encryption::Told,
-};
+use holdfast_gateway_bucket::{Action, AuthContext, BucketView, auth::Grant, encryption::Told};
 use holdfast_gateway_common::Peer;
 use holdfast_gateway_identity::Who;
 use holdfast_gateway_workers::access_log::{Note, Noted};
@@ -283,6 +280,9 @@ impl S3Door {
         let scene = Scene::new(who, bucket, object, false, Arc::new(facts));
         scene.bucket()?;
         scene.check(rule, None, false)?;
+        if !request.method.is_safe() {
+            preconditions::check(operation, &scene.facts.headers, &scene.facts.query)?;
+        }
         Ok(Arc::new(scene))
     }
 
@@ -363,11 +363,7 @@ impl S3Door {
         if bucket.as_ref().is_some_and(|bucket| bucket.logging.is_some())
             && let Some(note) = context.extensions_mut().get::<Note>()
         {
-            let bytes = match &object {
-                LookedUp::Found(found) if !found.extra.marker => Some(found.version.bytes),
-                LookedUp::Found(_) | LookedUp::NotAsked | LookedUp::NoKey | LookedUp::NoVersion => None,
-            };
-            note.take(Noted { requester: requester(&who), key: key.clone().unwrap_or_default(), bytes });
+            note.take(Noted::of(&who, key.as_deref().unwrap_or_default(), &object));
         }
         if let (Some(bucket), Some(key), Some(id)) = (&bucket, &key, facts.query.get("uploadId")) {
             facts.upload = self.encryption_of_upload(&who, bucket, key, id).await?;
@@ -379,6 +375,9 @@ impl S3Door {
         }
         scene.check(rule, key.as_deref(), version.is_some())?;
         scene.check_stranger(context.s3_op().name())?;
+        if !context.method().is_safe() {
+            preconditions::check(context.s3_op().name(), &scene.facts.headers, &scene.facts.query)?;
+        }
         context.extensions_mut().insert(Arc::new(scene));
         Ok(())
     }

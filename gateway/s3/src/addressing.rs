@@ -88,6 +88,13 @@ impl Domains {
         Self { own: Some(host_name(host).into()), ..self }
     }
 
+    /// The first label of a host name outside the configured domains, which a client may have meant as a bucket.
+    pub fn possible_bucket<'a>(&self, name: &'a str) -> Option<&'a str> {
+        let is_own = self.own.as_deref() == Some(name) || self.under.iter().any(|domain| domain == name);
+        let is_address = name.parse::<std::net::IpAddr>().is_ok();
+        name.split_once('.').map(|(label, _)| label).filter(|_| !is_own && !is_address)
+    }
+
     /// What a host names, as [`host_name`] gives it.
     pub fn named<'a>(&self, name: &'a str) -> Named<'a> {
         if name.is_empty()

@@ -5,10 +5,10 @@
 //! then it gets it once more, as S3 reads it. Both times it is judged by what was sent.
 
 use super::{
-    Query, XML_BYTES_MAX, attributes::METADATA, control::Control, digest::refuse_sections, error,
-    newer_checksums::pack_document,
+    Query, XML_BYTES_MAX, attributes::METADATA, control::Control, digest::refuse_sections,
+    documents::plain_xml, error, newer_checksums::pack_document,
 };
-use crate::http::{read_whole, sender};
+use crate::http::{RawBody, read_whole, sender};
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use hyper::{
     HeaderMap, Method, Request, Uri,
@@ -145,18 +145,20 @@ fn is_completion(method: &Method, uri: &Uri) -> bool {
     method == Method::POST && Query::parse(uri.query().unwrap_or_default()).get("uploadId").is_some()
 }
 
-/// The document of a completion, as s3s reads it, and its length.
+fn needs_normalizing(extensions: &Extensions) -> bool {
+    extensions.get::<RawBody>().is_some_and(RawBody::needs_normalizing)
+}
+
+/// A document as s3s reads it, and its length.
 async fn amended_document(document: Body, from: Option<IpAddr>) -> S3Result<(Body, usize)> {
     let read = read_whole(document, XML_BYTES_MAX, from).await;
     let bytes = read.map_err(|failed| match failed.is::<Elapsed>() {
         true => error::incomplete(),
         false => error::body(&*failed),
     })?;
-    if bytes.len() > XML_BYTES_MAX {
-        return Err(s3_error!(MaxMessageLengthExceeded, "Your request was too big."));
-    }
-    refuse_sections(&bytes)?;
-    let text = pack_document(&String::from_utf8_lossy(&bytes));
+    let text = plain_xml(&bytes)?;
+    refuse_sections(text.as_bytes())?;
+    let text = pack_document(&text);
     let length = text.len();
     Ok((Body::from(text), length))
 }
@@ -229,6 +231,7 @@ impl S3Route for Routes {
             || is_odd(headers)
             || is_completion(method, uri)
             || says_nothing(uri)
+            || needs_normalizing(extensions)
     }
 
     /// Whatever is asked for is judged where it is carried out; S3 Control is for nobody in particular.
@@ -250,10 +253,10 @@ impl S3Route for Routes {
         }
         let S3Request { input, method, uri, headers, extensions, credentials, trailing_headers, .. } =
             request;
-        let is_completion = is_completion(&method, &uri);
+        let rewrites_body = is_completion(&method, &uri) || needs_normalizing(&extensions);
         let original = Original { uri, headers, credentials, trailing_headers };
         let mut again = original.again(method, input, extensions);
-        if is_completion {
+        if rewrites_body {
             let from = sender(again.extensions());
             let (document, length) = amended_document(std::mem::take(again.body_mut()), from).await?;
             *again.body_mut() = document;

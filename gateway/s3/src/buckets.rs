@@ -98,8 +98,8 @@ impl<'xml> Deserialize<'xml> for FirstTags {
 }
 
 fn first_tags(body: &RawBody) -> Vec<Tag> {
-    let text = std::str::from_utf8(body.bytes().map(AsRef::as_ref).unwrap_or_default()).unwrap_or_default();
-    from_xml::<FirstTags>(text).map(|FirstTags(tags)| tags).unwrap_or_default()
+    let text = body.bytes().and_then(|bytes| crate::documents::plain_xml(bytes).ok()).unwrap_or_default();
+    from_xml::<FirstTags>(&text).map(|FirstTags(tags)| tags).unwrap_or_default()
 }
 
 pub async fn create_bucket(

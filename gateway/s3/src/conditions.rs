@@ -64,15 +64,15 @@ impl ReadConditions<'_> {
         }
     }
 
-    /// Holds the conditions against an object.
+    /// Holds the conditions against an object. `caching` gives the headers that a 304 repeats from the 200 (RFC 9110, 15.4.5).
     ///
     /// # Errors
     /// 304 or 412, with the headers that belong to it.
-    pub fn check(&self, etag: &Etag, modified_ms: u64) -> S3Result<()> {
+    pub fn check(&self, etag: &Etag, modified_ms: u64, caching: impl FnOnce() -> HeaderMap) -> S3Result<()> {
         match self.broken(etag, modified_ms) {
             None => Ok(()),
             Some(name @ (IF_MATCH | IF_UNMODIFIED_SINCE)) => Err(failed().detail("Condition", name)),
-            Some(_) => Err(not_modified(etag, modified_ms)),
+            Some(_) => Err(not_modified(etag, modified_ms, caching())),
         }
     }
 
@@ -86,12 +86,11 @@ impl ReadConditions<'_> {
     }
 }
 
-fn failed() -> S3Error {
+pub fn failed() -> S3Error {
     s3_error!(PreconditionFailed, "At least one of the pre-conditions you specified did not hold")
 }
 
-fn not_modified(etag: &Etag, modified_ms: u64) -> S3Error {
-    let mut headers = HeaderMap::new();
+fn not_modified(etag: &Etag, modified_ms: u64, mut headers: HeaderMap) -> S3Error {
     if let Ok(value) = format!("\"{etag}\"").parse() {
         headers.insert(header::ETAG, value);
     }

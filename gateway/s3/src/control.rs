@@ -3,7 +3,7 @@
 use super::{
     S3Door,
     access::{Query, Scene},
-    documents::{malformed, to_xml},
+    documents::{malformed, plain_xml, to_xml},
     extras::{BUCKET_TAGS_MAX, tags_of},
     tagging,
 };
@@ -110,8 +110,7 @@ impl S3Route for Control {
             Method::GET => self.list(request, bucket).await,
             Method::POST => {
                 let body = request.input.store_all_limited(BODY_BYTES_MAX).await.map_err(|_| malformed())?;
-                let text = std::str::from_utf8(&body).map_err(|_| malformed())?;
-                let TagResource(new) = from_xml(text).ok_or_else(malformed)?;
+                let TagResource(new) = from_xml(&plain_xml(&body)?).ok_or_else(malformed)?;
                 let new = tags_of(new, BUCKET_TAGS_MAX)?;
                 let edit = |tags: &mut Vec<(String, String)>| {
                     tags.retain(|(name, _)| new.iter().all(|(other, _)| other != name));

@@ -21,6 +21,7 @@ use holdfast_gateway_bucket::{
     Action, BucketView, classes::class_of, encryption::Encryption, properties, versions::show,
 };
 use holdfast_gateway_pipeline::{engine::EngineError, upload::Incoming};
+use holdfast_gateway_workers::access_log::{self, Note, Noted};
 use holdfast_meta_raft_machine::{
     ask::{InlineBytes, LookedUp, Object},
     command::{Condition, NewContent, NewObject, Outcome, Precondition, Rejection},
@@ -54,13 +55,23 @@ impl Source {
     ///
     /// # Errors
     /// Where it is not there, or not for the caller.
-    async fn find(door: &S3Door, scene: &Scene, copied: &CopySource) -> S3Result<(Self, Object)> {
+    async fn find(
+        door: &S3Door,
+        scene: &Scene,
+        copied: &CopySource,
+        note: Option<&Note>,
+    ) -> S3Result<(Self, Object)> {
         let CopySource::Bucket { bucket, key, version_id } = copied else {
             return Err(s3_error!(NotImplemented, "Copies from access points are not implemented"));
         };
         let name = version_id.as_deref().map(parse_version).transpose()?;
         let (view, object) = door.look(bucket, Some((key.as_bytes().to_vec(), name))).await?;
         let view = view.ok_or_else(|| error::no_such_bucket().detail("BucketName", bucket))?;
+        if let Some(note) = note.filter(|_| view.logging.is_some()) {
+            let noted = Noted::of(&scene.who, key, &object);
+            let version_id = version_id.as_deref().map(str::to_owned);
+            note.take_source(access_log::CopySource { bucket: view.clone(), noted, version_id });
+        }
         let named = Named { version: version_id.as_deref().map(str::to_owned), if_match: None };
         let of_source = scene.naming(named).about(view.clone(), object);
         of_source.may_read(key, name.is_some())?;
@@ -132,7 +143,7 @@ pub async fn copy_object(
     request: S3Request<CopyObjectInput>,
 ) -> S3Result<S3Response<CopyObjectOutput>> {
     let mut scene = scene(&request)?;
-    let S3Request { mut input, mut headers, uri, .. } = request;
+    let S3Request { mut input, mut headers, uri, extensions, .. } = request;
     check_key(&input.key)?;
     refuse_unknown(&uri, &headers)?;
     refuse_version(&uri)?;
@@ -154,7 +165,7 @@ pub async fn copy_object(
     let encryption = encryption::of_write(door, &scene, &headers, target).await?;
     let algorithm = header(&headers, "x-amz-checksum-algorithm")?.map(parse_algorithm).transpose()?;
     for _ in 0..RETRIES {
-        let (source, object) = Source::find(door, &scene, &input.copy_source).await?;
+        let (source, object) = Source::find(door, &scene, &input.copy_source, extensions.get()).await?;
         let version = &object.version;
         let itself =
             source.bucket.bucket.id == target.bucket.id && source.key == input.key && source.name.is_none();
@@ -210,7 +221,7 @@ pub async fn copy_object(
         if let Some(plain) = object.extra.documents.get(PLAIN_CHUNK) {
             extra.documents.insert(PLAIN_CHUNK.to_owned(), plain.clone());
         }
-        let origin = ("Copy", request.extensions.get());
+        let origin = ("Copy", extensions.get());
         let mut copy = door.prepare(&scene, &input.key, origin, encryption.as_ref(), extra).await?;
         let pool = door.engine.pool_for(class_of(copy.extra()));
         let stays = match door.engine.is_in(&version.content, pool).await {
@@ -331,7 +342,7 @@ pub async fn upload_part_copy(
     part_number(input.part_number)?;
     let (upload_id, upload, extra) = find(door, bucket, &input.key, &input.upload_id).await?;
     let encryption = encryption::of_part(door, &scene, scene.headers(), &extra).await?;
-    let (source, object) = Source::find(door, &scene, &input.copy_source).await?;
+    let (source, object) = Source::find(door, &scene, &input.copy_source, request.extensions.get()).await?;
     let opening = encryption::of_source(door, &source.scene, scene.headers(), &object.extra).await?;
     let version = &object.version;
     source_conditions!(input).check_source(&version.etag, version.modified_ms)?;

@@ -222,7 +222,9 @@ pub fn verify_body<T>(request: &S3Request<T>) -> S3Result<()> {
     let Some(raw) = request.extensions.get::<RawBody>() else { return Ok(()) };
     let value = |name: &str| request.headers.get(name).and_then(|value| value.to_str().ok());
     let Some(bytes) = raw.bytes() else { return Ok(()) };
-    refuse_sections(bytes)?;
+    if !raw.needs_normalizing() {
+        refuse_sections(bytes)?;
+    }
     if let Some(text) = value("content-md5") {
         let mut md5 = Md5::default();
         md5.update(bytes);

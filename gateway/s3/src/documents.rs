@@ -1,12 +1,12 @@
 //! Settings of buckets that are kept as documents: policies, rules for browsers, public access, ownership.
 
 use super::{
-    S3Door,
-    access::{OF_BUCKETS, OF_OBJECTS, is_condition_key, scene},
+    S3Door, XML_BYTES_MAX,
+    access::{is_condition_key, scene},
     cors::METHODS,
     error,
 };
-use holdfast_gateway_bucket::{BucketView, xml::from_xml};
+use holdfast_gateway_bucket::{BucketView, xml::from_xml, xml_input::normalize};
 use holdfast_gateway_policy::Policy;
 use holdfast_meta_raft_machine::command::Command;
 use hyper::{StatusCode, header::HeaderName};
@@ -63,6 +63,19 @@ pub fn malformed() -> S3Error {
     )
 }
 
+/// A client's XML document in the plain form that s3s reads correctly.
+///
+/// # Errors
+/// If it is malformed or too long.
+pub fn plain_xml(document: &[u8]) -> S3Result<String> {
+    let too_long = || s3_error!(MaxMessageLengthExceeded, "Your request was too big.");
+    if document.len() > XML_BYTES_MAX {
+        return Err(too_long());
+    }
+    let plain = normalize(document).map_err(|error| s3_error!(MalformedXML, "{error}"))?.text;
+    if plain.len() > XML_BYTES_MAX { Err(too_long()) } else { Ok(plain) }
+}
+
 fn absent(code: &'static str, message: &'static str) -> S3Error {
     error::custom(code, StatusCode::NOT_FOUND, message)
 }
@@ -101,7 +114,7 @@ pub async fn put_bucket_policy(
     let text = request.input.policy;
     let own = bucket.resource(None);
     let parsed = Policy::of_resource(&text, &own).and_then(|policy| {
-        policy.check_actions(&OF_BUCKETS, &OF_OBJECTS, &own)?;
+        policy.check_bucket_actions(&own)?;
         policy.check_keys(is_condition_key)?;
         policy.check_principals()?;
         Ok(policy)

@@ -75,7 +75,7 @@ pub struct Reply {
 
 /// Tags as forms have them, as headers have them.
 fn tags_as_header(xml: &str) -> S3Result<String> {
-    let tagging = from_xml::<Tagging>(xml).ok_or_else(malformed)?;
+    let tagging = from_xml::<Tagging>(&crate::documents::plain_xml(xml.as_bytes())?).ok_or_else(malformed)?;
     let encode = |text: &Option<String>| {
         utf8_percent_encode(text.as_deref().unwrap_or_default(), NON_ALPHANUMERIC).to_string()
     };

@@ -7,6 +7,7 @@ mod early;
 mod forms;
 mod heard;
 mod hoisted;
+mod misaddressed;
 mod refusals;
 pub mod scope;
 mod unsigned;
@@ -261,13 +262,9 @@ impl Front {
             let failed = Failed { heard: &heard, bucket: &bucket, key, ids: (&id, &self.id) };
             (response, code) = details::complete(response, &failed).await;
         }
-        if let Some(view) = self.door.cached_bucket(&bucket)
-            && let Some(target) = &view.logging
-        {
-            let (code, took) = (code.as_deref(), start.elapsed());
-            let answered = Answered { visits, status, id: &id, code, took, sent: &response };
-            heard.log(&self.door, &view, target, peer, &answered);
-        }
+        let (code, took) = (code.as_deref(), start.elapsed());
+        let answered = Answered { visits, status, id: &id, code, took, sent: &response };
+        heard.log(&self.door, &bucket, peer, &answered);
         if let Some(origin) = origin.as_ref().and_then(|origin| origin.to_str().ok())
             && method != Method::OPTIONS
         {
@@ -358,6 +355,12 @@ impl Front {
         if let Some(refused) = refused_at_once(&request, &query, of_object) {
             return Ok(refused);
         }
+        if !place.by_host
+            && !of_object
+            && let Some(refused) = self.misaddressed((request.method(), request.headers()), &query).await
+        {
+            return Ok(refused);
+        }
         version_2::as_signed(&mut request, &query, place.by_host);
         let attributes = of_object && request.method() == Method::GET && query.get("attributes").is_some();
         scope::complete(request.headers_mut());
@@ -374,7 +377,14 @@ impl Front {
         let request = bounded(request, &query, of_object);
         let raw = request.extensions().get::<RawBody>().cloned();
         let declared = request.headers().get("x-amz-content-sha256").cloned();
-        let mut response = self.service.call(request).await?;
+        let (head, body) = request.into_parts();
+        let spare_head = (raw.is_some() && !hyper::body::Body::is_end_stream(&body)).then(|| head.clone());
+        let mut response = self.service.call(Request::from_parts(head, body)).await?;
+        // A body is read only once its request is authorized, so its form was unknown until now. Nothing has changed yet.
+        let withheld = raw.as_ref().filter(|raw| raw.needs_normalizing()).and_then(RawBody::bytes);
+        if let Some((head, bytes)) = spare_head.zip(withheld) {
+            response = self.service.call(Request::from_parts(head, bytes.clone().into())).await?;
+        }
         if response.status() == StatusCode::INTERNAL_SERVER_ERROR
             && let Some(raw) = raw
         {

@@ -614,7 +614,10 @@ pub async fn abort_multipart_upload(
     let bucket = &scene.bucket()?.bucket;
     let input = request.input;
     let wanted = (&*input.key, &*input.upload_id);
-    let (id, ..) = find_to(door, &scene, wanted, Action::AbortMultipartUpload).await?;
+    let (id, upload, _) = find_to(door, &scene, wanted, Action::AbortMultipartUpload).await?;
+    if input.if_match_initiated_time.is_some_and(|wanted| wanted != second(upload.created_ms)) {
+        return Err(crate::conditions::failed().detail("Condition", "x-amz-if-match-initiated-time"));
+    }
     door.run(Command::AbortUpload { bucket: bucket.id, key: input.key.into_bytes(), id }).await?;
     Ok(S3Response::new(AbortMultipartUploadOutput::default()))
 }

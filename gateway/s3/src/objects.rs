@@ -38,7 +38,7 @@ use holdfast_meta_raft_machine::{
 };
 use hyper::{
     HeaderMap, Uri,
-    header::{EXPIRES, HeaderValue, IF_RANGE},
+    header::{CACHE_CONTROL, EXPIRES, HeaderValue, IF_RANGE},
 };
 use s3s::{
     S3Request, S3Response, S3Result,
@@ -326,15 +326,36 @@ fn expires(object: &Object, wanted: Option<&Timestamp>, uri: &Uri) -> Option<Hea
     HeaderValue::from_str(asked.or(object.version.attributes.expires.as_deref())?).ok()
 }
 
-/// The conditions of a read's input.
-macro_rules! read_conditions {
-    ($input:expr) => {
+/// `Cache-Control` and `Expires` of a read's response, with the request's overrides.
+fn caching_headers(
+    object: &Object,
+    control: Option<&str>,
+    until: Option<&Timestamp>,
+    uri: &Uri,
+) -> HeaderMap {
+    let control = control.or(object.version.attributes.cache_control.as_deref());
+    let control = control.and_then(|text| HeaderValue::from_str(text).ok());
+    let headers = [(CACHE_CONTROL, control), (EXPIRES, expires(object, until, uri))];
+    headers.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+}
+
+/// Evaluates the conditions of a read's input.
+macro_rules! check_conditions {
+    ($input:expr, $object:expr, $uri:expr) => {
         ReadConditions {
             if_match: $input.if_match.as_ref(),
             if_none_match: $input.if_none_match.as_ref(),
             if_modified_since: $input.if_modified_since.as_ref(),
             if_unmodified_since: $input.if_unmodified_since.as_ref(),
         }
+        .check(&$object.version.etag, $object.version.modified_ms, || {
+            caching_headers(
+                $object,
+                $input.response_cache_control.as_deref(),
+                $input.response_expires.as_ref(),
+                $uri,
+            )
+        })
     };
 }
 
@@ -369,7 +390,7 @@ pub async fn get_object(
         let current = again.as_ref().unwrap_or(&*scene);
         let object = current.found(name.is_some())?;
         let version = &object.version;
-        read_conditions!(input).check(&version.etag, version.modified_ms)?;
+        check_conditions!(input, object, &request.uri)?;
         let range = input
             .range
             .as_ref()
@@ -474,7 +495,7 @@ pub async fn head_object(
     let with_checksum = input.checksum_mode.is_some();
     let encryption =
         encryption::of_head(door, &scene, &request.headers, &object.extra, with_checksum).await?;
-    read_conditions!(input).check(&version.etag, version.modified_ms)?;
+    check_conditions!(input, object, &request.uri)?;
     let (range, partial) = wanted(version, input.range.as_ref(), input.part_number)?;
     let mut output = HeadObjectOutput::default();
     describe!(output, scene, object, range, partial, input);

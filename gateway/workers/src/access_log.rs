@@ -1,7 +1,9 @@
 //! Server access logs: who asked what of a bucket, kept as objects of another one ("Amazon S3 server access log format", Amazon S3
 //! user guide). As there, delivery is best effort: lines that wait when a process dies are lost.
 
-use holdfast_gateway_bucket::logging::Target;
+use holdfast_gateway_bucket::{BucketView, auth::requester, logging::Target};
+use holdfast_gateway_identity::Who;
+use holdfast_meta_raft_machine::ask::LookedUp;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use std::{
     collections::BTreeMap,
@@ -32,6 +34,16 @@ pub struct Noted {
     pub bytes: Option<u64>,
 }
 
+impl Noted {
+    pub fn of(who: &Who, key: &str, object: &LookedUp) -> Self {
+        let bytes = match object {
+            LookedUp::Found(found) if !found.extra.marker => Some(found.version.bytes),
+            LookedUp::Found(_) | LookedUp::NotAsked | LookedUp::NoKey | LookedUp::NoVersion => None,
+        };
+        Self { requester: requester(who), key: key.to_owned(), bytes }
+    }
+}
+
 /// What became of one of the objects that one request deletes.
 #[derive(Debug)]
 pub struct Deleted {
@@ -41,29 +53,52 @@ pub struct Deleted {
     pub error: Option<String>,
 }
 
+/// The object that a copy reads, if its bucket is logged.
+pub struct CopySource {
+    pub bucket: Arc<BucketView>,
+    pub noted: Noted,
+    pub version_id: Option<String>,
+}
+
 /// Filled by those who judge a request and carry it out, read by whoever answers it. Nothing is in it where nothing is logged.
-#[derive(Debug, Clone, Default)]
-pub struct Note(Arc<(OnceLock<Noted>, OnceLock<Vec<Deleted>>)>);
+#[derive(Clone, Default)]
+pub struct Note(Arc<Notes>);
+
+#[derive(Default)]
+struct Notes {
+    request: OnceLock<Noted>,
+    deleted: OnceLock<Vec<Deleted>>,
+    source: OnceLock<CopySource>,
+}
 
 impl Note {
     pub fn take(&self, noted: Noted) {
         // A request is judged once.
-        let _first = self.0.0.set(noted);
+        let _first = self.0.request.set(noted);
     }
 
     pub fn read(&self) -> Option<&Noted> {
-        self.0.0.get()
+        self.0.request.get()
     }
 
     /// Notes what one request deletes, where that is logged.
     pub fn take_deleted(&self, deleted: impl Iterator<Item = Deleted>) {
         if self.read().is_some() {
-            let _first = self.0.1.set(deleted.collect());
+            let _first = self.0.deleted.set(deleted.collect());
         }
     }
 
+    pub fn take_source(&self, source: CopySource) {
+        // A source that was replaced meanwhile is looked up again, and logged once.
+        let _first = self.0.source.set(source);
+    }
+
+    pub fn source(&self) -> Option<&CopySource> {
+        self.0.source.get()
+    }
+
     pub fn deleted(&self) -> &[Deleted] {
-        self.0.1.get().map_or(&[], Vec::as_slice)
+        self.0.deleted.get().map_or(&[], Vec::as_slice)
     }
 }
 
@@ -71,6 +106,8 @@ impl Note {
 #[derive(Clone, Copy)]
 pub struct Line<'a> {
     pub is_one_of_many: bool,
+    /// It is a copy's read of its source.
+    pub is_copy_source: bool,
     /// It came to the bucket's website.
     pub visits: bool,
     pub owner: &'a str,
@@ -157,7 +194,8 @@ fn operation(line: &Line<'_>) -> String {
         None => "BUCKET".to_owned(),
     };
     let door = if line.visits { "WEBSITE" } else { "REST" };
-    format!("{door}.{}.{part}", if line.copies { "COPY" } else { line.method })
+    let read = if line.is_copy_source { "_GET" } else { "" };
+    format!("{door}.{}.{part}{read}", if line.copies { "COPY" } else { line.method })
 }
 
 impl Line<'_> {
@@ -166,7 +204,8 @@ impl Line<'_> {
         let time = format.ok().and_then(|format| now.format(&format).ok()).unwrap_or_default();
         let dash = |text: Option<&str>| text.filter(|text| !text.is_empty()).unwrap_or("-").to_owned();
         // What is said of a request stands in its own line.
-        let of_request = |text: String| if self.is_one_of_many { "-".to_owned() } else { text };
+        let of_request =
+            |text: String| if self.is_one_of_many || self.is_copy_source { "-".to_owned() } else { text };
         let quote = |text: Option<&str>| of_request(text.map_or_else(|| "\"-\"".to_owned(), quoted));
         // Twice encoded, as there: what a key is cannot be taken for the end of a field.
         let key = self.noted.map(|noted| noted.key.as_str()).filter(|key| !key.is_empty());
@@ -258,6 +297,7 @@ mod tests {
         let noted = Noted { requester: "alice".to_owned(), key: "a b\"\nforged".to_owned(), bytes: None };
         let line = Line {
             is_one_of_many: false,
+            is_copy_source: false,
             visits: false,
             owner: "alice",
             bucket: "box",

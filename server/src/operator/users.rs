@@ -252,14 +252,26 @@ async fn key(reach: &Reach, json: bool, command: KeyCommand) -> Result<(), Syste
     Ok(())
 }
 
+/// Reads and checks a policy file, so that an error names the file and the line.
+fn read_policy(path: &Path) -> Result<String, SystemError> {
+    let bytes = std::fs::read(path).map_err(io_at(path))?;
+    let checked = holdfast_core::text::decode(&bytes).and_then(|text| {
+        holdfast_gateway_identity::change::check_policy(&text).map_err(|error| error.to_string())?;
+        Ok(text)
+    });
+    checked.or_else(|error| refuse(format!("{}: {error}", path.display())))
+}
+
 async fn policy(reach: &Reach, json: bool, command: PolicyCommand) -> Result<(), SystemError> {
-    let text = |path: &Path| std::fs::read_to_string(path).map_err(io_at(path));
     let answer = match command {
         PolicyCommand::Put { name, file, user: None } => {
-            reach.send(Method::POST, "/v1/policies", &json!({"name": name, "document": text(&file)?})).await?
+            reach
+                .send(Method::POST, "/v1/policies", &json!({"name": name, "document": read_policy(&file)?}))
+                .await?
         }
         PolicyCommand::Put { name, file, user: Some(user) } => {
-            let change = UserChange { put_policy: Some((name, text(&file)?)), ..UserChange::default() };
+            let change =
+                UserChange { put_policy: Some((name, read_policy(&file)?)), ..UserChange::default() };
             reach.send(Method::PATCH, &format!("/v1/users/{}", encoded(&user)), &change).await?
         }
         PolicyCommand::List => reach.send(Method::GET, "/v1/policies", &()).await?,

@@ -67,6 +67,7 @@ fn check_trust(text: &str) -> Result<(), Refusal> {
         .and_then(|policy| {
             policy.check_principals()?;
             policy.check_ids()?;
+            policy.check_action_names()?;
             Ok(policy)
         })
         .map_err(|wrong| Refusal::malformed_policy(wrong.to_string()))?;

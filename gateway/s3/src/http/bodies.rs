@@ -5,6 +5,7 @@ use crate::{Query, XML_BYTES_MAX, aws_chunked::Bounded};
 use bytes::{Bytes, BytesMut};
 use futures::{TryStreamExt, stream};
 use holdfast_core::seats::address_of;
+use holdfast_gateway_bucket::xml_input::normalize;
 use holdfast_gateway_common::{Peer, turns::Turns};
 use http_body_util::{BodyDataStream, StreamBody};
 use hyper::{
@@ -15,7 +16,10 @@ use hyper::{
 use sha2::{Digest, Sha256};
 use std::{
     net::IpAddr,
-    sync::{Arc, LazyLock, OnceLock},
+    sync::{
+        Arc, LazyLock, OnceLock,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 use tokio::{sync::Semaphore, time::timeout};
@@ -33,16 +37,25 @@ const LARGE_TIMEOUT: Duration = Duration::from_secs(15);
 /// A small body as it came, for whoever holds it against a digest in the request's head: once it was read, and `None` where
 /// it did not come whole.
 #[derive(Clone, Default)]
-pub struct RawBody(Arc<OnceLock<Option<Bytes>>>);
+pub struct RawBody {
+    read: Arc<OnceLock<Option<Bytes>>>,
+    is_xml: bool,
+    needs_normalizing: Arc<AtomicBool>,
+}
 
 impl RawBody {
     pub fn bytes(&self) -> Option<&Bytes> {
-        self.0.get()?.as_ref()
+        self.read.get()?.as_ref()
+    }
+
+    /// Whether it was read and withheld from s3s, which would misread its form of XML. The request then runs again.
+    pub fn needs_normalizing(&self) -> bool {
+        self.needs_normalizing.load(Ordering::Acquire)
     }
 
     /// Whether its client stopped sending it.
     pub fn is_cut(&self) -> bool {
-        self.0.get().is_some_and(Option::is_none)
+        self.read.get().is_some_and(Option::is_none)
     }
 
     /// Whether a digest is given, and it is that of something else.
@@ -55,9 +68,17 @@ impl RawBody {
     async fn read(self, body: RequestBody, from: Option<IpAddr>) -> Result<Frame<Bytes>, unsigned::BoxError> {
         // What is longer is refused by whoever takes it apart.
         let whole = read_whole(body, XML_BYTES_MAX, from).await;
-        let kept = self.0.get_or_init(|| whole.as_ref().ok().cloned());
+        let kept = self.read.get_or_init(|| whole.as_ref().ok().cloned());
         debug_assert_eq!(kept.is_some(), whole.is_ok(), "a body is read once");
-        whole.map(Frame::data)
+        let whole = whole?;
+        if self.is_xml
+            && whole.len() <= XML_BYTES_MAX
+            && normalize(&whole).ok().is_none_or(|plain| plain.differs)
+        {
+            self.needs_normalizing.store(true, Ordering::Release);
+            return Err("the document must be normalized".into());
+        }
+        Ok(Frame::data(whole))
     }
 }
 
@@ -126,10 +147,11 @@ pub fn bounded(mut request: Request<RequestBody>, query: &Query, of_object: bool
     // Of a completion, digests are the object's.
     let is_document = brings_document(request.method(), query, of_object) && query.get("uploadId").is_none();
     if is_document {
-        let raw = RawBody::default();
+        let is_policy = request.method() == hyper::Method::PUT && query.get("policy").is_some();
+        let raw = RawBody { is_xml: !is_policy, ..RawBody::default() };
         request.extensions_mut().insert(raw.clone());
         if request.body().is_end_stream() {
-            raw.0.get_or_init(|| Some(Bytes::new()));
+            raw.read.get_or_init(|| Some(Bytes::new()));
             // A stream has no length that s3s could see.
             return request.map(|_| s3s::Body::empty());
         }

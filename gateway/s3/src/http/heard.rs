@@ -1,9 +1,9 @@
 //! What of a request is kept for the access log of the bucket that it is about.
 
 use crate::{Query, S3Door};
-use holdfast_gateway_bucket::{BucketView, logging::Target};
+use holdfast_gateway_bucket::BucketView;
 use holdfast_gateway_common::Peer;
-use holdfast_gateway_workers::access_log::{Line, Note, Noted};
+use holdfast_gateway_workers::access_log::{CopySource, Line, Note, Noted};
 use hyper::{
     HeaderMap, Method, Request, Response, StatusCode, Uri, Version,
     body::{Body, Incoming},
@@ -96,20 +96,31 @@ impl Heard {
         in_header.or_else(in_query).or_else(|| query.get("AWSAccessKeyId")).map(str::to_owned)
     }
 
-    pub fn log(
+    /// Writes the request to the access log of its bucket, and a copy to that of its source bucket too.
+    pub fn log(&self, door: &S3Door, bucket: &str, peer: Peer, answered: &Answered<'_>) {
+        if let Some(source) = self.note.source() {
+            self.log_in(door, &source.bucket, Some(source), peer, answered);
+        }
+        if let Some(bucket) = door.cached_bucket(bucket) {
+            self.log_in(door, &bucket, None, peer, answered);
+        }
+    }
+
+    fn log_in(
         &self,
         door: &S3Door,
         bucket: &BucketView,
-        target: &Target,
+        source: Option<&CopySource>,
         peer: Peer,
         answered: &Answered<'_>,
     ) {
+        let Some(target) = &bucket.logging else { return };
         let number = |value: Option<&HeaderValue>| text(value).and_then(|number| number.parse().ok());
         let sent = number(answered.sent.headers().get(header::CONTENT_LENGTH));
         let query = Query::parse(self.uri.query().unwrap_or_default());
         let by_version_2 = text(self.authorization.as_ref()).is_some_and(|said| said.starts_with("AWS "))
             || query.get("AWSAccessKeyId").is_some();
-        let noted = self.note.read();
+        let noted = source.map(|source| &source.noted).or(self.note.read());
         let brings =
             self.method == Method::PUT && !self.copies && noted.is_some_and(|noted| !noted.key.is_empty());
         let target_text = self.uri.path_and_query().map_or("/", |path| path.as_str());
@@ -118,6 +129,7 @@ impl Heard {
             (without_signature(target_text), text(self.referer.as_ref()).map(without_signature));
         let line = Line {
             is_one_of_many: false,
+            is_copy_source: source.is_some(),
             visits: answered.visits,
             owner: holdfast_gateway_identity::shown(&bucket.config.owner),
             bucket: &bucket.bucket.name,
@@ -131,12 +143,12 @@ impl Heard {
             error: answered.code,
             sent: sent
                 .or_else(|| answered.sent.body().size_hint().exact())
-                .filter(|_| self.method != Method::HEAD),
+                .filter(|_| self.method != Method::HEAD && source.is_none()),
             object_bytes: match brings {
                 true => number(self.brings.as_ref()),
                 false => noted.and_then(|noted| noted.bytes),
             },
-            version_id: query.get("versionId"),
+            version_id: source.map_or(query.get("versionId"), |source| source.version_id.as_deref()),
             copies: self.copies,
             total_ms: answered.took.as_millis(),
             referer: referer.as_deref(),
