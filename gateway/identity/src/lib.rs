@@ -241,18 +241,12 @@ impl Identities {
 pub struct Credentials {
     access_key: String,
     secret_key: SecretKey,
-    fixed: bool,
 }
 
 impl Credentials {
-    /// A key from the configuration. It overrides the root keys in the metadata, and no rotation replaces it.
-    pub fn fixed(access_key: String, secret_key: String) -> Self {
-        Self { fixed: true, ..Self::new(access_key, secret_key) }
-    }
-
     /// The founding key from the metadata. It counts until the root key is rotated.
     pub fn new(access_key: String, secret_key: String) -> Self {
-        Self { access_key, secret_key: SecretKey::from(secret_key), fixed: false }
+        Self { access_key, secret_key: SecretKey::from(secret_key) }
     }
 }
 

@@ -73,7 +73,7 @@ pub async fn list(meta: &Meta) -> Result<Vec<RootKey>, IdentityError> {
 /// Makes a new root key. All earlier ones stop working after `overlap_ms` at the latest.
 ///
 /// # Errors
-/// If the overlap is too long, a host is not upgraded yet, or the metadata has no root key.
+/// If the overlap is too long, or a host is not upgraded yet.
 pub async fn rotate(meta: &Meta, overlap_ms: u64) -> Result<RootKey, IdentityError> {
     if overlap_ms > OVERLAP_MAX_MS {
         return invalid("the overlap can be 90 days at most");
@@ -82,11 +82,6 @@ pub async fn rotate(meta: &Meta, overlap_ms: u64) -> Result<RootKey, IdentityErr
         return invalid("upgrade all hosts first: older gateways would keep accepting the old root key");
     }
     let founding = founding_keys(meta).await?;
-    if founding.is_empty() {
-        return invalid(
-            "this server reads its root key from its configuration: change it there, and restart",
-        );
-    }
     let (Pair { access, secret }, now_ms) = (Pair::random(), unix_ms());
     add_detail("access_key", &access);
     let new = RootKey { access, secret, created_ms: now_ms, expires_ms: None };
@@ -133,7 +128,7 @@ pub(crate) async fn delete(meta: &Meta, access: &str) -> Result<(), IdentityErro
 impl Directory {
     /// The rotated keys that work now; `None` if the key that this gateway was started with counts instead.
     fn rotated_keys<'a>(&self, known: &'a Identities) -> Option<impl Iterator<Item = &'a RootKey> + use<'a>> {
-        let keys = known.root_keys.as_ref().filter(|_| !self.owner.fixed)?;
+        let keys = known.root_keys.as_ref()?;
         Some(keys.iter().filter(|key| key.is_valid(unix_ms())))
     }
 
@@ -156,7 +151,7 @@ impl Directory {
         }
     }
 
-    /// Whether the key that the cluster was founded with, or a fixed one, still works.
+    /// Whether the key that the cluster was founded with still works.
     pub(crate) fn founding_key_works(&self) -> bool {
         let known = self.known.load();
         self.rotated_keys(&known).is_none_or(|mut keys| keys.any(RootKey::is_founding))

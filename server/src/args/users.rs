@@ -141,7 +141,7 @@ pub enum KeyCommand {
     /// Replace the root key; the new secret is printed only once
     ///
     /// All gateways follow at once. Presigned URLs and session tokens of the old key end with it. A server
-    /// that is given a root key by its flags or its configuration keeps using that key.
+    /// that is given a root key by its flags or its configuration stops accepting that key.
     RotateRoot {
         /// How long the old key still works, such as 30m or 7d; 90 days at most
         #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = crate::config::values::duration_flag)]

@@ -152,6 +152,14 @@ fn a_data_directory_is_not_taken_over_by_another_cluster() {
     check(&operator.client(&host));
     assert_eq!(fs::read(host.data().join("recovery.key")).expect("a recovery key"), key);
     operator.until_healthy();
+
+    // A restart does not bring back a key that was rotated away.
+    let new_key = operator.json(&["key", "rotate-root"]);
+    host.stop();
+    host.start(&[]);
+    assert_eq!(operator.client(&host).request("GET", "/box/0", &[], b"").status, 403);
+    let kept = fs::read_to_string(host.data().join("credentials.toml")).expect("kept keys");
+    assert!(kept.contains(new_key["access_key"].as_str().expect("a key")), "{new_key}");
 }
 
 #[test]
