@@ -82,6 +82,19 @@ pub fn request() -> Result<(Vec<u8>, Vec<u8>), TlsError> {
     Ok((key.serialize_der(), request.der().to_vec()))
 }
 
+/// When a DER certificate becomes valid and when it expires, in seconds since 1970.
+pub fn validity(certificate: &[u8]) -> Option<(u64, u64)> {
+    let (_, parsed) = x509_parser::parse_x509_certificate(certificate).ok()?;
+    let seconds = |time: x509_parser::time::ASN1Time| u64::try_from(time.timestamp()).unwrap_or(0);
+    Some((seconds(parsed.validity().not_before), seconds(parsed.validity().not_after)))
+}
+
+/// The [`validity`] of the first certificate in a PEM file.
+pub fn pem_validity(text: &[u8]) -> Option<(u64, u64)> {
+    let blocks = pem::parse_many(text).ok()?;
+    validity(blocks.iter().find(|block| block.tag() == "CERTIFICATE")?.contents())
+}
+
 /// Certifies a request's key for a host in its roles, for `life`.
 ///
 /// # Errors

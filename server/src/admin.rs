@@ -2,6 +2,7 @@
 
 pub mod audit;
 pub mod events;
+mod health;
 pub mod http;
 pub mod kms;
 pub mod local;

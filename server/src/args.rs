@@ -2,9 +2,11 @@
 
 mod audit;
 mod examples;
+mod health;
 mod users;
 
 pub use audit::AuditCommand;
+pub use health::{HealthCommand, MaintenanceCommand, ObjectCommand};
 pub use users::{
     At, KeyCommand, KmsCommand, KmsKeyCommand, PolicyCommand, Quota, RemoteCommand, UserCommand,
     UsersCommand, Way, WebhookCommand,
@@ -263,7 +265,13 @@ pub struct TokenArgs {
 pub enum OperatorCommand {
     /// Show cluster health
     #[command(after_help = examples::STATUS)]
-    Status,
+    Status {
+        /// Exit with 0 if health is ok, 1 for a warning, 2 if it is critical, and 3 if the check itself fails
+        #[arg(long)]
+        check: bool,
+    },
+    #[command(flatten)]
+    Health(HealthCommand),
     #[command(skip)]
     Cluster(ClusterCommand),
     /// List, pause, resume and throttle background jobs

@@ -6,4 +6,5 @@ pub mod args;
 pub mod config;
 pub mod credentials;
 pub mod figures;
+pub mod health;
 pub mod model;

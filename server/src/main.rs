@@ -3,6 +3,7 @@
 mod admin;
 mod cluster;
 mod identity;
+mod monitor;
 mod operator;
 mod recover;
 mod single;
@@ -11,7 +12,7 @@ mod system;
 use args::{Args, ClusterCommand, Command, FoundCommand, OperatorArgs, OperatorCommand, TokenCommand};
 use clap::Parser;
 use config::{Config, host::HostConfig};
-use holdfast_server::{args, config, credentials, figures, model};
+use holdfast_server::{args, config, credentials, figures, health, model};
 use std::{io::IsTerminal, process::ExitCode, time::Duration};
 use tracing_subscriber::EnvFilter;
 
@@ -120,6 +121,7 @@ fn with<C>(
 fn finish(result: Result<(), system::SystemError>) -> ExitCode {
     match result {
         Ok(()) => ExitCode::SUCCESS,
+        Err(system::SystemError::Exit(code)) => ExitCode::from(code),
         Err(error) => {
             eprintln!("holdfast: {error}");
             ExitCode::FAILURE

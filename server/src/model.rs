@@ -1,16 +1,19 @@
 //! What is said of a cluster: the JSON of the command line and of the HTTP API.
 
+use crate::health::{Health, capacity::Capacity};
 use holdfast_meta_raft_machine::{ask::Backlog, records::Job};
 use holdfast_proto::{HealthNow, JobBytes};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 /// The cluster's health.
-#[derive(Debug, Clone, PartialEq, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Default, Serialize, ToSchema)]
 pub struct Status {
     /// The cluster's name for itself.
     pub cluster: String,
-    /// There are no problems.
+    /// The level (ok, warning or critical) and its reasons.
+    pub health: Health,
+    /// There are no problems. Warnings that cost no redundancy, such as mixed versions, leave it true.
     pub healthy: bool,
     pub problems: Vec<String>,
     /// The host that leads the metadata; 0 where there is none.
@@ -24,6 +27,9 @@ pub struct Status {
     pub domain: Option<String>,
     pub groups: Groups,
     pub degraded_packs: usize,
+    /// Degraded packs that are lost, or that need a device that is down.
+    pub unreadable_packs: u64,
+    pub capacity: Capacity,
     /// How many more shards the most endangered pack can lose.
     pub worst_spare: Option<u8>,
     /// What the data's durability is computed to be.
@@ -55,10 +61,22 @@ pub struct Groups {
     pub unreadable: usize,
 }
 
+impl std::fmt::Display for Groups {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Self { clean, moving, degraded, at_risk, unreadable } = self;
+        write!(
+            f,
+            "{clean} clean, {moving} moving, {degraded} degraded, {at_risk} at risk, {unreadable} unreadable"
+        )
+    }
+}
+
 #[derive(Debug, Clone, PartialEq, Serialize, ToSchema)]
 pub struct Device {
     pub device: u32,
     pub host: Option<String>,
+    /// Its directory on the host, if the host has reported it.
+    pub path: Option<String>,
     /// zone/rack/node
     pub place: String,
     /// serving, draining, out or removed
@@ -90,6 +108,10 @@ pub struct Node {
     pub devices: usize,
     /// up, down or revoked
     pub state: String,
+    /// The release of its binary, if the host has reported it.
+    pub version: Option<String>,
+    /// The newest cluster version that its binary supports.
+    pub cluster_version: Option<u32>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, ToSchema)]

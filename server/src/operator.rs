@@ -2,6 +2,7 @@
 
 mod audit;
 mod durability;
+mod health;
 mod show;
 pub mod users;
 
@@ -48,6 +49,18 @@ pub struct Operator {
 /// # Errors
 /// Where the cluster cannot be reached or refuses.
 pub async fn run(dir: &Path, json: bool, command: OperatorCommand) -> Result<(), SystemError> {
+    let is_check = matches!(command, OperatorCommand::Status { check: true });
+    match connect_and_run(dir, json, command).await {
+        // Monitoring must not take a failed check for a warning.
+        Err(error) if is_check && !matches!(error, SystemError::Exit(_)) => {
+            eprintln!("holdfast: {error}");
+            Err(SystemError::Exit(3))
+        }
+        result => result,
+    }
+}
+
+async fn connect_and_run(dir: &Path, json: bool, command: OperatorCommand) -> Result<(), SystemError> {
     let identity = HostIdentity::read(dir)?.ok_or_else(|| {
         SystemError::Cluster(format!(
             "{} holds no operator's identity. Pass --operator with the directory from \"holdfast cluster init\", or with \
@@ -56,6 +69,9 @@ pub async fn run(dir: &Path, json: bool, command: OperatorCommand) -> Result<(),
         ))
     })?;
     let meta = RemoteMeta::start(identity.tls()?, &identity.members, BufferPool::new(0));
+    if let OperatorCommand::Status { check } = command {
+        return health::status(dir, identity, meta, json, check).await;
+    }
     // Whoever leads is found among all members, and not only those that were known before.
     let cluster = Cluster::look(meta, identity.cluster.clone()).await?;
     let operator = Operator { identity, cluster, json };
@@ -67,7 +83,10 @@ impl Operator {
     async fn carry_out(&self, dir: &Path, command: OperatorCommand) -> Result<(), SystemError> {
         let cluster = &self.cluster;
         match command {
-            OperatorCommand::Status => self.status().await,
+            OperatorCommand::Status { check } => {
+                health::status(dir, self.identity.clone(), cluster.meta.clone(), self.json, check).await
+            }
+            OperatorCommand::Health(command) => self.health_command(command).await,
             OperatorCommand::Cluster(ClusterCommand::Token(token)) => self.make_token(&token).await,
             OperatorCommand::Cluster(ClusterCommand::RecoveryKey) => self.make_recovery_key(dir).await,
             OperatorCommand::Device(DeviceCommand::List) => self.devices().await,

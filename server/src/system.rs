@@ -34,6 +34,9 @@ pub enum SystemError {
     Plan(String),
     #[error("{0}")]
     Cluster(String),
+    /// The command has printed its result, and ends with this exit code.
+    #[error("exit code {0}")]
+    Exit(u8),
     #[error(transparent)]
     HostIdentity(#[from] crate::cluster::identity::IdentityError),
     #[error(transparent)]

@@ -114,7 +114,7 @@ impl GatewayMetrics {
             deleted_packs: counter("holdfast_deleted_packs_total", "Packs deleted")?,
             degraded_packs: gauge(
                 "holdfast_degraded_packs",
-                "Packs with missing shards, as last seen (1000 at most)",
+                "Packs with missing shards, as last seen (256 at most)",
             )?,
             devices_out: gauge("holdfast_devices_out", "Devices out of service")?,
             journal_unread,

@@ -13,5 +13,5 @@ pub use connections::{Doorway, serve};
 pub use holdfast_gateway_common::proxy::{AddressRange, Proxies, ProxyHeaders};
 pub use idle::IDLE_TIMEOUT;
 pub use listener::listen;
-pub use metrics_page::serve_metrics;
+pub use metrics_page::{Probe, Probes, serve_metrics};
 pub use tls::{DoorTls, TlsError, TlsFiles};

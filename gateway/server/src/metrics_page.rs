@@ -8,14 +8,31 @@ use hyper::{
 };
 use hyper_util::rt::{TokioIo, TokioTimer};
 use prometheus::{Encoder as _, Registry, TextEncoder};
-use std::{convert::Infallible, future::Future, time::Duration};
+use std::{convert::Infallible, future::Future, sync::Arc, time::Duration};
 use tokio::net::TcpListener;
 
 /// How long a scraper may take to send the head of a request.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Serves `/metrics` and `/health` until `stop` ends.
-pub async fn serve_metrics(listener: TcpListener, registry: Registry, stop: impl Future<Output = ()>) {
+/// What a readiness request asks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Probe {
+    /// `/health/ready`: this host can serve requests.
+    Ready,
+    /// `/health/cluster`: this host is ready, and the cluster's health is not critical.
+    Cluster,
+}
+
+/// Answers a probe without waiting: whether it passes, and a JSON body.
+pub type Probes = Arc<dyn Fn(Probe) -> (bool, String) + Send + Sync>;
+
+/// Serves `/metrics` and the health probes until `stop` ends.
+pub async fn serve_metrics(
+    listener: TcpListener,
+    registry: Registry,
+    probes: Probes,
+    stop: impl Future<Output = ()>,
+) {
     let mut stop = std::pin::pin!(stop);
     loop {
         let accepted = tokio::select! {
@@ -23,9 +40,13 @@ pub async fn serve_metrics(listener: TcpListener, registry: Registry, stop: impl
             () = &mut stop => return,
         };
         let Some((stream, _)) = usable(accepted).await else { continue };
-        let registry = registry.clone();
+        let (registry, probes) = (registry.clone(), probes.clone());
         let answer = service_fn(move |request: Request<Incoming>| {
-            let response = metrics_page(&registry, request.uri().path());
+            let response = match request.uri().path() {
+                "/health/ready" => probe_page(probes(Probe::Ready)),
+                "/health/cluster" => probe_page(probes(Probe::Cluster)),
+                path => metrics_page(&registry, path),
+            };
             std::future::ready(Ok::<_, Infallible>(response))
         });
         tokio::spawn(async move {
@@ -36,6 +57,15 @@ pub async fn serve_metrics(listener: TcpListener, registry: Registry, stop: impl
             }
         });
     }
+}
+
+fn probe_page((passes, body): (bool, String)) -> Response<Full<Bytes>> {
+    let mut response = Response::new(Full::new(Bytes::from(body)));
+    *response.status_mut() = if passes { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+    let headers = response.headers_mut();
+    headers.insert(header::CONTENT_TYPE, header::HeaderValue::from_static("application/json"));
+    headers.insert(header::CACHE_CONTROL, header::HeaderValue::from_static("no-store"));
+    response
 }
 
 fn metrics_page(registry: &Registry, path: &str) -> Response<Full<Bytes>> {
@@ -55,7 +85,9 @@ fn metrics_page(registry: &Registry, path: &str) -> Response<Full<Bytes>> {
                 Err(error) => page(StatusCode::INTERNAL_SERVER_ERROR, error.to_string().into_bytes()),
             }
         }
-        "/health" => page(StatusCode::OK, b"ok\n".to_vec()),
-        _ => page(StatusCode::NOT_FOUND, b"here are /metrics and /health\n".to_vec()),
+        "/health" | "/health/live" => page(StatusCode::OK, b"ok\n".to_vec()),
+        _ => {
+            page(StatusCode::NOT_FOUND, b"not found: try /metrics, /health/live or /health/ready\n".to_vec())
+        }
     }
 }

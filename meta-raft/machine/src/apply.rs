@@ -290,6 +290,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
                 Ok(Outcome::Done)
             }
             Command::LetHostIn { token, request, host } => self.let_host_in(&token, &request, &host),
+            Command::SetMaintenance { host, for_ms, reason } => self.set_maintenance(host, for_ms, reason),
             Command::ChangeRoles { id, roles } => self.change_roles(id, roles),
             Command::MakeBucket { name, domain, chunker, config } => {
                 self.create_bucket(name, domain, chunker, Some(config))

@@ -5,6 +5,7 @@
 
 use crate::{
     audit_log::{self, AuditFilter, AuditPage},
+    health::{self, DamageCursor, DamagePage, PackDamage},
     layout::{self, Rewrite},
     list::{self, ListRequest, Page, VersionPage},
     names::{self, ChangesPage, Named, NamesPage},
@@ -12,8 +13,8 @@ use crate::{
     records::{
         AccessKey, Account, AdminToken, Archive, AuditState, Authority, Bucket, BucketConfig, BucketUsage,
         ChecksumAlgorithm, Chunk, ClassPool, Device, Extra, Header, Host, JournalLine, JournalRecord,
-        Keyring, Layout, Link, Pack, Part, Pg, PgBefore3, PlainChunks, Pool, STORAGE_CLASS, Segment,
-        Settings, Shares, Token, Tombstone, Upload, Version, VersionName,
+        Keyring, Layout, Link, Maintenance, Pack, Part, Pg, PgBefore3, PlainChunks, Pool, STORAGE_CLASS,
+        Segment, Settings, Shares, Token, Tombstone, Upload, Version, VersionName,
     },
     renames::{self, RenamesPage},
 };
@@ -539,6 +540,16 @@ questions! {
     /// See [`layout::rewrite`].
     false RewriteLeft { pool: PoolId, limit: u32 } => Rewrite:
         |question, view| layout::rewrite(view, question.pool, question.limit as usize);
+    /// See [`health::pack_damage`].
+    false PackDamageNow { unreachable: Vec<DeviceId>, limit: u32 } => PackDamage:
+        |question, view| health::pack_damage(view, &question.unreachable, question.limit);
+    /// See [`health::damaged_objects`].
+    false DamagedObjects { unreachable: Vec<DeviceId>, from: DamageCursor, limit: u32 } => DamagePage:
+        |question, view| health::damaged_objects(view, &question.unreachable, &question.from, question.limit);
+    /// See [`health::bucket_usage`].
+    false BucketUsageAfter { after: String, limit: u32 } => (Vec<(String, BucketUsage)>, bool):
+        |question, view| health::bucket_usage(view, &question.after, question.limit);
+    false MaintenanceNow {} => Vec<(HostId, Maintenance)>: |_question, view| health::maintenance(view);
 }
 
 #[cfg(test)]

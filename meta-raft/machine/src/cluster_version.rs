@@ -159,3 +159,6 @@ pub const RESUMED_DRAINS: u32 = 21;
 
 /// `Command::ChangePool` changes a pool's profile, failure domain and number of placement groups.
 pub const POOL_CHANGES: u32 = 21;
+
+/// `Command::SetMaintenance` keeps the silent disks of a host from being marked out.
+pub const MAINTENANCE_MODE: u32 = 21;

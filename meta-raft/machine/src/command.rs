@@ -635,4 +635,10 @@ pub enum Command {
         id: PoolId,
         change: PoolChange,
     },
+    /// Starts or renews a host's maintenance window. A duration of 0 ends it.
+    SetMaintenance {
+        host: HostId,
+        for_ms: u64,
+        reason: String,
+    },
 }

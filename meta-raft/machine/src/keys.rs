@@ -89,6 +89,8 @@ pub enum Table {
     PlainChunks = b'W',
     /// How pools have changed.
     Layout = b'9',
+    /// Hosts in maintenance mode.
+    Maintenance = b'7',
     AuditState = b'0',
     /// Audit log entries, by class and position.
     AuditEntry = b'1',
@@ -133,6 +135,10 @@ pub fn audit_state() -> Vec<u8> {
 
 pub fn audit_entry(class: AuditClass, position: u64) -> Vec<u8> {
     key(Table::AuditEntry, &[&[class as u8], &position.to_be_bytes()])
+}
+
+pub fn maintenance(host: HostId) -> Vec<u8> {
+    key(Table::Maintenance, &[&host.0.to_be_bytes()])
 }
 
 pub fn account(owner: &str) -> Vec<u8> {

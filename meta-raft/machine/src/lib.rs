@@ -13,6 +13,7 @@ pub mod audit;
 pub mod audit_log;
 pub mod cluster_version;
 pub mod command;
+pub mod health;
 mod keys;
 pub mod layout;
 pub mod list;

@@ -1,7 +1,7 @@
 //! Who was heard of, and when: kept in memory by every member, and believed by the leader.
 
 use holdfast_core::ids::{DeviceId, HostId};
-use holdfast_proto::{Beat, DeviceBeat, DeviceHealth, HostHealth, JobBytes};
+use holdfast_proto::{Beat, DeviceBeat, DeviceHealth, HostFacts, HostHealth, JobBytes};
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -24,6 +24,8 @@ struct HostBeat {
     /// Where other hosts reach it; hosts of the version before do not say.
     address: Option<String>,
     stopped: bool,
+    meta_room: u32,
+    facts: Option<HostFacts>,
     done: JobBytes,
     /// Bytes a second, over the last seconds.
     rates: [f64; 4],
@@ -49,7 +51,8 @@ impl HostBeat {
             }
         }
         let address = Some(beat.address.clone()).filter(|address| !address.is_empty());
-        Self { at: now, version: beat.version, address, stopped: beat.stops, done, rates }
+        let (meta_room, facts) = (beat.meta_room, beat.facts.clone());
+        Self { at: now, version: beat.version, address, stopped: beat.stops, meta_room, facts, done, rates }
     }
 }
 
@@ -123,6 +126,9 @@ impl Beats {
             host: id.0,
             silent_ms: Some(ms(&host.at)),
             stopped: host.stopped,
+            version: host.version,
+            meta_room: host.meta_room,
+            facts: host.facts.clone(),
         });
         let has_stopped = |host| table.hosts.get(host).is_some_and(|host| host.stopped);
         let devices = table.devices.values().map(|(beat, host, at)| DeviceHealth {

@@ -208,6 +208,7 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::DropAdminToken { .. }
         | Command::SetKeyring { .. }
         | Command::ChangeRoles { .. }
+        | Command::SetMaintenance { .. }
         | Command::Reweigh { .. }
         | Command::AllowReplacement { .. }
         | Command::FoundPool { .. }
@@ -236,6 +237,9 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
     match ask {
         Ask::AuthorityNow(_) | Ask::TokenOf(_) | Ask::IsToken(_) | Ask::KeyringNow(_) => false,
         Ask::AdminTokenOf(_) => false,
+        Ask::DamagedObjects(_) | Ask::BucketUsageAfter(_) => {
+            caller.has(Role::Operator) || caller.has(Role::Meta)
+        }
         Ask::AdminTokens(_) => caller.has(Role::Operator),
         Ask::AuditStateNow(_) | Ask::AuditEntries(_) => caller.has(Role::Operator) || caller.has(Role::Meta),
         Ask::AccessKeys(_) | Ask::IdentitiesNow(_) => {
@@ -257,6 +261,8 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::PackOf(_)
         | Ask::Packs(_)
         | Ask::DegradedPacks(_)
+        | Ask::PackDamageNow(_)
+        | Ask::MaintenanceNow(_)
         | Ask::ReclaimablePacks(_)
         | Ask::TopologyNow(_)
         | Ask::TopologyBefore3(_)

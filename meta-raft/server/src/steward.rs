@@ -10,7 +10,7 @@ use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::{DeviceId, HostId};
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
-    ask::{HeaderNow, Topology, TopologyNow},
+    ask::{HeaderNow, MaintenanceNow, Topology, TopologyNow},
     cluster_version,
     command::{Command, Request},
     records::{Device, Duty},
@@ -20,7 +20,7 @@ use holdfast_meta_raft_pump::{MemberChange, MemberId};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
-    time::{Duration, Instant},
+    time::{Duration, Instant, UNIX_EPOCH},
 };
 use tokio::time::{MissedTickBehavior, interval};
 
@@ -164,13 +164,19 @@ impl Steward {
 
     /// Devices that are silent for long are out; those that are heard of again serve.
     async fn devices(&self, topology: &Topology, leading_since: Instant) -> Result<(), MetaError> {
+        let now_ms = UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis() as u64);
+        let windows = self.meta.glance(&MaintenanceNow {})?;
+        let in_maintenance =
+            |host| windows.iter().any(|(id, window)| *id == host && window.until_ms > now_ms);
         for (id, device) in &topology.devices {
             let (silent, beat) = self.beats.device(*id);
             // What was said to members before this one led, it may not have heard.
             let silent = silent.min(leading_since.elapsed());
             let alive = beat.is_some_and(|beat| beat.incarnation == device.incarnation.as_bytes());
             match device.duty {
-                Duty::Serving | Duty::Draining if silent > self.config.out_after => {
+                Duty::Serving | Duty::Draining
+                    if silent > self.config.out_after && !in_maintenance(device.host) =>
+                {
                     tracing::warn!(device = %id, ?silent, "a device is out: what it held is made anew elsewhere");
                     self.set_duty(*id, device.duty, Duty::Out).await?;
                 }

@@ -95,7 +95,7 @@ impl From<SystemError> for Refused {
 pub type Answer<T> = Result<Json<T>, Refused>;
 
 impl Api {
-    async fn look(&self) -> Result<Cluster, SystemError> {
+    pub(super) async fn look(&self) -> Result<Cluster, SystemError> {
         Cluster::look(self.meta.clone(), self.cluster.clone()).await
     }
 
@@ -220,6 +220,7 @@ fn router(api: Api) -> Router {
         .with_state(Meta::Remote(api.meta.clone()));
     let (router, description) = OpenApiRouter::with_openapi(Description::openapi())
         .merge(users)
+        .merge(super::health::routes())
         .routes(routes!(status))
         .routes(routes!(devices))
         .routes(routes!(order_device))

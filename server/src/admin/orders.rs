@@ -1,8 +1,9 @@
 //! Ordering a cluster. Each order says what it did.
 
-use super::{Cluster, pools::write_warning, view::is_host_up};
+use super::{Cluster, pools::write_warning};
 use crate::{
     args::PoolArgs,
+    health::Liveness,
     model::{DeviceOrder, DutyOrder},
     system::{SystemError, groups_of, refuse},
 };
@@ -157,7 +158,8 @@ impl Cluster {
         }
         let health = self.health().await?;
         let others: Vec<u64> = health.voters.iter().copied().filter(|id| *id != host.0).collect();
-        let up = others.iter().filter(|id| is_host_up(&health, HostId(**id))).count();
+        let live = Liveness::new(&self.topology, &health);
+        let up = others.iter().filter(|id| live.is_host_up(HostId(**id))).count();
         if others.len() == health.voters.len() || 2 * up > others.len() {
             return Ok(());
         }

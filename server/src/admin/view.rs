@@ -3,48 +3,26 @@
 use super::Cluster;
 use crate::{
     figures,
+    health::{Liveness, assess, capacity::Capacity},
     model::{
-        Device, Group, GroupDetail, GroupShard, Groups, JobStatus, Member, Node, Plan, PlannedChange, Pool,
-        Status,
+        Device, Group, GroupDetail, GroupShard, JobStatus, Member, Node, Plan, PlannedChange, Pool, Status,
     },
     system::{SystemError, refuse},
 };
 use holdfast_core::ids::{DeviceId, HostId, PgId};
 use holdfast_meta_raft_machine::{
-    ask::{BacklogNow, DegradedPacks, HeaderNow, Packs, PoolShown, SettingsNow},
+    ask::{BacklogNow, Packs, PoolShown, SettingsNow},
     records::{self, Duty, Job, Pg},
 };
 use holdfast_meta_raft_planner::plan;
 use holdfast_meta_raft_server::MetaError;
-use holdfast_proto::{DeviceBeat, DeviceHealth, HealthNow};
-use std::time::Duration;
+use holdfast_proto::{DeviceBeat, HealthNow};
 
 /// Packs that are counted; more are "at least".
-const COUNTED: u32 = 100_000;
+pub(super) const COUNTED: u32 = 100_000;
 
 /// Packs of one group that are looked at.
 const GROUP_PACKS: u32 = 10_000;
-
-/// A host or device that was silent for so long is down.
-const DOWN: Duration = Duration::from_secs(5);
-
-/// What was last heard of a device.
-fn heard(health: &HealthNow, id: DeviceId) -> Option<&DeviceHealth> {
-    health.devices.iter().find(|device| device.beat.as_ref().is_some_and(|beat| beat.device == id.0))
-}
-
-/// Whether a device was heard of a moment ago.
-fn is_up(health: &HealthNow, id: DeviceId) -> bool {
-    heard(health, id).is_some_and(|device| !device.stopped && Duration::from_millis(device.silent_ms) < DOWN)
-}
-
-/// Whether a host was heard of a moment ago.
-pub fn is_host_up(health: &HealthNow, id: HostId) -> bool {
-    let host = health.hosts.iter().find(|host| host.host == id.0);
-    host.filter(|host| !host.stopped)
-        .and_then(|host| host.silent_ms)
-        .is_some_and(|ms| Duration::from_millis(ms) < DOWN)
-}
 
 fn duty_name(duty: Duty) -> &'static str {
     match duty {
@@ -69,25 +47,17 @@ impl Cluster {
     }
 
     pub async fn status(&self) -> Result<Status, SystemError> {
-        let (topology, health) = (&self.topology, self.health().await?);
-        let header = self.meta.ask(HeaderNow {}).await?.unwrap_or_default();
-        let degraded = self.meta.ask(DegradedPacks { after: None, limit: COUNTED }).await?;
-        let mut groups = Groups::default();
-        for (id, pg) in &topology.pgs {
-            match self.state(*id, pg, &health) {
-                "clean" => groups.clean += 1,
-                "moving" => groups.moving += 1,
-                "degraded" => groups.degraded += 1,
-                "at risk" => groups.at_risk += 1,
-                _ => groups.unreadable += 1,
-            }
-        }
-        let devices = self.device_rows(&health);
-        let members_down = health.voters.iter().filter(|id| !is_host_up(&health, HostId(**id))).count();
-        let problems = self.problems(&groups, degraded.len(), &devices, members_down, &header);
+        let mut facts = self.facts().await?;
+        facts.stuck = self.plan().ok().and_then(|plan| plan.stuck.into_iter().next());
+        let (topology, health, live) = (&self.topology, &facts.heartbeats, facts.liveness());
+        let assessed = assess(&facts);
+        let problems = assessed.problems();
+        let devices = self.device_rows(&live);
+        let members_down = health.voters.iter().filter(|id| !live.is_host_up(HostId(**id))).count();
         let sum = |field: fn(&Device) -> Option<u64>| devices.iter().filter_map(field).sum::<u64>();
         Ok(Status {
             cluster: self.name.clone(),
+            health: assessed,
             healthy: problems.is_empty(),
             problems,
             leader: health.leader,
@@ -96,76 +66,25 @@ impl Cluster {
             members_down,
             profile: topology.pool.as_ref().map(|pool| pool.profile.to_string()),
             domain: topology.pool.as_ref().map(|pool| pool.domain.to_string()),
-            groups,
-            degraded_packs: degraded.len(),
-            worst_spare: degraded.first().map(|(spare, _)| *spare),
-            durability: figures::line(topology, &health),
-            jobs: self.job_rows(&health).await?,
+            groups: live.groups(),
+            degraded_packs: facts.packs.degraded as usize,
+            unreadable_packs: facts.packs.lost + facts.packs.blocked,
+            capacity: Capacity::of(&facts, &live),
+            worst_spare: facts.packs.worst_spare,
+            durability: figures::line(topology, health),
+            jobs: self.job_rows(health).await?,
             live: sum(|device| device.live),
             free: sum(|device| device.free),
             devices,
             archived_until_ms: health.archived_until_ms,
-            collection_stopped: header.collection_stopped,
-            cluster_version: header.cluster_version,
+            collection_stopped: facts.header.collection_stopped.clone(),
+            cluster_version: facts.header.cluster_version,
         })
     }
 
-    fn problems(
-        &self,
-        groups: &Groups,
-        degraded: usize,
-        devices: &[Device],
-        members_down: usize,
-        header: &records::Header,
-    ) -> Vec<String> {
-        let mut problems = Vec::new();
-        let mut say = |count: usize, text: &str| {
-            if count > 0 {
-                problems.push(format!("{count} {text}"));
-            }
-        };
-        let down = |device: &&Device| device.duty == "serving" && !device.up;
-        say(members_down, "metadata members are down");
-        say(devices.iter().filter(down).count(), "devices are down");
-        say(groups.unreadable, "placement groups cannot be read");
-        say(groups.at_risk, "placement groups can lose no further device");
-        say(groups.degraded, "placement groups miss devices");
-        say(groups.moving, "placement groups are moving");
-        say(degraded, "packs lack shards");
-        problems.extend(self.plan().ok().and_then(|plan| plan.stuck.into_iter().next()));
-        if self.topology.pool.is_none() {
-            problems.push("there is no pool".to_owned());
-        }
-        problems.extend(
-            header.collection_stopped.as_ref().map(|why| format!("garbage collection is stopped: {why}")),
-        );
-        problems
-    }
-
-    /// How a group is: by the devices that its shards are on now, or in the worst case.
-    fn state(&self, id: PgId, pg: &Pg, health: &HealthNow) -> &'static str {
-        let duty = |id: &DeviceId| {
-            let device = self.topology.devices.iter().find(|(known, _)| known == id);
-            device.map(|(_, device)| device.duty)
-        };
-        let gone = |id: &DeviceId| !is_up(health, *id) || duty(id).is_none_or(Duty::is_gone);
-        let lost = |devices: &[DeviceId]| devices.iter().filter(|id| gone(id)).count();
-        let Pg { devices, previous, older, .. } = pg;
-        let before = older.iter().chain(previous).map(|generation| lost(&generation.devices)).max();
-        let lost = lost(devices).max(before.unwrap_or(0));
-        let spare = self.topology.profile_of_group(id).map_or(0, |profile| profile.parity());
-        match (lost, previous) {
-            (0, None) => "clean",
-            (0, Some(_)) => "moving",
-            (lost, _) if lost > spare => "unreadable",
-            (lost, _) if lost == spare => "at risk",
-            (_, _) => "degraded",
-        }
-    }
-
-    fn device_rows(&self, health: &HealthNow) -> Vec<Device> {
+    fn device_rows(&self, live: &Liveness<'_>) -> Vec<Device> {
         let row = |(id, device): &(DeviceId, records::Device)| {
-            let beat = heard(health, *id).and_then(|device| device.beat.as_ref());
+            let beat = live.beat(*id);
             let pgs = &self.topology.pgs;
             let groups = pgs.iter().filter(|(_, pg)| pg.devices.contains(id)).count();
             let moving = |pg: &Pg| pg.leaves(*id) && !pg.devices.contains(id);
@@ -175,9 +94,10 @@ impl Cluster {
             Device {
                 device: id.0,
                 host: self.topology.host(device.host).map(|host| host.name.clone()),
+                path: live.path(device.host, *id).map(str::to_owned),
                 place: device.place.to_string(),
                 duty: duty_name(device.duty).to_owned(),
-                up: is_up(health, *id),
+                up: live.is_up(*id),
                 empty: groups + leaving == 0 && device.duty != Duty::Serving,
                 weight: device.weight,
                 groups,
@@ -192,11 +112,12 @@ impl Cluster {
     }
 
     pub async fn devices(&self) -> Result<Vec<Device>, SystemError> {
-        Ok(self.device_rows(&self.health().await?))
+        Ok(self.device_rows(&Liveness::new(&self.topology, &self.health().await?)))
     }
 
     pub async fn nodes(&self) -> Result<Vec<Node>, SystemError> {
         let health = self.health().await?;
+        let live = Liveness::new(&self.topology, &health);
         let node = |(id, host): &(HostId, records::Host)| Node {
             host: id.0,
             name: host.name.clone(),
@@ -204,12 +125,14 @@ impl Cluster {
             address: host.address.clone(),
             place: host.place.to_string(),
             devices: self.topology.devices.iter().filter(|(_, device)| device.host == *id).count(),
-            state: match (host.revoked, is_host_up(&health, *id)) {
+            state: match (host.revoked, live.is_host_up(*id)) {
                 (true, _) => "revoked",
                 (false, true) => "up",
                 (false, false) => "down",
             }
             .to_owned(),
+            version: live.host_facts(*id).map(|facts| facts.release.clone()),
+            cluster_version: live.host(*id).map(|beat| beat.version).filter(|version| *version > 0),
         };
         Ok(self.topology.hosts.iter().map(node).collect())
     }
@@ -229,24 +152,26 @@ impl Cluster {
         self.topology.pools().map(pool).collect()
     }
 
-    fn group_row(&self, id: PgId, pg: &Pg, health: &HealthNow) -> Group {
+    fn group_row(&self, id: PgId, pg: &Pg, live: &Liveness<'_>) -> Group {
         Group {
             group: id.0,
             epoch: pg.epoch.0,
             devices: numbers(&pg.devices),
             from: pg.older.first().or(pg.previous.as_ref()).map(|before| numbers(&before.devices)),
-            down: pg.devices.iter().filter(|device| !is_up(health, **device)).count(),
-            state: self.state(id, pg, health).to_owned(),
+            down: pg.devices.iter().filter(|device| !live.is_up(**device)).count(),
+            state: live.group_state(id, pg).name().to_owned(),
         }
     }
 
     pub async fn groups(&self) -> Result<Vec<Group>, SystemError> {
         let health = self.health().await?;
-        Ok(self.topology.pgs.iter().map(|(id, pg)| self.group_row(*id, pg, &health)).collect())
+        let live = Liveness::new(&self.topology, &health);
+        Ok(self.topology.pgs.iter().map(|(id, pg)| self.group_row(*id, pg, &live)).collect())
     }
 
     pub async fn group(&self, id: u32) -> Result<GroupDetail, SystemError> {
         let health = self.health().await?;
+        let live = Liveness::new(&self.topology, &health);
         let found = self.topology.pgs.iter().find(|(known, _)| known.0 == id);
         let Some((id, pg)) = found else { return refuse(format!("there is no placement group {id}")) };
         let packs = self.meta.ask(Packs { pg: Some(*id), after: None, limit: GROUP_PACKS }).await?;
@@ -257,11 +182,11 @@ impl Cluster {
                 device: device.0,
                 place: record.map(|(_, record)| record.place.to_string()),
                 duty: record.map(|(_, record)| duty_name(record.duty).to_owned()),
-                up: is_up(&health, *device),
+                up: live.is_up(*device),
             }
         };
         Ok(GroupDetail {
-            group: self.group_row(*id, pg, &health),
+            group: self.group_row(*id, pg, &live),
             shards: pg.devices.iter().enumerate().map(shard).collect(),
             packs: packs.len(),
             left_behind: packs.iter().filter(|(_, pack)| pg.is_behind(pack.epoch)).count(),
@@ -273,6 +198,7 @@ impl Cluster {
 
     pub async fn members(&self) -> Result<Vec<Member>, SystemError> {
         let health = self.health().await?;
+        let live = Liveness::new(&self.topology, &health);
         let voters = health.voters.iter().map(|id| (id, "voter"));
         let members = voters.chain(health.learners.iter().map(|id| (id, "learner")));
         let member = |(id, kind): (&u64, &str)| {
@@ -283,7 +209,7 @@ impl Cluster {
                 address: host.map(|host| host.address.clone()),
                 member: kind.to_owned(),
                 leads: *id == health.leader,
-                up: is_host_up(&health, HostId(*id)),
+                up: live.is_host_up(HostId(*id)),
             }
         };
         Ok(members.map(member).collect())

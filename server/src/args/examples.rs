@@ -53,7 +53,8 @@ Examples:
 pub const STATUS: &str = "\
 Examples:
   holdfast status --operator ./operator
-  holdfast status --json";
+  holdfast status --json
+  holdfast status --check";
 
 pub const JOB: &str = "\
 Examples:

@@ -147,6 +147,14 @@ impl HostIdentity {
         Ok(Tls::new(&key, &certificate, &authority)?.over(transport))
     }
 
+    /// The host's certificate, DER.
+    ///
+    /// # Errors
+    /// If the file is damaged.
+    pub fn certificate(&self) -> Result<Vec<u8>, IdentityError> {
+        Ok(self.der()?[1].clone())
+    }
+
     /// The authority's certificate, DER.
     ///
     /// # Errors

@@ -11,6 +11,7 @@ use super::{
 use crate::{
     admin::{http as admin, local},
     config::host::HostConfig,
+    monitor::{Monitor, Phase},
     single::SingleHost,
     system::{SystemError, flatten, io_at, panicked, refuse, told_to_stop},
 };
@@ -228,6 +229,7 @@ pub async fn run(
         }
         serving = Some(host.serve_s3(files, listener)?);
     }
+    host.watch.monitor.set_phase(Phase::Serving);
     if serves_data {
         ready.extend(admin_address.map(|address| format!(" admin=https://{address}")));
         println!("{ready}");
@@ -244,6 +246,7 @@ pub async fn run(
         result = served => result,
     };
     tracing::info!("stopping");
+    host.watch.monitor.set_phase(Phase::Stopping);
     host.watch.say_goodbye().await;
     stop.send_replace(true);
     let drained = match serving {
@@ -282,7 +285,10 @@ async fn start(
     found::update_local_operator(&config);
     let registry = Registry::new();
     let mut duties = Duties::new();
-    let metrics_page = serve_metrics(metrics_listener, registry.clone(), until(stopped.clone()));
+    let monitor = Monitor::new(identity.host(), &config, &registry)?;
+    // Probes are answered while requests drain, until the duties end.
+    let metrics_page =
+        serve_metrics(metrics_listener, registry.clone(), monitor.probes(), std::future::pending());
     duties.spawn(async move {
         metrics_page.await;
         Ok(())
@@ -350,6 +356,7 @@ async fn start(
         engine: OnceLock::new(),
         member: node.as_ref().map(MetaNode::handle),
         upkeep: OnceLock::new(),
+        monitor: monitor.clone(),
         stopping: AtomicBool::new(false),
         hosts: Mutex::new(BTreeMap::new()),
     });
@@ -366,6 +373,13 @@ async fn start(
         watch,
         stopped,
     };
+    let asked = remote.clone();
+    let heartbeats = move || {
+        let asked = asked.clone();
+        async move { asked.health().await }
+    };
+    duties.spawn(monitor.clone().run(Meta::Remote(remote.clone()), heartbeats, tls.clone(), members));
+    duties.spawn(monitor.watch_certificates(host.config.clone()));
     duties.spawn(renew_for_ever(host.config.clone(), identity, tls, remote, seen));
     Ok(Running { duties, node, _lock: lock, host })
 }

@@ -44,6 +44,11 @@ impl Shelf {
         self.slots.get()
     }
 
+    /// The directory of each device, in service or not.
+    pub fn paths(&self) -> BTreeMap<DeviceId, PathBuf> {
+        self.disks.get().map(|disks| disks.dirs().clone()).unwrap_or_default()
+    }
+
     /// Opens the devices that say themselves which they are.
     ///
     /// # Errors

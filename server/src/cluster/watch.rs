@@ -1,6 +1,7 @@
 //! What a host keeps knowing of the others: who they are, where they are, and how they are.
 
 use super::storage::{Seen, Shelf};
+use crate::monitor::{Monitor, file_system_id};
 use bytes::Bytes;
 use holdfast_core::{
     buffer::BufferPool,
@@ -10,7 +11,7 @@ use holdfast_gateway_pipeline::Engine;
 use holdfast_meta_raft_machine::{CLUSTER_VERSION, ask::Topology, records::Job};
 use holdfast_meta_raft_server::{MetaHandle, RemoteMeta};
 use holdfast_net::{Remote, Target, Tls};
-use holdfast_proto::{self as proto, Beat, DeviceBeat, JobBytes, call::Method, reply};
+use holdfast_proto::{self as proto, Beat, DeviceBeat, DevicePath, HostFacts, JobBytes, call::Method, reply};
 use holdfast_storage_node_maintenance::Upkeep;
 use holdfast_storage_node_server::{Device, RemoteDevice, Revoked};
 use std::{
@@ -53,6 +54,7 @@ pub struct Watch {
     pub member: Option<MetaHandle>,
     /// What its jobs have done, once they run.
     pub upkeep: OnceLock<Upkeep>,
+    pub monitor: Arc<Monitor>,
     /// The host was told to stop.
     pub stopping: AtomicBool,
     /// The other hosts that keep devices.
@@ -120,7 +122,10 @@ impl Watch {
     }
 
     fn beat_with(&self, devices: Vec<DeviceBeat>) -> Method {
+        let paths = self.shelf.paths().into_iter();
+        let paths = paths.map(|(id, dir)| DevicePath { device: id.0, path: dir.display().to_string() });
         Method::Beat(Beat {
+            facts: Some(HostFacts { paths: paths.collect(), ..self.monitor.own_facts() }),
             devices,
             version: CLUSTER_VERSION,
             done: self.upkeep.get().map(done_by),
@@ -239,6 +244,8 @@ fn beat_of(device: &Device) -> DeviceBeat {
         incarnation: device.incarnation().as_bytes().to_vec(),
         total: space.map_or(0, |space| space.total),
         free: space.map_or(0, |space| space.free),
+        file_system: device.file_system().map_or(0, file_system_id),
+        reserve: space.map_or(0, |space| Device::reserve_of(space.total)),
         live: usage.live,
         shards: usage.shards,
         nearly_full: device.nearly_full(),

@@ -16,7 +16,7 @@ pub fn say(line: impl Display) {
     }
 }
 
-fn rows_of<T: Serialize>(rows: &[T]) -> Vec<Value> {
+pub(super) fn rows_of<T: Serialize>(rows: &[T]) -> Vec<Value> {
     rows.iter().map(|row| serde_json::to_value(row).unwrap_or_default()).collect()
 }
 
@@ -45,7 +45,7 @@ pub fn show_rows(columns: &[&str], rows: &[Value]) {
 /// Makes numbers of bytes and seconds readable.
 fn readable(rows: &mut [Value]) {
     for row in rows {
-        for field in ["live", "free", "left_bytes", "data"] {
+        for field in ["live", "free", "left_bytes", "data", "size", "unreadable_bytes"] {
             if let Some(number) = row[field].as_u64() {
                 row[field] = ByteSize(number).to_string().into();
             }
@@ -62,8 +62,9 @@ fn readable(rows: &mut [Value]) {
     }
 }
 
-const DEVICES: [&str; 11] =
-    ["device", "host", "place", "duty", "up", "empty", "groups", "leaving", "live", "free", "scrubbed"];
+const DEVICES: [&str; 12] = [
+    "device", "host", "place", "duty", "up", "empty", "groups", "leaving", "live", "free", "scrubbed", "path",
+];
 const JOBS: [&str; 6] = ["job", "state", "left", "left_bytes", "bytes_per_s", "estimate_s"];
 const GROUPS: [&str; 6] = ["group", "epoch", "devices", "from", "down", "state"];
 
@@ -83,7 +84,7 @@ impl Operator {
     }
 
     pub async fn nodes(&self) -> Result<(), SystemError> {
-        let columns = ["host", "name", "roles", "address", "place", "devices", "state"];
+        let columns = ["host", "name", "roles", "address", "place", "devices", "state", "version"];
         self.print(&columns, rows_of(&self.cluster.nodes().await?));
         Ok(())
     }
@@ -160,13 +161,11 @@ impl Operator {
     }
 
     /// The cluster's health in one screen.
-    pub async fn status(&self) -> Result<(), SystemError> {
-        let status = self.cluster.status().await?;
+    pub(super) fn show_status(&self, status: &Status) {
         if self.json {
-            say(format!("{:#}", serde_json::to_value(&status).unwrap_or_default()));
-            return Ok(());
+            return say(format!("{:#}", serde_json::to_value(status).unwrap_or_default()));
         }
-        self.summary(&status);
+        self.summary(status);
         say("");
         let jobs: Vec<_> = status.jobs.iter().filter(|job| job.state != "idle").collect();
         if !jobs.is_empty() {
@@ -175,15 +174,11 @@ impl Operator {
         }
         let columns = ["place", "device", "host", "duty", "up", "groups", "leaving", "live", "free"];
         self.print(&columns, rows_of(&status.devices));
-        Ok(())
     }
 
     fn summary(&self, status: &Status) {
         say(format!("cluster   {}", status.cluster));
-        match status.problems.as_slice() {
-            [] => say("health    well"),
-            problems => problems.iter().for_each(|problem| say(format!("health    {problem}"))),
-        }
+        super::health::print_health(&status.health);
         let leader = self.cluster.topology.host(HostId(status.leader));
         say(format!(
             "members   {} voters, {} up, leader {}{}",
@@ -201,19 +196,25 @@ impl Operator {
             }
             None => say("pool      none yet: make one with \"holdfast pool create\""),
         }
-        let groups = &status.groups;
-        say(format!(
-            "groups    {} clean, {} moving, {} degraded, {} at risk, {} unreadable",
-            groups.clean, groups.moving, groups.degraded, groups.at_risk, groups.unreadable
-        ));
-        match status.worst_spare {
-            None => say("packs     all whole"),
-            Some(spare) => say(format!(
+        say(format!("groups    {}", status.groups));
+        match (status.worst_spare, status.unreadable_packs) {
+            (None, _) => say("packs     all whole"),
+            (Some(spare), 0) => say(format!(
                 "packs     {} lack shards; the worst can lose {spare} more",
                 status.degraded_packs
             )),
+            (Some(_), unreadable) => {
+                say(format!("packs     {} lack shards; {unreadable} cannot be read", status.degraded_packs))
+            }
         }
-        say(format!("capacity  {} stored, {} free", ByteSize(status.live), ByteSize(status.free)));
+        let capacity = &status.capacity;
+        let [stored, free, total] =
+            [capacity.raw_stored, capacity.raw_free, capacity.raw_total].map(ByteSize);
+        say(format!("capacity  raw: {stored} stored, {free} free of {total}"));
+        for pool in &capacity.pools {
+            let (free, total) = (ByteSize(pool.usable_free), ByteSize(pool.usable_total));
+            say(format!("          usable in pool {}: {free} free of {total}", pool.pool));
+        }
         if let Some(line) = &status.durability {
             say(format!("durable   {line}"));
         }

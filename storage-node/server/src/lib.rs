@@ -408,6 +408,16 @@ impl Device {
         self.store.usage()
     }
 
+    /// The kernel's number for the file system that holds the device.
+    pub fn file_system(&self) -> Option<u64> {
+        std::fs::metadata(&self.dir).ok().map(|metadata| std::os::unix::fs::MetadataExt::dev(&metadata))
+    }
+
+    /// Bytes that new data must leave free on a file system of `total` bytes.
+    pub fn reserve_of(total: u64) -> u64 {
+        holdfast_storage_node_store::StoreConfig::for_capacity(total).reserve_user
+    }
+
     /// The file system's room.
     ///
     /// # Errors

@@ -4,7 +4,7 @@ use super::{Step, Tx};
 use crate::{
     command::{Outcome, Rejection},
     keys::{self, Table},
-    records::{AccessKey, Authority, Device, Host, Record, Token, UsedToken},
+    records::{AccessKey, Authority, Device, Host, Maintenance, Record, Token, UsedToken},
 };
 use holdfast_core::{
     ids::HostId,
@@ -32,6 +32,20 @@ impl<V: View + ?Sized> Tx<'_, V> {
         self.write(keys::host(HostId::LOCAL), host);
         self.write(keys::access_key(&key.access), key);
         Ok(Outcome::Host(HostId::LOCAL))
+    }
+
+    pub(super) fn set_maintenance(&mut self, host: HostId, for_ms: u64, reason: String) -> Step<Outcome> {
+        self.read::<Host>(&keys::host(host))?.ok_or(Rejection::NoSuchHost)?;
+        if for_ms > Maintenance::MAX_MS || reason.len() > Maintenance::REASON_MAX {
+            return Err(Rejection::Malformed.into());
+        }
+        if for_ms == 0 {
+            self.kv.delete(keys::maintenance(host));
+        } else {
+            let until_ms = self.wall_ms.saturating_add(for_ms);
+            self.write(keys::maintenance(host), &Maintenance { until_ms, reason });
+        }
+        Ok(Outcome::Done)
     }
 
     fn hosts(&self) -> Step<Vec<(HostId, Host)>> {

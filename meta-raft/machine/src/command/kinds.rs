@@ -124,6 +124,7 @@ impl Command {
             Self::UpdateHost { .. } | Self::ReplaceFoundingKey { .. } => cluster_version::HOST_UPDATES,
             Self::RestoreDevice { .. } => cluster_version::RESUMED_DRAINS,
             Self::ChangePool { .. } => cluster_version::POOL_CHANGES,
+            Self::SetMaintenance { .. } => cluster_version::MAINTENANCE_MODE,
             Self::KeepSegments { .. } => cluster_version::STAGED_SEGMENTS,
             Self::ChangeTree { changes, .. }
                 if changes.iter().any(|of| matches!(of.change, TreeChange::TouchDirectory { .. })) =>

@@ -364,6 +364,7 @@ fn a_removal_takes_only_what_it_demands() {
         | other @ Command::RegisterSegment { .. }
         | other @ Command::NameChunks { .. }
         | other @ Command::KeepSegments { .. }
+        | other @ Command::SetMaintenance { .. }
         | other @ Command::Audited(_)
         | other @ Command::SetAuditRetention { .. }
         | other @ Command::PutObject { .. }

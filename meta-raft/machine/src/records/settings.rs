@@ -86,3 +86,20 @@ pub struct AdminToken {
     pub expires_ms: u64,
 }
 record!(AdminToken, "an admin token");
+
+/// A host's maintenance window. Until it ends, the host's silent devices are not marked out.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Maintenance {
+    /// Milliseconds since 1970, by the leader's wall clock.
+    pub until_ms: u64,
+    /// The operator's note.
+    pub reason: String,
+}
+record!(Maintenance, "a maintenance window");
+
+impl Maintenance {
+    /// The longest window: seven days.
+    pub const MAX_MS: u64 = 7 * 24 * 60 * 60 * 1000;
+    /// The longest note, in bytes.
+    pub const REASON_MAX: usize = 200;
+}

@@ -9,6 +9,7 @@ mod crash;
 mod damage;
 mod disk_errors;
 mod growth;
+mod health;
 mod hosts;
 mod pool_set;
 mod pools;

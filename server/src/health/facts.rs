@@ -1,0 +1,233 @@
+//! The inputs of the health model, and the states of hosts, devices and placement groups that follow from them.
+
+use crate::model::Groups;
+use holdfast_core::ids::{DeviceId, HostId, PgId};
+use holdfast_meta_raft_machine::{
+    ask::{
+        DegradedPacks, HeaderNow, MaintenanceNow, PackDamageNow, PackOf, PoolShown, SettingsNow, Topology,
+    },
+    health::PackDamage,
+    records::{Header, Maintenance, Pg, Settings},
+};
+use holdfast_meta_raft_server::{Meta, MetaError};
+use holdfast_proto::{DeviceBeat, HealthNow, HostFacts, HostHealth};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::UNIX_EPOCH,
+};
+
+/// A host or device that has been silent for this long is down.
+const DOWN_MS: u64 = 5000;
+
+/// Packs that are read one by one if the metadata member is too old to count lost packs.
+const PACKS_READ_SINGLY: usize = 32;
+
+/// What is known about a cluster at one moment.
+#[derive(Debug, Clone, Default)]
+pub struct Facts {
+    pub topology: Topology,
+    pub heartbeats: HealthNow,
+    pub header: Header,
+    pub settings: Settings,
+    pub packs: PackDamage,
+    /// Maintenance windows that have not ended.
+    pub maintenance: Vec<(HostId, Maintenance)>,
+    /// Why the planner cannot place a group. [`Facts::gather`] leaves it empty, because planning is costly.
+    pub stuck: Option<String>,
+    /// Milliseconds since 1970.
+    pub now_ms: u64,
+}
+
+/// Members of an older version refuse queries that they do not know.
+fn unless_refused<T: Default>(answer: Result<T, MetaError>) -> Result<T, MetaError> {
+    match answer {
+        Err(MetaError::Refused(_)) => Ok(T::default()),
+        other => other,
+    }
+}
+
+impl Facts {
+    /// Reads the remaining facts from the metadata. It counts at most `limit` degraded packs.
+    ///
+    /// # Errors
+    /// If the metadata does not answer.
+    pub async fn gather(
+        meta: &Meta,
+        topology: Topology,
+        heartbeats: HealthNow,
+        limit: u32,
+    ) -> Result<Self, MetaError> {
+        let unreachable = Liveness::new(&topology, &heartbeats).unreachable();
+        let (header, settings, maintenance, packs) = tokio::join!(
+            meta.ask(HeaderNow {}),
+            meta.ask(SettingsNow {}),
+            meta.ask(MaintenanceNow {}),
+            Self::count_packs(meta, unreachable, limit)
+        );
+        let now_ms = UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis() as u64);
+        let mut maintenance = unless_refused(maintenance)?;
+        maintenance.retain(|(id, window)| {
+            window.until_ms > now_ms && topology.host(*id).is_some_and(|host| !host.revoked)
+        });
+        let (header, settings) = (header?.unwrap_or_default(), unless_refused(settings)?);
+        Ok(Self { topology, heartbeats, header, settings, packs: packs?, maintenance, stuck: None, now_ms })
+    }
+
+    /// Counts damaged packs, given the devices that cannot be read.
+    ///
+    /// # Errors
+    /// If the metadata does not answer.
+    pub async fn count_packs(
+        meta: &Meta,
+        unreachable: Vec<DeviceId>,
+        limit: u32,
+    ) -> Result<PackDamage, MetaError> {
+        match meta.ask(PackDamageNow { unreachable, limit }).await {
+            Err(MetaError::Refused(_)) => {}
+            other => return other,
+        }
+        let degraded = meta.ask(DegradedPacks { after: None, limit }).await?;
+        let worst = degraded.iter().take_while(|(spare, _)| *spare == 0).take(PACKS_READ_SINGLY);
+        let reads: Vec<_> = worst.map(|(_, id)| meta.ask(PackOf { id: *id })).collect();
+        let worst = futures::future::try_join_all(reads).await?;
+        Ok(PackDamage {
+            degraded: degraded.len() as u64,
+            lost: worst.iter().flatten().filter(|pack| pack.is_lost()).count() as u64,
+            blocked: 0,
+            worst_spare: degraded.first().map(|(spare, _)| *spare),
+        })
+    }
+
+    pub fn liveness(&self) -> Liveness<'_> {
+        Liveness::new(&self.topology, &self.heartbeats)
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum GroupState {
+    Clean,
+    Moving,
+    Degraded,
+    AtRisk,
+    Unreadable,
+}
+
+impl GroupState {
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Clean => "clean",
+            Self::Moving => "moving",
+            Self::Degraded => "degraded",
+            Self::AtRisk => "at risk",
+            Self::Unreadable => "unreadable",
+        }
+    }
+}
+
+/// The heartbeats of a topology's hosts and devices, indexed.
+pub struct Liveness<'a> {
+    topology: &'a Topology,
+    hosts: BTreeMap<HostId, &'a HostHealth>,
+    beats: BTreeMap<DeviceId, &'a DeviceBeat>,
+    up: BTreeSet<DeviceId>,
+    /// Up, and neither out nor removed.
+    usable: BTreeSet<DeviceId>,
+}
+
+impl<'a> Liveness<'a> {
+    pub fn new(topology: &'a Topology, heartbeats: &'a HealthNow) -> Self {
+        let hosts = heartbeats.hosts.iter().map(|host| (HostId(host.host), host)).collect();
+        let (mut beats, mut up) = (BTreeMap::new(), BTreeSet::new());
+        for device in &heartbeats.devices {
+            let Some(beat) = &device.beat else { continue };
+            beats.insert(DeviceId(beat.device), beat);
+            if !device.stopped && device.silent_ms < DOWN_MS {
+                up.insert(DeviceId(beat.device));
+            }
+        }
+        let usable = topology.devices.iter().filter(|(id, device)| up.contains(id) && !device.duty.is_gone());
+        let usable = usable.map(|(id, _)| *id).collect();
+        Self { topology, hosts, beats, up, usable }
+    }
+
+    /// The host's last heartbeat.
+    pub fn host(&self, id: HostId) -> Option<&'a HostHealth> {
+        self.hosts.get(&id).copied()
+    }
+
+    pub fn host_facts(&self, id: HostId) -> Option<&'a HostFacts> {
+        self.host(id)?.facts.as_ref()
+    }
+
+    pub fn host_name(&self, id: HostId) -> String {
+        self.topology.host(id).map_or_else(|| format!("host {id}"), |host| host.name.clone())
+    }
+
+    pub fn is_host_up(&self, id: HostId) -> bool {
+        self.host(id).is_some_and(|host| !host.stopped && host.silent_ms.is_some_and(|ms| ms < DOWN_MS))
+    }
+
+    /// The device's last heartbeat.
+    pub fn beat(&self, id: DeviceId) -> Option<&'a DeviceBeat> {
+        self.beats.get(&id).copied()
+    }
+
+    pub fn is_up(&self, id: DeviceId) -> bool {
+        self.up.contains(&id)
+    }
+
+    pub fn is_usable(&self, id: DeviceId) -> bool {
+        self.usable.contains(&id)
+    }
+
+    pub fn is_full(&self, id: DeviceId) -> bool {
+        self.beat(id).is_some_and(|beat| beat.nearly_full)
+    }
+
+    /// The directory of a device, if its host has reported it.
+    pub fn path(&self, host: HostId, id: DeviceId) -> Option<&'a str> {
+        let found = self.host_facts(host)?.paths.iter().find(|path| path.device == id.0);
+        found.map(|path| path.path.as_str())
+    }
+
+    /// The devices that cannot be read.
+    pub fn unreachable(&self) -> Vec<DeviceId> {
+        self.topology.devices.iter().map(|(id, _)| *id).filter(|id| !self.is_usable(*id)).collect()
+    }
+
+    /// The state of a group. While it moves, the worst of its old and new device sets counts.
+    pub fn group_state(&self, id: PgId, pg: &Pg) -> GroupState {
+        let lost = |devices: &[DeviceId]| devices.iter().filter(|id| !self.is_usable(**id)).count();
+        let before = pg.older.iter().chain(&pg.previous).map(|generation| lost(&generation.devices)).max();
+        let lost = lost(&pg.devices).max(before.unwrap_or(0));
+        let spare = self.topology.profile_of_group(id).map_or(0, |profile| profile.parity());
+        match lost {
+            0 if pg.previous.is_none() => GroupState::Clean,
+            0 => GroupState::Moving,
+            lost if lost > spare => GroupState::Unreadable,
+            lost if lost == spare => GroupState::AtRisk,
+            _ => GroupState::Degraded,
+        }
+    }
+
+    pub fn groups(&self) -> Groups {
+        let mut groups = Groups::default();
+        for (id, pg) in &self.topology.pgs {
+            match self.group_state(*id, pg) {
+                GroupState::Clean => groups.clean += 1,
+                GroupState::Moving => groups.moving += 1,
+                GroupState::Degraded => groups.degraded += 1,
+                GroupState::AtRisk => groups.at_risk += 1,
+                GroupState::Unreadable => groups.unreadable += 1,
+            }
+        }
+        groups
+    }
+
+    /// Whether some group of the pool has k+1 devices that accept new data.
+    pub fn takes_writes(&self, pool: &PoolShown<'_>) -> bool {
+        let accepts = |id: &&DeviceId| self.is_usable(**id) && !self.is_full(**id);
+        let needed = pool.pool.profile.write_quorum();
+        pool.groups.iter().any(|(_, pg)| pg.devices.iter().filter(accepts).count() >= needed)
+    }
+}

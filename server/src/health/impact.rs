@@ -1,0 +1,128 @@
+//! What would happen if hosts or devices were lost now.
+
+use super::{Code, Facts, Level, Reason, assess, some_of};
+use crate::model::Groups;
+use holdfast_core::ids::{DeviceId, HostId};
+use holdfast_meta_raft_machine::{ask::Topology, records::Duty};
+use serde::Serialize;
+use std::collections::BTreeSet;
+use utoipa::ToSchema;
+
+/// Hosts and devices that are assumed to be down.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Loss {
+    pub hosts: BTreeSet<HostId>,
+    pub devices: BTreeSet<DeviceId>,
+}
+
+impl Loss {
+    /// Adds a host with its devices.
+    pub fn add_host(&mut self, topology: &Topology, host: HostId) {
+        self.hosts.insert(host);
+        let devices = topology.devices.iter();
+        let devices = devices.filter(|(_, device)| device.host == host && device.duty != Duty::Removed);
+        self.devices.extend(devices.map(|(id, _)| *id));
+    }
+
+    /// Adds what `name` stands for: a host, a device ID, or a zone, rack or node by name or path.
+    ///
+    /// # Errors
+    /// If the name is unknown or ambiguous.
+    pub fn add_named(&mut self, topology: &Topology, name: &str) -> Result<(), String> {
+        let hosts = || topology.hosts.iter().filter(|(_, host)| !host.revoked);
+        if let Some((id, _)) = hosts().find(|(_, host)| host.name == name) {
+            self.add_host(topology, *id);
+            return Ok(());
+        }
+        if let Some((id, _)) = topology.devices.iter().find(|(id, _)| name.parse() == Ok(id.0)) {
+            self.devices.insert(*id);
+            return Ok(());
+        }
+        let mut paths = BTreeSet::new();
+        let mut found = Vec::new();
+        for (id, host) in hosts() {
+            let place = &host.place;
+            let rack = format!("{}/{}", place.zone, place.rack);
+            let levels =
+                [(place.zone.clone(), &place.zone), (rack, &place.rack), (place.to_string(), &place.node)];
+            if let Some((path, _)) = levels.into_iter().find(|(path, short)| path == name || *short == name) {
+                paths.insert(path);
+                found.push(*id);
+            }
+        }
+        match paths.len() {
+            0 => Err(format!(
+                "{name:?} is not a host, device, rack or zone: see `holdfast node list` and `holdfast device list`"
+            )),
+            1 => {
+                found.into_iter().for_each(|id| self.add_host(topology, id));
+                Ok(())
+            }
+            _ => Err(format!("{name:?} is ambiguous: use one of {}", some_of(paths))),
+        }
+    }
+
+    /// Marks the hosts and devices as stopped. The caller must count the damaged packs again.
+    pub fn apply(&self, facts: &mut Facts) {
+        for host in &mut facts.heartbeats.hosts {
+            host.stopped |= self.hosts.contains(&HostId(host.host));
+        }
+        for device in &mut facts.heartbeats.devices {
+            device.stopped |=
+                device.beat.as_ref().is_some_and(|beat| self.devices.contains(&DeviceId(beat.device)));
+        }
+    }
+}
+
+/// The cluster right after a loss, before anything is rebuilt. Whatever is down already stays down.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
+pub struct Impact {
+    /// Quorum, reads and writes would all continue.
+    pub ok: bool,
+    pub quorum: bool,
+    /// Everything that is not already lost could be read.
+    pub reads: bool,
+    pub writes: bool,
+    /// The hosts that are assumed to be down.
+    pub hosts: Vec<String>,
+    pub devices: Vec<u32>,
+    pub groups: Groups,
+    /// What would fail.
+    pub reasons: Vec<Reason>,
+}
+
+impl Impact {
+    /// Judges `facts`, to which `loss` has been applied.
+    pub fn of(facts: &Facts, loss: &Loss) -> Self {
+        let live = facts.liveness();
+        let mut reasons = assess(facts).reasons;
+        // Stopping a host does not make these worse.
+        reasons.retain(|reason| {
+            reason.level == Level::Critical
+                && !matches!(reason.code, Code::DataLost | Code::CertificateExpired)
+        });
+        let voters = &facts.heartbeats.voters;
+        let down = voters.iter().map(|id| HostId(*id)).filter(|id| !live.is_host_up(*id));
+        let down: Vec<String> = down.map(|id| live.host_name(id)).collect();
+        let quorum = 2 * down.len() < voters.len();
+        if !quorum {
+            let (up, all) = (voters.len() - down.len(), voters.len());
+            let message = format!("no quorum: {up} of {all} metadata voters are up; down: {}", some_of(down));
+            reasons.insert(0, Reason::new(Code::NoQuorum, message, "see `holdfast meta members`"));
+        }
+        let none_of = |codes: &[Code]| !reasons.iter().any(|reason| codes.contains(&reason.code));
+        let serves = none_of(&[Code::NoQuorum, Code::NoGateway]);
+        let reads = serves && none_of(&[Code::GroupsUnreadable, Code::PacksUnreadable]);
+        let writes = serves && none_of(&[Code::WritesRefused, Code::MetadataFull, Code::NoPool]);
+        Self {
+            ok: reads && writes,
+            quorum,
+            reads,
+            writes,
+            hosts: loss.hosts.iter().map(|id| live.host_name(*id)).collect(),
+            devices: loss.devices.iter().map(|id| id.0).collect(),
+            groups: live.groups(),
+            reasons,
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! Checks of the layout: what the loss of one node, rack or zone would do, and whether the hardware allows better.
+
+use super::{Code, Reason};
+use holdfast_core::{ids::DeviceId, topology::FailureDomain};
+use holdfast_meta_raft_machine::{
+    ask::{PoolShown, Topology},
+    records::Duty,
+};
+use std::collections::{BTreeMap, BTreeSet};
+
+pub(super) fn pool_name(pool: &PoolShown<'_>) -> String {
+    pool.class.map_or_else(|| "the pool".to_owned(), |class| format!("the pool {class}"))
+}
+
+fn set_command(pool: &PoolShown<'_>, option: &str) -> String {
+    let class = pool.class.map(|class| format!(" --class {class}")).unwrap_or_default();
+    format!("`holdfast pool set{class} {option}`")
+}
+
+/// How a pool's shards are spread over the domains of one kind.
+struct Spread {
+    /// The serving devices could hold every group with at most m shards in a domain.
+    fits: bool,
+    /// Groups that have more than m shards in one domain.
+    exposed_groups: usize,
+    /// A domain without which no group could write k+1 shards.
+    stops_writes: Option<String>,
+}
+
+impl Spread {
+    fn of(pool: &PoolShown<'_>, domain: FailureDomain) -> Self {
+        let profile = pool.pool.profile;
+        let names: BTreeMap<DeviceId, String> =
+            pool.devices.iter().map(|(id, device)| (*id, domain.of(&device.place, *id))).collect();
+        let count = |devices: &[DeviceId]| {
+            let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+            for name in devices.iter().filter_map(|id| names.get(id)) {
+                *counts.entry(name).or_default() += 1;
+            }
+            counts
+        };
+        let serving = pool.devices.iter().filter(|(_, device)| device.duty == Duty::Serving);
+        let serving: Vec<DeviceId> = serving.map(|(id, _)| *id).collect();
+        let room: usize = count(&serving).values().map(|devices| profile.parity().min(*devices)).sum();
+        let mut exposed_groups = 0;
+        let mut needed_by_all: Option<BTreeSet<&str>> = None;
+        for (_, pg) in pool.groups {
+            let counts = count(&pg.devices);
+            exposed_groups += usize::from(counts.values().any(|shards| *shards > profile.parity()));
+            let is_needed = |name: &&str| counts.get(name).is_some_and(|shards| *shards >= profile.parity());
+            needed_by_all.get_or_insert_with(|| counts.keys().copied().collect()).retain(is_needed);
+        }
+        let stops_writes = needed_by_all.and_then(|names| names.first().map(|name| (*name).to_owned()));
+        Self { fits: room >= profile.total(), exposed_groups, stops_writes }
+    }
+}
+
+pub(super) fn check(topology: &Topology) -> Vec<Reason> {
+    topology.pools().flat_map(|pool| [wider_domain(&pool), blocked_writes(&pool)]).flatten().collect()
+}
+
+/// Reports the next larger failure domain that the devices could carry.
+fn wider_domain(pool: &PoolShown<'_>) -> Option<Reason> {
+    let domain = match pool.pool.domain {
+        FailureDomain::Device => FailureDomain::Node,
+        FailureDomain::Node => FailureDomain::Rack,
+        FailureDomain::Rack => FailureDomain::Zone,
+        FailureDomain::Zone => return None,
+    };
+    let spread = Some(Spread::of(pool, domain)).filter(|spread| spread.fits)?;
+    let (name, current) = (pool_name(pool), pool.pool.domain);
+    let action = format!("run {}", set_command(pool, &format!("--domain {domain}")));
+    let mut message = format!("{name} has the failure domain {current}, but the devices allow {domain}");
+    if spread.exposed_groups > 0 {
+        let groups = spread.exposed_groups;
+        message += &format!(": {groups} placement groups do not survive the loss of one {domain}");
+    }
+    // Hosts restart routinely, so depending on one is more than a matter of taste.
+    let is_unsafe = domain == FailureDomain::Node && spread.exposed_groups > 0;
+    Some(Reason::new(if is_unsafe { Code::LayoutUnsafe } else { Code::LayoutImprovable }, message, action))
+}
+
+fn blocked_writes(pool: &PoolShown<'_>) -> Option<Reason> {
+    let (domain, profile) = (pool.pool.domain, pool.pool.profile);
+    let example = Spread::of(pool, domain).stops_writes?;
+    let message = format!(
+        "{} takes no writes while the {domain} {example} is down: {profile} must write {} shards",
+        pool_name(pool),
+        profile.write_quorum()
+    );
+    let command = set_command(pool, "--profile K+M");
+    let action = format!("add {domain}s, or choose a profile with more parity shards: {command}");
+    Some(Reason::new(Code::LayoutBlocksWrites, message, action))
+}

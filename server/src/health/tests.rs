@@ -1,0 +1,125 @@
+//! Tests of the health model on made-up clusters.
+
+use super::{
+    Code, Facts, Level, assess,
+    capacity::Capacity,
+    impact::{Impact, Loss},
+};
+use holdfast_core::{
+    ids::{DeviceId, HostId, Incarnation},
+    roles::Role,
+    topology::{FailureDomain, Place},
+};
+use holdfast_meta_raft_machine::records::{DeviceSpec, Duty, Host, Job, Pool};
+use holdfast_meta_raft_planner::first_table;
+use holdfast_proto::{CertificateLife, DeviceBeat, DeviceHealth, HostFacts, HostHealth};
+
+const DAY_S: u64 = 24 * 60 * 60;
+
+/// Hosts h1, h2, ... with all roles. Host N has the devices N0, N1, ... of 1000 bytes each.
+fn cluster(hosts: u32, disks: u32, profile: &str, domain: FailureDomain) -> Facts {
+    let mut facts = Facts { now_ms: 1000 * DAY_S * 1000, ..Facts::default() };
+    for n in 1..=hosts {
+        let (id, name) = (HostId(n.into()), format!("h{n}"));
+        let place: Place = format!("z/r/{name}").parse().unwrap();
+        for device in n * 10..n * 10 + disks {
+            let spec = DeviceSpec { incarnation: Incarnation([1; 16]), place: place.clone(), weight: 1 };
+            facts.topology.devices.push((DeviceId(device), spec.on(id)));
+            let beat = DeviceBeat { device, total: 1000, free: 1000, ..DeviceBeat::default() };
+            facts.heartbeats.devices.push(DeviceHealth { beat: Some(beat), ..DeviceHealth::default() });
+        }
+        let roles = [Role::Meta, Role::Storage, Role::Gateway].into_iter().collect();
+        facts.topology.hosts.push((id, Host { name, roles, address: String::new(), place, revoked: false }));
+        let own = Some(HostFacts::default());
+        facts.heartbeats.hosts.push(HostHealth {
+            host: id.0,
+            silent_ms: Some(0),
+            facts: own,
+            ..HostHealth::default()
+        });
+        facts.heartbeats.voters.push(id.0);
+    }
+    let profile = profile.parse().unwrap();
+    facts.topology.pgs = first_table(profile, domain, &facts.topology.devices_of(None), 32).unwrap();
+    facts.topology.pool = Some(Pool { profile, pg_count: 32, domain });
+    facts
+}
+
+fn codes(facts: &Facts) -> Vec<Code> {
+    assess(facts).reasons.iter().map(|reason| reason.code).collect()
+}
+
+fn lose(facts: &Facts, names: &[&str]) -> Impact {
+    let (mut facts, mut loss) = (facts.clone(), Loss::default());
+    names.iter().for_each(|name| loss.add_named(&facts.topology, name).unwrap());
+    loss.apply(&mut facts);
+    Impact::of(&facts, &loss)
+}
+
+#[test]
+fn the_layout_is_a_problem_only_if_a_safer_one_fits() {
+    assert_eq!(codes(&cluster(1, 6, "4+2", FailureDomain::Device)), []);
+    let tight = cluster(3, 2, "4+2", FailureDomain::Node);
+    assert_eq!((codes(&tight), assess(&tight).level), (vec![Code::LayoutBlocksWrites], Level::Ok));
+    let mut grown = cluster(3, 6, "4+2", FailureDomain::Device);
+    grown.topology.pgs[0].1.devices = (10..16).map(DeviceId).collect();
+    let health = assess(&grown);
+    assert!(health.find(Code::LayoutUnsafe).unwrap().action.contains("holdfast pool set --domain node"));
+    assert_eq!(health.problems().len(), 1);
+}
+
+#[test]
+fn a_loss_is_judged_by_quorum_reads_and_writes() {
+    let verdict = |impact: Impact| (impact.quorum, impact.reads, impact.writes);
+    let tight = cluster(3, 2, "4+2", FailureDomain::Node);
+    assert_eq!(verdict(lose(&tight, &["10"])), (true, true, true));
+    assert_eq!(verdict(lose(&tight, &["h1"])), (true, true, false));
+    assert_eq!(verdict(lose(&tight, &["h1", "20"])), (true, false, false));
+    assert_eq!(verdict(lose(&tight, &["z/r"])), (false, false, false));
+    assert!(lose(&cluster(3, 2, "3+3", FailureDomain::Node), &["h2"]).ok);
+    assert!(Loss::default().add_named(&tight.topology, "h9").is_err());
+}
+
+#[test]
+fn upgrades_pauses_and_expiring_certificates_warn_but_stay_healthy() {
+    let mut facts = cluster(3, 2, "3+3", FailureDomain::Node);
+    let certificate =
+        |from, to| CertificateLife { kind: "s3".into(), not_before: from * DAY_S, not_after: to * DAY_S };
+    let with = |certificates| Some(HostFacts { certificates, ..HostFacts::default() });
+    facts.heartbeats.hosts[0].facts = with(vec![certificate(920, 1010), certificate(998, 1004)]);
+    facts.heartbeats.hosts[1].facts = None;
+    facts.settings.set_paused(Job::Scrub, true);
+    assert_eq!(codes(&facts), [Code::JobPaused, Code::CertificateExpiring, Code::MixedVersions]);
+    assert_eq!((assess(&facts).level, assess(&facts).problems().len()), (Level::Warning, 0));
+    facts.heartbeats.hosts[0].facts = with(vec![certificate(900, 990)]);
+    facts.heartbeats.hosts[..2].iter_mut().for_each(|host| host.meta_room = 1);
+    assert_eq!(codes(&facts)[..2], [Code::MetadataFull, Code::CertificateExpired]);
+}
+
+#[test]
+fn capacity_counts_a_file_system_once_and_respects_the_failure_domain() {
+    let sizes = |facts: &Facts| {
+        let capacity = Capacity::of(facts, &facts.liveness());
+        (capacity.raw_total, capacity.pools[0].usable_total)
+    };
+    let mut facts = cluster(3, 3, "4+2", FailureDomain::Node);
+    assert_eq!(sizes(&facts), (9000, 6000));
+    facts.topology.devices[0].1.duty = Duty::Removed;
+    assert_eq!(sizes(&facts), (8000, 4000));
+    let mut shared = cluster(1, 5, "4+1", FailureDomain::Device);
+    shared
+        .heartbeats
+        .devices
+        .iter_mut()
+        .flat_map(|device| &mut device.beat)
+        .for_each(|beat| beat.file_system = 7);
+    assert_eq!(sizes(&shared), (1000, 800));
+}
+
+#[test]
+fn every_code_is_documented() {
+    let manual = include_str!("../../../docs/operations/monitoring.md");
+    for code in Code::ALL {
+        assert!(manual.contains(&format!("`{}`", code.name())), "{}", code.name());
+    }
+}
