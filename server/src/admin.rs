@@ -1,6 +1,7 @@
 //! The cluster as operators see and order it: one model, for the command line and for the HTTP API.
 
 pub mod audit;
+mod durability;
 pub mod events;
 mod health;
 pub mod http;

@@ -306,8 +306,9 @@ pub enum OperatorCommand {
     Durability {
         /// Override inputs of the estimate, separated by commas
         ///
-        /// Names: profile (K+M), groups, voters, packs (per object), afr (annual disk failure rate, such as
-        /// 0.02), latent (share of shards that go bad per year), rate (rebuild speed in MB/s), live (TB per
+        /// Names: profile (K+M), hosts, groups, voters, packs (per object), afr (annual disk failure rate, such as
+        /// 0.02), host_afr (the same for a host with all its disks),
+        /// latent (share of shards that go bad per year), rate (rebuild speed in MB/s), live (TB per
         /// device), and the durations detect, scrub and replace.
         #[arg(long, value_delimiter = ',', value_name = "NAME=VALUE")]
         what_if: Vec<String>,

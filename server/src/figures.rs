@@ -1,164 +1,209 @@
-//! How durable a cluster is, from its own figures, and what would change that.
+//! The durability estimate of a running cluster: its inputs, where each came from, and `--what-if`.
 
-use bytesize::ByteSize;
-use holdfast_core::profile::Profile;
-use holdfast_core::size;
-use holdfast_meta_raft_machine::ask::Topology;
-use holdfast_meta_raft_planner::durability::{Durability, Group, Inputs, nines};
-use holdfast_proto::HealthNow;
+mod observe;
+mod report;
+#[cfg(test)]
+mod tests;
 
-/// Disks' annual failure rate, of a large fleet in 2025.
-const AFR: f64 = 0.0136;
+pub use report::DurabilityReport;
 
-/// Bytes a second at which a lost device is made anew, until a rebuild has shown better.
-const REBUILD_BYTES_A_SECOND: f64 = 50e6;
+use holdfast_core::{profile::Profile, size};
+use holdfast_meta_raft_planner::durability::{
+    Durability, YEAR_HOURS, either, object_loss,
+    stripe::{Hazard, Hazards, Stripe},
+};
+use serde::Serialize;
+use std::collections::{BTreeMap, BTreeSet};
+use utoipa::ToSchema;
 
-/// What is reckoned for a device that holds nothing yet.
-const LIVE_LEAST: u64 = 1 << 40;
+/// The largest number of voters that `--what-if` takes.
+const VOTERS_MAX: u32 = 32;
 
-/// Hours until a device is given up, a metadata member replaced, and between two readings of a shard.
-const DETECT_HOURS: f64 = 1.0 / 6.0;
-const REPLACE_HOURS: f64 = 24.0;
-const SCRUB_HOURS: f64 = 14.0 * 24.0;
-
-/// What durability is computed from: measured, or assumed, or asked for.
-#[derive(Debug, Clone, Copy)]
-pub struct Figures {
-    inputs: Inputs,
-    /// Bytes on the fullest device.
-    pub live: u64,
-    /// Bytes a second at which it is made anew.
-    pub rate: f64,
+/// Where an input came from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Source {
+    Measured,
+    Configured,
+    Assumed,
+    WhatIf,
 }
 
-fn group_of(profile: Profile) -> Group {
-    Group { n: profile.total() as u32, m: profile.parity() as u32 }
+/// The layout and the state of one pool.
+#[derive(Debug, Clone)]
+struct PoolFigures {
+    class: Option<String>,
+    profile: Profile,
+    groups: u32,
+    hosts: usize,
+    /// The most disks in one host.
+    disks_per_host: usize,
+    /// Bytes on the fullest disk, and the size of the largest.
+    live: u64,
+    disk_size: u64,
+    /// Whether the other devices can take the shards of any one disk, and of any one host.
+    spare_disk: bool,
+    spare_host: bool,
+    /// The shapes of the stripes when nothing is missing.
+    whole: BTreeSet<Stripe>,
+    /// The shapes of the stripes that miss shards now.
+    damaged: BTreeSet<Stripe>,
+    /// Hours until the rebuild of the missing shards starts, unless it waits for new hardware.
+    held_hours: f64,
+    needs_hardware: bool,
+    devices_down: usize,
+}
+
+/// Everything that the estimate is computed from.
+#[derive(Debug, Clone)]
+pub struct Figures {
+    first: PoolFigures,
+    others: Vec<PoolFigures>,
+    /// Yearly rates of failure: of a disk, of a host with all its disks, and of a single shard.
+    afr: f64,
+    host_afr: f64,
+    latent: f64,
+    /// Bytes a second at which a disk's shards are rebuilt.
+    rate: f64,
+    detect_hours: f64,
+    replace_hours: f64,
+    scrub_hours: f64,
+    rebuild_paused: bool,
+    scrub_paused: bool,
+    packs: u32,
+    voters: u32,
+    voters_down: u32,
+    degraded_packs: u64,
+    unreadable_packs: u64,
+    /// By the names of `--what-if`.
+    sources: BTreeMap<&'static str, Source>,
 }
 
 impl Figures {
-    /// A running cluster's, where it has a pool.
-    pub fn of(topology: &Topology, health: &HealthNow) -> Option<Self> {
-        let pool = topology.pool.as_ref()?;
-        let live = health.devices.iter().filter_map(|device| Some(device.beat.as_ref()?.live)).max();
-        let live = live.unwrap_or(0).max(LIVE_LEAST);
-        Some(Self::assumed(pool.profile, pool.pg_count, health.voters.len() as u32, live))
+    fn rebuild_hours(&self, pool: &PoolFigures) -> f64 {
+        pool.live as f64 / self.rate / 3600.0
     }
 
-    /// What is measured, with what is assumed.
-    fn assumed(profile: Profile, groups: u32, voters: u32, live: u64) -> Self {
-        let inputs = Inputs {
-            group: group_of(profile),
-            groups,
-            afr: AFR,
-            detect_hours: DETECT_HOURS,
-            rebuild_hours: 0.0,
-            latent: 0.0,
-            scrub_hours: SCRUB_HOURS,
-            packs: 1,
-            voters,
-            replace_hours: REPLACE_HOURS,
+    /// Hours from a failure until its rebuild starts. A paused rebuild is taken to stay paused for the year.
+    fn wait_hours(&self, detect_hours: f64, has_spare: bool) -> f64 {
+        match (self.rebuild_paused, has_spare) {
+            (true, _) => detect_hours.max(YEAR_HOURS),
+            (false, true) => detect_hours,
+            (false, false) => detect_hours.max(self.replace_hours),
+        }
+    }
+
+    fn hazards(&self, pool: &PoolFigures) -> Hazards {
+        let rebuild = self.rebuild_hours(pool);
+        let host = self.wait_hours(self.detect_hours, pool.spare_host) + rebuild * pool.disks_per_host as f64;
+        let unseen = self.scrub_hours / 2.0 + if self.scrub_paused { YEAR_HOURS } else { 0.0 };
+        Hazards {
+            host: Hazard { rate: self.host_afr, hours: host },
+            disk: Hazard {
+                rate: self.afr,
+                hours: self.wait_hours(self.detect_hours, pool.spare_disk) + rebuild,
+            },
+            shard: Hazard { rate: self.latent, hours: self.wait_hours(unseen, true) },
+        }
+    }
+
+    /// The yearly loss of an object in the pool's worst placement group: when nothing is missing, and as things are.
+    fn object_loss(&self, pool: &PoolFigures) -> (f64, f64) {
+        let hazards = self.hazards(pool);
+        let worst = |stripes: &BTreeSet<Stripe>, hours| {
+            let loss = stripes.iter().map(|stripe| stripe.loss(&hazards, hours)).fold(0.0, f64::max);
+            object_loss(loss, self.packs, pool.groups)
         };
-        Self { inputs, live, rate: REBUILD_BYTES_A_SECOND }
+        let whole = worst(&pool.whole, YEAR_HOURS);
+        let exposed = self.wait_hours(pool.held_hours, !pool.needs_hardware)
+            + self.rebuild_hours(pool) * pool.devices_down.max(1) as f64;
+        (whole, either(whole, worst(&pool.damaged, exposed.min(YEAR_HOURS))))
     }
 
-    pub fn inputs(&self) -> Inputs {
-        Inputs { rebuild_hours: self.live as f64 / self.rate / 3600.0, ..self.inputs }
+    /// The yearly loss of every copy of the metadata: when all voters are up, and as things are.
+    fn metadata_loss(&self) -> (f64, f64) {
+        let hazard = |rate| Hazard { rate, hours: self.replace_hours };
+        let hazards = Hazards { host: hazard(self.host_afr), disk: hazard(self.afr), shard: hazard(0.0) };
+        let loss =
+            |copies: u32, hours| Stripe::spread(copies as usize, 1, copies as usize).loss(&hazards, hours);
+        let whole = loss(self.voters, YEAR_HOURS);
+        // The voter that answered is up, even if its own heartbeat is late.
+        let up = self.voters.saturating_sub(self.voters_down).max(1);
+        (whole, if up < self.voters { either(whole, loss(up, self.replace_hours)) } else { whole })
     }
 
-    /// Takes a figure that was asked for, as NAME=VALUE.
+    /// The losses of the first pool and the metadata: when nothing is missing, and as things are.
+    fn losses(&self) -> (Durability, Durability) {
+        let (object, metadata) = (self.object_loss(&self.first), self.metadata_loss());
+        // Only some damaged packs are read. An unreadable one that no pool accounts for counts against the first.
+        let is_unreadable = |pool: &PoolFigures| pool.damaged.iter().any(|stripe| stripe.spare().is_none());
+        let unexplained = self.unreadable_packs > 0 && !self.others.iter().any(is_unreadable);
+        let now = Durability { object: if unexplained { 1.0 } else { object.1 }, metadata: metadata.1 };
+        (Durability { object: object.0, metadata: metadata.0 }, now)
+    }
+
+    /// Replaces the first pool's layout with an even one that has no damage and room to rebuild.
+    fn spread(&mut self) {
+        let pool = &mut self.first;
+        pool.whole = [Stripe::spread(pool.profile.total(), pool.profile.data(), pool.hosts)].into();
+        pool.damaged.clear();
+        (pool.spare_disk, pool.spare_host, pool.devices_down) = (true, true, 0);
+        (self.degraded_packs, self.unreadable_packs) = (0, 0);
+        self.sources.insert("layout", Source::WhatIf);
+    }
+
+    /// Overrides an input, given as NAME=VALUE.
     ///
     /// # Errors
     /// What is wrong with the text.
     pub fn suppose(&mut self, text: &str) -> Result<(), String> {
         let (name, value) = text.split_once('=').ok_or_else(|| format!("{text:?} is not NAME=VALUE"))?;
-        let number = || value.parse::<f64>().map_err(|_| format!("{value:?} is no number"));
-        let count = || value.parse::<u32>().map_err(|_| format!("{value:?} is no number"));
+        let no_number = || format!("{value:?} is no number");
+        let number = || value.parse::<f64>().ok().filter(|number| number.is_finite()).ok_or_else(no_number);
+        let count = || value.parse::<u32>().map(|count| count.max(1)).map_err(|_| no_number());
         let hours = || {
             let duration = humantime::parse_duration(value).map_err(|error| format!("{value:?}: {error}"))?;
             Ok::<_, String>(duration.as_secs_f64() / 3600.0)
         };
         match name {
             "profile" => {
-                let profile: Profile = value.parse().map_err(|error| format!("{error}"))?;
-                self.inputs.group = group_of(profile);
+                self.first.profile = value.parse().map_err(|error| format!("{error}"))?;
+                self.spread();
             }
-            "groups" => self.inputs.groups = count()?.max(1),
-            "voters" => self.inputs.voters = count()?.max(1),
-            "packs" => self.inputs.packs = count()?.max(1),
-            "afr" => self.inputs.afr = number()?.clamp(1e-6, 100.0),
-            "latent" => self.inputs.latent = number()?.clamp(0.0, 1.0),
+            "hosts" => {
+                self.first.hosts = count()? as usize;
+                self.spread();
+            }
+            "groups" => self.first.groups = count()?,
+            "voters" if count()? > VOTERS_MAX => return Err(format!("voters must be at most {VOTERS_MAX}")),
+            "voters" => (self.voters, self.voters_down) = (count()?, 0),
+            "packs" => self.packs = count()?,
+            "afr" => self.afr = number()?.clamp(1e-6, 100.0),
+            "host_afr" => self.host_afr = number()?.clamp(0.0, 100.0),
+            "latent" => self.latent = number()?.clamp(0.0, 1.0),
             "rate" => {
-                self.rate = number()
-                    .map(|mb| mb * 1e6)
-                    .or_else(|_| size::parse_rate(value, size::MB).map(|rate| rate as f64))?
-                    .max(1.0)
+                let with_unit = |_| size::parse_rate(value, size::MB).map(|rate| rate as f64);
+                self.rate = number().map(|mb| mb * 1e6).or_else(with_unit)?.clamp(1.0, 1e15);
+                self.rebuild_paused = false;
             }
             "live" => {
-                self.live = number().map(|tb| (tb * 1e12) as u64).or_else(|_| size::parse(value, size::TB))?
+                self.first.live =
+                    number().map(|tb| (tb * 1e12) as u64).or_else(|_| size::parse(value, size::TB))?
             }
-            "detect" => self.inputs.detect_hours = hours()?,
-            "scrub" => self.inputs.scrub_hours = hours()?,
-            "replace" => self.inputs.replace_hours = hours()?,
+            "detect" => self.detect_hours = hours()?,
+            "scrub" => (self.scrub_hours, self.scrub_paused) = (hours()?, false),
+            "replace" => self.replace_hours = hours()?,
             _ => {
                 return Err(format!(
-                    "{name:?} is no figure: there are profile, groups, voters, packs, afr, latent, rate (MB/s), live (TB), \
-                     detect, scrub and replace"
+                    "{name:?} is no figure: there are profile, hosts, groups, voters, packs, afr, host_afr, latent, \
+                     rate (MB/s), live (TB), detect, scrub and replace"
                 ));
             }
         }
+        self.sources
+            .iter_mut()
+            .filter(|(known, _)| **known == name)
+            .for_each(|(_, source)| *source = Source::WhatIf);
         Ok(())
-    }
-}
-
-/// One line for the status.
-pub fn line(topology: &Topology, health: &HealthNow) -> Option<String> {
-    let figures = Figures::of(topology, health)?;
-    let durability = figures.inputs().durability();
-    Some(format!(
-        "{:.1} nines a year for an object's shards, {:.1} for all metadata (assumed: AFR {:.2} %, {:.0} MB/s, {} a device)",
-        nines(durability.object),
-        nines(durability.metadata),
-        figures.inputs.afr * 100.0,
-        figures.rate / 1e6,
-        ByteSize(figures.live)
-    ))
-}
-
-/// What keeps a cluster from eleven nines.
-pub fn advice(inputs: &Inputs, durability: &Durability) -> Vec<String> {
-    let mut advice = Vec::new();
-    if nines(durability.object) < 11.0 {
-        advice.push(format!(
-            "the shards do not carry eleven nines: a wider profile, as 6+3 over 9 domains or 8+4 over 12, or a rebuild faster \
-             than {:.1} h",
-            inputs.detect_hours + inputs.rebuild_hours
-        ));
-    }
-    if nines(durability.metadata) < 11.0 {
-        advice.push(format!("{} metadata members do not carry eleven nines: have 5", inputs.voters));
-    }
-    advice
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn figures_can_be_supposed_and_mistakes_are_named() {
-        let profile = Profile::new(4, 2).expect("a profile");
-        let mut figures = Figures::assumed(profile, 64, 3, LIVE_LEAST);
-        let before = figures.inputs().durability();
-        assert!(advice(&figures.inputs(), &before).iter().any(|text| text.contains("have 5")));
-        for text in ["profile=8+4", "voters=5", "rate=200", "detect=10m", "live=4"] {
-            figures.suppose(text).expect("a figure");
-        }
-        let after = figures.inputs().durability();
-        assert!(after.object < before.object && advice(&figures.inputs(), &after).is_empty());
-        for (text, mistake) in
-            [("colour=red", "is no figure"), ("afr=x", "is no number"), ("voters", "NAME=VALUE")]
-        {
-            assert!(figures.suppose(text).expect_err("a mistake").contains(mistake));
-        }
     }
 }

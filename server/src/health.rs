@@ -10,7 +10,7 @@ pub mod impact;
 mod layout;
 pub mod quorum;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 pub use facts::{Facts, GroupState, Liveness};
 

@@ -74,6 +74,8 @@ impl Monitor {
             name: config.name.clone(),
             address: config.advertise.clone(),
             release: env!("CARGO_PKG_VERSION").to_owned(),
+            out_after_ms: config.out_after.as_millis() as u64,
+            scrub_period_ms: config.scrub_period.as_millis() as u64,
             ..HostFacts::default()
         };
         let monitor = Arc::new(Self {

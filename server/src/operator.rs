@@ -23,7 +23,7 @@ use holdfast_core::{buffer::BufferPool, roles::Role};
 use holdfast_meta_raft_machine::{ask::AdminTokens, command::Command};
 use holdfast_meta_raft_server::{Meta, RemoteMeta};
 use holdfast_net::{Remote, Secret, Target};
-use holdfast_proto::{self as proto, HealthNow, call::Method, reply};
+use holdfast_proto::{self as proto, call::Method, reply};
 use serde_json::json;
 use show::say;
 use std::{path::Path, time::Duration};
@@ -153,10 +153,6 @@ impl Operator {
             identity.write(dir)?;
         }
         Ok(())
-    }
-
-    async fn health(&self) -> Result<HealthNow, SystemError> {
-        self.cluster.health().await
     }
 
     /// Prints what an order came to.

@@ -3,7 +3,9 @@
 //! Two models of one group of `n` shards, of which any `m` may be lost, on devices that fail at an annual rate `lambda` and are
 //! made anew within `tau` years: the fixed window (as Backblaze computes it), and the Markov chain of losses and repairs,
 //! solved exactly for the mean time to data loss (as in Angus, "On computing MTBF for a k-out-of-n:G repairable system",
-//! 1988). A year has 365 days.
+//! 1988). A year has 365 days. [`stripe`] extends the chain to shards that share disks and hosts.
+
+pub mod stripe;
 
 /// Hours in a year.
 pub const YEAR_HOURS: f64 = 8760.0;
@@ -66,11 +68,6 @@ pub fn chain_loss(group: Group, lambda: f64, tau: f64, repair: Repair) -> f64 {
     -(-1.0 / mean_time_to_loss(group, lambda, tau, repair)).exp_m1()
 }
 
-/// The chance that a shard is bad at an instant: its device failed within the window, or it rotted since it was last read.
-pub fn bad_shard(lambda: f64, tau: f64, latent: f64, scrub_period: f64) -> f64 {
-    (lambda * tau + latent * scrub_period / 2.0).min(1.0)
-}
-
 /// The chance of any loss where `failed` of `nodes` are gone at once, and the data is in `groups` random sets of nodes.
 pub fn copyset_loss(nodes: u32, failed: u32, group: Group, groups: f64) -> f64 {
     let hit = |j: u32| choose(failed, j) * choose(nodes - failed, group.n - j) / choose(nodes, group.n);
@@ -101,36 +98,20 @@ pub fn longest_window_hours(group: Group, lambda: f64, target: f64, repair: Repa
     low * YEAR_HOURS
 }
 
-/// The nines of a yearly loss.
+/// The nines of a yearly loss, from 0 to 99.
 pub fn nines(loss: f64) -> f64 {
-    -loss.log10()
+    loss.clamp(1e-99, 1.0).log10().abs()
 }
 
-/// What a cluster's durability is computed from.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Inputs {
-    pub group: Group,
-    pub groups: u32,
-    /// Annual failure rate of a device.
-    pub afr: f64,
-    /// Hours until a failed device is given up.
-    pub detect_hours: f64,
-    /// Hours to make anew what a device held.
-    pub rebuild_hours: f64,
-    /// Shards of a device that rot, as a part of them, a year.
-    pub latent: f64,
-    pub scrub_hours: f64,
-    /// Packs of the object that is asked about.
-    pub packs: u32,
-    pub voters: u32,
-    /// Hours until a lost member is replaced.
-    pub replace_hours: f64,
+/// The chance of either of two independent events.
+pub fn either(a: f64, b: f64) -> f64 {
+    (a + b * (1.0 - a)).min(1.0)
 }
 
 /// Yearly losses.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Durability {
-    /// Of an object's shards, by the worse of both models.
+    /// Of an object's shards.
     pub object: f64,
     /// Of all metadata.
     pub metadata: f64,
@@ -139,23 +120,7 @@ pub struct Durability {
 impl Durability {
     /// An object is lost with its shards or with its record.
     pub fn loss(&self) -> f64 {
-        1.0 - (1.0 - self.object) * (1.0 - self.metadata)
-    }
-}
-
-impl Inputs {
-    /// The window in which a lost shard is missing, in years.
-    pub fn tau(&self) -> f64 {
-        (self.detect_hours + self.rebuild_hours) / YEAR_HOURS
-    }
-
-    pub fn durability(&self) -> Durability {
-        let tau = self.tau();
-        let chain = chain_loss(self.group, self.afr, tau, Repair::Parallel);
-        let bad = bad_shard(self.afr, tau, self.latent, self.scrub_hours / YEAR_HOURS);
-        let window = any(more_than_m_bad(self.group, bad), 1.0 / tau);
-        let object = object_loss(chain.max(window), self.packs, self.groups);
-        Durability { object, metadata: metadata_loss(self.voters, self.afr, self.replace_hours / YEAR_HOURS) }
+        either(self.object, self.metadata)
     }
 }
 
@@ -286,24 +251,9 @@ mod tests {
     }
 
     #[test]
-    fn what_is_claimed_is_the_worse_of_all() {
-        let inputs = Inputs {
-            group: Group { n: 6, m: 2 },
-            groups: 64,
-            afr: 0.0136,
-            detect_hours: 0.2,
-            rebuild_hours: 1.0,
-            latent: 0.0,
-            scrub_hours: 336.0,
-            packs: 1,
-            voters: 3,
-            replace_hours: 24.0,
-        };
-        let honest = inputs.durability();
-        assert!(nines(honest.object) > 11.0 && nines(honest.loss()) < 10.3, "the metadata carries less");
-        let rotten = Inputs { latent: 0.01, ..inputs }.durability();
-        assert!(rotten.object > honest.object);
-        let large = Inputs { packs: 1000, ..inputs }.durability();
-        near(large.object, honest.object * 64.0, 1e-3);
+    fn losses_combine_without_rounding_to_zero() {
+        near(Durability { object: 1e-20, metadata: 2e-20 }.loss(), 3e-20, 1e-9);
+        near(object_loss(1e-12, 1000, 64), 64e-12, 1e-3);
+        assert_eq!(format!("{:.1} {:.1}", nines(object_loss(1.0, 1, 64)), nines(0.0)), "0.0 99.0");
     }
 }

@@ -220,6 +220,7 @@ fn router(api: Api) -> Router {
         .with_state(Meta::Remote(api.meta.clone()));
     let (router, description) = OpenApiRouter::with_openapi(Description::openapi())
         .merge(users)
+        .merge(super::durability::routes())
         .merge(super::health::routes())
         .routes(routes!(status))
         .routes(routes!(devices))

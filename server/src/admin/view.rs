@@ -2,7 +2,6 @@
 
 use super::Cluster;
 use crate::{
-    figures,
     health::{Liveness, assess, capacity::Capacity},
     model::{
         Device, Group, GroupDetail, GroupShard, JobStatus, Member, Node, Plan, PlannedChange, Pool, Status,
@@ -71,7 +70,7 @@ impl Cluster {
             unreadable_packs: facts.packs.lost + facts.packs.blocked,
             capacity: Capacity::of(&facts, &live),
             worst_spare: facts.packs.worst_spare,
-            durability: figures::line(topology, health),
+            durability: self.durability_line(&facts).await?,
             jobs: self.job_rows(health).await?,
             live: sum(|device| device.live),
             free: sum(|device| device.free),

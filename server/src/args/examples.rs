@@ -115,7 +115,7 @@ Examples:
 pub const DURABILITY: &str = "\
 Examples:
   holdfast durability
-  holdfast durability --what-if profile=8+4,voters=5";
+  holdfast durability --what-if profile=8+4,hosts=12,voters=5";
 
 pub const USER: &str = "\
 Examples:

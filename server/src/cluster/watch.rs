@@ -124,8 +124,12 @@ impl Watch {
     fn beat_with(&self, devices: Vec<DeviceBeat>) -> Method {
         let paths = self.shelf.paths().into_iter();
         let paths = paths.map(|(id, dir)| DevicePath { device: id.0, path: dir.display().to_string() });
+        let (rebuilt_bytes, time) =
+            self.upkeep.get().map(|upkeep| upkeep.done.rebuild_timer.totals()).unwrap_or_default();
+        let own =
+            HostFacts { rebuilt_bytes, rebuild_ms: time.as_millis() as u64, ..self.monitor.own_facts() };
         Method::Beat(Beat {
-            facts: Some(HostFacts { paths: paths.collect(), ..self.monitor.own_facts() }),
+            facts: Some(HostFacts { paths: paths.collect(), ..own }),
             devices,
             version: CLUSTER_VERSION,
             done: self.upkeep.get().map(done_by),

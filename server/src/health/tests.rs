@@ -17,7 +17,7 @@ use holdfast_proto::{CertificateLife, DeviceBeat, DeviceHealth, HostFacts, HostH
 const DAY_S: u64 = 24 * 60 * 60;
 
 /// Hosts h1, h2, ... with all roles. Host N has the devices N0, N1, ... of 1000 bytes each.
-fn cluster(hosts: u32, disks: u32, profile: &str, domain: FailureDomain) -> Facts {
+pub(crate) fn cluster(hosts: u32, disks: u32, profile: &str, domain: FailureDomain) -> Facts {
     let mut facts = Facts { now_ms: 1000 * DAY_S * 1000, ..Facts::default() };
     for n in 1..=hosts {
         let (id, name) = (HostId(n.into()), format!("h{n}"));

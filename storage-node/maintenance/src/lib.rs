@@ -8,6 +8,7 @@ mod compact;
 mod devices;
 mod loose;
 mod merge;
+mod rebuild_timer;
 mod reconcile;
 mod relocate;
 mod repair;
@@ -18,6 +19,7 @@ mod upkeep;
 pub use archive::Archivist;
 pub use devices::OpenDevice;
 pub use loose::{LooseDevices, LoosePack, LooseShard, Walk};
+pub use rebuild_timer::RebuildTimer;
 pub use upkeep::{Done, Upkeep};
 
 use async_recursion::async_recursion as boxed;

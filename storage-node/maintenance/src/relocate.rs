@@ -95,7 +95,7 @@ impl Maintenance {
 
     /// Brings a pack's shards to where they belong; whether it is there now.
     async fn move_pack(&self, id: PackId, pack: &Pack, pg: &Pg) -> Result<bool, EngineError> {
-        let shared = &self.engine.shared;
+        let (shared, began) = (&self.engine.shared, std::time::Instant::now());
         let old = pg.devices_at(pack.epoch);
         let mut missing = pack.missing;
         let mut rebuild: Vec<(usize, DeviceAccess)> = Vec::new();
@@ -139,7 +139,7 @@ impl Maintenance {
             unwritten |= wanted & !made;
             missing &= !made;
             self.engine.metrics().repaired_shards.inc_by(u64::from(made.count_ones()));
-            self.upkeep.count(Job::Rebuild, u64::from(pack.shard_len) * u64::from(made.count_ones()));
+            self.upkeep.count_rebuild(u64::from(pack.shard_len) * u64::from(made.count_ones()), began);
         }
         // A shard that cannot be written in its new place still counts in the old one.
         if self.may_wait(old, pg, unwritten & !pack.missing) {

@@ -96,7 +96,7 @@ impl Maintenance {
 
     /// Rebuilds what a pack misses on the devices that are in service; whether it still lacks some, though it was tried.
     async fn repair(&self, id: PackId) -> Result<bool, EngineError> {
-        let shared = &self.engine.shared;
+        let (shared, began) = (&self.engine.shared, Instant::now());
         let Some(pack) = self.engine.meta().ask(PackOf { id }).await? else { return Ok(false) };
         let Some(pg) = shared.placement.pg(id.pg()) else { return Ok(false) };
         // Shards that are about to move are made on the way.
@@ -131,7 +131,7 @@ impl Maintenance {
             return Ok(false);
         }
         self.engine.metrics().repaired_shards.inc_by(u64::from(mask.count_ones()));
-        self.upkeep.count(Job::Rebuild, u64::from(pack.shard_len) * u64::from(mask.count_ones()));
+        self.upkeep.count_rebuild(u64::from(pack.shard_len) * u64::from(mask.count_ones()), began);
         Ok(mask != wanted)
     }
 }

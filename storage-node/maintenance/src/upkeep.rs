@@ -1,5 +1,6 @@
 //! How much the cluster's own work may take: foreground traffic goes first.
 
+use crate::RebuildTimer;
 use arc_swap::ArcSwap;
 use holdfast_meta_raft_machine::records::{Job, Settings};
 use holdfast_storage_node_server::Foreground;
@@ -30,6 +31,7 @@ pub struct Done {
     pub moved: AtomicU64,
     pub scrubbed: AtomicU64,
     pub compacted: AtomicU64,
+    pub rebuild_timer: RebuildTimer,
 }
 
 impl Done {
@@ -142,6 +144,12 @@ impl Upkeep {
         }
         let rate = if now < buckets.busy_until { rate / BUSY_SHARE } else { rate };
         buckets.other.take(bytes, rate as f64, now)
+    }
+
+    /// Counts rebuilt shards, and the time since their rebuild `began`.
+    pub fn count_rebuild(&self, bytes: u64, began: Instant) {
+        self.count(Job::Rebuild, bytes);
+        self.done.rebuild_timer.record(bytes, began, Instant::now());
     }
 
     /// Counts what a job has done.

@@ -8,6 +8,7 @@ mod config;
 mod crash;
 mod damage;
 mod disk_errors;
+mod durability;
 mod growth;
 mod health;
 mod hosts;

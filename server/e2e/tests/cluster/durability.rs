@@ -1,0 +1,38 @@
+//! The durability estimate follows a cluster's settings, rebuilds and damage.
+
+use crate::{
+    admin::{curl, json},
+    common::{cluster::Cluster, eventually, noise},
+};
+
+#[test]
+fn the_estimate_follows_settings_rebuilds_and_damage() {
+    let dir = tempfile::tempdir().unwrap();
+    let options =
+        ["--meta", "1", "--storage", "3", "--gateways", "1", "--profile", "1+2", "--out-after", "7d"];
+    let cluster = Cluster::up(&dir.path().join("c"), &options);
+    cluster.until_healthy();
+    let estimate = || json(&cluster, &["durability"]);
+    let whole = estimate();
+    assert!(whole["detect_hours"] == 168.0 && whole["sources"]["scrub"] == "configured", "{whole:#}");
+    assert_eq!(whole["sources"]["rate"], "assumed");
+    let token = cluster.order(&["admin", "create", "a dashboard", "--read-only"]);
+    let (status, wide) =
+        curl(&cluster, Some(token.trim()), "GET", "/v1/durability?what_if=profile=8+4,hosts=12", None);
+    assert!(status == 200 && wide["shards"] == 12 && wide["sources"]["profile"] == "what_if", "{wide:#}");
+
+    cluster.script("kill", &["storage-1"]);
+    cluster.client(0).create_bucket("box");
+    cluster.client(0).put("/box/object", &noise(1, 5 << 20));
+    let damaged = estimate();
+    assert!(damaged["object_nines"].as_f64() < whole["object_nines"].as_f64(), "{damaged:#}");
+    let status = cluster.status();
+    assert!(status["durability"].as_str().unwrap().contains("redundancy is down to 1 of 2"), "{status:#}");
+
+    cluster.script("start", &["storage-1"]);
+    eventually("the rebuild is measured", || {
+        let now = estimate();
+        now["sources"]["rate"] == "measured" && now["damage"] == serde_json::json!([])
+    });
+    assert!(cluster.order(&["durability"]).contains("rate      measured"));
+}
