@@ -50,7 +50,7 @@ pub enum Command {
     /// access key. The key is saved in DIR/credentials.toml. The server prints "ready s3=http://..." on
     /// standard output when it accepts requests.
     #[command(after_help = examples::DEV)]
-    Dev(DevArgs),
+    Dev(Box<DevArgs>),
     /// Run a single-host server or a cluster host from a configuration file
     ///
     /// A file with the key "roles" configures a cluster host. A file without it configures a complete server

@@ -54,7 +54,7 @@ fn main() -> ExitCode {
         _ => single::operator_dir(operator),
     };
     match args.command {
-        Command::Dev(dev) => with(Config::from_dev(dev), single::run),
+        Command::Dev(dev) => with(Config::from_dev(*dev), single::run),
         Command::Config(command) => config::check::run(command, json),
         Command::Server(server) if !config::check::is_host(&server.config) => {
             with(config::check::single_host(&server), single::run)

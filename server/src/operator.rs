@@ -192,7 +192,7 @@ impl Operator {
         let roles = self.cluster.retire_identity(node).await?;
         let secret = self.cluster.make_token(roles, MEMBER_TOKEN).await?;
         let token = Secret::new(&self.identity.authority()?, secret).to_string();
-        let leader = self.health().await?.leader;
+        let leader = self.cluster.health().await?.leader;
         let seed =
             self.cluster.topology.members().find(|(id, _)| id.0 == leader).map(|(_, host)| &host.address);
         let seed = seed.or(self.identity.members.first()).cloned().unwrap_or_default();

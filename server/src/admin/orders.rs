@@ -140,7 +140,7 @@ impl Cluster {
             (Err(error), None) => return Err(error),
         };
         if !host.revoked {
-            if is_host_up(&self.health().await?, id) {
+            if Liveness::new(&self.topology, &self.health().await?).is_host_up(id) {
                 return refuse(format!("{node} is running: stop it first"));
             }
             self.check_members_left(id, node).await?;
@@ -159,7 +159,7 @@ impl Cluster {
         let health = self.health().await?;
         let others: Vec<u64> = health.voters.iter().copied().filter(|id| *id != host.0).collect();
         let live = Liveness::new(&self.topology, &health);
-        let up = others.iter().filter(|id| live.is_host_up(HostId(**id))).count();
+        let up = others.iter().filter(|id| live.is_member_up(HostId(**id))).count();
         if others.len() == health.voters.len() || 2 * up > others.len() {
             return Ok(());
         }

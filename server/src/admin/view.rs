@@ -52,7 +52,7 @@ impl Cluster {
         let assessed = assess(&facts);
         let problems = assessed.problems();
         let devices = self.device_rows(&live);
-        let members_down = health.voters.iter().filter(|id| !live.is_host_up(HostId(**id))).count();
+        let members_down = health.voters.iter().filter(|id| !live.is_member_up(HostId(**id))).count();
         let sum = |field: fn(&Device) -> Option<u64>| devices.iter().filter_map(field).sum::<u64>();
         Ok(Status {
             cluster: self.name.clone(),
@@ -208,7 +208,7 @@ impl Cluster {
                 address: host.map(|host| host.address.clone()),
                 member: kind.to_owned(),
                 leads: *id == health.leader,
-                up: live.is_host_up(HostId(*id)),
+                up: live.is_member_up(HostId(*id)),
             }
         };
         Ok(members.map(member).collect())

@@ -129,7 +129,7 @@ impl Watch {
         let own =
             HostFacts { rebuilt_bytes, rebuild_ms: time.as_millis() as u64, ..self.monitor.own_facts() };
         Method::Beat(Beat {
-            facts: Some(HostFacts { paths: paths.collect(), ..own }),
+            facts: Some(HostFacts { paths: paths.collect(), without_member: self.member.is_none(), ..own }),
             devices,
             version: CLUSTER_VERSION,
             done: self.upkeep.get().map(done_by),

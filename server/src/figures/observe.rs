@@ -86,7 +86,7 @@ impl Figures {
             scrub_paused: facts.settings.is_paused(Job::Scrub),
             packs: 1,
             voters: voters.len().max(1) as u32,
-            voters_down: voters.iter().filter(|id| !live.is_host_up(HostId(**id))).count() as u32,
+            voters_down: voters.iter().filter(|id| !live.is_member_up(HostId(**id))).count() as u32,
             degraded_packs: facts.packs.degraded,
             unreadable_packs: facts.packs.lost + facts.packs.blocked,
             sources: measured.into_iter().chain(assumed).chain(found).collect(),
@@ -164,7 +164,7 @@ fn pool_figures(
 
     let (mut whole, mut damaged, mut down) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
     for (id, pg) in topology.pgs.iter().filter(|(id, _)| id.pool() == pool.id) {
-        let needed = topology.profile_of(id.pool()).unwrap_or(pool.pool.profile).data();
+        let needed = topology.profile_of_group(*id).unwrap_or(pool.pool.profile).data();
         whole.insert(Stripe::new(pg.devices.iter().filter_map(|id| places.get(id).copied()), needed));
         // While a group moves, some of its packs are still on the earlier devices.
         for devices in

@@ -81,6 +81,14 @@ impl<'a> Checks<'a> {
     fn metadata(&mut self) {
         let live = self.live;
         let voters: Vec<HostId> = self.facts.heartbeats.voters.iter().map(|id| HostId(*id)).collect();
+        for id in voters.iter().filter(|id| live.is_host_up(**id) && !live.is_member_up(**id)) {
+            let name = live.host_name(*id);
+            let message = format!("host {name} runs without its metadata member, so it does not vote");
+            let action = format!(
+                "mount its metadata disk and restart it, or stop it and run `holdfast node rejoin {name}`"
+            );
+            self.reasons.push(Reason::new(Code::MemberStopped, message, action).on_host(&name));
+        }
         let is_full =
             |id: &HostId| live.host(*id).is_some_and(|host| Room::from(host.meta_room) != Room::All);
         let full: Vec<String> = voters.iter().copied().filter(is_full).map(|id| live.host_name(id)).collect();

@@ -167,6 +167,11 @@ impl<'a> Liveness<'a> {
         self.host(id).is_some_and(|host| !host.stopped && host.silent_ms.is_some_and(|ms| ms < DOWN_MS))
     }
 
+    /// Whether the host is up and runs its metadata member.
+    pub fn is_member_up(&self, id: HostId) -> bool {
+        self.is_host_up(id) && !self.host_facts(id).is_some_and(|facts| facts.without_member)
+    }
+
     /// The device's last heartbeat.
     pub fn beat(&self, id: DeviceId) -> Option<&'a DeviceBeat> {
         self.beats.get(&id).copied()

@@ -102,7 +102,7 @@ impl Impact {
                 && !matches!(reason.code, Code::DataLost | Code::CertificateExpired)
         });
         let voters = &facts.heartbeats.voters;
-        let down = voters.iter().map(|id| HostId(*id)).filter(|id| !live.is_host_up(*id));
+        let down = voters.iter().map(|id| HostId(*id)).filter(|id| !live.is_member_up(*id));
         let down: Vec<String> = down.map(|id| live.host_name(id)).collect();
         let quorum = 2 * down.len() < voters.len();
         if !quorum {

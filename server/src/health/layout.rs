@@ -56,7 +56,15 @@ impl Spread {
 }
 
 pub(super) fn check(topology: &Topology) -> Vec<Reason> {
-    topology.pools().flat_map(|pool| [wider_domain(&pool), blocked_writes(&pool)]).flatten().collect()
+    let current = topology.pools().flat_map(|pool| [wider_domain(&pool), blocked_writes(&pool)]).flatten();
+    current.chain(topology.retired_pools().map(|old| changing(&old))).collect()
+}
+
+/// Until a change is complete, old data is only as safe as its old layout.
+fn changing(old: &PoolShown<'_>) -> Reason {
+    let (name, profile, domain) = (pool_name(old), old.pool.profile, old.pool.domain);
+    let message = format!("{name} is changing: some data is still stored as {profile} over {domain}s");
+    Reason::new(Code::PoolChanging, message, "wait; `holdfast pool list` shows the progress")
 }
 
 /// Reports the next larger failure domain that the devices could carry.

@@ -90,6 +90,7 @@ pub(super) fn explain(
         let heard = view.hosts.iter().filter(|host| {
             view.voters.contains(&host.host)
                 && !host.stopped
+                && !host.facts.as_ref().is_some_and(|facts| facts.without_member)
                 && host.silent_ms.is_some_and(|ms| ms < SILENT_MS)
         });
         view.leads && (view.voters.len() == 1 || 2 * heard.count() > view.voters.len())

@@ -92,7 +92,7 @@ fn cluster(page: &mut Page, facts: &Facts) {
     let states = hosts().map(|id| live.is_host_up(id)).collect();
     page.by(("holdfast_cluster_hosts", "state"), "Hosts by state", up_and_down(states));
     let voters = hosts().filter(|id| facts.heartbeats.voters.contains(&id.0));
-    let states = voters.map(|id| live.is_host_up(id)).collect();
+    let states = voters.map(|id| live.is_member_up(id)).collect();
     page.by(("holdfast_cluster_voters", "state"), "Metadata voters by state", up_and_down(states));
 
     let devices = || topology.devices.iter().filter(|(_, device)| device.duty != Duty::Removed);

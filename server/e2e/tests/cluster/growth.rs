@@ -26,7 +26,7 @@ fn one_host_grows_to_three_changes_its_pool_and_restarts_without_a_failed_reques
     let dir = tempfile::tempdir().expect("a temporary directory");
     let mut hosts = ["h1", "h2", "h3"].map(|name| Host::new(dir.path(), name, ""));
     let seed = hosts[0].listen.clone();
-    hosts[0].configure_single(&format!("ec = '2+1'\nlisten = '{seed}'"), 3);
+    hosts[0].configure_single(&format!("ec = '1+1'\nlisten = '{seed}'"), 2);
     hosts[0].start(&[]);
     let operator = Operator::new(hosts[0].data(), &hosts[0].log());
     let client = operator.client(&hosts[0]);
@@ -56,8 +56,8 @@ fn one_host_grows_to_three_changes_its_pool_and_restarts_without_a_failed_reques
         operator.join(host, &seed);
         host.until_logged("ready ");
     }
-    operator.until("seven disks and three voters", |status| {
-        length(&status["devices"]) == 7 && length(&status["voters"]) == 3
+    operator.until("six disks and three voters", |status| {
+        length(&status["devices"]) == 6 && length(&status["voters"]) == 3
     });
     operator.order(&["pool", "set", "--domain", "node", "--profile", "3+3", "--groups", "8"]);
     operator.until_shown("the change is complete", &["pool", "list"], |pools| {
@@ -65,7 +65,7 @@ fn one_host_grows_to_three_changes_its_pool_and_restarts_without_a_failed_reques
     });
 
     // The first host restarts with the file of a cluster host, which gives it a name and a place.
-    hosts[0].configure("", 3);
+    hosts[0].configure("", 2);
     for (host, name) in hosts.iter_mut().zip(["local", "h2", "h3"]) {
         eventually("the host may stop", || operate(&operator.dir, &["ok-to-stop", name]).0);
         host.stop();

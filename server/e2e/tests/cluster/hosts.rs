@@ -174,6 +174,13 @@ fn a_reinstalled_host_rejoins_with_its_disks_and_a_drain_outlasts_an_outage() {
     operator.until("the disks are out", |status| {
         [&kept, &drained].iter().all(|id| device(status, id)["duty"] == "out")
     });
+    fs::remove_dir_all(h3.data().join("meta")).expect("a removal");
+    h3.start(&[]);
+    operator.until("the host serves and does not vote", |status| {
+        status["members_down"] == 1 && status.to_string().contains("member_stopped")
+    });
+    check(&operator.client(&h3));
+    h3.kill();
     fs::remove_dir_all(h3.data()).expect("a removal");
     rejoin(&operator, &mut h3);
     operator.until("both disks are back as they were", |status| {

@@ -74,12 +74,10 @@ fn a_classs_objects_survive_what_its_pool_promises_and_others_do_not() {
         answer.is_err() || answer.is_ok_and(|answer| answer.status >= 500)
     };
     assert!((0..20).any(|at| lost(&at)), "2+1 does not survive the loss of three devices");
-    // A pool is what it was made as.
+    // An option does not change a pool that exists.
     server.kill();
-    let mut other = common::command(&data, &["--ec", "2+1", "--pool", "GLACIER=2+2"]);
-    let refused = other.output().expect("the process ends");
-    let said = String::from_utf8_lossy(&refused.stderr);
-    assert!(!refused.status.success() && said.contains("made with the erasure profile 2+3"), "{said}");
+    let server = Server::start(&data, &["--ec", "2+1", "--pool", "GLACIER=2+2"]);
+    assert!(server.log().contains("pool set --class GLACIER --profile 2+2"), "{}", server.log());
 }
 
 #[test]
