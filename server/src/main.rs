@@ -48,11 +48,9 @@ fn main() -> ExitCode {
         .with_target(false)
         .init();
     let OperatorArgs { operator, json } = args.operator;
-    let operator = match args.command {
-        // These write a new identity there.
-        Command::Cluster(FoundCommand::Init { .. }) | Command::Recover(_) => operator,
-        _ => single::operator_dir(operator),
-    };
+    let writes_identity =
+        matches!(args.command, Command::Cluster(FoundCommand::Init { .. }) | Command::Recover(_));
+    let operator = if writes_identity { operator } else { single::operator_dir(operator) };
     match args.command {
         Command::Dev(dev) => with(Config::from_dev(*dev), single::run),
         Command::Config(command) => config::check::run(command, json),
