@@ -440,6 +440,9 @@ pub enum NodeCommand {
     ///
     /// Revokes the host's old certificate and prints the command to run on it. Nothing is rebuilt.
     Rejoin {
+        /// Also allow the role meta, which a recovery takes from the former members
+        #[arg(long)]
+        meta: bool,
         /// Host name, from "holdfast node list"
         node: String,
     },

@@ -72,6 +72,7 @@ codes! {
     NoGateway "no_gateway" Critical,
     CertificateExpired "certificate_expired" Critical,
     HostDown "host_down" Warning,
+    HostUnreachable "host_unreachable" Warning,
     MemberStopped "member_stopped" Warning,
     DeviceDown "device_down" Warning,
     DeviceOut "device_out" Warning,
@@ -84,6 +85,7 @@ codes! {
     PoolChanging "pool_changing" Warning,
     PacksDegraded "packs_degraded" Warning,
     PlacementStuck "placement_stuck" Warning,
+    ArchiveBehind "archive_behind" Warning,
     JobPaused "job_paused" Warning,
     CollectionStopped "collection_stopped" Warning,
     CertificateExpiring "certificate_expiring" Warning,
@@ -129,6 +131,7 @@ impl Reason {
             code,
             Code::DeviceOut
                 | Code::DeviceNearlyFull
+                | Code::ArchiveBehind
                 | Code::JobPaused
                 | Code::CertificateExpiring
                 | Code::MixedVersions

@@ -52,10 +52,12 @@ fn main() -> ExitCode {
         matches!(args.command, Command::Cluster(FoundCommand::Init { .. }) | Command::Recover(_));
     let operator = if writes_identity { operator } else { single::operator_dir(operator) };
     match args.command {
-        Command::Dev(dev) => with(Config::from_dev(*dev), single::run),
+        Command::Dev(dev) => with(Config::from_dev(*dev), async |config| single::run(config, None).await),
         Command::Config(command) => config::check::run(command, json),
         Command::Server(server) if !config::check::is_host(&server.config) => {
-            with(config::check::single_host(&server), single::run)
+            with(config::check::single_host(&server), async |config| {
+                single::run(config, server.join.zip(server.token)).await
+            })
         }
         Command::Server(server) => with(config::check::cluster_host(&server), async |config| {
             let lock = system::lock(&config.data)?;

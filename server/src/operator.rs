@@ -93,7 +93,7 @@ impl Operator {
             OperatorCommand::Device(order) => self.order_device(order).await,
             OperatorCommand::Node(NodeCommand::List) => self.nodes().await,
             OperatorCommand::Node(NodeCommand::Drain { node }) => self.said(cluster.drain_node(&node).await?),
-            OperatorCommand::Node(NodeCommand::Rejoin { node }) => self.rejoin(&node).await,
+            OperatorCommand::Node(NodeCommand::Rejoin { node, meta }) => self.rejoin(&node, meta).await,
             OperatorCommand::Node(NodeCommand::Remove { node, force }) => {
                 self.said(cluster.remove_node(&node, force).await?)
             }
@@ -188,8 +188,9 @@ impl Operator {
     }
 
     /// Lets a host that lost its data directory join again with its disks.
-    async fn rejoin(&self, node: &str) -> Result<(), SystemError> {
+    async fn rejoin(&self, node: &str, meta: bool) -> Result<(), SystemError> {
         let roles = self.cluster.retire_identity(node).await?;
+        let roles = if meta { roles.with(Role::Meta) } else { roles };
         let secret = self.cluster.make_token(roles, MEMBER_TOKEN).await?;
         let token = Secret::new(&self.identity.authority()?, secret).to_string();
         let leader = self.cluster.health().await?.leader;
@@ -199,7 +200,7 @@ impl Operator {
         match self.json {
             true => say(json!({ "join": seed, "token": token })),
             false => say(format!(
-                "{node} can join again within an hour, and keeps its disks. With an empty data directory, run there:\n  \
+                "{node} can join again within an hour, and keeps its disks. Run there:\n  \
                  holdfast server --config FILE --join {seed} --token {token}"
             )),
         }

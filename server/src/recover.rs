@@ -291,7 +291,7 @@ async fn recover_host(
     identity.write(&config.data)?;
     println!(
         "recovered as host {id}. Start it with \"holdfast server --config FILE\". To make other hosts members again, \
-         use \"holdfast node rejoin NAME\"."
+         use \"holdfast node rejoin NAME --meta\"."
     );
     println!(
         "Hosts that do not find it by themselves: set members = [\"{}\"] in their configuration.",
@@ -332,9 +332,9 @@ async fn force_survivor(config: &HostConfig) -> Result<(), SystemError> {
     drop(node);
     println!("{} goes on alone, without {}.", config.name, gone.join(", "));
     println!(
-        "What only the others had acknowledged is lost. Never start them with their old data. For each of them, empty"
+        "What only the others had acknowledged is lost. Never start them with their old data. On each of them, remove"
     );
-    println!("its data directory and run \"holdfast node rejoin NAME\".");
+    println!("only DATA/meta, and run \"holdfast node rejoin NAME --meta\".");
     Ok(())
 }
 

@@ -129,10 +129,9 @@ impl Cluster {
         Ok(format!("{node} does not belong to the cluster any more, and may be unplugged"))
     }
 
-    /// Revokes the identity of a stopped host and leaves its devices as they are. Returns the roles that it may
-    /// have when it joins again.
+    /// Revokes the identity of a stopped host and leaves its devices as they are. Returns its roles.
     pub async fn retire_identity(&self, node: &str) -> Result<Roles, SystemError> {
-        // A recovery may have taken the role meta from it, and an earlier token may have expired.
+        // It may be revoked already, by a recovery or for an earlier token.
         let last = self.topology.hosts.iter().rfind(|(_, host)| host.name == node);
         let (id, host) = match (self.host_named(node), last) {
             (Ok(found), _) => found,
@@ -146,7 +145,7 @@ impl Cluster {
             self.check_members_left(id, node).await?;
             self.order(Command::RevokeHost { id }).await?;
         }
-        Ok(host.roles.with(Role::Meta))
+        Ok(host.roles)
     }
 
     /// Refuses to take a metadata member away without whom nothing could be agreed on any more.

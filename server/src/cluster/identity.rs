@@ -40,7 +40,7 @@ pub enum IdentityError {
     #[error("{0}: {1}")]
     Io(String, io::Error),
     #[error(
-        "{0} is damaged: run \"holdfast node rejoin NAME\", and let this host join again with an empty data directory"
+        "{0} is damaged: restore it from a backup, or see \"Reinstall a host\" in docs/operations/disks-and-hosts.md"
     )]
     Damaged(String),
     #[error(transparent)]

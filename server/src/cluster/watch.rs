@@ -128,8 +128,15 @@ impl Watch {
             self.upkeep.get().map(|upkeep| upkeep.done.rebuild_timer.totals()).unwrap_or_default();
         let own =
             HostFacts { rebuilt_bytes, rebuild_ms: time.as_millis() as u64, ..self.monitor.own_facts() };
+        let unreachable =
+            self.hosts().iter().filter(|(_, remote)| remote.is_down()).map(|(id, _)| id.0).collect();
         Method::Beat(Beat {
-            facts: Some(HostFacts { paths: paths.collect(), without_member: self.member.is_none(), ..own }),
+            facts: Some(HostFacts {
+                paths: paths.collect(),
+                without_member: self.member.is_none(),
+                unreachable,
+                ..own
+            }),
             devices,
             version: CLUSTER_VERSION,
             done: self.upkeep.get().map(done_by),

@@ -78,7 +78,9 @@ pub fn single_host(server: &ServerArgs) -> Result<Config, ConfigError> {
         if !is_set_up(&config.data) {
             return Err(ConfigError(vec![text]));
         }
-        tracing::warn!("{text}");
+        if config.data.join("meta/db").exists() {
+            tracing::warn!("{text}");
+        }
     }
     warn_about_token(server);
     Ok(Config { accept_lost: server.accept_lost, ..config })

@@ -19,6 +19,9 @@ const NEARLY_FULL_PERCENT: u64 = 10;
 /// A certificate is reported this long before it expires, or in the last quarter of its life if that is shorter.
 const EXPIRY_NOTICE_S: u64 = 21 * 24 * 60 * 60;
 
+/// The metadata archive is reported once it is this far behind.
+const ARCHIVE_LAG_MS: u64 = 5 * 60 * 1000;
+
 /// The last second of the year 9999: later times cannot be formatted.
 const LATEST_S: u64 = 253_402_300_799;
 
@@ -123,6 +126,17 @@ impl<'a> Checks<'a> {
                 || devices.iter().any(|(_, device)| device.duty == Duty::Serving);
             self.reasons
                 .push(Reason { is_problem, ..Reason::new(Code::HostDown, message, action).on_host(name) });
+        }
+        for (id, host) in hosts.iter().filter(|(id, _)| live.is_host_up(*id)) {
+            let callers = hosts.iter().filter(|(from, _)| live.cannot_reach(*from, *id));
+            let callers: Vec<String> = callers.map(|(_, from)| from.name.clone()).collect();
+            if !callers.is_empty() {
+                let (name, address) = (&host.name, &host.address);
+                let message =
+                    format!("host {name} runs, but {} cannot connect to it at {address}", some_of(callers));
+                let action = "check its firewall and its `advertise` address";
+                self.reasons.push(Reason::new(Code::HostUnreachable, message, action).on_host(name));
+            }
         }
         let gateways: Vec<_> = hosts.iter().filter(|(_, host)| host.roles.has(Role::Gateway)).collect();
         if !gateways.is_empty() && !gateways.iter().any(|(id, _)| live.is_host_up(*id)) {
@@ -255,6 +269,13 @@ impl<'a> Checks<'a> {
     }
 
     fn jobs(&mut self) {
+        let until_ms = self.facts.heartbeats.archived_until_ms;
+        let lags = until_ms != 0 && self.facts.now_ms.saturating_sub(until_ms) > ARCHIVE_LAG_MS;
+        if lags || self.facts.topology.layouts.iter().any(|(_, layout)| layout.awaits_archive) {
+            let message =
+                "the metadata archive is behind: a recovery from the devices would miss recent changes";
+            self.add(Code::ArchiveBehind, message, "if this lasts, find the cause in the leader's log");
+        }
         for job in &self.facts.settings.paused {
             self.add(Code::JobPaused, format!("{job} is paused"), format!("run `holdfast job resume {job}`"));
         }

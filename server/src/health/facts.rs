@@ -1,7 +1,10 @@
 //! The inputs of the health model, and the states of hosts, devices and placement groups that follow from them.
 
 use crate::model::Groups;
-use holdfast_core::ids::{DeviceId, HostId, PgId};
+use holdfast_core::{
+    ids::{DeviceId, HostId, PgId},
+    roles::Role,
+};
 use holdfast_meta_raft_machine::{
     ask::{
         DegradedPacks, HeaderNow, MaintenanceNow, PackDamageNow, PackOf, PoolShown, SettingsNow, Topology,
@@ -147,7 +150,25 @@ impl<'a> Liveness<'a> {
         }
         let usable = topology.devices.iter().filter(|(id, device)| up.contains(id) && !device.duty.is_gone());
         let usable = usable.map(|(id, _)| *id).collect();
-        Self { topology, hosts, beats, up, usable }
+        let mut live = Self { topology, hosts, beats, up, usable };
+        // Heartbeats only show that a host can call others. Its devices are of no use if no gateway can call it.
+        let gateways =
+            topology.hosts.iter().filter(|(id, host)| host.roles.has(Role::Gateway) && live.is_host_up(*id));
+        let gateways: Vec<HostId> = gateways.map(|(id, _)| *id).collect();
+        let is_cut_off = |host: &HostId| {
+            let mut others = gateways.iter().filter(|gateway| *gateway != host).peekable();
+            others.peek().is_some() && others.all(|gateway| live.cannot_reach(*gateway, *host))
+        };
+        let cut_off: BTreeSet<HostId> = topology.hosts.iter().map(|(id, _)| *id).filter(is_cut_off).collect();
+        for (id, _) in topology.devices.iter().filter(|(_, device)| cut_off.contains(&device.host)) {
+            live.usable.remove(id);
+        }
+        live
+    }
+
+    /// Whether `from` is up and reports that it cannot connect to `to`.
+    pub fn cannot_reach(&self, from: HostId, to: HostId) -> bool {
+        self.is_host_up(from) && self.host_facts(from).is_some_and(|facts| facts.unreachable.contains(&to.0))
     }
 
     /// The host's last heartbeat.

@@ -37,7 +37,11 @@ impl Maintenance {
     }
 
     /// After another change of the pool, old packs cannot be deleted for a while, and copies would only fill the disks.
+    /// Nor is a pack replaced by one that would lack shards from the start.
     async fn may_rewrite(&self, group: PgId) -> Result<bool, EngineError> {
-        Ok(!self.engine.shared.placement.awaits_archive(group.pool()) && self.may_replace_packs().await?)
+        let placement = &self.engine.shared.placement;
+        let has_whole_group =
+            placement.choose(group.pool(), false).is_some_and(|(_, unavailable)| unavailable == 0);
+        Ok(has_whole_group && !placement.awaits_archive(group.pool()) && self.may_replace_packs().await?)
     }
 }

@@ -1,7 +1,7 @@
 //! Hosts with several roles that lose a disk, their metadata or their whole data directory.
 
 use crate::common::{
-    Client, eventually,
+    Client, eventually, free_address,
     hosts::{Host, Operator, length, operate},
     noise,
 };
@@ -42,7 +42,7 @@ fn rejoin(operator: &Operator, host: &mut Host) {
     operator.until_shown("the host is down", &["node", "list"], |nodes| {
         nodes.as_array().into_iter().flatten().all(|node| node["name"] != host.name || node["state"] != "up")
     });
-    let order = operator.json(&["node", "rejoin", &host.name]);
+    let order = operator.json(&["node", "rejoin", "--meta", &host.name]);
     host.start(&[
         "--join",
         order["join"].as_str().expect("a member"),
@@ -229,4 +229,22 @@ fn hosts_with_all_roles_recover_from_the_loss_of_all_metadata() {
     }
     operator.until("three voters", |status| length(&status["voters"]) == 3);
     check(&operator.client(h1));
+}
+
+#[test]
+fn a_host_that_others_cannot_reach_is_reported() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let mut first = Host::new(dir.path(), "first", "");
+    first.configure_single(&format!("ec = '1+1'\nlisten = '{}'", first.listen), 2);
+    first.start(&[]);
+    let operator = Operator::new(first.data(), &first.log());
+    let mut hidden = Host::new(dir.path(), "hidden", &format!("advertise = '{}'", free_address()));
+    let text = fs::read_to_string(hidden.config())
+        .expect("its file")
+        .replace("'meta', 'storage', 'gateway'", "'storage'");
+    fs::write(hidden.config(), text).expect("a write");
+    operator.join(&mut hidden, &first.listen);
+    operator.until("the wrong address is shown", |status| {
+        status["healthy"] == false && status.to_string().contains("host_unreachable")
+    });
 }

@@ -26,11 +26,14 @@ impl Verify {
     fn start(command: &mut Command, dir: &Path) -> Self {
         let (report, log) = (dir.join("report.json"), dir.join("verify.log"));
         command.arg("--report").arg(&report).stdout(Stdio::null());
-        let child = command.stderr(fs::File::create(&log).unwrap()).spawn().unwrap();
+        let child = command
+            .stderr(fs::File::create(&log).expect("the test's own setup works"))
+            .spawn()
+            .expect("the test's own setup works");
         let mut verify = Self { child, report };
         eventually("verify runs", || {
-            let ended = verify.child.try_wait().unwrap().is_some();
-            let log = fs::read_to_string(&log).unwrap();
+            let ended = verify.child.try_wait().expect("the test's own setup works").is_some();
+            let log = fs::read_to_string(&log).expect("the test's own setup works");
             assert!(!ended, "{log}");
             log.contains("Running in bucket")
         });
@@ -39,8 +42,10 @@ impl Verify {
 
     fn stop(mut self, verdict: &str, code: i32) -> Value {
         assert!(common::succeeds("kill", &["-TERM", &self.child.id().to_string()]));
-        let status = self.child.wait().unwrap();
-        let report: Value = serde_json::from_slice(&fs::read(&self.report).unwrap()).unwrap();
+        let status = self.child.wait().expect("the test's own setup works");
+        let report: Value =
+            serde_json::from_slice(&fs::read(&self.report).expect("the test's own setup works"))
+                .expect("the test's own setup works");
         assert_eq!((report["verdict"].as_str(), status.code()), (Some(verdict), Some(code)), "{report:#}");
         report
     }
@@ -58,13 +63,16 @@ fn buckets(server: &Server) -> Vec<String> {
 
 /// The paths of the objects of the one run that has a bucket, once there are a few.
 fn objects(server: &Server) -> Vec<String> {
-    let bucket = buckets(server).into_iter().find(|name| name.starts_with("holdfast-verify-")).unwrap();
+    let bucket = buckets(server)
+        .into_iter()
+        .find(|name| name.starts_with("holdfast-verify-"))
+        .expect("the test's own setup works");
     eventually("objects are written", || server.client().list(&bucket, "objects/").len() >= 6);
     server.client().list(&bucket, "objects/").iter().map(|key| format!("/{bucket}/{key}")).collect()
 }
 
 fn refusal(command: &mut Command) -> String {
-    let output = command.output().unwrap();
+    let output = command.output().expect("the test's own setup works");
     assert!(!output.status.success(), "{command:?}");
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
@@ -73,9 +81,11 @@ fn refusal(command: &mut Command) -> String {
 fn verify_passes_a_healthy_server_and_finds_lost_and_wrong_objects() {
     let (dir, server) = common::with_secret();
     // Bound but not listening, so connections are refused.
-    let down = tokio::net::TcpSocket::new_v4().unwrap();
-    down.bind("127.0.0.1:0".parse().unwrap()).unwrap();
-    let endpoints = format!("http://{},http://{}", down.local_addr().unwrap(), server.s3);
+    let down = tokio::net::TcpSocket::new_v4().expect("the test's own setup works");
+    down.bind("127.0.0.1:0".parse().expect("the test's own setup works"))
+        .expect("the test's own setup works");
+    let endpoints =
+        format!("http://{},http://{}", down.local_addr().expect("the test's own setup works"), server.s3);
     assert!(refusal(command(&endpoints).env("AWS_SECRET_ACCESS_KEY", "wrong")).contains("403"));
 
     let verify = Verify::start(&mut command(&endpoints), dir.path());
@@ -90,20 +100,23 @@ fn verify_passes_a_healthy_server_and_finds_lost_and_wrong_objects() {
     server.client().put(&written[1], b"other bytes");
     let report = verify.stop("data_error", 1);
     assert!(report["lost"] == 1 && report["wrong"] == 1, "{report:#}");
-    assert_eq!(buckets(&server), ["box", report["bucket"].as_str().unwrap()]);
+    assert_eq!(buckets(&server), ["box", report["bucket"].as_str().expect("the test's own setup works")]);
     common::is_unharmed(&server);
 }
 
 #[test]
 fn verify_reports_a_crash_as_an_outage_over_https() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().expect("the test's own setup works");
     let [data, cert, key, other] = ["data", "cert", "key", "other"].map(|name| dir.path().join(name));
-    let make = || rcgen::generate_simple_self_signed(vec!["127.0.0.1".to_owned()]).unwrap();
+    let make = || {
+        rcgen::generate_simple_self_signed(vec!["127.0.0.1".to_owned()]).expect("the test's own setup works")
+    };
     let pem = |tag: &str, der: &[u8]| pem::encode(&pem::Pem::new(tag, der));
     let made = make();
-    fs::write(&cert, pem("CERTIFICATE", made.cert.der())).unwrap();
-    fs::write(&key, pem("PRIVATE KEY", &made.signing_key.serialize_der())).unwrap();
-    fs::write(&other, pem("CERTIFICATE", make().cert.der())).unwrap();
+    fs::write(&cert, pem("CERTIFICATE", made.cert.der())).expect("the test's own setup works");
+    fs::write(&key, pem("PRIVATE KEY", &made.signing_key.serialize_der()))
+        .expect("the test's own setup works");
+    fs::write(&other, pem("CERTIFICATE", make().cert.der())).expect("the test's own setup works");
     let address = common::free_address();
     let start = || {
         let mut dev = Command::new(common::holdfast());
@@ -128,11 +141,11 @@ fn verify_reports_a_crash_as_an_outage_over_https() {
 
 #[test]
 fn tools_refuse_directories_that_they_did_not_create() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().expect("the test's own setup works");
     let (theirs, own) = (dir.path().join("theirs"), dir.path().join("own"));
-    fs::create_dir_all(theirs.join("storage-1/disk-1")).unwrap();
+    fs::create_dir_all(theirs.join("storage-1/disk-1")).expect("the test's own setup works");
     for file in ["storage-1/config.toml", "storage-1/disk-1/photo"] {
-        fs::write(theirs.join(file), "keep").unwrap();
+        fs::write(theirs.join(file), "keep").expect("the test's own setup works");
     }
     let before = common::files(&theirs);
     let script = |data: &Path, args: &[&str]| {
@@ -142,7 +155,7 @@ fn tools_refuse_directories_that_they_did_not_create() {
     for args in [&["up"][..], &["wipe", "storage-1"], &["down"], &["add-storage"]] {
         assert!(script(&theirs, args).contains("not created by this script"), "{args:?}");
     }
-    fs::create_dir(&own).unwrap();
+    fs::create_dir(&own).expect("the test's own setup works");
     assert!(script(&own, &["wipe", "../theirs/storage-1"]).contains("there is no node"));
     let mut chaos = Command::new(common::binary("holdfast-chaos"));
     assert!(refusal(chaos.arg("--dir").arg(&theirs)).contains("Nothing was deleted"));
