@@ -233,8 +233,9 @@ impl Cluster {
 
     /// One page of buckets with their usage, by name.
     pub async fn bucket_usage(&self, after: Option<String>, limit: u32) -> Result<UsagePage, SystemError> {
-        let (found, more) =
-            self.meta.ask(BucketUsageAfter { after: after.unwrap_or_default(), limit }).await?;
+        // Internal buckets start with a dot, which sorts before the slash and before all other names.
+        let after = after.unwrap_or_default().max("/".to_owned());
+        let (found, more) = self.meta.ask(BucketUsageAfter { after, limit }).await?;
         let next = found.last().filter(|_| more).map(|(name, _)| name.clone());
         let buckets = found.into_iter().map(|(bucket, usage)| BucketUse {
             bucket,

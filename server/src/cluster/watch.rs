@@ -167,10 +167,15 @@ impl Watch {
             let slots = engine.devices();
             let known = slots.remote();
             let mut hosts = self.hosts();
+            hosts.retain(|id, _| topology.host(*id).is_some_and(|host| !host.revoked));
+            // A host that rejoins keeps its devices and its address, but has a new ID and certificate.
+            let before: BTreeMap<_, _> =
+                self.seen.load().devices.iter().map(|(id, old)| (*id, old.host)).collect();
             let mut remote = BTreeMap::new();
             for (id, device) in topology.devices.iter().filter(|(_, device)| device.host != self.host) {
                 let Some(host) = topology.host(device.host).filter(|host| !host.revoked) else { continue };
-                let entry = match known.get(id).filter(|device| device.is_at(&host.address)) {
+                let same_host = before.get(id) == Some(&device.host);
+                let entry = match known.get(id).filter(|device| same_host && device.is_at(&host.address)) {
                     Some(known) => known.clone(),
                     None => RemoteDevice::new(*id, self.remote(&mut hosts, device.host, &host.address)),
                 };

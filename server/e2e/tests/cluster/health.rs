@@ -108,6 +108,7 @@ fn a_full_disk_is_reported() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let disk = dir.path().join("c/storage-1/disk-1");
     std::fs::create_dir_all(&disk).expect("a directory");
+    std::fs::write(dir.path().join("c/.holdfast-local-cluster"), "").expect("the script's marker");
     let Some(_mounted) = common::possible("a small file system", Mounted::small(disk.clone(), 100)) else {
         return;
     };
