@@ -50,7 +50,9 @@ fn main() -> ExitCode {
     let OperatorArgs { operator, json } = args.operator;
     let writes_identity =
         matches!(args.command, Command::Cluster(FoundCommand::Init { .. }) | Command::Recover(_));
-    let operator = if writes_identity { operator } else { single::operator_dir(operator) };
+    // User commands fall back to `./data` themselves, unless their options name another system.
+    let finds_default = matches!(args.command, Command::Users(_)) && operator.as_os_str() == args::OPERATOR;
+    let operator = if writes_identity || finds_default { operator } else { single::operator_dir(operator) };
     match args.command {
         Command::Dev(dev) => with(Config::from_dev(*dev), async |config| single::run(config, None).await),
         Command::Config(command) => config::check::run(command, json),
