@@ -68,7 +68,12 @@ fn a_pool_changes_domain_and_profile_across_a_restart_and_then_survives_a_rack()
     assert!(!said.contains("warning"), "{said}");
     cluster.nodes().iter().for_each(|node| drop(cluster.script("kill", &[node])));
     cluster.restart(&[]);
-    cluster.until_healthy();
+    cluster.until("no problem but the paused change", |status| {
+        let is_expected =
+            |reason: &Value| reason["code"] == "pool_changing" || reason["code"] == "job_paused";
+        let reasons = status["health"]["reasons"].as_array();
+        status["healthy"] == false && reasons.is_some_and(|reasons| reasons.iter().all(is_expected))
+    });
     let change = pool(&cluster)["change"].take();
     assert_eq!(change["from"], serde_json::json!(["2+1 over devices", "4+2 over racks"]));
     assert!(change["packs_left"].as_u64() >= Some(36), "{change}");
