@@ -1,0 +1,38 @@
+import { useMemo, useSyncExternalStore } from 'react';
+import type { Space } from '../api/types';
+import { queryString } from './query-string';
+
+type SpaceRef = Pick<Space, 'id'>;
+
+/** The app's URLs. Names go in the query string, because browsers and proxies normalize paths. */
+export const routes = {
+  home: '/',
+  /** A folder. `preview` is the name of a file in it to show. */
+  files: (space: SpaceRef, path = '', preview?: string) =>
+    `/files${queryString({ space: space.id, path: path || undefined, preview })}`,
+  search: (space: SpaceRef, q: string) => `/search${queryString({ space: space.id, q })}`,
+  trash: (space: SpaceRef) => `/trash${queryString({ space: space.id })}`,
+  activity: (space: SpaceRef) => `/activity${queryString({ space: space.id })}`,
+  sharedByMe: (space: SpaceRef) => `/sharing${queryString({ space: space.id })}`,
+  account: '/account',
+  people: '/people',
+  offline: '/offline',
+  setup: '/setup',
+  shareTarget: '/share-target',
+};
+
+export function navigate(url: string, options: { replace?: boolean; state?: unknown } = {}): void {
+  const replace = options.replace ?? url === location.pathname + location.search;
+  history[replace ? 'replaceState' : 'pushState'](options.state ?? null, '', url);
+  window.dispatchEvent(new PopStateEvent('popstate'));
+}
+
+function subscribe(listener: () => void) {
+  window.addEventListener('popstate', listener);
+  return () => window.removeEventListener('popstate', listener);
+}
+
+export function useLocation(): URL {
+  const href = useSyncExternalStore(subscribe, () => location.href);
+  return useMemo(() => new URL(href), [href]);
+}

@@ -1,0 +1,15 @@
+export { Button, IconButton, LinkButton, Spinner } from './Button';
+export { Checkbox, CheckboxBox } from './Checkbox';
+export { CopyField } from './CopyField';
+export { ConfirmDialog, Dialog, FormDialog } from './Dialog';
+export { FileIcon } from './FileIcon';
+export { Logo } from './Logo';
+export { Menu, MenuChoice, MenuItem, MenuSeparator } from './Menu';
+export { displayName, Name } from './Name';
+export { Page } from './Page';
+export { ProgressBar } from './ProgressBar';
+export { Select } from './Select';
+export { Badge, EmptyState, ErrorNotice, ErrorState, Notice, Skeleton } from './States';
+export { Tabs } from './Tabs';
+export { TextField } from './TextField';
+export { toast, toastError, Toasts } from './Toast';
