@@ -1,0 +1,134 @@
+import { AxeBuilder } from '@axe-core/playwright';
+import { test as base, expect, type BrowserContext, type Page } from '@playwright/test';
+import { Api } from './support/api.ts';
+import { PASSWORD, startServer, type Server } from './support/server.ts';
+
+export { Api, expect, PASSWORD, startServer };
+
+interface User {
+  name: string;
+  /** The id of a new, empty space. */
+  space: string;
+  /** Shares its cookie with `page`. */
+  api: Api;
+}
+
+interface TestFixtures {
+  /** A new user, signed in on `page`. The page has not been opened yet. */
+  user: User;
+  /** Opens a page in another browser profile, which is signed out. */
+  otherPage: () => Promise<Page>;
+  /** Page errors and CSP violations. Any of them fails the test. */
+  problems: string[];
+}
+
+interface WorkerFixtures {
+  server: Server;
+  /** The API as the administrator, whose name is "admin". */
+  admin: Api;
+}
+
+function watch(context: BrowserContext, problems: string[]) {
+  context.on('weberror', (error) => problems.push(error.error().stack ?? error.error().message));
+  context.on('console', (message) => {
+    if (/Content.Security.Policy/i.test(message.text())) problems.push(message.text());
+  });
+}
+
+let users = 0;
+
+export const test = base.extend<TestFixtures, WorkerFixtures>({
+  server: [
+    // eslint-disable-next-line no-empty-pattern -- Playwright reads a fixture's dependencies from this pattern
+    async ({}, use) => {
+      const server = await startServer();
+      await use(server);
+      await server.stop();
+    },
+    { scope: 'worker' },
+  ],
+  admin: [
+    async ({ playwright, server }, use) => {
+      const admin = new Api(await playwright.request.newContext({ baseURL: server.url }), server);
+      await admin.setUp('admin');
+      await use(admin);
+    },
+    { scope: 'worker' },
+  ],
+  baseURL: ({ server }, use) => use(server.url),
+  problems: [
+    async ({ context }, use) => {
+      const problems: string[] = [];
+      watch(context, problems);
+      await use(problems);
+      expect(problems).toEqual([]);
+    },
+    { auto: true },
+  ],
+  user: async ({ admin, server, context }, use) => {
+    const name = `alice${++users}`;
+    await admin.call('POST', '/people', { data: { name, password: PASSWORD } });
+    const api = new Api(context.request, server);
+    await api.signIn(name);
+    await use({ name, api, space: await api.createSpace(`documents-${users}`) });
+  },
+  otherPage: async ({ browser, problems }, use) => {
+    const contexts: BrowserContext[] = [];
+    await use(async () => {
+      const context = await browser.newContext();
+      contexts.push(context);
+      watch(context, problems);
+      return context.newPage();
+    });
+    for (const context of contexts) await context.close();
+  },
+});
+
+export function folderUrl(space: string, path = ''): string {
+  return `/files?${new URLSearchParams({ space, path }).toString()}`;
+}
+
+/** The row or tile of a file or folder. */
+export function row(page: Page, name: string) {
+  return page.getByRole('row', { name, exact: true });
+}
+
+/** Chooses from a row's menu: "Share", "Version history", "Make available offline", "Rename", ... */
+export async function rowAction(page: Page, name: string, action: string) {
+  await row(page, name).getByRole('button', { name: 'Actions' }).click();
+  await page.getByRole('menuitem', { name: action, exact: true }).click();
+}
+
+/** Opens a folder, or previews a file. */
+export async function openRow(page: Page, name: string) {
+  await row(page, name).getByRole('link').click();
+}
+
+/** Returns the sidebar. On a phone, it opens the drawer first. */
+export async function sidebar(page: Page) {
+  if ((page.viewportSize()?.width ?? 0) <= 760)
+    await page.getByRole('button', { name: 'Open navigation' }).click();
+  return page.getByRole('navigation', { name: 'Main' });
+}
+
+/**
+ * Checks the current screen in both themes: axe finds nothing serious, and the page is no wider than the window.
+ * If HOLDFAST_SCREENSHOTS names a directory, it saves pictures there.
+ */
+export async function checkScreen(page: Page, name: string) {
+  for (const colorScheme of ['dark', 'light'] as const) {
+    await page.emulateMedia({ colorScheme });
+    const directory = process.env.HOLDFAST_SCREENSHOTS;
+    if (directory)
+      await page.screenshot({ path: `${directory}/${name}-${test.info().project.name}-${colorScheme}.png` });
+    const axe = new AxeBuilder({ page }).setLegacyMode().options({ resultTypes: ['violations'] });
+    // The themes differ only in colour, so one of them needs only the contrast rules.
+    if (colorScheme === 'dark') axe.withRules(['color-contrast', 'link-in-text-block']);
+    const serious = (await axe.analyze()).violations
+      .filter(({ impact }) => impact === 'serious' || impact === 'critical')
+      .flatMap(({ id, nodes }) => nodes.map((node) => `${id}: ${node.html}`));
+    expect.soft(serious, `${name}, ${colorScheme}`).toEqual([]);
+  }
+  const width = await page.evaluate(() => document.documentElement.scrollWidth);
+  expect.soft(width, `width of ${name}`).toBeLessThanOrEqual(page.viewportSize()?.width ?? 0);
+}

@@ -1,0 +1,55 @@
+import type { APIRequestContext } from '@playwright/test';
+import { PASSWORD, type Server } from './server.ts';
+
+interface Options {
+  params?: Record<string, string | number>;
+  data?: unknown;
+}
+
+/** Calls the web API with the cookies of a request context, to prepare or check what a test needs. */
+export class Api {
+  readonly request: APIRequestContext;
+  readonly server: Server;
+
+  constructor(request: APIRequestContext, server: Server) {
+    this.request = request;
+    this.server = server;
+  }
+
+  /** `path` is below /api/v1. Throws unless the status is 2xx. */
+  async call(method: string, path: string, options: Options = {}) {
+    const headers = { 'X-Holdfast-CSRF': '1' };
+    const response = await this.request.fetch(`${this.server.url}/api/v1${path}`, {
+      method,
+      headers,
+      ...options,
+    });
+    if (!response.ok()) throw new Error(`${method} ${path}: ${response.status()} ${await response.text()}`);
+    return response;
+  }
+
+  async setUp(user: string) {
+    const token = new URL(this.server.setupLink).hash.slice(1);
+    await this.call('POST', '/setup', { data: { token, user, password: PASSWORD } });
+  }
+
+  async signIn(user: string) {
+    await this.call('POST', '/session', { data: { user, password: PASSWORD } });
+  }
+
+  /** Returns the id of the new space. */
+  async createSpace(name: string): Promise<string> {
+    const response = await this.call('POST', '/spaces', { data: { name } });
+    return ((await response.json()) as { id: string }).id;
+  }
+
+  /** Creates a file, or a new version of it. */
+  async put(space: string, path: string, content: string | Buffer) {
+    const params = { space, path, on_conflict: 'replace' };
+    await this.call('PUT', '/content', { params, data: Buffer.from(content) });
+  }
+
+  async read(space: string, path: string): Promise<string> {
+    return (await this.call('GET', '/content', { params: { space, path } })).text();
+  }
+}

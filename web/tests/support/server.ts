@@ -1,0 +1,88 @@
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+
+const BIN_DIR = process.env.HOLDFAST_BIN_DIR ?? resolve(import.meta.dirname, '../../../target/release');
+const ANY_PORT = '127.0.0.1:0';
+
+export const PASSWORD = 'correct horse battery';
+
+export interface Server {
+  url: string;
+  /** The printed link that creates the first administrator. */
+  setupLink: string;
+  /** A temporary directory that is removed with the server. */
+  directory: string;
+  /** Logs in with the real `hf`, and returns a function that runs its commands. */
+  hf: (user: string) => (args: string[], input?: string) => string;
+  stop: () => Promise<void>;
+}
+
+/** Serves a build from another directory in front of the server, with the server's CSP. */
+async function serveBuild(outDir: string, target: string) {
+  const { preview } = await import('vite');
+  const policy = (await fetch(target)).headers.get('content-security-policy') ?? '';
+  const server = { target, changeOrigin: false };
+  return preview({
+    configFile: false,
+    build: { outDir },
+    preview: {
+      host: '127.0.0.1',
+      port: 0,
+      headers: { 'Content-Security-Policy': policy },
+      proxy: { '/api/': server, '/dav': server, '/-/': server },
+    },
+  });
+}
+
+/** Starts `holdfast dev` on free ports, with an empty data directory. */
+export async function startServer(): Promise<Server> {
+  const directory = await mkdtemp(join(tmpdir(), 'holdfast-web-'));
+  const ports = ['--s3', ANY_PORT, '--metrics', ANY_PORT, '--web', ANY_PORT];
+  const child = spawn(join(BIN_DIR, 'holdfast'), ['dev', '--data', join(directory, 'data'), ...ports]);
+  const kill = () => child.kill('SIGKILL');
+  process.once('exit', kill);
+
+  let output = '';
+  await new Promise<void>((ready, fail) => {
+    const read = (chunk: Buffer) => {
+      output = (output + chunk.toString()).slice(-100_000);
+      if (/^ready .*\n/m.test(output) && /\/setup#\S+\s/.test(output)) ready();
+    };
+    child.stdout.on('data', read);
+    child.stderr.on('data', read);
+    child.once('error', fail);
+    child.once('exit', () => fail(new Error(`holdfast stopped:\n${output}`)));
+  });
+  const printed = (pattern: RegExp) => {
+    const value = pattern.exec(output)?.[1];
+    if (!value) throw new Error(`holdfast did not print ${pattern.source}:\n${output}`);
+    return value;
+  };
+
+  const web = printed(/^ready .*\bweb=(\S+)/m);
+  const sync = printed(/^ready .*\bsync=(\S+)/m);
+  const build = process.env.HOLDFAST_WEB_DIST;
+  const front = build ? await serveBuild(build, web) : undefined;
+  const url = new URL(front?.resolvedUrls?.local[0] ?? web).origin;
+  return {
+    url,
+    setupLink: printed(/(http\S+\/setup#\S+)/).replace(new URL(web).origin, url),
+    directory,
+    hf(user) {
+      const env = { ...process.env, HF_HOME: join(directory, `hf-${user}`) };
+      const run = (args: string[], input = '') =>
+        execFileSync(join(BIN_DIR, 'hf'), args, { env, input, encoding: 'utf8', stdio: 'pipe' });
+      run(['login', sync, '--user', user, '--device', 'laptop', '--password-stdin'], `${PASSWORD}\n`);
+      return run;
+    },
+    async stop() {
+      process.off('exit', kill);
+      if (kill()) await once(child, 'exit');
+      await front?.close();
+      await rm(directory, { recursive: true, force: true });
+    },
+  };
+}
