@@ -1,11 +1,13 @@
 import { CircleAlert, CircleCheck, X } from 'lucide-react';
 import { useEffect, useState, useSyncExternalStore } from 'react';
 import { errorMessage } from '../api/client';
-import { Button, IconButton } from './Button';
+import { Button, IconButton, Spinner } from './Button';
 
 interface ToastOptions {
   action?: { label: string; onAction: () => void };
   isError?: boolean;
+  /** Shows a spinner, and stays until it is removed. */
+  isPending?: boolean;
 }
 
 interface Toast extends ToastOptions {
@@ -43,14 +45,14 @@ export function toastError(error: unknown): void {
   toast(errorMessage(error), { isError: true });
 }
 
-function ToastView({ id, message, action, isError }: Toast) {
+function ToastView({ id, message, action, isError, isPending }: Toast) {
   const [paused, setPaused] = useState(false);
   const duration = action || isError ? 10_000 : 4_000;
   useEffect(() => {
-    if (paused) return;
+    if (paused || isPending) return;
     const timer = setTimeout(() => dismiss(id), duration);
     return () => clearTimeout(timer);
-  }, [id, duration, paused]);
+  }, [id, duration, paused, isPending]);
   const Icon = isError ? CircleAlert : CircleCheck;
   return (
     <div
@@ -60,7 +62,7 @@ function ToastView({ id, message, action, isError }: Toast) {
       onFocus={() => setPaused(true)}
       onBlur={() => setPaused(false)}
     >
-      <Icon size={18} aria-hidden />
+      {isPending ? <Spinner /> : <Icon size={18} aria-hidden />}
       <p className="grow">{message}</p>
       {action && (
         <Button

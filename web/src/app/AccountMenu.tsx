@@ -1,0 +1,44 @@
+import { LogOut, Monitor, Moon, Sun, UserRound } from 'lucide-react';
+import { api, unwrap, type Profile } from '../api';
+import { usePreference } from '../lib/preference';
+import { routes } from '../lib/router';
+import { theme } from '../lib/theme';
+import { Button, displayName, Menu, MenuChoice, MenuItem, MenuSeparator, toastError } from '../ui';
+
+const THEMES = [
+  { value: 'system', label: 'System', icon: Monitor },
+  { value: 'light', label: 'Light', icon: Sun },
+  { value: 'dark', label: 'Dark', icon: Moon },
+] as const;
+
+async function signOut() {
+  // Offline copies go first: they must not outlive a sign-out that fails halfway.
+  await (await import('../features/offline')).clearOfflineData();
+  await unwrap(api.DELETE('/api/v1/session'));
+  location.assign(routes.home);
+}
+
+export function AccountMenu({ user }: { user: Profile }) {
+  const name = displayName(user.display_name || user.name);
+  const trigger = (
+    <Button variant="ghost" className="account-button" aria-label={`Account menu: ${name}`}>
+      <span className="avatar tone-accent" aria-hidden>
+        {Array.from(name)[0]?.toUpperCase()}
+      </span>
+      <span className="truncate desktop-only">{name}</span>
+    </Button>
+  );
+  return (
+    <Menu trigger={trigger}>
+      <MenuItem icon={UserRound} href={routes.account}>
+        Account
+      </MenuItem>
+      <MenuSeparator />
+      <MenuChoice label="Theme" value={usePreference(theme)} options={THEMES} onChange={theme.set} />
+      <MenuSeparator />
+      <MenuItem icon={LogOut} onAction={() => void signOut().catch(toastError)}>
+        Sign out
+      </MenuItem>
+    </Menu>
+  );
+}

@@ -1,0 +1,32 @@
+import { Component, type ReactNode } from 'react';
+import { Button, ErrorState } from '../ui';
+
+interface Props {
+  /** A new value clears the error. */
+  resetKey?: string;
+  children: ReactNode;
+}
+
+interface State {
+  error?: unknown;
+  resetKey?: string;
+}
+
+/** Catches bugs, and parts of the app that fail to load, for example after a server upgrade. */
+export class ErrorBoundary extends Component<Props, State> {
+  override state: State = {};
+
+  static getDerivedStateFromError(error: unknown): State {
+    return { error };
+  }
+
+  static getDerivedStateFromProps({ resetKey }: Props, state: State): State | null {
+    return resetKey === state.resetKey ? null : { resetKey, error: undefined };
+  }
+
+  override render() {
+    if (this.state.error === undefined) return this.props.children;
+    const reload = <Button onPress={() => location.reload()}>Reload the page</Button>;
+    return <ErrorState title="Something went wrong" error={this.state.error} actions={reload} />;
+  }
+}

@@ -1,0 +1,35 @@
+// Everything that the first page does not need.
+import { lazy } from 'react';
+
+export const AccountPage = lazy(async () => ({ default: (await import('../features/account')).AccountPage }));
+export const PeoplePage = lazy(async () => ({ default: (await import('../features/account')).PeoplePage }));
+export const ActivityPage = lazy(async () => ({
+  default: (await import('../features/history')).ActivityPage,
+}));
+export const RewindDialog = lazy(async () => ({
+  default: (await import('../features/history')).RewindDialog,
+}));
+export const TrashPage = lazy(async () => ({ default: (await import('../features/history')).TrashPage }));
+export const VersionsDialog = lazy(async () => ({
+  default: (await import('../features/history')).VersionsDialog,
+}));
+export const OfflinePage = lazy(async () => ({ default: (await import('../features/offline')).OfflinePage }));
+export const PreviewDialog = lazy(async () => ({
+  default: (await import('../features/preview')).PreviewDialog,
+}));
+export const ShareDialog = lazy(async () => ({ default: (await import('../features/sharing')).ShareDialog }));
+export const SharedByMePage = lazy(async () => ({
+  default: (await import('../features/sharing')).SharedByMePage,
+}));
+export const SearchPage = lazy(async () => ({
+  default: (await import('../features/search/SearchPage')).SearchPage,
+}));
+export const EntryMenu = lazy(async () => ({
+  default: (await import('../features/files/EntryMenu')).EntryMenu,
+}));
+export const TransferDialog = lazy(async () => ({
+  default: (await import('../features/files/TransferDialog')).TransferDialog,
+}));
+export const ConflictDialog = lazy(async () => ({
+  default: (await import('../features/files/ConflictDialog')).ConflictDialog,
+}));

@@ -1,0 +1,148 @@
+import { useQuery } from '@tanstack/react-query';
+import { ArrowUp, ChevronRight, FolderPlus } from 'lucide-react';
+import { useRef, useState } from 'react';
+import { canWrite, spacesQuery, type Entry } from '../../api';
+import { joinPath, parentPath } from '../../lib/paths';
+import {
+  Button,
+  Dialog,
+  displayName,
+  ErrorNotice,
+  FileIcon,
+  IconButton,
+  Name,
+  Notice,
+  Select,
+  Skeleton,
+} from '../../ui';
+import { useListing } from './listing';
+import { NameDialog } from './NameDialog';
+import { createFolder, describe, transfer, transferProblem, type Place } from './operations';
+
+const FOLDERS_STEP = 200;
+
+function Folders({
+  place,
+  excluded,
+  onEnter,
+}: {
+  place: Place;
+  excluded: Entry[];
+  onEnter: (name: string) => void;
+}) {
+  const listing = useListing(place.space, place.path);
+  const [limit, setLimit] = useState(FOLDERS_STEP);
+  if (!listing.data) return listing.error ? <ErrorNotice error={listing.error} /> : <Skeleton rows={3} />;
+  const ids = new Set(excluded.map(({ id }) => id));
+  const folders = listing.data.entries.filter(({ id, kind }) => kind === 'folder' && !ids.has(id));
+  return (
+    <>
+      {folders.slice(0, limit).map(({ id, name }) => (
+        <button key={id} className="picker-folder" onClick={() => onEnter(name)}>
+          <FileIcon name={name} kind="folder" size={20} />
+          <Name className="grow">{name}</Name>
+          <ChevronRight size={16} aria-hidden />
+        </button>
+      ))}
+      {folders.length > limit && (
+        <Button variant="ghost" onPress={() => setLimit(limit + FOLDERS_STEP)}>
+          Show more
+        </Button>
+      )}
+      {folders.length === 0 && <p className="picker-empty muted">No folders here</p>}
+    </>
+  );
+}
+
+interface TransferDialogProps {
+  verb: 'move' | 'copy';
+  from: Place;
+  entries: Entry[];
+  onClose: () => void;
+}
+
+export function TransferDialog({ verb, from, entries, onClose }: TransferDialogProps) {
+  const spaces = (useQuery(spacesQuery).data ?? []).filter(
+    (space) => canWrite(space) && space.kind === 'folder',
+  );
+  const [chosen, setChosen] = useState(from);
+  const [creating, setCreating] = useState(false);
+  const list = useRef<HTMLDivElement>(null);
+  const label = verb === 'move' ? 'Move' : 'Copy';
+  const title = `${label} ${describe(entries)}`;
+  const [first] = spaces;
+  if (!first) {
+    return (
+      <Dialog title={title} onClose={onClose}>
+        <Notice>You have no space to copy to. Create a space first.</Notice>
+      </Dialog>
+    );
+  }
+
+  const to = spaces.some(({ id }) => id === chosen.space.id) ? chosen : { space: first, path: '' };
+  const go = (path: string) => {
+    // The button that has the focus is about to go away.
+    list.current?.focus();
+    setChosen({ space: to.space, path });
+  };
+  const footer = (
+    <>
+      <Button onPress={onClose}>Cancel</Button>
+      <Button
+        variant="primary"
+        isDisabled={transferProblem(verb, from, entries, to) !== undefined}
+        onPress={() => {
+          onClose();
+          void transfer(verb, from, entries, to);
+        }}
+      >
+        {label} here
+      </Button>
+    </>
+  );
+  return (
+    <Dialog title={title} footer={footer} onClose={onClose}>
+      {spaces.length > 1 && (
+        <Select
+          label="Space"
+          value={to.space.id}
+          options={spaces.map(({ id, name, shared, owner }) => ({
+            value: id,
+            label: displayName(shared ? `${name} (${owner})` : name),
+          }))}
+          onChange={(id) => setChosen({ space: spaces.find((space) => space.id === id) ?? first, path: '' })}
+        />
+      )}
+      <div className="picker">
+        <div className="picker-header row">
+          <IconButton
+            label="Parent folder"
+            icon={ArrowUp}
+            isDisabled={!to.path}
+            onPress={() => go(parentPath(to.path))}
+          />
+          <Name className="grow">{joinPath(to.space.name, to.path)}</Name>
+          <IconButton label="New folder" icon={FolderPlus} onPress={() => setCreating(true)} />
+        </div>
+        <div className="picker-list" role="group" aria-label="Folders" tabIndex={-1} ref={list}>
+          <Folders
+            key={`${to.space.id}:${to.path}`}
+            place={to}
+            excluded={to.space.id === from.space.id ? entries : []}
+            onEnter={(name) => go(joinPath(to.path, name))}
+          />
+        </div>
+      </div>
+      {creating && (
+        <NameDialog
+          title="New folder"
+          submitLabel="Create"
+          onSubmit={async (name) =>
+            setChosen({ ...to, path: joinPath(to.path, (await createFolder(to, name)).name) })
+          }
+          onClose={() => setCreating(false)}
+        />
+      )}
+    </Dialog>
+  );
+}

@@ -1,0 +1,199 @@
+import {
+  api,
+  contentUrl,
+  errorMessage,
+  isApiError,
+  spaceChanged,
+  startDownload,
+  unwrap,
+  zipUrl,
+  type Entry,
+  type Schemas,
+  type Space,
+} from '../../api';
+import { formatCount } from '../../lib/format';
+import { baseName, isWithin, joinPath } from '../../lib/paths';
+import { displayName, toast, toastError } from '../../ui';
+
+const DELETE_BATCH = 500;
+/** Common proxies refuse a request line above 8 kB. */
+const URL_MAX = 7500;
+
+/** A folder. */
+export interface Place {
+  space: Space;
+  path: string;
+}
+
+export function describe(entries: Entry[]): string {
+  const [first] = entries;
+  return first && entries.length === 1 ? `“${displayName(first.name)}”` : formatCount(entries.length, 'item');
+}
+
+export function placeName({ space, path }: Place): string {
+  return displayName(baseName(path) || space.name);
+}
+
+let lastUndo: (() => void) | undefined;
+
+/** Undoes the latest move or deletion, once. */
+export function undo(): void {
+  lastUndo?.();
+}
+
+function offerUndo(message: string, revert: () => Promise<void>) {
+  const onAction = () => {
+    if (lastUndo === onAction) lastUndo = undefined;
+    dismiss();
+    revert().catch(toastError);
+  };
+  const dismiss = toast(message, { action: { label: 'Undo', onAction } });
+  lastUndo = onAction;
+}
+
+export async function createFolder({ space, path }: Place, name: string): Promise<Entry> {
+  const entry = await unwrap(
+    api.POST('/api/v1/files/folder', { body: { space: space.id, path: joinPath(path, name) } }),
+  );
+  spaceChanged(space);
+  return entry;
+}
+
+export async function rename(
+  { space, path }: Place,
+  from: string,
+  to: string,
+  onConflict?: Schemas['OnConflict'],
+) {
+  const body = {
+    space: space.id,
+    from: joinPath(path, from),
+    to: joinPath(path, to),
+    on_conflict: onConflict,
+  };
+  await unwrap(api.POST('/api/v1/files/move', { body }));
+  spaceChanged(space);
+}
+
+/** Moves entries to the trash. If it fails halfway, what was deleted can still be undone. */
+export async function remove({ space, path }: Place, entries: Entry[]): Promise<void> {
+  const done: Schemas['Undelete'][] = [];
+  const dismiss =
+    entries.length > DELETE_BATCH ? toast(`Deleting ${describe(entries)}…`, { isPending: true }) : undefined;
+  try {
+    for (let start = 0; start < entries.length; start += DELETE_BATCH) {
+      const paths = entries.slice(start, start + DELETE_BATCH).map(({ name }) => joinPath(path, name));
+      const reply = await unwrap(api.POST('/api/v1/files/delete', { body: { space: space.id, paths } }));
+      done.push({ space: space.id, paths, since_ms: reply.deleted_ms });
+    }
+  } finally {
+    dismiss?.();
+    spaceChanged(space);
+    const deleted = entries.slice(0, done.length * DELETE_BATCH);
+    if (deleted.length > 0) {
+      offerUndo(`Deleted ${describe(deleted)}`, async () => {
+        for (const body of done) await unwrap(api.POST('/api/v1/files/undelete', { body }));
+        // The trash holds only files, so an empty folder has to be created again.
+        for (const { name } of deleted.filter(({ kind }) => kind === 'folder')) {
+          await createFolder({ space, path }, name).catch((error: unknown) => {
+            if (!isApiError(error, 'exists')) throw error;
+          });
+        }
+        spaceChanged(space);
+        toast(`Restored ${describe(deleted)}`);
+      });
+    }
+  }
+}
+
+/** Why entries cannot go to a folder, or nothing if they can. */
+export function transferProblem(
+  verb: 'move' | 'copy',
+  from: Place,
+  entries: Entry[],
+  to: Place,
+): string | undefined {
+  if (from.space.id !== to.space.id) return undefined;
+  if (verb === 'move' && from.path === to.path) return 'Choose another folder.';
+  const isInside = entries.some(
+    ({ kind, name }) => kind === 'folder' && isWithin(to.path, joinPath(from.path, name)),
+  );
+  return isInside ? 'A folder cannot go inside itself.' : undefined;
+}
+
+/** Moves or copies entries, and reports the result in toasts. It never replaces anything. */
+export async function transfer(
+  verb: 'move' | 'copy',
+  from: Place,
+  entries: Entry[],
+  to: Place,
+  keepBoth = verb === 'copy',
+) {
+  const done: { entry: Entry; path: string }[] = [];
+  const taken: Entry[] = [];
+  const send = (source: Place, sourcePath: string, target: Place, name: string) => {
+    const body: Schemas['Transfer'] = {
+      space: source.space.id,
+      from: sourcePath,
+      to_space: target.space.id === source.space.id ? undefined : target.space.id,
+      to: joinPath(target.path, name),
+      on_conflict: keepBoth ? 'keep_both' : 'fail',
+    };
+    return unwrap(api.POST(`/api/v1/files/${verb}`, { body })).finally(() => {
+      spaceChanged(from.space);
+      if (to.space.id !== from.space.id) spaceChanged(to.space);
+    });
+  };
+
+  const dismiss = toast(`${verb === 'move' ? 'Moving' : 'Copying'} ${describe(entries)}…`, {
+    isPending: true,
+  });
+  for (const entry of entries) {
+    try {
+      done.push({ entry, path: (await send(from, joinPath(from.path, entry.name), to, entry.name)).path });
+    } catch (error) {
+      if (isApiError(error, 'exists') && !keepBoth) {
+        taken.push(entry);
+        continue;
+      }
+      toast(`Could not ${verb} ${describe([entry])}. ${errorMessage(error)}`, { isError: true });
+      break;
+    }
+  }
+  dismiss();
+
+  const summary = `${describe(done.map(({ entry }) => entry))} to “${placeName(to)}”`;
+  if (done.length > 0 && verb === 'copy') toast(`Copied ${summary}`);
+  if (done.length > 0 && verb === 'move') {
+    offerUndo(`Moved ${summary}`, async () => {
+      for (const { entry, path } of done) await send(to, path, from, entry.name);
+    });
+  }
+  if (taken.length > 0) {
+    toast(
+      `“${placeName(to)}” already has ${describe(taken)}${taken.length > 1 ? ' with the same names' : ''}.`,
+      {
+        isError: true,
+        action: { label: 'Keep both', onAction: () => void transfer(verb, from, taken, to, true) },
+      },
+    );
+  }
+}
+
+/** Downloads one file as it is, and anything else as a ZIP. `isAll` says that the entries are the whole folder. */
+export function download({ space, path }: Place, entries: Entry[], isAll: boolean): void {
+  const [first] = entries;
+  if (first && entries.length === 1) {
+    const url = first.kind === 'file' ? contentUrl : zipUrl;
+    startDownload(url(space, joinPath(path, first.name)));
+    return;
+  }
+  const url = zipUrl(space, path, isAll ? undefined : entries.map(({ name }) => name));
+  if (url.length <= URL_MAX) startDownload(url);
+  else {
+    toast('Too many items are selected for one ZIP. Select fewer, or download the whole folder.', {
+      isError: true,
+      action: { label: 'Download folder', onAction: () => startDownload(zipUrl(space, path)) },
+    });
+  }
+}

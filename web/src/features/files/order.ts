@@ -1,0 +1,53 @@
+import type { Entry } from '../../api';
+import { preference } from '../../lib/preference';
+
+export const sortKey = preference('sort', ['name', 'modified', 'size']);
+export const sortDirection = preference('direction', ['ascending', 'descending']);
+export const view = preference('view', ['list', 'grid']);
+
+export type SortKey = ReturnType<typeof sortKey.get>;
+
+const collator = new Intl.Collator(undefined, { numeric: true });
+
+/** Folders first, then names as people read them: "2" before "10". */
+function compare(a: Entry, b: Entry): number {
+  if (a.kind !== b.kind) return a.kind === 'folder' ? -1 : 1;
+  return collator.compare(a.name, b.name);
+}
+
+/** Merges entries into a list that is in name order. It searches, because comparing names is slow. */
+export function mergeByName(sorted: Entry[], additions: Entry[]): Entry[] {
+  const merged: Entry[] = [];
+  let copied = 0;
+  for (const entry of additions.toSorted(compare)) {
+    let [low, high] = [copied, sorted.length];
+    // Neighbours in a page usually stay neighbours, so the first probe is at the previous position.
+    for (let probe = low; low < high; probe = (low + high) >>> 1) {
+      if (compare(sorted[probe] as Entry, entry) <= 0) low = probe + 1;
+      else high = probe;
+    }
+    while (copied < low) merged.push(sorted[copied++] as Entry);
+    merged.push(entry);
+  }
+  return merged.concat(sorted.slice(copied));
+}
+
+/** Reorders a list that is in name order. Folders stay first. */
+export function sortEntries(byName: Entry[], key: SortKey, descending: boolean): Entry[] {
+  if (key === 'name' && !descending) return byName;
+  const value = (entry: Entry) => (key === 'size' ? entry.bytes : (entry.modified_ms ?? 0));
+  const sort = (kind: Entry['kind']) => {
+    const group = byName.filter((entry) => entry.kind === kind);
+    return key === 'name'
+      ? group.reverse()
+      : group.sort((a, b) => (descending ? -1 : 1) * (value(a) - value(b)));
+  };
+  return sort('folder').concat(sort('file'));
+}
+
+/** Sorts by `key`, or reverses the order if it is the key already. */
+export function toggleSort(key: SortKey): void {
+  const descending = key === sortKey.get() ? sortDirection.get() === 'ascending' : key !== 'name';
+  sortKey.set(key);
+  sortDirection.set(descending ? 'descending' : 'ascending');
+}

@@ -1,0 +1,86 @@
+import { useInfiniteQuery } from '@tanstack/react-query';
+import { SearchX } from 'lucide-react';
+import { useEffect, useState } from 'react';
+import { Link } from 'react-aria-components';
+import { api, unwrap, type Space } from '../../api';
+import { formatBytes, formatCount, formatWhen } from '../../lib/format';
+import { joinPath, parentPath } from '../../lib/paths';
+import { routes, useLocation } from '../../lib/router';
+import { Button, displayName, EmptyState, ErrorState, FileIcon, Name, Page, Skeleton } from '../../ui';
+import './search.css';
+
+const RESULTS_STEP = 100;
+
+function Results({ space, q }: { space: Space; q: string }) {
+  const [wanted, setWanted] = useState(RESULTS_STEP);
+  const { data, error, hasNextPage, isFetching, isPending, fetchNextPage, refetch } = useInfiniteQuery({
+    queryKey: ['search', space.id, q],
+    queryFn: ({ pageParam: after, signal }) =>
+      unwrap(api.GET('/api/v1/search', { params: { query: { space: space.id, q, after } }, signal })),
+    initialPageParam: undefined as string | undefined,
+    getNextPageParam: (page) => page.next,
+  });
+  const results = data?.pages.flatMap((page) => page.results) ?? [];
+  // The server searches a part of the space for each page, so a page can be empty.
+  const needsMore = hasNextPage && results.length < wanted && !error;
+  useEffect(() => {
+    if (needsMore && !isFetching) void fetchNextPage();
+  }, [needsMore, isFetching, fetchNextPage, data]);
+
+  const isSearching = isPending || needsMore;
+  const hasMore = hasNextPage || results.length > wanted;
+  const shown = results.slice(0, wanted);
+  const count = `${formatCount(shown.length, 'result')}${hasMore ? ' so far' : ''}`;
+  return (
+    <Page
+      title={`Results for “${displayName(q)}”`}
+      description={
+        <span role="status">
+          {isSearching ? 'Searching' : count} in {displayName(space.name)}
+        </span>
+      }
+    >
+      <ul className="list">
+        {shown.map(({ path, entry }) => (
+          <li key={entry.id}>
+            <Link
+              className="list-row search-result"
+              href={
+                entry.kind === 'folder'
+                  ? routes.files(space, path)
+                  : routes.files(space, parentPath(path), entry.name)
+              }
+            >
+              <FileIcon name={entry.name} kind={entry.kind} />
+              <span className="grow">
+                <Name>{entry.name}</Name>
+                <Name className="small muted">{joinPath(space.name, parentPath(path))}</Name>
+              </span>
+              <span className="search-detail small muted desktop-only">
+                {entry.modified_ms !== undefined && formatWhen(entry.modified_ms)}
+              </span>
+              <span className="search-detail small muted">
+                {entry.kind === 'file' && formatBytes(entry.bytes)}
+              </span>
+            </Link>
+          </li>
+        ))}
+      </ul>
+      {error && <ErrorState title="The search failed" error={error} onRetry={refetch} />}
+      {isSearching && <Skeleton rows={3} />}
+      {!isSearching && !error && hasMore && (
+        <Button onPress={() => setWanted(wanted + RESULTS_STEP)}>Show more</Button>
+      )}
+      {!isSearching && !error && results.length === 0 && (
+        <EmptyState icon={SearchX} title="No matches">
+          Search looks at the names of files and folders in this space. Try a shorter word.
+        </EmptyState>
+      )}
+    </Page>
+  );
+}
+
+export function SearchPage({ space }: { space: Space }) {
+  const q = useLocation().searchParams.get('q') ?? '';
+  return <Results key={q} space={space} q={q} />;
+}

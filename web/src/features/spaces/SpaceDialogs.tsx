@@ -1,0 +1,47 @@
+import { useState } from 'react';
+import { api, queryClient, spacesQuery, unwrap, type Space } from '../../api';
+import { navigate, routes } from '../../lib/router';
+import { ConfirmDialog, displayName, FormDialog, TextField, toast } from '../../ui';
+
+export function NewSpaceDialog({ onClose }: { onClose: () => void }) {
+  const [name, setName] = useState('');
+  async function create() {
+    const space = await unwrap(api.POST('/api/v1/spaces', { body: { name: name.trim() } }));
+    await queryClient.invalidateQueries(spacesQuery);
+    navigate(routes.files(space));
+  }
+  return (
+    <FormDialog title="New space" submitLabel="Create" onSubmit={create} onClose={onClose}>
+      <TextField
+        label="Name"
+        hint="3 to 63 lower-case letters, digits or hyphens. It is also the name of the S3 bucket, so it must be unique on this server."
+        autoFocus
+        isRequired
+        value={name}
+        onChange={setName}
+      />
+    </FormDialog>
+  );
+}
+
+export function RemoveSpaceDialog({ space, onClose }: { space: Space; onClose: () => void }) {
+  const name = displayName(space.name);
+  async function remove() {
+    await unwrap(api.DELETE('/api/v1/spaces', { params: { query: { space: space.id } } }));
+    queryClient.setQueryData(spacesQuery.queryKey, (spaces) => spaces?.filter(({ id }) => id !== space.id));
+    navigate(routes.home, { replace: true });
+    queryClient.removeQueries({ predicate: ({ queryKey }) => queryKey[1] === space.id });
+    toast(`Removed the space “${name}”`);
+  }
+  return (
+    <ConfirmDialog
+      title={`Remove “${name}”?`}
+      confirmLabel="Remove space"
+      danger
+      onConfirm={remove}
+      onClose={onClose}
+    >
+      Only an empty space can be removed. Delete its files and empty its trash first. This cannot be undone.
+    </ConfirmDialog>
+  );
+}
