@@ -2,7 +2,7 @@
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help run build everything test test-all quick lint deny bench sim torment scale chaos fuzz setup setup-test
+.PHONY: help run build everything test test-all quick lint deny bench sim torment scale chaos fuzz setup setup-test web lint-web test-web
 
 # RocksDB is built once for a machine and linked by every later build.
 ROCKSDB = ROCKSDB_LIB_DIR="$$(deploy/rocksdb.sh)" && export ROCKSDB_LIB_DIR ROCKSDB_STATIC=1
@@ -12,6 +12,10 @@ NEXTEST = $(CARGO) nextest run --release --locked --workspace
 ONE_SUITE = $(NEXTEST) --profile soak --no-capture -E
 PYTHON_TOOLS = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/holdfast/lint
 TYPED_PYTHON = server/e2e/fixtures
+NPM = node_dir="$$(deploy/node.sh)" && export PATH="$$node_dir:$$PATH" && cd web && npm
+# Directories are listed too, so that removing a file rebuilds the app.
+WEB_SOURCES = $(shell find web/src web/public web/build web/service-worker ! -name schema.d.ts ! -path web/src/api) \
+	web/index.html web/vite.config.ts $(wildcard web/tsconfig*.json)
 
 help: ## Show this list
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -22,26 +26,43 @@ setup:
 setup-test: setup
 	@deploy/packages.sh test
 
-build: setup ## Build holdfast, hf and holdfast-chaos in target/release
+web/node_modules/.package-lock.json: web/package-lock.json | setup
+	@$(NPM) ci --loglevel=error
+
+web/dist/index.html.gz: web/node_modules/.package-lock.json $(WEB_SOURCES)
+	@$(NPM) run --silent build -- --logLevel warn
+
+# The server embeds web/dist, so it is built before cargo runs.
+web: web/dist/index.html.gz
+
+lint-web: web/node_modules/.package-lock.json
+	@$(NPM) run --silent lint
+
+test-web: everything ## Run only the browser tests
+	@$(NPM) test
+
+build: setup web ## Build holdfast, hf and holdfast-chaos in target/release
 	@$(CARGO) build --release --locked -p holdfast-server -p holdfast-client-cli -p holdfast-chaos-tests-cluster
 
 run: build ## Build and start a whole system in one process
 	@target/release/holdfast dev $(ARGS)
 
-everything: setup-test
+everything: setup-test web
 	@$(CARGO) build --release --locked --workspace --bins --tests
 
 test: lint ## Run the linters and the regular tests; FILTER='test(name)' selects tests
 	@$(NEXTEST) $(if $(FILTER),--profile all -E '$(FILTER)')
+	@$(if $(FILTER),,$(NPM) test)
 
 test-all: lint ## Run the linters and all tests, the long suites too
 	@$(NEXTEST) --profile all
+	@$(NPM) test
 	@$(MAKE) --no-print-directory fuzz SECONDS=5
 
 quick: setup ## Test one crate without optimization: make quick CRATE=gateway-files
 	@$(CARGO) test --locked -p holdfast-$(or $(CRATE),$(error name a crate, as in: make quick CRATE=gateway-files))
 
-lint: everything ## Run rustfmt, clippy, the layout rules, ruff and mypy
+lint: everything lint-web ## Run rustfmt, clippy, the layout rules, ruff, mypy, tsc, ESLint and Prettier
 	@cargo fmt --all --check
 	@cargo fmt --check --manifest-path chaos-tests/fuzz/Cargo.toml
 	@target/release/xtask tidy

@@ -25,12 +25,15 @@ build)
     want clang "command -v clang"
     want libclang-dev "ls /usr/lib/llvm-*/lib/libclang*.so*"
     want protobuf-compiler "command -v protoc"
+    want npm "command -v npm"
     ;;
 test)
     want awscli "command -v aws"
     want python3-boto3 "python3 -c 'import boto3'"
     want python3-pip "command -v pip3"
     want ca-certificates "test -s /etc/ssl/certs/ca-certificates.crt"
+    want chromium "command -v chromium || command -v chromium-browser || command -v google-chrome"
+    want fonts-liberation "fc-list | grep -q ."
     want curl "command -v curl"
     want procps "type -P kill"
     want mount "command -v mount"
@@ -43,8 +46,6 @@ test)
     wish exfatprogs mkfs.exfat
     wish fuse3 fusermount3
     wish nginx-light nginx
-    wish nodejs node
-    wish npm
     wish rclone
     wish s3cmd
     wish restic

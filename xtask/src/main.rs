@@ -129,7 +129,7 @@ fn rust_files(dir: &Path) -> Vec<PathBuf> {
         let path = entry.path();
         let name = entry.file_name();
         if path.is_dir() {
-            if name != "target" && name != ".git" && name != "data" {
+            if name != "target" && name != ".git" && name != "data" && name != "node_modules" {
                 found.extend(rust_files(&path));
             }
         } else if path.extension().is_some_and(|extension| extension == "rs") {
