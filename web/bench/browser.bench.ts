@@ -1,0 +1,74 @@
+import { gzipSync } from 'node:zlib';
+import { expect, folderUrl, test } from '../tests/fixtures.ts';
+
+const ENTRIES = Number(process.env.HOLDFAST_BENCH_ENTRIES ?? 100_000);
+
+function summary(times: number[]): string {
+  const sorted = times.toSorted((a, b) => a - b);
+  const at = (share: number) => sorted[Math.ceil(share * sorted.length) - 1]?.toFixed(1) ?? '?';
+  return `median ${at(0.5)} ms, p95 ${at(0.95)} ms, max ${at(1)} ms (${sorted.length} samples)`;
+}
+
+test('first page', async ({ page, user }) => {
+  const bodies: Promise<Buffer>[] = [];
+  page.on('response', (response) => {
+    if (['document', 'script', 'stylesheet'].includes(response.request().resourceType()))
+      bodies.push(response.body());
+  });
+  await page.goto(folderUrl(user.space));
+  await expect(page.getByText('This folder is empty')).toBeVisible();
+  const bytes = (await Promise.all(bodies)).reduce(
+    (sum, body) => sum + gzipSync(body, { level: 9 }).length,
+    0,
+  );
+  console.log(`first page: ${bytes} bytes gzipped, in ${bodies.length} files`);
+});
+
+test('large folder', async ({ page, user }) => {
+  let created = 0;
+  const fill = async () => {
+    while (created < ENTRIES) {
+      const response = await user.api.call('PUT', '/content', {
+        params: { space: user.space, path: `large/file ${created++}.txt` },
+        data: Buffer.from('x'),
+      });
+      await response.dispose();
+    }
+  };
+  await Promise.all(Array.from({ length: 32 }, fill));
+
+  await page.goto(folderUrl(user.space, 'large'), { waitUntil: 'commit' });
+  const shown = async (selector: string) =>
+    (
+      await page.waitForFunction((css) => document.querySelector(css) && performance.now(), selector)
+    ).jsonValue();
+  console.log(`first rows: ${Number(await shown('[role=row]')).toFixed(0)} ms after navigation`);
+  console.log(`all ${ENTRIES} rows: ${Number(await shown(`[aria-rowcount="${ENTRIES}"]`)).toFixed(0)} ms`);
+
+  const frames = await page.getByRole('grid').evaluate(async (grid) => {
+    const times: number[] = [];
+    let last = await new Promise(requestAnimationFrame);
+    while (times.length < 300) {
+      grid.scrollTop += 120;
+      const now = await new Promise(requestAnimationFrame);
+      times.push(now - last);
+      last = now;
+    }
+    return times;
+  });
+  console.log(`frames while scrolling: ${summary(frames)}`);
+});
+
+test('live update', async ({ page, user, server }) => {
+  const hf = server.hf(user.name);
+  await page.goto(folderUrl(user.space));
+  await expect(page.getByText('This folder is empty')).toBeVisible();
+  const times: number[] = [];
+  for (let count = 1; count <= 20; count++) {
+    const start = performance.now();
+    hf(['cp', '-', `${user.space}:saved ${count}.txt`], 'text');
+    await page.waitForFunction((rows) => document.querySelector(`[aria-rowcount="${rows}"]`), count);
+    times.push(performance.now() - start);
+  }
+  console.log(`from the start of "hf cp" to the row: ${summary(times)}`);
+});

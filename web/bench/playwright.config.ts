@@ -1,0 +1,12 @@
+import { defineConfig } from '@playwright/test';
+import { launchOptions } from '../tests/support/chromium.ts';
+
+export default defineConfig({
+  testMatch: '*.bench.ts',
+  outputDir: '../test-results',
+  workers: 1,
+  timeout: 0,
+  expect: { timeout: 120_000 },
+  reporter: 'list',
+  use: { launchOptions, locale: 'en-US', viewport: { width: 1280, height: 800 }, serviceWorkers: 'block' },
+});
