@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { Compass, HardDrive, Plus } from 'lucide-react';
-import { useEffect, useState } from 'react';
+import { useEffect, useState, type ComponentType } from 'react';
 import { spacesQuery, type Profile, type Space } from '../api';
 import { FilesPage } from '../features/files/FilesPage';
 import { useSpaceEvents } from '../features/files/live';
@@ -19,12 +19,12 @@ import {
   TrashPage,
 } from './lazy';
 
-const SPACE_PAGES = new Map([
-  ['/search', SearchPage],
-  ['/trash', TrashPage],
-  ['/activity', ActivityPage],
-  ['/sharing', SharedByMePage],
-]);
+const SPACE_PAGES: Record<string, ComponentType<{ space: Space }> | undefined> = {
+  '/search': SearchPage,
+  '/trash': TrashPage,
+  '/activity': ActivityPage,
+  '/sharing': SharedByMePage,
+};
 
 export function LoadingPage() {
   return (
@@ -85,7 +85,7 @@ export function Routes({ user, space }: { user: Profile; space?: Space }) {
   if (pathname === routes.people && user.administrator) return <PeoplePage />;
 
   const isHome = pathname === routes.home || pathname === routes.setup;
-  const SpacePage = SPACE_PAGES.get(pathname);
+  const SpacePage = SPACE_PAGES[pathname];
   if (!isHome && !SpacePage && pathname !== '/files') {
     return <NotFound title="Page not found">There is no page at this address.</NotFound>;
   }
