@@ -76,7 +76,7 @@ export function EntryGrid({ place, entries, selection, isTiles, onOpen, onComman
 
   function openMenuBelow(element: Element | null | undefined, group: Entry[]) {
     const box = element?.getBoundingClientRect();
-    if (box) onMenu({ entries: group, x: box.right, y: box.bottom, alignEnd: true });
+    if (box) onMenu({ entries: group, x: box.left, y: box.bottom, alignEnd: true });
   }
 
   function onClick(event: MouseEvent) {
