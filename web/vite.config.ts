@@ -2,12 +2,14 @@ import react from '@vitejs/plugin-react';
 import { defineConfig } from 'vite';
 import { englishOnly } from './build/english-only.ts';
 import { gzip } from './build/gzip.ts';
+import { pdfData } from './build/pdf-data.ts';
+import { serviceWorker } from './build/service-worker.ts';
 
 // The server compares Origin with Host, so the proxy must keep the Host header.
 const server = { target: process.env.HOLDFAST_WEB_URL ?? 'http://127.0.0.1:9003', changeOrigin: false };
 
 export default defineConfig({
-  plugins: [react(), englishOnly(), gzip()],
+  plugins: [react(), englishOnly(), pdfData(), serviceWorker(), gzip()],
   server: { proxy: { '/api/': server, '/dav': server, '/-/': server } },
   // The Content-Security-Policy allows no data: scripts or styles.
   build: { assetsInlineLimit: 0, emptyOutDir: true, reportCompressedSize: false },

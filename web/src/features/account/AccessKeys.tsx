@@ -1,0 +1,62 @@
+import { useMutation, useQuery } from '@tanstack/react-query';
+import { KeyRound, Plus } from 'lucide-react';
+import { api, unwrap, type Schemas } from '../../api';
+import { Badge, Button, CopyField, toastError } from '../../ui';
+import { reachable } from './addresses';
+import { RevocableRow, Rows, SecretDialog, Section } from './parts';
+
+export function AccessKeys({ account }: { account: Schemas['Account'] }) {
+  const keys = useQuery({
+    queryKey: ['access-keys'],
+    queryFn: () => unwrap(api.GET('/api/v1/account/keys')),
+  });
+  const create = useMutation({
+    mutationFn: () => unwrap(api.POST('/api/v1/account/keys')),
+    onSuccess: () => keys.refetch(),
+    onError: toastError,
+  });
+  const endpoint = <CopyField label="S3 endpoint" value={reachable(account.s3_url)} />;
+
+  async function revoke(access_key: string) {
+    await unwrap(api.DELETE('/api/v1/account/keys/{access_key}', { params: { path: { access_key } } }));
+    await keys.refetch();
+  }
+
+  return (
+    <Section
+      title="S3 keys"
+      description="For backup tools and other S3 clients. Each of your spaces is a bucket."
+      action={
+        <Button icon={Plus} isPending={create.isPending} onPress={() => create.mutate()}>
+          New S3 key
+        </Button>
+      }
+    >
+      {endpoint}
+      <Rows query={keys} empty="You have no S3 keys.">
+        {({ access_key, created_ms, disabled }) => (
+          <RevocableRow
+            key={access_key}
+            icon={KeyRound}
+            name={access_key}
+            createdMs={created_ms}
+            badge={disabled && <Badge tone="warning">Disabled</Badge>}
+            consequence="Programs that use this key lose access."
+            onRevoke={() => revoke(access_key)}
+          />
+        )}
+      </Rows>
+      {create.data && (
+        <SecretDialog title="Your S3 key" onClose={create.reset}>
+          {endpoint}
+          <CopyField label="Access key" value={create.data.access_key} />
+          <CopyField
+            label="Secret key"
+            value={create.data.secret_key}
+            hint="Copy it now. It cannot be shown again."
+          />
+        </SecretDialog>
+      )}
+    </Section>
+  );
+}

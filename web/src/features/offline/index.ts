@@ -1,0 +1,3 @@
+export { clearOfflineData, registerServiceWorker } from './lifecycle';
+export { OfflinePage } from './OfflinePage';
+export { useOfflineFile } from './useOfflineFile';

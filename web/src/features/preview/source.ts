@@ -1,0 +1,54 @@
+// Where a preview gets its bytes: from the server, or from a copy on this device.
+import { apiFetch, contentUrl, thumbnailUrl, type Entry, type Space } from '../../api';
+import { hasThumbnail } from '../../lib/file-types';
+import { extension } from '../../lib/paths';
+
+/** Smaller images are shown as they are. */
+const THUMBNAIL_FROM_BYTES = 1_000_000;
+
+export interface Source {
+  name: string;
+  bytes: number;
+  /** For <img>, <audio>, <video> and downloads. Never navigate to it or frame it. */
+  url: string;
+  thumbnailUrl?: string;
+  /** Set for a copy on this device. The Content-Security-Policy does not allow fetching its URL. */
+  blob?: Blob;
+}
+
+export function serverSource(space: Space, path: string, entry: Entry, version?: string): Source {
+  const { name, bytes } = entry;
+  // A thumbnail of a GIF would lose the animation.
+  const reduce = bytes > THUMBNAIL_FROM_BYTES && hasThumbnail(name) && extension(name) !== 'gif';
+  return {
+    name,
+    bytes,
+    url: contentUrl(space, path, version),
+    thumbnailUrl: reduce ? thumbnailUrl(space, path, version, 1600) : undefined,
+  };
+}
+
+/** Revoke the source's URL after use. */
+export async function localSource(name: string, content: Blob): Promise<Source> {
+  // A blob: URL has the app's origin, so its type must be one that no browser renders as a document.
+  // An <img> needs the real type of an SVG; that gets a data: URL, which has no origin.
+  const blob = content.slice(0, content.size, 'application/octet-stream');
+  const url = extension(name) === 'svg' ? await dataUrl(blob, 'image/svg+xml') : URL.createObjectURL(blob);
+  return { name, bytes: blob.size, url, blob };
+}
+
+function dataUrl(blob: Blob, type: string): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const reader = new FileReader();
+    reader.onload = () => resolve(reader.result as string);
+    reader.onerror = () => reject(new Error('The copy on this device cannot be read.'));
+    reader.readAsDataURL(blob.slice(0, blob.size, type));
+  });
+}
+
+export async function readStart(source: Source, bytes: number, signal: AbortSignal): Promise<Uint8Array> {
+  if (source.bytes === 0) return new Uint8Array();
+  const headers = { Range: `bytes=0-${bytes - 1}` };
+  const start = source.blob?.slice(0, bytes) ?? (await apiFetch(source.url, { headers, signal }));
+  return new Uint8Array(await start.arrayBuffer());
+}

@@ -1,0 +1,151 @@
+import { useMutation, useQuery } from '@tanstack/react-query';
+import { Plus } from 'lucide-react';
+import { useState } from 'react';
+import { Form } from 'react-aria-components';
+import type { EntryKind, Role, Schemas, Space } from '../../api';
+import { baseName, isWithin } from '../../lib/paths';
+import {
+  Button,
+  CopyField,
+  Dialog,
+  displayName,
+  ErrorNotice,
+  ErrorState,
+  Notice,
+  Select,
+  Skeleton,
+  Tabs,
+  TextField,
+} from '../../ui';
+import { NewLinkForm } from './NewLinkForm';
+import { linksQuery, putShare, ROLES, sharesQuery } from './queries';
+import { LinkRow, ShareRow } from './rows';
+import './sharing.css';
+
+interface Target {
+  space: Space;
+  path: string;
+  kind: EntryKind;
+}
+
+export function ShareDialog({ onClose, ...target }: Target & { onClose: () => void }) {
+  const { space, path } = target;
+  // Kept here, so that a look at the other tab does not lose a URL that is shown only once.
+  const [created, setCreated] = useState<Schemas['CreatedLink']>();
+  return (
+    <Dialog title={`Share “${displayName(baseName(path) || space.name)}”`} onClose={onClose} wide>
+      {space.role === 'owner' ? (
+        <Tabs
+          label="Ways to share"
+          tabs={[
+            { id: 'people', label: 'People', content: <People {...target} /> },
+            {
+              id: 'links',
+              label: 'Links',
+              content: <Links {...target} created={created} onCreated={setCreated} />,
+            },
+          ]}
+        />
+      ) : (
+        <Notice>Only the owner, {space.owner}, can share this.</Notice>
+      )}
+    </Dialog>
+  );
+}
+
+function People({ space, path }: Target) {
+  const { data, error, refetch } = useQuery(sharesQuery(space));
+  const [user, setUser] = useState('');
+  const [role, setRole] = useState<Role>('viewer');
+  const add = useMutation({
+    mutationFn: () => putShare(space, path, user.trim(), role),
+    onSuccess: () => setUser(''),
+  });
+  const shares = data?.filter((share) => isWithin(path, share.path));
+  return (
+    <>
+      <Form
+        className="sharing-add"
+        onSubmit={(event) => {
+          event.preventDefault();
+          add.mutate();
+        }}
+      >
+        <TextField label="User name" value={user} onChange={setUser} isRequired autoComplete="off" />
+        <Select label="Role" value={role} options={ROLES} onChange={setRole} />
+        <Button type="submit" variant="primary" isPending={add.isPending}>
+          Share
+        </Button>
+      </Form>
+      <ErrorNotice error={add.error} />
+      {error && <ErrorState error={error} onRetry={refetch} />}
+      {!error && !shares && <Skeleton rows={1} />}
+      {shares?.length === 0 && (
+        <p className="muted">
+          Not shared with anyone. A viewer can read. An editor can also change and delete.
+        </p>
+      )}
+      {!!shares?.length && (
+        <ul className="list" aria-label="People with access">
+          {shares.map((share) => (
+            <ShareRow key={`${share.user}/${share.path}`} space={space} share={share}>
+              {share.path !== path && (
+                <p className="muted small">
+                  Has access to all of “{displayName(baseName(share.path) || space.name)}”
+                </p>
+              )}
+            </ShareRow>
+          ))}
+        </ul>
+      )}
+    </>
+  );
+}
+
+interface LinksProps extends Target {
+  created: Schemas['CreatedLink'] | undefined;
+  onCreated: (link: Schemas['CreatedLink']) => void;
+}
+
+function Links({ created, onCreated, ...target }: LinksProps) {
+  const { space, path } = target;
+  const { data, error, refetch } = useQuery(linksQuery(space));
+  const [adding, setAdding] = useState(false);
+  if (!data && !created)
+    return error ? <ErrorState error={error} onRetry={refetch} /> : <Skeleton rows={2} />;
+  const links = data?.filter((link) => link.path === path) ?? [];
+  const showCreated = created && (error !== null || links.some(({ id }) => id === created.id));
+  return (
+    <>
+      {showCreated && (
+        <CopyField
+          label="Link"
+          value={location.origin + created.url_path}
+          hint="Copy it now. It cannot be shown again."
+        />
+      )}
+      {links.length > 0 && (
+        <ul className="list" aria-label="Links">
+          {links.map((link) => (
+            <LinkRow key={link.id} space={space} link={link} />
+          ))}
+        </ul>
+      )}
+      {adding || links.length === 0 ? (
+        <NewLinkForm
+          {...target}
+          onCreated={(link) => {
+            setAdding(false);
+            onCreated(link);
+          }}
+        />
+      ) : (
+        <div>
+          <Button icon={Plus} onPress={() => setAdding(true)}>
+            New link
+          </Button>
+        </div>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,60 @@
+import { useQuery } from '@tanstack/react-query';
+import { Share2 } from 'lucide-react';
+import type { Space } from '../../api';
+import { joinPath } from '../../lib/paths';
+import { EmptyState, ErrorState, Name, Page, Skeleton } from '../../ui';
+import { linksQuery, sharesQuery } from './queries';
+import { LinkRow, ShareRow } from './rows';
+
+export function SharedByMePage({ space }: { space: Space }) {
+  return (
+    <Page title="Shared by me" description={`People and links with access to ${space.name}.`}>
+      <Lists space={space} />
+    </Page>
+  );
+}
+
+function Lists({ space }: { space: Space }) {
+  const shares = useQuery(sharesQuery(space));
+  const links = useQuery(linksQuery(space));
+  const error = shares.error ?? links.error;
+  if (error)
+    return <ErrorState error={error} onRetry={() => Promise.all([shares.refetch(), links.refetch()])} />;
+  if (!shares.data || !links.data) return <Skeleton />;
+  if (shares.data.length + links.data.length === 0) {
+    return (
+      <EmptyState icon={Share2} title="Nothing is shared">
+        Choose Share in the menu of a file or folder to invite a person or create a link.
+      </EmptyState>
+    );
+  }
+  const place = (path: string) => <Name className="muted small">{joinPath(space.name, path)}</Name>;
+  return (
+    <>
+      {shares.data.length > 0 && (
+        <section>
+          <h2>People</h2>
+          <ul className="list">
+            {shares.data.map((share) => (
+              <ShareRow key={`${share.user}/${share.path}`} space={space} share={share}>
+                {place(share.path)}
+              </ShareRow>
+            ))}
+          </ul>
+        </section>
+      )}
+      {links.data.length > 0 && (
+        <section>
+          <h2>Links</h2>
+          <ul className="list">
+            {links.data.map((link) => (
+              <LinkRow key={link.id} space={space} link={link}>
+                {place(link.path)}
+              </LinkRow>
+            ))}
+          </ul>
+        </section>
+      )}
+    </>
+  );
+}

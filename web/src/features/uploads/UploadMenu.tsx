@@ -1,0 +1,47 @@
+import { Camera, FileUp, FolderUp, Upload } from 'lucide-react';
+import { useRef, type ChangeEvent } from 'react';
+import type { Space } from '../../api';
+import { Button, Menu, MenuItem } from '../../ui';
+import { fromFileList } from './pick';
+import { uploadQueue } from './queue';
+
+const FOLDER_PICKER = { webkitdirectory: '' };
+
+export function UploadMenu({ space, path }: { space: Space; path: string }) {
+  const files = useRef<HTMLInputElement>(null);
+  const folder = useRef<HTMLInputElement>(null);
+  const camera = useRef<HTMLInputElement>(null);
+
+  function add({ target }: ChangeEvent<HTMLInputElement>) {
+    uploadQueue.add(space.id, path, fromFileList(target.files ?? []));
+    // Otherwise picking the same file again fires no event.
+    target.value = '';
+  }
+
+  return (
+    <>
+      <Menu
+        trigger={
+          <Button variant="primary" icon={Upload}>
+            Upload
+          </Button>
+        }
+      >
+        <MenuItem icon={FileUp} onAction={() => files.current?.click()}>
+          Files
+        </MenuItem>
+        <MenuItem icon={FolderUp} onAction={() => folder.current?.click()}>
+          Folder
+        </MenuItem>
+        {matchMedia('(pointer: coarse)').matches && (
+          <MenuItem icon={Camera} onAction={() => camera.current?.click()}>
+            Take a photo
+          </MenuItem>
+        )}
+      </Menu>
+      <input ref={files} type="file" hidden multiple onChange={add} />
+      <input ref={folder} type="file" hidden {...FOLDER_PICKER} onChange={add} />
+      <input ref={camera} type="file" hidden accept="image/*" capture="environment" onChange={add} />
+    </>
+  );
+}

@@ -1,0 +1,4 @@
+export { ShareTargetPage } from './ShareTargetPage';
+export { UploadDropZone } from './UploadDropZone';
+export { UploadMenu } from './UploadMenu';
+export { UploadPanel } from './UploadPanel';

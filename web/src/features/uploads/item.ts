@@ -1,0 +1,45 @@
+// One file or empty folder in the upload queue.
+import type { Entry } from '../../api/types';
+
+/** What the user picked. `path` is relative to the destination. Without `file` it is an empty folder. */
+export interface Picked {
+  path: string;
+  file?: File;
+}
+
+export type Resolution = 'replace' | 'keep_both' | 'skip';
+
+export type ItemState =
+  'queued' | 'sending' | 'reconnecting' | 'conflict' | 'failed' | 'done' | 'skipped' | 'cancelled';
+
+/** Items that were picked together. "Apply to all" covers one batch. */
+export interface Batch {
+  size: number;
+  resolution?: Resolution;
+  /** Once one name was taken, the other names are checked before their bytes are sent. */
+  sawConflict: boolean;
+}
+
+export interface Item {
+  readonly id: number;
+  readonly user: string;
+  readonly space: string;
+  readonly path: string;
+  readonly file: File | undefined;
+  readonly batch: Batch;
+  state: ItemState;
+  sent: number;
+  /** Failed attempts since the server last accepted a piece. */
+  failures: number;
+  error?: string;
+  /** What already has this name. */
+  existing?: Entry;
+  resolution?: Resolution;
+  /** The last write that may have been committed, and the version that was at its path before. */
+  unconfirmed?: { path: string; previousVersion: string | undefined };
+}
+
+export const isFinished = ({ state }: Item) =>
+  state === 'done' || state === 'skipped' || state === 'cancelled';
+
+export const isRunning = ({ state }: Item) => state === 'sending' || state === 'reconnecting';

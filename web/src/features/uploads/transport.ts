@@ -1,0 +1,106 @@
+// The HTTP requests of uploads. They use XMLHttpRequest because fetch reports no upload progress.
+import { ApiError, CSRF_HEADER, offlineError, replyError, type Entry, type Schemas } from '../../api';
+
+type Found = Schemas['Found'];
+export type Upload = Schemas['Upload'];
+
+/** A request that moves no bytes for this long counts as a lost connection. */
+const STALL_MS = 120_000;
+
+export interface Target {
+  space: string;
+  path: string;
+  modified_ms: number;
+  on_conflict: 'fail' | 'replace';
+}
+
+type OnProgress = (sent: number) => void;
+
+interface Options {
+  query?: object;
+  body?: Blob | object;
+  signal?: AbortSignal;
+  onProgress?: OnProgress;
+}
+
+function errorFrom(xhr: XMLHttpRequest): ApiError {
+  if (xhr.status === 413 && !xhr.response) {
+    return new ApiError(413, 'too_large', 'A proxy in front of the server refused a request of this size.');
+  }
+  return replyError(xhr.status, xhr.response);
+}
+
+function request<T>(method: string, route: string, options: Options): Promise<T> {
+  const { query, body, signal, onProgress } = options;
+  return new Promise((resolve, reject) => {
+    signal?.throwIfAborted();
+    const xhr = new XMLHttpRequest();
+    const abort = () => {
+      xhr.abort();
+    };
+    let watchdog = setTimeout(abort, STALL_MS);
+    const search = new URLSearchParams(Object.entries(query ?? {}).map(([k, v]) => [k, String(v)]));
+    xhr.open(method, `/api/v1${route}${query ? `?${search.toString()}` : ''}`);
+    xhr.responseType = 'json';
+    for (const [name, value] of Object.entries(CSRF_HEADER)) xhr.setRequestHeader(name, value);
+    xhr.upload.onprogress = (event) => {
+      clearTimeout(watchdog);
+      watchdog = setTimeout(abort, STALL_MS);
+      onProgress?.(event.loaded);
+    };
+    xhr.onloadend = () => {
+      clearTimeout(watchdog);
+      signal?.removeEventListener('abort', abort);
+      if (xhr.status === 0) reject(offlineError());
+      else if (xhr.status < 300) resolve(xhr.response as T);
+      else reject(errorFrom(xhr));
+    };
+    signal?.addEventListener('abort', abort);
+    if (body instanceof Blob) {
+      xhr.setRequestHeader('Content-Type', 'application/octet-stream');
+      xhr.send(body);
+    } else if (body) {
+      xhr.setRequestHeader('Content-Type', 'application/json');
+      xhr.send(JSON.stringify(body));
+    } else {
+      xhr.send();
+    }
+  });
+}
+
+async function unlessMissing<T>(reply: Promise<T>): Promise<T | undefined> {
+  try {
+    return await reply;
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 404) return undefined;
+    throw error;
+  }
+}
+
+export const getEntry = (space: string, path: string, signal: AbortSignal) =>
+  unlessMissing(request<Entry>('GET', '/files/entry', { query: { space, path }, signal }));
+
+export const createFolder = (space: string, path: string, signal: AbortSignal) =>
+  request<Entry>('POST', '/files/folder', { body: { space, path }, signal });
+
+export const putFile = (query: Target, body: Blob, signal: AbortSignal, onProgress: OnProgress) =>
+  request<Found>('PUT', '/content', { query, body, signal, onProgress });
+
+export const createUpload = (target: Target, bytes: number, signal: AbortSignal) =>
+  request<Upload>('POST', '/uploads', { body: { ...target, bytes }, signal });
+
+export const getUpload = (id: string, signal: AbortSignal) =>
+  unlessMissing(request<Upload>('GET', `/uploads/${id}`, { signal }));
+
+export const putPiece = (
+  id: string,
+  number: number,
+  body: Blob,
+  signal: AbortSignal,
+  onProgress: OnProgress,
+) => request<null>('PUT', `/uploads/${id}/pieces/${number}`, { body, signal, onProgress });
+
+export const completeUpload = (id: string, signal: AbortSignal) =>
+  request<Found>('POST', `/uploads/${id}/complete`, { signal });
+
+export const deleteUpload = (id: string) => request<null>('DELETE', `/uploads/${id}`, {});
