@@ -3,9 +3,9 @@
 use crate::rust_files;
 use std::path::Path;
 
-/// Each layered crate, and the layered crates that it may depend on. A front end (`iam`, `s3`, `sync`, `web`) appears on
+/// Each layered crate, and the layered crates that it may depend on. A front end (`dav`, `iam`, `s3`, `sync`, `web`) appears on
 /// the right only for `server`, which routes to them.
-const LAYERS: [(&str, &[&str]); 12] = [
+const LAYERS: [(&str, &[&str]); 13] = [
     ("common", &[]),
     ("pipeline", &["common"]),
     ("identity", &["common"]),
@@ -17,7 +17,8 @@ const LAYERS: [(&str, &[&str]); 12] = [
     ("s3", &["common", "pipeline", "identity", "bucket", "workers"]),
     ("sync", &["common", "pipeline", "identity", "bucket", "files"]),
     ("web", &["common", "pipeline", "identity", "bucket", "files"]),
-    ("server", &["common", "pipeline", "files", "iam", "s3", "web"]),
+    ("dav", &["common", "pipeline", "identity", "bucket", "files"]),
+    ("server", &["common", "pipeline", "files", "dav", "iam", "s3", "web"]),
 ];
 
 /// The binary, which wires all layers together.

@@ -9,7 +9,7 @@ mod policy_request;
 pub use action::{Action, Grant};
 pub use policy_request::RequestAttributes;
 
-use crate::{BucketView, encryption, settings::Ownership};
+use crate::{BucketView, author::Author, encryption, settings::Ownership};
 use decision::{allowed, own_policies, says};
 use holdfast_gateway_common::{Peer, clock::unix_ms};
 use holdfast_gateway_identity::Who;
@@ -27,6 +27,8 @@ pub struct AuthContext {
     peer: Option<Peer>,
     now_ms: u64,
     attributes: Arc<dyn RequestAttributes>,
+    /// The name of the caller's device; `None` for S3.
+    device: Option<Arc<str>>,
 }
 
 impl AuthContext {
@@ -38,7 +40,18 @@ impl AuthContext {
         now_ms: u64,
         attributes: Arc<dyn RequestAttributes>,
     ) -> Self {
-        Self { who, bucket, peer, now_ms, attributes }
+        Self { who, bucket, peer, now_ms, attributes, device: None }
+    }
+
+    /// Names the device that the versions written in this context come from.
+    #[must_use]
+    pub fn on_device(self, name: &str) -> Self {
+        Self { device: Some(name.into()), ..self }
+    }
+
+    /// The author of the versions that the caller writes.
+    pub fn author(&self) -> Author {
+        Author { user: requester(&self.who), device: self.device.as_deref().unwrap_or("S3").to_owned() }
     }
 
     /// The context of a caller that states nothing beyond its identity and its connection.

@@ -7,6 +7,7 @@
 
 pub mod acl;
 pub mod auth;
+pub mod author;
 pub mod buckets;
 pub mod classes;
 pub mod encryption;

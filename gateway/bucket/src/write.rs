@@ -18,7 +18,7 @@ use holdfast_gateway_pipeline::upload::Ingested;
 use holdfast_meta_raft_machine::{
     cluster_version::REQUEST_ORIGINS,
     command::{Command, Condition, NewObject, TreeChange},
-    records::{Attributes, ChecksumAlgorithm, Extra, MADE},
+    records::{AUTHOR, Attributes, ChecksumAlgorithm, Extra, MADE, Versioning},
 };
 
 /// The bucket's marker that some of its objects belong to another account. Listings read owners only if it is set.
@@ -93,6 +93,11 @@ impl Gateway {
         }
         if extra.owner != bucket.config.owner {
             self.set_marker(bucket, HAS_OWNERS).await?;
+        }
+        if let Writer::Client { auth, .. } = writer
+            && bucket.config.versioning == Versioning::Enabled
+        {
+            extra.documents.insert(AUTHOR.to_owned(), auth.author().to_document());
         }
         if let Writer::Client { auth, operation, request_ids } = writer
             && bucket.notifies

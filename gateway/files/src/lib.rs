@@ -6,16 +6,23 @@
 //! A *path* is relative to the space and has no leading slash. A directory's path ends with a slash. A *key* is the
 //! same name relative to the bucket; the two differ when the space is a shared directory.
 
+mod account;
+mod activity;
 mod change;
 mod content;
+mod expiring;
 mod heads;
 mod history;
 mod link;
 mod link_visit;
 mod listing;
+mod login;
+mod login_limits;
+mod people;
 mod properties;
 mod restore;
 mod rewind;
+mod search;
 mod share;
 mod space;
 mod spaces;
@@ -23,14 +30,19 @@ mod trash;
 mod trash_collision;
 mod versions;
 
+pub use account::{AccessKeyInfo, Credential, CredentialKind};
+pub use activity::{Activity, ActivityPage, EventKind};
 pub use change::{Change, NewFile, VersionRef};
 pub use content::no_such_file;
-pub use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, properties::Properties};
+pub use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, author::Author, properties::Properties};
 pub use link::{CreatedLink, LinkInfo, NewLink};
 pub use link_visit::LinkVisit;
 pub use listing::{ChangePage, Entry, EntryChange, FileInfo, Listing};
+pub use login::{LoginError, SESSION_SECONDS};
+pub use people::{NewPerson, Person, PersonChange};
 pub use restore::RestoreReport;
 pub use rewind::NameRestore;
+pub use search::SearchResults;
 pub use share::{Role, ShareInfo, parse_pinned};
 pub use space::Space;
 pub use spaces::{NewSpace, SpaceInfo, SpaceList};
@@ -40,7 +52,7 @@ pub use versions::VersionInfo;
 use heads::Heads;
 use holdfast_core::seats::Seats;
 use holdfast_gateway_bucket::Gateway;
-use holdfast_gateway_common::Peer;
+use holdfast_gateway_common::{Peer, clock::unix_ms};
 use holdfast_gateway_identity::Who;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
@@ -55,7 +67,7 @@ const NAME_RESTORES_PER_USER: usize = 1;
 #[derive(Debug, Clone)]
 pub struct Caller {
     pub user: String,
-    /// The paired device that the user calls from, if any. Revoking the device ends the caller's access.
+    /// The id of the sync device, browser session or app password that the user calls with. Revoking it ends the caller's access.
     pub device: Option<String>,
     pub peer: Peer,
 }
@@ -70,6 +82,8 @@ struct Inner {
     heads: Arc<Heads>,
     password_hashes: Arc<Semaphore>,
     name_restores: Seats<String>,
+    /// Login attempts in progress, by client address.
+    logins: Seats<std::net::IpAddr>,
 }
 
 impl Files {
@@ -81,6 +95,7 @@ impl Files {
             public_url,
             password_hashes: Arc::new(Semaphore::new(PASSWORD_HASHES_AT_ONCE)),
             name_restores: Seats::new(NAME_RESTORES_PER_USER),
+            logins: Seats::new(login::ATTEMPTS_PER_ADDRESS),
         }))
     }
 
@@ -105,8 +120,7 @@ impl Files {
     /// The caller's identity, as of the last lookup.
     fn cached_identity(&self, caller: &Caller) -> Result<Who> {
         let identities = self.gateway().identities.directory.now();
-        let is_paired =
-            |device: &String| identities.devices.get(device).is_some_and(|(user, _)| *user == caller.user);
+        let is_paired = |device: &String| identities.device_name(&caller.user, device, unix_ms()).is_some();
         match identities.principal(&caller.user).filter(|_| caller.device.as_ref().is_none_or(is_paired)) {
             Some(principal) => Ok(Who::User(principal)),
             None => fail(ErrorKind::Unauthenticated, "this device was revoked, or its user disabled"),

@@ -5,7 +5,6 @@ use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
 use holdfast_core::limits::KEY_BYTES_MAX;
 use holdfast_gateway_bucket::{Action, ErrorKind, Result};
 use holdfast_gateway_common::{LINK_PREFIX, clock::unix_ms};
-use holdfast_gateway_identity::devices;
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
     ask::LinksOf,
@@ -80,7 +79,7 @@ impl Space {
             return fail(ErrorKind::Invalid, "the link would have ended already");
         }
         let password = match password {
-            Some(password) => Some(self.hash_password(password).await?),
+            Some(password) => Some(self.files.hash_password(password).await?),
             None => None,
         };
         let secret: [u8; 16] = rand::random();
@@ -139,16 +138,6 @@ impl Space {
             return fail(ErrorKind::NotFound, "there is no link of that name");
         };
         self.change_link(Command::RemoveLink { bucket, id }).await
-    }
-
-    async fn hash_password(&self, password: String) -> Result<String> {
-        // The permit moves into the task, which goes on even if the caller disconnects.
-        let permit = self.files.password_hashes().clone().acquire_owned().await;
-        let hash = move || {
-            let _permit = permit;
-            devices::hash(&password)
-        };
-        Ok(tokio::task::spawn_blocking(hash).await.map_err(|_| EngineError::ShuttingDown)??)
     }
 
     async fn change_link(&self, command: Command) -> Result<()> {

@@ -95,7 +95,7 @@ pub struct ChangePage {
 /// Modification times of directories, in nanoseconds since 1970.
 type Times = BTreeMap<NodeId, i64>;
 
-fn entry(named: Named, listed: Option<NodeId>, times: &Times) -> Entry {
+pub(crate) fn entry(named: Named, listed: Option<NodeId>, times: &Times) -> Entry {
     let Named { node, parent, name, file } = named;
     let parent = Some(parent).filter(|parent| Some(*parent) != listed);
     Entry { node, parent, name, file: file.map(FileInfo::from), mtime_ns: times.get(&node).copied() }

@@ -51,7 +51,10 @@ impl Files {
             GatewayError::new(ErrorKind::NotFound, message)
         };
         let bucket = bucket.ok_or_else(missing)?;
-        let auth = AuthContext::for_files(who, bucket.clone(), caller.peer);
+        let identities = self.gateway().identities.directory.now();
+        let device = caller.device.as_ref().and_then(|id| identities.device_name(&caller.user, id, 0));
+        let auth =
+            AuthContext::for_files(who, bucket.clone(), caller.peer).on_device(device.unwrap_or_default());
         let mut shares = Vec::new();
         if auth.is_cross_account() {
             let query = SharesFor { bucket: bucket.bucket.id, user: caller.user.clone() };

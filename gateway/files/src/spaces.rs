@@ -66,6 +66,18 @@ pub struct NewSpace {
 }
 
 impl NewSpace {
+    /// A space with the default settings.
+    pub fn named(name: String) -> Self {
+        Self {
+            name,
+            versions: 30,
+            days: None,
+            spacing_seconds: 60,
+            encrypted: false,
+            conflicts: String::new(),
+        }
+    }
+
     fn validate(&self) -> Result<()> {
         let problem = if !buckets::is_valid_name(&self.name) {
             "a space's name has 3 to 63 lower-case letters, digits, hyphens and dots".to_owned()

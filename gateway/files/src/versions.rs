@@ -1,6 +1,6 @@
 //! The version history of a file, and named versions.
 
-use crate::{Space, content::no_such_file, fail};
+use crate::{Author, Space, content::no_such_file, fail};
 use holdfast_core::ids::{NodeId, VersionId};
 use holdfast_gateway_bucket::{
     Action, ErrorKind, Result,
@@ -14,6 +14,7 @@ use holdfast_meta_raft_machine::{
     ask::{DocumentsOf, LookedUp},
     command::{Command, VersionChange},
     list::VersionShown,
+    records::AUTHOR,
 };
 
 /// Bytes of a version's name.
@@ -33,6 +34,8 @@ pub struct VersionInfo {
     pub name: Option<String>,
     /// The space's retention settings will prune the version.
     pub surplus: bool,
+    /// Unknown for deletions, and for versions of older releases.
+    pub author: Option<Author>,
 }
 
 impl Space {
@@ -75,9 +78,11 @@ impl Space {
         let name = &self.bucket.bucket.name;
         let (_, newest) = self.gateway().lookup(name, Some((key, None))).await?;
         let LookedUp::Found(newest) = newest else { return Err(no_such_file()) };
-        let wanted = mine.iter().map(|shown| (shown.key.clone(), Some(shown.name))).collect();
-        let question = DocumentsOf { bucket: self.bucket.bucket.id, wanted, name: VERSION_NAME.to_owned() };
-        let names = self.meta().ask(question).await?;
+        let documents = |name: &str| {
+            let wanted = mine.iter().map(|shown| (shown.key.clone(), Some(shown.name))).collect();
+            self.meta().ask(DocumentsOf { bucket: self.bucket.bucket.id, wanted, name: name.to_owned() })
+        };
+        let (names, authors) = tokio::try_join!(documents(VERSION_NAME), documents(AUTHOR))?;
         let pinned = mine.iter().zip(&names).filter_map(|(shown, name)| name.as_ref().map(|_| shown.id));
         let config = &self.bucket.config;
         let keeping =
@@ -92,6 +97,7 @@ impl Space {
             latest: shown.latest,
             name,
             surplus: surplus.contains(&at),
+            author: authors.get(at).and_then(|document| Author::parse(document.as_ref()?)),
         });
         Ok(versions.collect())
     }

@@ -2,6 +2,8 @@
 
 use super::{Key, OWNER, OWNER_ACCOUNT, User};
 use crate::{
+    administrators,
+    logins::{self, LoginKind},
     root_key,
     targets::{Remote, Webhook},
 };
@@ -125,53 +127,54 @@ pub struct NewUser {
 /// # Errors
 /// As all here: where it is refused, or the metadata does not answer.
 pub async fn create_user(meta: &Meta, new: &NewUser) -> Result<User, IdentityError> {
+    change(meta, |records| insert_user(records, new)).await
+}
+
+pub(super) fn insert_user(records: &mut Records, new: &NewUser) -> Result<User, IdentityError> {
     check_name(&new.name)?;
     if new.name == OWNER {
         return Err(IdentityError::Exists("user"));
     }
-    change(meta, |records| {
-        let key = format!("user/{}", new.name);
-        if records.contains_key(&key) {
-            return Err(IdentityError::Exists("user"));
+    let key = format!("user/{}", new.name);
+    if records.contains_key(&key) {
+        return Err(IdentityError::Exists("user"));
+    }
+    // Buckets and grants name users: who has the name of one that is gone would have what was that one's.
+    if records.contains_key(&format!("gone/{}", new.name)) {
+        return invalid("a user of this name was deleted: take another name");
+    }
+    if let Some(email) = &new.email {
+        let mark = format!("\"email\":{}", serde_json::Value::from(email.as_str()));
+        if records.iter().any(|(key, text)| key.starts_with("user/") && text.contains(&mark)) {
+            return invalid("another user has this e-mail address");
         }
-        // Buckets and grants name users: who has the name of one that is gone would have what was that one's.
-        if records.contains_key(&format!("gone/{}", new.name)) {
-            return invalid("a user of this name was deleted: take another name");
+    }
+    if records.len() >= IDENTITIES_MAX {
+        return invalid(format!("there are {IDENTITIES_MAX} identities, which is the most"));
+    }
+    let taken = |account: &str| {
+        let mark = format!("\"account\":\"{account}\"");
+        account == OWNER_ACCOUNT || records.values().any(|text| text.contains(&mark))
+    };
+    let account = loop {
+        let account = format!("{:012}", rand::random_range(0..1_000_000_000_000u64));
+        if !taken(&account) {
+            break account;
         }
-        if let Some(email) = &new.email {
-            let mark = format!("\"email\":{}", serde_json::Value::from(email.as_str()));
-            if records.iter().any(|(key, text)| key.starts_with("user/") && text.contains(&mark)) {
-                return invalid("another user has this e-mail address");
-            }
-        }
-        if records.len() >= IDENTITIES_MAX {
-            return invalid(format!("there are {IDENTITIES_MAX} identities, which is the most"));
-        }
-        let taken = |account: &str| {
-            let mark = format!("\"account\":\"{account}\"");
-            account == OWNER_ACCOUNT || records.values().any(|text| text.contains(&mark))
-        };
-        let account = loop {
-            let account = format!("{:012}", rand::random_range(0..1_000_000_000_000u64));
-            if !taken(&account) {
-                break account;
-            }
-        };
-        let user = User {
-            name: new.name.clone(),
-            account,
-            display_name: new.display_name.clone().unwrap_or_else(|| new.name.clone()),
-            email: new.email.clone(),
-            created_ms: new.created_ms,
-            disabled: false,
-            policies: BTreeMap::new(),
-            attached: Default::default(),
-            password: new.password.clone(),
-        };
-        write(records, key, &user)?;
-        Ok(user)
-    })
-    .await
+    };
+    let user = User {
+        name: new.name.clone(),
+        account,
+        display_name: new.display_name.clone().unwrap_or_else(|| new.name.clone()),
+        email: new.email.clone(),
+        created_ms: new.created_ms,
+        disabled: false,
+        policies: BTreeMap::new(),
+        attached: Default::default(),
+        password: new.password.clone(),
+    };
+    write(records, key, &user)?;
+    Ok(user)
 }
 
 /// All users.
@@ -202,6 +205,9 @@ pub async fn change_user(
             // Whoever knew the old one may have made a code with it.
             records.remove(&format!("code/{name}"));
         }
+        if user.password != password || user.disabled {
+            logins::remove_where(records, name, |login| login.kind == LoginKind::Browser);
+        }
         write(records, key, &user)?;
         Ok(user)
     })
@@ -217,6 +223,8 @@ pub async fn delete_user(meta: &Meta, name: &str) -> Result<(), IdentityError> {
         records.remove(&format!("user/{name}")).ok_or(IdentityError::Unknown("user"))?;
         records.insert(format!("gone/{name}"), String::new());
         let theirs = |text: &str| serde_json::from_str::<Key>(text).is_ok_and(|key| key.user == name);
+        records.remove(&format!("{}{name}", administrators::PREFIX));
+        logins::remove_where(records, name, |_| true);
         let devices = format!("device/{name}/");
         records.retain(|key, text| (!key.starts_with("key/") || !theirs(text)) && !key.starts_with(&devices));
         Ok(())

@@ -17,6 +17,7 @@ use std::{
 };
 use subtle::ConstantTimeEq;
 
+pub mod administrators;
 mod authenticator;
 pub mod change;
 pub mod devices;
@@ -24,6 +25,7 @@ mod global;
 pub mod iam;
 pub mod keyring;
 pub mod kms;
+pub mod logins;
 mod principal;
 pub mod root_key;
 pub mod session;
@@ -109,6 +111,10 @@ pub struct Identities {
     keys: HashMap<String, Key>,
     /// Devices by their ids, with whose they are.
     pub devices: HashMap<String, (String, devices::Device)>,
+    /// Browser sessions and app passwords, by id.
+    pub logins: HashMap<String, logins::Login>,
+    pub administrators: BTreeSet<String>,
+    setup_tokens: Vec<String>,
     /// Codes by which devices can be paired, by user.
     pub codes: BTreeMap<String, devices::Code>,
     /// Who vouches for whom, with the account that says so.
@@ -176,6 +182,16 @@ impl Identities {
                 }
             }
         }
+        for (name, text) in of("login/") {
+            match serde_json::from_str::<logins::Login>(text) {
+                Ok(login) => drop(identities.logins.insert(login.id.clone(), login)),
+                Err(error) => {
+                    tracing::error!(name, %error, "a login's record cannot be read: it is not valid")
+                }
+            }
+        }
+        identities.administrators = of(administrators::PREFIX).map(|(name, _)| name.to_owned()).collect();
+        identities.setup_tokens = administrators::setup_tokens(records);
         for (user, text) in of("code/") {
             match serde_json::from_str(text) {
                 Ok(code) => drop(identities.codes.insert(user.to_owned(), code)),
@@ -202,6 +218,23 @@ impl Identities {
         };
         let account = self.accounts.get(account).filter(|account| self.is_enabled(&account.canonical))?;
         account.users.get(name).cloned()
+    }
+
+    /// Whether any enabled user is an administrator.
+    pub fn has_administrator(&self) -> bool {
+        self.administrators.iter().any(|name| self.is_enabled(name))
+    }
+
+    /// Whether `token` can create the first administrator.
+    pub fn is_setup_token(&self, token: &str) -> bool {
+        !self.has_administrator() && administrators::is_setup_token(&self.setup_tokens, token)
+    }
+
+    /// The name of a user's sync device, browser session or app password, if it is still valid.
+    pub fn device_name(&self, user: &str, id: &str, now_ms: u64) -> Option<&str> {
+        let device = self.devices.get(id).filter(|(owner, _)| owner == user).map(|(_, device)| &*device.name);
+        let login = || self.logins.get(id).filter(|login| login.user == user && login.is_valid(now_ms));
+        device.or_else(|| login().map(|login| &*login.name))
     }
 
     /// Whether the account with this canonical id may do anything.

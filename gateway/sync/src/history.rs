@@ -10,7 +10,7 @@ use holdfast_proto::sync::{
 };
 
 fn encode_version(info: VersionInfo) -> Version {
-    let VersionInfo { version, node, bytes, modified_ms, deleted, latest, name, surplus } = info;
+    let VersionInfo { version, node, bytes, modified_ms, deleted, latest, name, surplus, .. } = info;
     Version {
         version: version.0,
         node: node.0,

@@ -8,6 +8,7 @@ mod audit_log;
 mod chunks;
 mod collect;
 mod ends;
+mod expiring;
 mod hosts;
 mod journal;
 mod layout;
@@ -291,6 +292,9 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             }
             Command::LetHostIn { token, request, host } => self.let_host_in(&token, &request, &host),
             Command::SetMaintenance { host, for_ms, reason } => self.set_maintenance(host, for_ms, reason),
+            Command::SwapExpiring { key, expected, value, for_ms } => {
+                self.swap_expiring(&key, (expected, value), for_ms)
+            }
             Command::ChangeRoles { id, roles } => self.change_roles(id, roles),
             Command::MakeBucket { name, domain, chunker, config } => {
                 self.create_bucket(name, domain, chunker, Some(config))

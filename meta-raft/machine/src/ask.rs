@@ -4,7 +4,9 @@
 //! answers are a wire format: a changed question is a new variant behind the others.
 
 use crate::{
+    activity::{self, EventPage},
     audit_log::{self, AuditFilter, AuditPage},
+    expiring,
     health::{self, DamageCursor, DamagePage, PackDamage},
     layout::{self, Rewrite},
     list::{self, ListRequest, Page, VersionPage},
@@ -17,6 +19,7 @@ use crate::{
         Segment, Settings, Shares, Token, Tombstone, Upload, Version, VersionName,
     },
     renames::{self, RenamesPage},
+    search::{self, SearchPage},
 };
 use holdfast_core::{
     codec::{self, DecodeError},
@@ -550,6 +553,16 @@ questions! {
     false BucketUsageAfter { after: String, limit: u32 } => (Vec<(String, BucketUsage)>, bool):
         |question, view| health::bucket_usage(view, &question.after, question.limit);
     false MaintenanceNow {} => Vec<(HostId, Maintenance)>: |_question, view| health::maintenance(view);
+    /// See [`expiring::get`].
+    true ExpiringValue { key: String } => Option<Vec<u8>>: |question, view| expiring::get(view, &question.key);
+    /// See [`search::search`].
+    false NamesMatching { bucket: BucketId, base: Vec<u8>, after: Vec<u8>, words: Vec<String>, limit: u32 } => SearchPage:
+        |question, view| {
+            search::search(view, question.bucket, (&question.base, &question.after), &question.words, question.limit as usize)
+        };
+    /// See [`activity::recent`].
+    false RecentEvents { bucket: BucketId, base: Vec<u8>, before: Option<u64>, limit: u32 } => EventPage:
+        |question, view| activity::recent(view, question.bucket, &question.base, question.before, question.limit as usize);
 }
 
 #[cfg(test)]

@@ -162,3 +162,6 @@ pub const POOL_CHANGES: u32 = 21;
 
 /// `Command::SetMaintenance` keeps the silent disks of a host from being marked out.
 pub const MAINTENANCE_MODE: u32 = 21;
+
+/// `Command::SwapExpiring` keeps login limits and WebDAV locks.
+pub const EXPIRING_RECORDS: u32 = 21;

@@ -641,4 +641,11 @@ pub enum Command {
         for_ms: u64,
         reason: String,
     },
+    /// Replaces or removes an [expiring record](crate::expiring), if it has the expected value.
+    SwapExpiring {
+        key: String,
+        expected: Option<Vec<u8>>,
+        value: Option<Vec<u8>>,
+        for_ms: u64,
+    },
 }

@@ -94,6 +94,9 @@ pub enum Table {
     AuditState = b'0',
     /// Audit log entries, by class and position.
     AuditEntry = b'1',
+    Expiring = b'2',
+    /// The keys of expiring records, by the time at which they expire.
+    Expiry = b'3',
 }
 
 /// A tree of names. Each has directories of its own; a name with versions is in one of them.
@@ -139,6 +142,18 @@ pub fn audit_entry(class: AuditClass, position: u64) -> Vec<u8> {
 
 pub fn maintenance(host: HostId) -> Vec<u8> {
     key(Table::Maintenance, &[&host.0.to_be_bytes()])
+}
+
+pub fn expiring(name: &str) -> Vec<u8> {
+    key(Table::Expiring, &[name.as_bytes()])
+}
+
+pub fn expiries() -> Vec<u8> {
+    table(Table::Expiry)
+}
+
+pub fn expiry(until_ms: u64, name: &str) -> Vec<u8> {
+    key(Table::Expiry, &[&until_ms.to_be_bytes(), name.as_bytes()])
 }
 
 pub fn account(owner: &str) -> Vec<u8> {

@@ -7,12 +7,14 @@
 //!
 //! [`query`] and [`list`] are the questions that gateways ask of the same state.
 
+pub mod activity;
 mod apply;
 pub mod ask;
 pub mod audit;
 pub mod audit_log;
 pub mod cluster_version;
 pub mod command;
+pub mod expiring;
 pub mod health;
 mod keys;
 pub mod layout;
@@ -22,6 +24,7 @@ pub mod people;
 pub mod query;
 pub mod records;
 pub mod renames;
+pub mod search;
 
 pub use apply::{Applied, apply};
 pub use cluster_version::CLUSTER_VERSION;

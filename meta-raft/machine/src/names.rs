@@ -204,7 +204,7 @@ impl<V: View + ?Sized> Walk<'_, V> {
     }
 }
 
-fn show<V: View + ?Sized>(
+pub(crate) fn show<V: View + ?Sized>(
     view: &V,
     bucket: BucketId,
     parent: NodeId,

@@ -73,7 +73,7 @@ pub use layout::{Layout, Retired};
 pub use people::{Account, Link, Share, Shares};
 pub use settings::{AdminToken, Job, Maintenance, Settings};
 pub use versions::{
-    ACL, BucketConfig, CONTENT, ENCRYPTION, ENDED_IN, EXPIRED, Extra, INITIATOR, LockMode, MADE,
+    ACL, AUTHOR, BucketConfig, CONTENT, ENCRYPTION, ENDED_IN, EXPIRED, Extra, INITIATOR, LockMode, MADE,
     NOTIFICATION, PLAIN_CHUNK, READERS, REPLICATION, Retention, STORAGE_CLASS, UNCOPIED, VersionName,
     Versioning,
 };

@@ -170,6 +170,7 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::MakeLink { .. }
         | Command::RemoveLink { .. }
         | Command::CountDownload { .. }
+        | Command::SwapExpiring { .. }
         | Command::StartUpload { .. } => gateway,
         Command::ChangeIdentities { .. } | Command::SetQuota { .. } => gateway || operator || meta,
         Command::Audited(audited) => {
@@ -272,6 +273,9 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::DocumentsOf(_)
         | Ask::NamesAfter(_)
         | Ask::NamesIn(_)
+        | Ask::NamesMatching(_)
+        | Ask::RecentEvents(_)
+        | Ask::ExpiringValue(_)
         | Ask::DirectoryTimes(_)
         | Ask::NamesChanged(_)
         | Ask::AccountOf(_)

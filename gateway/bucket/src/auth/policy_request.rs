@@ -77,7 +77,7 @@ impl Request for PolicyRequest<'_> {
     }
 
     fn values(&self, key: &str, visit: &mut dyn FnMut(&str)) {
-        let AuthContext { who, bucket, peer, now_ms, attributes } = self.auth;
+        let AuthContext { who, bucket, peer, now_ms, attributes, .. } = self.auth;
         if (Global { who, peer: *peer, now_ms: *now_ms }).values(key, visit) {
             return;
         }

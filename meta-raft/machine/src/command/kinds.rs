@@ -124,6 +124,7 @@ impl Command {
             Self::UpdateHost { .. } | Self::ReplaceFoundingKey { .. } => cluster_version::HOST_UPDATES,
             Self::RestoreDevice { .. } => cluster_version::RESUMED_DRAINS,
             Self::ChangePool { .. } => cluster_version::POOL_CHANGES,
+            Self::SwapExpiring { .. } => cluster_version::EXPIRING_RECORDS,
             Self::SetMaintenance { .. } => cluster_version::MAINTENANCE_MODE,
             Self::KeepSegments { .. } => cluster_version::STAGED_SEGMENTS,
             Self::ChangeTree { changes, .. }

@@ -365,6 +365,7 @@ fn a_removal_takes_only_what_it_demands() {
         | other @ Command::NameChunks { .. }
         | other @ Command::KeepSegments { .. }
         | other @ Command::SetMaintenance { .. }
+        | other @ Command::SwapExpiring { .. }
         | other @ Command::Audited(_)
         | other @ Command::SetAuditRetention { .. }
         | other @ Command::PutObject { .. }

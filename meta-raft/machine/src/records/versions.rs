@@ -68,6 +68,9 @@ pub const READERS: &str = "readers";
 /// Under this name a version says which request made it, where its bucket tells others of that.
 pub const MADE: &str = "made";
 
+/// The document in which a version of a versioned bucket names the user and the device that saved it, on two lines.
+pub const AUTHOR: &str = "author";
+
 /// Documents of versions whose changes are events: grants, the storage class, and what became of copies elsewhere. The last
 /// is also what a bucket calls its rules for copying.
 pub const ACL: &str = "acl";

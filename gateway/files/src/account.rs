@@ -1,0 +1,190 @@
+//! What users manage for themselves: password, devices, sessions, app passwords and S3 keys.
+
+use crate::{Caller, Files, LoginError, fail};
+use holdfast_gateway_bucket::{ErrorKind, Result};
+use holdfast_gateway_common::clock::unix_ms;
+use holdfast_gateway_identity::{
+    Identities, IdentityError, User,
+    change::{self, Pair},
+    devices,
+    logins::{self, LoginKind},
+};
+use holdfast_meta_raft_server::audit_log::Action;
+use std::sync::Arc;
+
+/// S3 keys that users can create for themselves.
+const KEYS_MAX: usize = 20;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CredentialKind {
+    SyncDevice,
+    Browser,
+    AppPassword,
+}
+
+/// A sync device, a browser session or an app password.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Credential {
+    pub id: String,
+    pub kind: CredentialKind,
+    pub name: String,
+    pub created_ms: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct AccessKeyInfo {
+    pub access_key: String,
+    pub created_ms: u64,
+    pub disabled: bool,
+}
+
+impl Files {
+    /// The current identities and the caller's record. Only a browser session can manage an account.
+    pub(crate) async fn account(&self, caller: &Caller) -> Result<(Arc<Identities>, User)> {
+        self.identify(caller).await?;
+        let identities = self.gateway().identities.directory.now();
+        let login = caller.device.as_ref().and_then(|id| identities.logins.get(id));
+        let is_browser = login.is_some_and(|login| login.kind == LoginKind::Browser);
+        match identities.users.get(&caller.user).filter(|_| is_browser).map(|known| known.user.clone()) {
+            Some(user) => Ok((identities, user)),
+            None => {
+                fail(ErrorKind::Denied, "an app password cannot manage accounts: sign in with your password")
+            }
+        }
+    }
+
+    /// Changes identities for the caller, and records it in the audit log.
+    pub(crate) async fn audited<T>(
+        &self,
+        caller: &Caller,
+        name: &str,
+        details: &[(&str, &str)],
+        work: impl Future<Output = Result<T, IdentityError>>,
+    ) -> Result<T> {
+        let action = Action::of_user(&caller.user, caller.peer.address, name);
+        let device = caller.device.as_deref().map(|device| ("device", device));
+        let action = details
+            .iter()
+            .copied()
+            .chain(device)
+            .fold(action, |action, (name, value)| action.with(name, value));
+        Ok(self.gateway().meta().audited(action, work, ToString::to_string).await??)
+    }
+
+    /// Changes the caller's password, and ends the other browser sessions.
+    ///
+    /// # Errors
+    /// If `current` is wrong, or `new` is too short or too long.
+    pub async fn change_password(
+        &self,
+        caller: &Caller,
+        current: &str,
+        new: String,
+    ) -> Result<(), LoginError> {
+        self.account(caller).await?;
+        self.check_password(&caller.user, current, caller.peer, "web.password").await?;
+        let hash = self.hash_password(new).await?;
+        let set = logins::set_password(self.gateway().meta(), &caller.user, &hash, caller.device.as_deref());
+        Ok(self.audited(caller, "web.password", &[], set).await?)
+    }
+
+    /// The caller's sync devices, browser sessions and app passwords, newest first.
+    ///
+    /// # Errors
+    /// Here and below: `Denied` unless the caller has a browser session.
+    pub async fn list_credentials(&self, caller: &Caller) -> Result<Vec<Credential>> {
+        let (identities, user) = self.account(caller).await?;
+        let devices = identities.devices.values().filter(|(owner, _)| *owner == user.name);
+        let devices = devices.map(|(_, device)| Credential {
+            id: device.id.clone(),
+            kind: CredentialKind::SyncDevice,
+            name: device.name.clone(),
+            created_ms: device.paired_ms,
+        });
+        let logins =
+            identities.logins.values().filter(|login| login.user == user.name && login.is_valid(unix_ms()));
+        let logins = logins.map(|login| Credential {
+            id: login.id.clone(),
+            kind: match login.kind {
+                LoginKind::Browser => CredentialKind::Browser,
+                LoginKind::AppPassword => CredentialKind::AppPassword,
+            },
+            name: login.name.clone(),
+            created_ms: login.created_ms,
+        });
+        let mut all: Vec<Credential> = devices.chain(logins).collect();
+        all.sort_by_key(|credential| std::cmp::Reverse(credential.created_ms));
+        Ok(all)
+    }
+
+    /// # Errors
+    /// If the caller has no credential with this id.
+    pub async fn revoke_credential(&self, caller: &Caller, id: &str) -> Result<()> {
+        let (identities, user) = self.account(caller).await?;
+        if identities.device_name(&user.name, id, unix_ms()).is_none() {
+            return fail(ErrorKind::NotFound, "you have no such device, session or app password");
+        }
+        let (meta, target) = (self.gateway().meta(), [("target", id)]);
+        if identities.devices.contains_key(id) {
+            return self.audited(caller, "sync.revoke", &target, devices::revoke(meta, &user.name, id)).await;
+        }
+        let name = if caller.device.as_deref() == Some(id) { "web.logout" } else { "web.revoke" };
+        self.audited(caller, name, &target, logins::revoke(meta, &user.name, id)).await
+    }
+
+    /// Creates an app password, and returns its id and the password.
+    ///
+    /// # Errors
+    /// If the name is invalid, or the caller has too many.
+    pub async fn create_app_password(&self, caller: &Caller, name: &str) -> Result<(String, String)> {
+        let (_, user) = self.account(caller).await?;
+        let create = logins::create(self.gateway().meta(), &user, LoginKind::AppPassword, name, unix_ms());
+        let (login, secret) = self.audited(caller, "app_password.create", &[("name", name)], create).await?;
+        Ok((login.id, secret))
+    }
+
+    /// Creates a code that pairs one sync device, and returns it with its lifetime in seconds.
+    ///
+    /// # Errors
+    /// If a code was made a moment ago.
+    pub async fn create_pairing_code(&self, caller: &Caller) -> Result<(String, u32)> {
+        self.account(caller).await?;
+        let _permit = self.password_hashes().acquire().await;
+        let make = devices::make_code(self.gateway().meta(), &caller.user, unix_ms());
+        Ok((self.audited(caller, "sync.code", &[], make).await?, devices::CODE_SECONDS))
+    }
+
+    /// # Errors
+    /// See [`list_credentials`](Self::list_credentials).
+    pub async fn list_access_keys(&self, caller: &Caller) -> Result<Vec<AccessKeyInfo>> {
+        let (identities, user) = self.account(caller).await?;
+        let keys = identities.keys_of(&user.name).into_iter().map(|(access, key)| AccessKeyInfo {
+            access_key: access.to_owned(),
+            created_ms: key.created_ms,
+            disabled: key.disabled,
+        });
+        Ok(keys.collect())
+    }
+
+    /// Creates an S3 key, which has the caller's permissions.
+    ///
+    /// # Errors
+    /// If the caller has too many.
+    pub async fn create_access_key(&self, caller: &Caller) -> Result<Pair> {
+        if self.list_access_keys(caller).await?.len() >= KEYS_MAX {
+            return fail(ErrorKind::Invalid, format!("you can have at most {KEYS_MAX} S3 keys: delete one"));
+        }
+        let create = change::create_key(self.gateway().meta(), &caller.user, None, unix_ms());
+        self.audited(caller, "key.create", &[], create).await
+    }
+
+    /// # Errors
+    /// If the key is not the caller's.
+    pub async fn delete_access_key(&self, caller: &Caller, access_key: &str) -> Result<()> {
+        if !self.list_access_keys(caller).await?.iter().any(|key| key.access_key == access_key) {
+            return fail(ErrorKind::NotFound, "you have no such S3 key");
+        }
+        let delete = change::delete_key(self.gateway().meta(), access_key);
+        self.audited(caller, "key.delete", &[("access_key", access_key)], delete).await
+    }
+}

@@ -1,0 +1,42 @@
+//! Small records that all gateways share and that expire.
+
+use crate::{Files, fail};
+use holdfast_gateway_bucket::{ErrorKind, Result};
+use holdfast_gateway_pipeline::EngineError;
+use holdfast_meta_raft_machine::{
+    ask::ExpiringValue,
+    cluster_version::EXPIRING_RECORDS,
+    command::{Command, Rejection},
+};
+use std::time::Duration;
+
+impl Files {
+    /// The value of a record. It can outlast its lifetime, so the value itself must say when it ends.
+    pub(crate) async fn get_expiring(&self, key: &str) -> Result<Option<Vec<u8>>> {
+        if self.gateway().is_before(EXPIRING_RECORDS).await? {
+            return fail(ErrorKind::Busy, "the cluster is being upgraded: try again when all hosts are done");
+        }
+        Ok(self.gateway().meta().ask(ExpiringValue { key: key.to_owned() }).await?)
+    }
+
+    /// Replaces or removes a record. Returns false, and changes nothing, if its value is not `expected`.
+    pub(crate) async fn swap_expiring(
+        &self,
+        key: &str,
+        expected: Option<Vec<u8>>,
+        value: Option<Vec<u8>>,
+        lifetime: Duration,
+    ) -> Result<bool> {
+        let for_ms = lifetime.as_millis() as u64;
+        match self
+            .gateway()
+            .engine
+            .run(Command::SwapExpiring { key: key.to_owned(), expected, value, for_ms })
+            .await
+        {
+            Ok(_) => Ok(true),
+            Err(EngineError::Rejected(Rejection::PreconditionFailed)) => Ok(false),
+            Err(error) => Err(error.into()),
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! Browser sessions and app passwords. Only the hash of a secret is stored.
+
+use super::{
+    IdentityError, User,
+    change::{Records, change, invalid, random_text, read, write},
+};
+use holdfast_meta_raft_server::{Meta, audit_log::add_detail};
+use serde::{Deserialize, Serialize};
+
+/// How long a browser stays signed in.
+pub const SESSION_SECONDS: u64 = 30 * 24 * 60 * 60;
+
+/// Logins of one kind that a user can have. A further browser session ends the oldest.
+const LOGINS_MAX: usize = 50;
+
+/// Bytes of a login's name.
+const NAME_MAX: usize = 64;
+
+/// Secrets have 160 bits, in characters that are easy to type on a phone.
+const SECRET_LETTERS: &[u8] = b"abcdefghijkmnpqrstuvwxyz23456789";
+const SECRET_LENGTH: usize = 32;
+
+/// Hexadecimal digits of the secret's hash that form a login's id.
+const ID_DIGITS: usize = 20;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum LoginKind {
+    Browser,
+    /// Reaches files, but cannot manage the account.
+    AppPassword,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Login {
+    pub id: String,
+    pub user: String,
+    pub kind: LoginKind,
+    pub name: String,
+    secret_hash: String,
+    pub created_ms: u64,
+}
+
+impl Login {
+    pub fn is_valid(&self, now_ms: u64) -> bool {
+        self.kind == LoginKind::AppPassword || now_ms < self.created_ms.saturating_add(SESSION_SECONDS * 1000)
+    }
+
+    /// Compares in constant time.
+    pub fn has(&self, secret: &str) -> bool {
+        blake3::Hash::from_hex(&self.secret_hash).is_ok_and(|hash| hash == blake3::hash(secret.as_bytes()))
+    }
+}
+
+/// The id of the login that has this secret.
+pub fn id_of(secret: &str) -> String {
+    blake3::hash(secret.as_bytes()).to_hex()[..ID_DIGITS].to_owned()
+}
+
+pub(super) fn new_secret() -> String {
+    random_text(SECRET_LETTERS, SECRET_LENGTH)
+}
+
+fn key_of(user: &str, id: &str) -> String {
+    format!("login/{user}/{id}")
+}
+
+fn logins_of(records: &Records, user: &str) -> Vec<Login> {
+    let prefix = key_of(user, "");
+    let own = records.range(prefix.clone()..).take_while(|(key, _)| key.starts_with(&prefix));
+    own.filter_map(|(_, text)| serde_json::from_str(text).ok()).collect()
+}
+
+/// Removes the logins of a user that `selected` accepts.
+pub(super) fn remove_where(records: &mut Records, user: &str, selected: impl Fn(&Login) -> bool) {
+    for login in logins_of(records, user).into_iter().filter(selected) {
+        records.remove(&key_of(user, &login.id));
+    }
+}
+
+/// Creates a login for `user`, and returns it with its secret. `user` is the record that the caller has authenticated.
+///
+/// # Errors
+/// If the name is invalid, the user has too many app passwords, or the password has changed meanwhile.
+pub async fn create(
+    meta: &Meta,
+    user: &User,
+    kind: LoginKind,
+    name: &str,
+    now_ms: u64,
+) -> Result<(Login, String), IdentityError> {
+    if name.is_empty() || name.len() > NAME_MAX || name.chars().any(char::is_control) {
+        return invalid(format!("give it a name of 1 to {NAME_MAX} bytes"));
+    }
+    let secret = new_secret();
+    let login = Login {
+        id: id_of(&secret),
+        user: user.name.clone(),
+        kind,
+        name: name.to_owned(),
+        secret_hash: blake3::hash(secret.as_bytes()).to_hex().to_string(),
+        created_ms: now_ms,
+    };
+    add_detail("login", &login.id);
+    change(meta, |records| {
+        let current: User = read(records, &format!("user/{}", user.name), "user")?;
+        if current.password != user.password {
+            return invalid("the password was changed a moment ago: sign in with the new one");
+        }
+        remove_where(records, &user.name, |login| !login.is_valid(now_ms));
+        let mut same_kind = logins_of(records, &user.name);
+        same_kind.retain(|login| login.kind == kind);
+        if same_kind.len() >= LOGINS_MAX {
+            if kind == LoginKind::AppPassword {
+                return invalid(format!("a user has at most {LOGINS_MAX} app passwords: revoke one"));
+            }
+            if let Some(oldest) = same_kind.iter().min_by_key(|login| login.created_ms) {
+                records.remove(&key_of(&user.name, &oldest.id));
+            }
+        }
+        write(records, key_of(&user.name, &login.id), &login)
+    })
+    .await?;
+    Ok((login, secret))
+}
+
+/// Ends a browser session, or revokes an app password.
+///
+/// # Errors
+/// If the user has no such login.
+pub async fn revoke(meta: &Meta, user: &str, id: &str) -> Result<(), IdentityError> {
+    change(meta, |records| {
+        // A pairing code that the login made would let its holder back in.
+        records.remove(&format!("code/{user}"));
+        records.remove(&key_of(user, id)).map(drop).ok_or(IdentityError::Unknown("login"))
+    })
+    .await
+}
+
+/// Sets a password, and ends all browser sessions of the user except `keep`.
+///
+/// # Errors
+/// If the user does not exist.
+pub async fn set_password(
+    meta: &Meta,
+    user: &str,
+    hash: &str,
+    keep: Option<&str>,
+) -> Result<(), IdentityError> {
+    change(meta, |records| {
+        let key = format!("user/{user}");
+        let record = User { password: Some(hash.to_owned()), ..read(records, &key, "user")? };
+        records.remove(&format!("code/{user}"));
+        remove_where(records, user, |login| login.kind == LoginKind::Browser && Some(&*login.id) != keep);
+        write(records, key, &record)
+    })
+    .await
+}
