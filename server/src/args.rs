@@ -93,10 +93,13 @@ pub struct DevArgs {
     /// Listen address for sync clients, UDP and TCP [default: the S3 port plus 2]
     #[arg(long, value_name = "ADDR:PORT")]
     pub sync: Option<SocketAddr>,
+    /// Listen address for the web app and WebDAV [default: the S3 port plus 3]
+    #[arg(long, value_name = "ADDR:PORT")]
+    pub web: Option<SocketAddr>,
     /// Domain for BUCKET.NAME (S3) and BUCKET.s3-website.NAME (websites); can be repeated
     #[arg(long = "domain", value_name = "NAME", default_value = "localhost")]
     pub domains: Vec<String>,
-    /// Serve S3 over HTTPS with this PEM certificate; reloaded when the file changes
+    /// Serve S3 and the web app over HTTPS with this PEM certificate; reloaded when the file changes
     #[arg(long, value_name = "FILE", requires = "tls_key")]
     pub tls_cert: Option<PathBuf>,
     /// PEM private key for --tls-cert

@@ -8,6 +8,7 @@ mod renewal;
 mod roles;
 mod storage;
 mod watch;
+mod web;
 
 pub use disk_map::DEVICES_MAX;
 pub use ports::Ports;

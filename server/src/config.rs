@@ -37,6 +37,7 @@ pub struct Config {
     pub metrics: SocketAddr,
     /// Where devices sync.
     pub sync: SocketAddr,
+    pub web: Option<WebPort>,
     pub devices: Vec<DeviceConfig>,
     pub profile: Profile,
     /// Pools for storage classes, on the same devices.
@@ -51,6 +52,20 @@ pub struct Config {
     /// Access and secret key; made and kept where not given.
     pub keys: Option<(String, String)>,
     pub cluster: single::ClusterPorts,
+}
+
+/// Where a gateway serves the web app and WebDAV.
+#[derive(Debug, Clone, Copy)]
+pub struct WebPort {
+    pub address: SocketAddr,
+    /// Nobody asked for this address, so the server starts without the web app if it is in use.
+    pub is_default: bool,
+}
+
+impl WebPort {
+    fn at(address: SocketAddr) -> Self {
+        Self { address, is_default: false }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -212,9 +227,12 @@ fn read_text(path: &Path) -> Result<String, String> {
     text::decode(&std::fs::read(path).map_err(|error| error.to_string())?)
 }
 
-/// Where devices sync that are told nothing but where S3 is: two ports on.
-fn beside(s3: SocketAddr) -> SocketAddr {
-    let port = if s3.port() == 0 { 0 } else { s3.port().saturating_add(2) };
+/// The default ports for sync and for the web app are this far above the S3 port.
+const SYNC_OFFSET: u16 = 2;
+const WEB_OFFSET: u16 = 3;
+
+fn beside(s3: SocketAddr, offset: u16) -> SocketAddr {
+    let port = if s3.port() == 0 { 0 } else { s3.port().saturating_add(offset) };
     SocketAddr::new(s3.ip(), port)
 }
 
@@ -244,7 +262,11 @@ impl Config {
             devices: (0..dev.devices).map(device).collect(),
             s3: dev.s3,
             metrics: dev.metrics,
-            sync: dev.sync.unwrap_or_else(|| beside(dev.s3)),
+            sync: dev.sync.unwrap_or_else(|| beside(dev.s3, SYNC_OFFSET)),
+            web: Some(
+                dev.web
+                    .map_or(WebPort { address: beside(dev.s3, WEB_OFFSET), is_default: true }, WebPort::at),
+            ),
             profile: dev.ec,
             pools: dev.pools,
             gc_grace: dev.gc_grace,
@@ -343,7 +365,8 @@ impl Config {
             s3,
             door: file.door(true),
             metrics: file.parsed("metrics", address).unwrap_or(local_port(9001)),
-            sync: file.parsed("sync", address).unwrap_or(beside(s3)),
+            sync: file.parsed("sync", address).unwrap_or(beside(s3, SYNC_OFFSET)),
+            web: file.parsed("web", address).map(WebPort::at),
             devices,
             profile: file.parsed("ec", from_str).unwrap_or(Profile::new(4, 2).expect("a profile")),
             pools: file.list("pools", class_pool).unwrap_or_default(),
@@ -357,6 +380,7 @@ impl Config {
             ("s3", Some(s3)),
             ("metrics", Some(config.metrics)),
             ("sync", Some(config.sync)),
+            ("web", config.web.map(|web| web.address)),
             ("listen", listen),
             ("admin", config.cluster.admin),
         ]);

@@ -7,6 +7,7 @@ use crate::{
     routes::Routes,
     streams::{OfConnection, Streams},
     tls::DoorTls,
+    web_routes::WebRoutes,
 };
 use async_recursion::async_recursion as boxed;
 use futures::future::BoxFuture;
@@ -15,11 +16,12 @@ use holdfast_gateway_common::{
     Operation, Peer, Tls,
     proxy::{Proxies, read_proxy_header},
 };
+use holdfast_gateway_dav::Dav;
 use holdfast_gateway_files::Files;
 use holdfast_gateway_iam::Iam;
 use holdfast_gateway_pipeline::Engine;
 use holdfast_gateway_s3::{Domains, FLUSH_EVERY, Front, READ_BUFFER, method_label, refuse, slow_down};
-use holdfast_gateway_web::Links;
+use holdfast_gateway_web::{Links, WebApp};
 use hyper::{
     Method, Request, Response, StatusCode,
     body::Incoming,
@@ -86,18 +88,32 @@ pub struct Doorway {
     pub idle_timeout: Duration,
 }
 
-/// Serves S3, IAM and share links on `listener` until `stop` ends, then lets requests finish.
+/// Serves S3, IAM and share links on `listener`, and the web app, WebDAV and share links on the listener of `web`.
+/// When `stop` ends, it lets requests finish.
 #[boxed]
-pub async fn serve(listener: TcpListener, files: Files, doorway: Doorway, mut stop: BoxFuture<'static, ()>) {
+pub async fn serve(
+    listener: TcpListener,
+    web: Option<(TcpListener, WebApp)>,
+    files: Files,
+    doorway: Doorway,
+    mut stop: BoxFuture<'static, ()>,
+) {
     let Doorway { domains, tls, proxies, idle_timeout } = doorway;
     let gateway = files.gateway().clone();
-    let routes = Routes {
-        iam: Iam::new(gateway.meta().clone(), gateway.identities.clone()),
-        links: Links::new(files),
-    };
+    let links = Links::new(files.clone());
+    let web = web.map(|(listener, app)| {
+        (listener, Arc::new(WebRoutes { app, dav: Dav::new(files), links: links.clone() }))
+    });
+    let routes = Routes { iam: Iam::new(gateway.meta().clone(), gateway.identities.clone()), links };
     let front = Front::new(gateway.clone(), domains, Arc::new(routes), (REQUESTS_MAX, REQUESTS_OF_ONE));
-    let server =
-        Connections { front, engine: gateway.engine, streams: Streams::new(), proxies, idle_timeout };
+    let server = Connections {
+        front,
+        web: None,
+        engine: gateway.engine,
+        streams: Streams::new(),
+        proxies,
+        idle_timeout,
+    };
     let graceful = GracefulShutdown::new();
     let (connections, of_address) =
         (Arc::new(Semaphore::new(CONNECTIONS_MAX)), Seats::new(CONNECTIONS_OF_ONE));
@@ -123,21 +139,28 @@ pub async fn serve(listener: TcpListener, files: Files, doorway: Doorway, mut st
         while tasks.try_join_next().is_some() {}
         let next = async {
             let permit = connections.clone().acquire_owned().await;
-            (permit, listener.accept().await)
+            let on_web = async {
+                let Some((listener, routes)) = &web else { return std::future::pending().await };
+                (listener.accept().await, routes.clone())
+            };
+            tokio::select! {
+                accepted = listener.accept() => (permit, accepted, None),
+                (accepted, routes) = on_web => (permit, accepted, Some(routes)),
+            }
         };
-        let (permit, accepted) = tokio::select! {
+        let (permit, accepted, web) = tokio::select! {
             next = next => next,
             () = &mut stop => break,
         };
         let Some((stream, address)) = usable(accepted).await else { continue };
-        let (server, tls, watcher) = (server.clone(), tls.clone(), graceful.watcher());
+        let (server, tls, watcher) = (Connections { web, ..server.clone() }, tls.clone(), graceful.watcher());
         let of_address = of_address.clone();
         tasks.spawn(async move {
             server.open(stream, address, tls, &of_address, watcher).await;
             drop(permit);
         });
     }
-    drop(listener);
+    drop((listener, web));
     if timeout(DRAIN, graceful.shutdown()).await.is_err() {
         tracing::warn!("requests were still running when the process stopped");
     }
@@ -157,6 +180,8 @@ fn header_timeout(engine: &Engine) -> Duration {
 #[derive(Clone)]
 struct Connections {
     front: Front,
+    /// Set for a connection to the web port.
+    web: Option<Arc<WebRoutes>>,
     engine: Engine,
     streams: Streams,
     proxies: Proxies,
@@ -280,7 +305,7 @@ impl Connections {
     ) -> Result<Response<s3s::Body>, s3s::HttpError> {
         let (start, operation) = (Instant::now(), Operation::default());
         request.extensions_mut().insert(operation.clone());
-        if request.method() == Method::OPTIONS {
+        if request.method() == Method::OPTIONS && self.web.is_none() {
             Operation::set(request.extensions(), "Preflight");
         }
         let client = match origin.is_proxy {
@@ -308,6 +333,17 @@ impl Connections {
         Ok(response)
     }
 
+    async fn route(
+        &self,
+        peer: Peer,
+        request: Request<Incoming>,
+    ) -> Result<Response<s3s::Body>, s3s::HttpError> {
+        match &self.web {
+            Some(web) => Ok(web.answer(peer, request).await),
+            None => self.front.answer(peer, request).await,
+        }
+    }
+
     /// An answer that holds little, and not for long, where its client does not take it.
     async fn answer_patiently(
         &self,
@@ -318,12 +354,12 @@ impl Connections {
         let (engine, write_timeout) = (self.engine.clone(), self.engine.config().client_timeout);
         let others_wait = move || engine.is_short_of_memory_to_read();
         let patient = |body| patience::patient(body, write_timeout, others_wait, streams.is_some());
-        let Some(streams) = &streams else { return Ok(self.front.answer(peer, request).await?.map(patient)) };
+        let Some(streams) = &streams else { return Ok(self.route(peer, request).await?.map(patient)) };
         let Some(place) = streams.take() else {
             self.engine.metrics().requests.with_label_values(&[method_label(request.method()), "503"]).inc();
             // A body would be one more that nobody takes.
             return Ok(slow_down().map(|_| s3s::Body::empty()));
         };
-        Ok(self.front.answer(peer, request).await?.map(|body| place.until_sent(patient(body))))
+        Ok(self.route(peer, request).await?.map(|body| place.until_sent(patient(body))))
     }
 }

@@ -8,9 +8,11 @@ mod patience;
 mod routes;
 mod streams;
 mod tls;
+mod web_routes;
 
 pub use connections::{Doorway, serve};
 pub use holdfast_gateway_common::proxy::{AddressRange, Proxies, ProxyHeaders};
+pub use holdfast_gateway_web::{Endpoints, WebApp};
 pub use idle::IDLE_TIMEOUT;
 pub use listener::listen;
 pub use metrics_page::{Probe, Probes, serve_metrics};

@@ -1,5 +1,9 @@
-//! The gateway's pages for browsers: today, the pages and downloads of public links.
+//! What the gateway serves to browsers: the web app with its JSON API, and the pages of public links.
 
+mod api;
+mod app;
+mod assets;
 mod links;
 
+pub use app::{Endpoints, WebApp};
 pub use links::{Links, Overloaded};

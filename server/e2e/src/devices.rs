@@ -76,6 +76,11 @@ impl World {
         self.server.as_ref().expect("it runs").client()
     }
 
+    /// The address of the web port.
+    pub fn web(&self) -> &str {
+        self.server.as_ref().and_then(|server| server.web.as_ref()).expect("it serves the web app")
+    }
+
     pub fn device(&self, name: &str) -> Device {
         self.device_of("alice", name)
     }

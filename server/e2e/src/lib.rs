@@ -61,6 +61,9 @@ pub struct Server {
     child: Child,
     pub s3: String,
     pub metrics: String,
+    pub web: Option<String>,
+    /// From the link that creates the first administrator.
+    pub setup_token: Option<String>,
     pub data: PathBuf,
 }
 
@@ -83,13 +86,26 @@ impl Server {
         command.stdout(Stdio::piped()).stderr(log.expect("a log file"));
         let mut child = command.spawn().expect("the server starts");
         let stdout = BufReader::new(child.stdout.take().expect("a pipe"));
-        let ready = stdout.lines().map_while(Result::ok).find(|line| line.starts_with("ready "));
+        let mut setup_token = None;
+        let ready = stdout.lines().map_while(Result::ok).find(|line| {
+            setup_token =
+                setup_token.take().or(line.split_once("/setup#").map(|(_, token)| token.to_owned()));
+            line.starts_with("ready ")
+        });
         let ready = ready.unwrap_or_else(|| panic!("the server is not ready: {}", log_of(data)));
         let address = |name: &str| {
             let part = ready.split(' ').find_map(|part| part.strip_prefix(name)).expect("an address");
             part.split_once("://").expect("a scheme").1.to_owned()
         };
-        Self { child, s3: address("s3="), metrics: address("metrics="), data: data.to_owned() }
+        let web = ready.contains(" web=").then(|| address("web="));
+        Self {
+            child,
+            s3: address("s3="),
+            metrics: address("metrics="),
+            web,
+            setup_token,
+            data: data.to_owned(),
+        }
     }
 
     pub fn client(&self) -> Client {

@@ -13,6 +13,7 @@ use tokio::net::TcpListener;
 pub struct Ports {
     pub s3: Option<TcpListener>,
     pub sync: Option<Bound>,
+    pub web: Option<TcpListener>,
     pub admin: Option<TcpListener>,
     pub metrics: TcpListener,
 }
@@ -38,6 +39,22 @@ impl Ports {
             metrics: tcp("metrics", config.metrics)?,
             sync: config.sync.filter(|_| gateway).map(sync).transpose()?,
             admin: config.admin.filter(|_| meta).map(|address| tcp("admin", address)).transpose()?,
+            // Last, so that a default address never takes a port that another setting asks for.
+            web: match config.web.filter(|_| gateway) {
+                Some(web) if web.is_default => optional_web(config, web.address),
+                Some(web) => Some(tcp("web", web.address)?),
+                None => None,
+            },
         })
     }
+}
+
+fn optional_web(config: &HostConfig, address: SocketAddr) -> Option<TcpListener> {
+    // The port for other hosts is bound later.
+    let listener = match address.port() != 0 && address.port() == config.listen.port() {
+        true => Err(std::io::ErrorKind::AddrInUse.into()),
+        false => holdfast_gateway_server::listen(address),
+    };
+    let warn = |error: &_| tracing::warn!(%address, %error, "the web app is off: choose a free port with --web");
+    listener.inspect_err(warn).ok()
 }

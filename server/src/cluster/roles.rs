@@ -23,7 +23,7 @@ use holdfast_gateway_bucket::Gateway;
 use holdfast_gateway_files::Files;
 use holdfast_gateway_identity::Credentials;
 use holdfast_gateway_pipeline::{DeviceSlots, Engine, EngineConfig, GatewayMetrics};
-use holdfast_gateway_server::{serve, serve_metrics};
+use holdfast_gateway_server::{Endpoints, WebApp, serve, serve_metrics};
 use holdfast_gateway_sync::SyncDoor;
 use holdfast_gateway_workers::{Lifecycle, journal::Journals, notify::Notifier, replicate::Replicator};
 use holdfast_kv::durable::DirLock;
@@ -50,7 +50,7 @@ use std::{
 use tokio::{
     net::TcpListener,
     sync::watch,
-    task::{JoinHandle, JoinSet},
+    task::JoinSet,
     time::interval,
 };
 
@@ -149,7 +149,7 @@ pub async fn run(
     single: Option<SingleHost>,
 ) -> Result<(), SystemError> {
     let (stop, stopped) = watch::channel(false);
-    let Ports { s3, sync, admin, metrics } = ports;
+    let Ports { s3, sync, web, admin, metrics } = ports;
     let metrics_address = metrics.local_addr().map_err(io_at("metrics"))?;
     let mut running = start(config, lock, metrics, single, stopped).await?;
     let host = running.host.clone();
@@ -212,6 +212,7 @@ pub async fn run(
             None => ready.push_str(&format!(" s3={url}")),
         }
         let files = Files::new(gateway, host.config.door.url(address));
+        let mut endpoints = Endpoints { s3_url: host.config.door.url(address), sync: None };
         if let Some(bound) = sync {
             let (sync, identity) = SyncDoor::new(files.clone()).await?;
             let listener = SyncListener::over(bound, &identity)?;
@@ -221,13 +222,20 @@ pub async fn run(
                 identity.fingerprint()
             );
             ready.push_str(&format!(" sync={}", listener.address().map_err(io_at("sync"))?));
+            endpoints.sync = Some((listener.address().map_err(io_at("sync"))?, identity.fingerprint().to_string()));
             let (proxies, stop) = (host.config.door.proxies.clone(), until(host.stopped.clone()));
             running.duties.spawn(async move {
                 sync.serve(listener, proxies, stop).await;
                 Ok(())
             });
         }
-        serving = Some(host.serve_s3(files, listener)?);
+        if let Some(listener) = &web {
+            let address = listener.local_addr().map_err(io_at("web"))?;
+            ready.push_str(&format!(" web={}", super::web::announce(&files, host.config.door.scheme(), address).await));
+        }
+        let web = web.map(|listener| (listener, WebApp::new(files.clone(), endpoints, host.stopped.clone())));
+        let (doorway, stop) = (host.config.door.open()?, Box::pin(until(host.stopped.clone())));
+        serving = Some(tokio::spawn(serve(listener, web, files, doorway, stop)));
     }
     host.watch.monitor.set_phase(Phase::Serving);
     if serves_data {
@@ -557,11 +565,5 @@ impl Host {
         let key = key.ok_or_else(|| SystemError::Cluster("the cluster has no S3 keys".to_owned()))?;
         let gateway = Gateway::new(engine.clone(), Credentials::new(key.access, key.secret));
         Ok(gateway.encrypting(self.config.door.encrypt))
-    }
-
-    /// Serves S3, IAM and links.
-    fn serve_s3(&self, files: Files, listener: TcpListener) -> Result<JoinHandle<()>, SystemError> {
-        let doorway = self.config.door.open()?;
-        Ok(tokio::spawn(serve(listener, files, doorway, Box::pin(until(self.stopped.clone())))))
     }
 }

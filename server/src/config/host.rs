@@ -1,7 +1,7 @@
 //! The configuration of a host of a cluster, checked in one pass.
 
 use super::{
-    ConfigError, DoorConfig, address,
+    ConfigError, DoorConfig, WebPort, address,
     file::{Checked, File},
     from_str, local_port, read,
     values::reachable,
@@ -45,6 +45,7 @@ pub struct HostConfig {
     pub admin: Option<SocketAddr>,
     /// Where a gateway syncs with devices, where it does.
     pub sync: Option<SocketAddr>,
+    pub web: Option<WebPort>,
     pub devices: Vec<PathBuf>,
     pub gc_grace: Duration,
     pub scrub_period: Duration,
@@ -68,6 +69,7 @@ const ROLE_KEYS: [(Role, &str, &[&str]); 3] = [
         &[
             "s3",
             "sync",
+            "web",
             "domains",
             "tls_cert",
             "tls_key",
@@ -139,6 +141,7 @@ impl HostConfig {
             door: file.door(roles.has(Role::Gateway)),
             admin: file.parsed("admin", address),
             sync: file.parsed("sync", address),
+            web: file.parsed("web", address).map(WebPort::at),
             devices,
             gc_grace: file.gc_grace(),
             scrub_period: file.scrub_period(),
@@ -199,6 +202,7 @@ impl HostConfig {
             ("metrics", Some(self.metrics)),
             ("s3", gateway.then_some(self.s3)),
             ("sync", self.sync.filter(|_| gateway)),
+            ("web", self.web.filter(|_| gateway).map(|web| web.address)),
             ("admin", self.admin.filter(|_| meta)),
         ]);
     }

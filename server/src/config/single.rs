@@ -28,6 +28,7 @@ impl Config {
             metrics: self.metrics,
             admin: self.cluster.admin,
             sync: Some(self.sync),
+            web: self.web,
             devices: self.devices.iter().map(|device| device.dir.clone()).collect(),
             gc_grace: self.gc_grace,
             scrub_period: self.scrub_period,

@@ -1,0 +1,200 @@
+//! A user's own account: quota, password, devices, app passwords and S3 keys.
+
+use super::{
+    error::{ApiError, ApiResult},
+    extract::{Json, Path, User},
+};
+use crate::app::App;
+use axum::{
+    extract::State,
+    http::{HeaderMap, StatusCode, Uri, header, uri::Authority},
+};
+use holdfast_gateway_files::{self as files, LoginError};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+pub(super) fn routes() -> OpenApiRouter<App> {
+    OpenApiRouter::new()
+        .routes(routes!(get_account))
+        .routes(routes!(change_password))
+        .routes(routes!(list_credentials))
+        .routes(routes!(revoke_credential))
+        .routes(routes!(create_app_password))
+        .routes(routes!(create_pairing_code))
+        .routes(routes!(list_keys, create_key))
+        .routes(routes!(delete_key))
+}
+
+#[derive(Serialize, ToSchema)]
+struct Account {
+    used_bytes: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    quota_bytes: Option<u64>,
+    s3_url: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    sync_address: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    sync_fingerprint: Option<String>,
+}
+
+/// Show the quota, and the addresses for S3 and sync
+#[utoipa::path(get, path = "/account", responses((status = 200, body = Account)))]
+async fn get_account(
+    State(app): State<App>,
+    user: User,
+    uri: Uri,
+    headers: HeaderMap,
+) -> ApiResult<Json<Account>> {
+    let spaces = user.files.list_spaces(&user.caller).await?;
+    let from_header = || Authority::try_from(headers.get(header::HOST)?.as_bytes()).ok();
+    let authority = uri.authority().cloned().or_else(from_header);
+    let host = authority.as_ref().map_or("localhost", Authority::host);
+    // A port that listens on all addresses is reached by the name that the browser used.
+    let s3_url = ["//0.0.0.0:", "//[::]:"]
+        .iter()
+        .fold(app.endpoints.s3_url.clone(), |url, any| url.replace(any, &format!("//{host}:")));
+    let sync = app.endpoints.sync.as_ref();
+    let sync_address = sync.map(|(address, _)| match address.ip().is_unspecified() {
+        true => format!("{host}:{}", address.port()),
+        false => address.to_string(),
+    });
+    let sync_fingerprint = sync.map(|(_, fingerprint)| fingerprint.clone());
+    Ok(Json(Account {
+        used_bytes: spaces.used,
+        quota_bytes: spaces.quota,
+        s3_url,
+        sync_address,
+        sync_fingerprint,
+    }))
+}
+
+#[derive(Deserialize, ToSchema)]
+struct PasswordChange {
+    current: String,
+    new: String,
+}
+
+/// Change the password, and end the other browser sessions
+#[utoipa::path(put, path = "/account/password", request_body = PasswordChange, responses((status = 204)))]
+async fn change_password(user: User, Json(change): Json<PasswordChange>) -> ApiResult<StatusCode> {
+    match user.files.change_password(&user.caller, &change.current, change.new).await {
+        Ok(()) => Ok(StatusCode::NO_CONTENT),
+        // Not 401, because the session is still valid.
+        Err(LoginError::Wrong) => Err(ApiError::denied("the current password is wrong")),
+        Err(error @ (LoginError::TooManyAttempts(_) | LoginError::Other(_))) => Err(error.into()),
+    }
+}
+
+#[derive(Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+enum CredentialKind {
+    Device,
+    Browser,
+    AppPassword,
+}
+
+#[derive(Serialize, ToSchema)]
+struct Credential {
+    id: String,
+    kind: CredentialKind,
+    name: String,
+    created_ms: u64,
+    /// This request used it.
+    current: bool,
+}
+
+/// List sync devices, browser sessions and app passwords
+#[utoipa::path(get, path = "/account/credentials", responses((status = 200, body = [Credential])))]
+async fn list_credentials(user: User) -> ApiResult<Json<Vec<Credential>>> {
+    let convert = |files::Credential { id, kind, name, created_ms }| {
+        let kind = match kind {
+            files::CredentialKind::SyncDevice => CredentialKind::Device,
+            files::CredentialKind::Browser => CredentialKind::Browser,
+            files::CredentialKind::AppPassword => CredentialKind::AppPassword,
+        };
+        Credential { current: user.caller.device.as_ref() == Some(&id), id, kind, name, created_ms }
+    };
+    Ok(Json(user.files.list_credentials(&user.caller).await?.into_iter().map(convert).collect()))
+}
+
+/// Revoke a sync device, a browser session or an app password
+#[utoipa::path(delete, path = "/account/credentials/{id}", params(("id" = String, Path)), responses((status = 204)))]
+async fn revoke_credential(user: User, Path(id): Path<String>) -> ApiResult<StatusCode> {
+    user.files.revoke_credential(&user.caller, &id).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+#[derive(Deserialize, ToSchema)]
+struct NewAppPassword {
+    name: String,
+}
+
+#[derive(Serialize, ToSchema)]
+struct AppPassword {
+    id: String,
+    /// Shown only once.
+    password: String,
+}
+
+/// Create a password for WebDAV and this API
+#[utoipa::path(post, path = "/account/app-passwords", request_body = NewAppPassword,
+    responses((status = 200, body = AppPassword)))]
+async fn create_app_password(user: User, Json(new): Json<NewAppPassword>) -> ApiResult<Json<AppPassword>> {
+    let (id, password) = user.files.create_app_password(&user.caller, new.name.trim()).await?;
+    Ok(Json(AppPassword { id, password }))
+}
+
+#[derive(Serialize, ToSchema)]
+struct PairingCode {
+    code: String,
+    /// How long the code is valid.
+    seconds: u32,
+}
+
+/// Create a code that pairs one sync device
+#[utoipa::path(post, path = "/account/pairing-code", responses((status = 200, body = PairingCode)))]
+async fn create_pairing_code(user: User) -> ApiResult<Json<PairingCode>> {
+    let (code, seconds) = user.files.create_pairing_code(&user.caller).await?;
+    Ok(Json(PairingCode { code, seconds }))
+}
+
+#[derive(Serialize, ToSchema)]
+struct AccessKey {
+    access_key: String,
+    created_ms: u64,
+    disabled: bool,
+}
+
+#[derive(Serialize, ToSchema)]
+struct NewAccessKey {
+    access_key: String,
+    /// Shown only once.
+    secret_key: String,
+}
+
+/// List S3 keys
+#[utoipa::path(get, path = "/account/keys", responses((status = 200, body = [AccessKey])))]
+async fn list_keys(user: User) -> ApiResult<Json<Vec<AccessKey>>> {
+    let convert = |files::AccessKeyInfo { access_key, created_ms, disabled }| AccessKey {
+        access_key,
+        created_ms,
+        disabled,
+    };
+    Ok(Json(user.files.list_access_keys(&user.caller).await?.into_iter().map(convert).collect()))
+}
+
+/// Create an S3 key
+#[utoipa::path(post, path = "/account/keys", responses((status = 200, body = NewAccessKey)))]
+async fn create_key(user: User) -> ApiResult<Json<NewAccessKey>> {
+    let pair = user.files.create_access_key(&user.caller).await?;
+    Ok(Json(NewAccessKey { access_key: pair.access, secret_key: pair.secret }))
+}
+
+/// Delete an S3 key
+#[utoipa::path(delete, path = "/account/keys/{access_key}", params(("access_key" = String, Path)),
+    responses((status = 204)))]
+async fn delete_key(user: User, Path(access_key): Path<String>) -> ApiResult<StatusCode> {
+    user.files.delete_access_key(&user.caller, &access_key).await?;
+    Ok(StatusCode::NO_CONTENT)
+}

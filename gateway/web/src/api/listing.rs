@@ -1,0 +1,86 @@
+//! Lists a folder, and searches a space.
+
+use super::{
+    error::ApiResult,
+    extract::{Json, Query, User},
+    model::{Entry, Found, page_token, parse_page_token, path_text},
+};
+use crate::app::App;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+const PAGE_DEFAULT: u32 = 1000;
+const PAGE_MAX: u32 = 10_000;
+
+pub(super) fn routes() -> OpenApiRouter<App> {
+    OpenApiRouter::new().routes(routes!(list_folder)).routes(routes!(search))
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct ListQuery {
+    space: String,
+    path: String,
+    /// The `next` of the page before.
+    after: Option<String>,
+    /// 1,000 by default, and at most 10,000.
+    limit: Option<u32>,
+}
+
+#[derive(Serialize, ToSchema)]
+struct Listing {
+    /// The id of the listed folder.
+    folder: String,
+    /// In byte order of their names.
+    entries: Vec<Entry>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next: Option<String>,
+    /// Pass the first page's cursor to /events to follow changes.
+    cursor: u64,
+}
+
+/// List a folder
+#[utoipa::path(get, path = "/files", params(ListQuery), responses((status = 200, body = Listing)))]
+async fn list_folder(user: User, Query(query): Query<ListQuery>) -> ApiResult<Json<Listing>> {
+    let space = user.open(&query.space).await?;
+    let (path, limit) = (query.path.as_bytes(), query.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX));
+    let first = space.list_directory(path, parse_page_token(query.after.as_deref())?, limit).await?;
+    let mut entries: Vec<Entry> = first.entries.into_iter().map(Entry::from).collect();
+    let mut after = first.after;
+    while let Some(from) = after.take_if(|_| entries.len() < limit as usize) {
+        let page = space.list_directory(path, from, limit - entries.len() as u32).await?;
+        entries.extend(page.entries.into_iter().map(Entry::from));
+        after = page.after;
+    }
+    let folder = first.directory.to_string();
+    Ok(Json(Listing { folder, entries, next: page_token(after), cursor: first.cursor }))
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct SearchQuery {
+    space: String,
+    /// Words that a name must all contain. Case is ignored.
+    q: String,
+    /// The `next` of the page before.
+    after: Option<String>,
+}
+
+/// A page can be empty and still have a `next`.
+#[derive(Serialize, ToSchema)]
+struct SearchPage {
+    results: Vec<Found>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next: Option<String>,
+}
+
+/// Search a space by name
+#[utoipa::path(get, path = "/search", params(SearchQuery), responses((status = 200, body = SearchPage)))]
+async fn search(user: User, Query(query): Query<SearchQuery>) -> ApiResult<Json<SearchPage>> {
+    let after = parse_page_token(query.after.as_deref())?;
+    let page = user.open(&query.space).await?.search(&query.q, &after).await?;
+    let results =
+        page.found.into_iter().map(|(path, entry)| Found { path: path_text(path), entry: entry.into() });
+    Ok(Json(SearchPage { results: results.collect(), next: page_token(page.after) }))
+}

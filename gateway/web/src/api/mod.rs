@@ -1,0 +1,61 @@
+//! The JSON API of the web app. Handlers only translate: the `files` crate authorizes and does the work.
+
+mod account;
+mod auth;
+pub(crate) mod error;
+mod events;
+mod extract;
+mod history;
+mod listing;
+mod model;
+mod openapi;
+mod people;
+mod session;
+mod trash;
+
+use crate::app::App;
+use axum::{
+    Router,
+    http::{StatusCode, header},
+    middleware,
+    routing::{any, get},
+};
+use error::ApiError;
+use std::sync::LazyLock;
+use utoipa_axum::router::OpenApiRouter;
+
+const PREFIX: &str = "/api/v1";
+
+/// The routes that need a signed-in user: all but those of [`session::public_routes`].
+fn protected_routes() -> OpenApiRouter<App> {
+    OpenApiRouter::new()
+        .merge(account::routes())
+        .merge(events::routes())
+        .merge(history::routes())
+        .merge(listing::routes())
+        .merge(people::routes())
+        .merge(session::routes())
+        .merge(trash::routes())
+}
+
+static DOCUMENT: LazyLock<String> = LazyLock::new(|| {
+    let all = OpenApiRouter::new().nest(PREFIX, protected_routes().merge(session::public_routes()));
+    openapi::render(all.into_openapi())
+});
+
+pub(crate) fn router(app: &App) -> Router<App> {
+    let document = || async { ([(header::CONTENT_TYPE, "application/json")], DOCUMENT.as_str()) };
+    let unknown = || async {
+        ApiError::new(StatusCode::NOT_FOUND, "not_found", "there is no such route: see /api/v1/openapi.json")
+    };
+    let wrong_method = || async {
+        ApiError::new(StatusCode::METHOD_NOT_ALLOWED, "invalid", "this route does not take this method")
+    };
+    let routes = Router::from(protected_routes())
+        .route_layer(middleware::from_fn_with_state(app.clone(), auth::require_user))
+        .merge(session::public_routes())
+        .route("/openapi.json", get(document))
+        .method_not_allowed_fallback(wrong_method)
+        .route_layer(middleware::from_fn(auth::refuse_cross_site));
+    Router::new().nest(PREFIX, routes).route("/api/{*rest}", any(unknown))
+}

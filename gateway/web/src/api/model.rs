@@ -1,0 +1,94 @@
+//! The types that several parts of the API share.
+
+use super::error::{ApiError, ApiResult};
+use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
+use holdfast_core::ids::VersionId;
+use holdfast_gateway_files as files;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum EntryKind {
+    File,
+    Folder,
+}
+
+/// A file or a folder.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Entry {
+    /// Stays the same when the entry is renamed or moved.
+    pub id: String,
+    pub name: String,
+    pub kind: EntryKind,
+    pub bytes: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub modified_ms: Option<i64>,
+    /// The current version of a file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub version: Option<String>,
+}
+
+impl From<files::Entry> for Entry {
+    fn from(entry: files::Entry) -> Self {
+        let file = entry.file.as_ref();
+        let mtime_ns = file.map_or(entry.mtime_ns, |file| file.properties.mtime_ns);
+        let stored_ms = file.map(|file| file.modified_ms.cast_signed());
+        Self {
+            id: entry.node.to_string(),
+            kind: if file.is_some() { EntryKind::File } else { EntryKind::Folder },
+            bytes: file.map_or(0, |file| file.bytes),
+            modified_ms: mtime_ns.map(|ns| ns.div_euclid(1_000_000)).or(stored_ms),
+            version: file.map(|file| file.version.to_string()),
+            name: text(entry.name),
+        }
+    }
+}
+
+/// An entry with its path in the space.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Found {
+    pub path: String,
+    pub entry: Entry,
+}
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct InSpace {
+    /// The id of a space.
+    pub space: String,
+}
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct AtPath {
+    /// The id of a space.
+    pub space: String,
+    /// Has no slash at either end, and is empty for the root.
+    pub path: String,
+}
+
+/// A name as text. Bytes that are not UTF-8 become replacement characters.
+pub(crate) fn text(name: Vec<u8>) -> String {
+    String::from_utf8(name).unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned())
+}
+
+/// A path as text, without the slash that ends a directory's path.
+pub(crate) fn path_text(mut path: Vec<u8>) -> String {
+    path.pop_if(|last| *last == b'/');
+    text(path)
+}
+
+pub(crate) fn parse_version(text: &str) -> ApiResult<VersionId> {
+    text.parse().map(VersionId).map_err(|_| ApiError::invalid("a version is a number from /versions"))
+}
+
+/// The position of the next page. It is opaque because a name need not be UTF-8.
+pub(crate) fn page_token(after: Option<Vec<u8>>) -> Option<String> {
+    after.map(|after| BASE64_URL_SAFE_NO_PAD.encode(after))
+}
+
+pub(crate) fn parse_page_token(token: Option<&str>) -> ApiResult<Vec<u8>> {
+    let decoded = BASE64_URL_SAFE_NO_PAD.decode(token.unwrap_or_default());
+    decoded.map_err(|_| ApiError::invalid("\"after\" must be the \"next\" of the page before"))
+}

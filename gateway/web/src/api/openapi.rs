@@ -1,0 +1,49 @@
+//! Completes the OpenAPI document that the handlers' annotations produce.
+
+use super::{auth::COOKIE, error::Problem};
+use serde_json::{Value, json};
+use utoipa::{PartialSchema, openapi::OpenApi};
+
+const DESCRIPTION: &str = "The API of the web app. Authenticate with Basic USER:APP-PASSWORD, or with a session \
+    cookie and, on every change, the header `X-Holdfast-CSRF: 1`. Times are milliseconds since 1970. A path is \
+    relative to its space, and has no slash at either end. Optional fields are left out, and are never null.";
+
+pub(super) fn render(api: OpenApi) -> String {
+    let mut document = json!(api);
+    document["info"] = json!({ "title": "Holdfast web API", "version": "1", "description": DESCRIPTION });
+    document["components"]["schemas"]["Problem"] = json!(Problem::schema());
+    document["components"]["securitySchemes"] = json!({
+        "app_password": { "type": "http", "scheme": "basic" },
+        "session": { "type": "apiKey", "in": "cookie", "name": COOKIE },
+    });
+    document["security"] = json!([{ "app_password": [] }, { "session": [] }]);
+    let paths = document["paths"].as_object_mut().into_iter().flat_map(|paths| paths.values_mut());
+    for operation in paths.filter_map(Value::as_object_mut).flat_map(|path| path.values_mut()) {
+        operation["responses"]["default"] = json!({
+            "description": "An error",
+            "content": { "application/json": { "schema": { "$ref": "#/components/schemas/Problem" } } },
+        });
+    }
+    remove_nulls(&mut document);
+    format!("{document:#}\n")
+}
+
+/// utoipa describes an `Option` as nullable, but this API leaves the field out.
+fn remove_nulls(value: &mut Value) {
+    if let Some([only, null]) = value.get("type").and_then(Value::as_array).map(Vec::as_slice)
+        && null == "null"
+    {
+        value["type"] = only.clone();
+    }
+    if let Some([first, second]) = value.get("oneOf").and_then(Value::as_array).map(Vec::as_slice)
+        && let Some((_, only)) =
+            [(first, second), (second, first)].iter().find(|(it, _)| it["type"] == "null")
+    {
+        *value = (*only).clone();
+    }
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(remove_nulls),
+        Value::Object(fields) => fields.values_mut().for_each(remove_nulls),
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
+    }
+}

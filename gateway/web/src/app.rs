@@ -1,0 +1,70 @@
+//! The web app as one HTTP service: its JSON API and its files.
+
+use crate::{api, assets};
+use axum::Router;
+use holdfast_core::seats::Seats;
+use holdfast_gateway_common::Peer;
+use holdfast_gateway_files::Files;
+use hyper::{Request, Response, header::HeaderValue};
+use std::{net::SocketAddr, sync::Arc};
+use tokio::sync::watch;
+use tower::ServiceExt;
+
+/// Event streams that one user can have open on a gateway.
+const STREAMS_PER_USER: usize = 64;
+
+/// Headers of every response that does not set them itself.
+const DEFAULT_HEADERS: [(&str, &str); 6] = [
+    ("cache-control", "no-store"),
+    ("content-security-policy", "sandbox; default-src 'none'; frame-ancestors 'none'"),
+    ("cross-origin-opener-policy", "same-origin"),
+    ("cross-origin-resource-policy", "same-origin"),
+    ("referrer-policy", "no-referrer"),
+    ("x-content-type-options", "nosniff"),
+];
+
+/// The gateway's other services, which the Account page shows.
+#[derive(Debug, Clone)]
+pub struct Endpoints {
+    pub s3_url: String,
+    /// The sync port and the fingerprint of its certificate.
+    pub sync: Option<(SocketAddr, String)>,
+}
+
+/// The state of the API's handlers.
+#[derive(Clone)]
+pub(crate) struct App {
+    pub files: Files,
+    pub endpoints: Arc<Endpoints>,
+    /// Open event streams and running restores, by user.
+    pub streams: Seats<String>,
+    pub restores: Seats<String>,
+    /// Becomes true when the server stops, which ends the event streams.
+    pub stopped: watch::Receiver<bool>,
+}
+
+/// Serves the web app. Cheap to clone.
+#[derive(Clone)]
+pub struct WebApp(Router);
+
+impl WebApp {
+    pub fn new(files: Files, endpoints: Endpoints, stopped: watch::Receiver<bool>) -> Self {
+        let app = App {
+            files,
+            endpoints: Arc::new(endpoints),
+            streams: Seats::new(STREAMS_PER_USER),
+            restores: Seats::new(1),
+            stopped,
+        };
+        Self(api::router(&app).fallback(assets::serve).with_state(app))
+    }
+
+    pub async fn answer(&self, peer: Peer, mut request: Request<s3s::Body>) -> Response<s3s::Body> {
+        request.extensions_mut().insert(peer);
+        let Ok(mut response) = self.0.clone().oneshot(request).await;
+        for (name, value) in DEFAULT_HEADERS {
+            response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
+        }
+        response.map(s3s::Body::http_body_unsync)
+    }
+}

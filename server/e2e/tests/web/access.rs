@@ -1,0 +1,190 @@
+//! Walks every route of the OpenAPI document as users who must be refused.
+
+use crate::client::{Web, each, ok, refused, url};
+use holdfast_e2e::{client::Response, devices::World, workspace_root};
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+
+const SECRET: &str = "the secret text";
+
+/// Valid values for parameters and fields, by name. They name things of alice.
+struct Samples(Value);
+
+impl Samples {
+    /// The value of `name` in `route`. A new parameter needs a sample, so that no request fails just for being malformed.
+    fn of(&self, route: &str, name: &str) -> Value {
+        let value = self.0.get(format!("{route} {name}")).or(self.0.get(name));
+        value.unwrap_or_else(|| panic!("no sample of {name} in {route}")).clone()
+    }
+
+    fn call(&self, web: &Web, document: &Value, method: &str, route: &str) -> Response {
+        let operation = &document["paths"][format!("/api/v1{route}")][method.to_lowercase()];
+        let (mut path, mut query) = (route.to_owned(), Vec::new());
+        for parameter in
+            operation["parameters"].as_array().into_iter().flatten().filter(|it| it["required"] == true)
+        {
+            let name = parameter["name"].as_str().expect("a name");
+            let value = self.of(route, name);
+            let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+            match parameter["in"] == "path" {
+                true => path = path.replace(&format!("{{{name}}}"), &value),
+                false => query.push((name, value)),
+            }
+        }
+        let reference = operation["requestBody"]["content"]["application/json"]["schema"]["$ref"].as_str();
+        let body = match reference.and_then(|reference| document.pointer(&reference[1..])) {
+            Some(schema) => {
+                let names = schema["required"].as_array().into_iter().flatten().filter_map(Value::as_str);
+                Value::from_iter(names.map(|name| (name, self.of(route, name)))).to_string()
+            }
+            None => operation.get("requestBody").map_or("", |_| "bytes").to_owned(),
+        };
+        let query: Vec<(&str, &str)> = query.iter().map(|(name, value)| (*name, value.as_str())).collect();
+        web.send(method, &url(&path, &query), body.as_bytes())
+    }
+}
+
+fn routes(document: &Value) -> Vec<(String, String)> {
+    let paths = document["paths"].as_object().expect("paths").iter();
+    let of_path = |(path, methods): (&String, &Value)| -> Vec<_> {
+        let methods = methods.as_object().expect("methods").keys();
+        methods.map(|method| (method.to_uppercase(), path["/api/v1".len()..].to_owned())).collect()
+    };
+    paths.flat_map(of_path).collect()
+}
+
+#[test]
+fn every_route_refuses_who_has_no_right() {
+    let world = World::new();
+    let alice = Web::alice(&world);
+    let version = alice.put("docs", "plans/a.png", SECRET.as_bytes())["entry"]["version"].clone();
+    alice.put("docs", "plans/a.png", SECRET.as_bytes());
+    alice.put("docs", "plans/gone.txt", b"gone");
+    world.client().delete("/docs/plans/gone.txt");
+    let new_upload = json!({ "space": "docs", "path": "plans/new.txt", "bytes": 5 });
+    let upload = ok(alice.json("POST", "/uploads", new_upload))["id"].clone();
+    let link =
+        ok(alice.json("POST", "/links", json!({ "space": "docs", "path": "plans", "kind": "download" })));
+    let [viewer, outsider, former, disabled] =
+        ["viewer", "outsider", "former", "disabled"].map(|user| Web::new_user(&world, user));
+    for (user, role) in [("viewer", "viewer"), ("former", "editor"), ("disabled", "editor")] {
+        ok(alice.json("PUT", "/shares", json!({ "space": "docs", "path": "", "user": user, "role": role })));
+    }
+    ok(alice.send("DELETE", "/shares?space=docs&path=&user=former", b""));
+    world.operate(&["user", "disable", "disabled"]);
+    let signed_out = Web::sign_in(world.web(), "alice");
+    ok(signed_out.send("DELETE", "/session", b""));
+    let credentials = each(&ok(alice.get("/account/credentials", &[])), "id");
+    let samples = Samples(json!({
+        "space": "docs", "path": "plans/a.png", "from": "plans/a.png", "to": "plans/b.png", "paths": ["plans/a.png"],
+        "version": version, "name": "viewer", "q": "a", "cursor": 0, "bytes": 5, "number": 1, "user": "outsider",
+        "role": "editor", "kind": "download", "password": "a long password", "current": "wrong password",
+        "new": "a long password", "token": "guess", "id": upload, "/links/{id} id": link["id"],
+        "access_key": ok(alice.send("POST", "/account/keys", b""))["access_key"],
+        "/account/credentials/{id} id": credentials[0], "/files path": "plans", "/zip path": "plans",
+        "/rewind path": "plans", "/files/folder path": "plans/new", "/uploads path": "plans/new.txt",
+        "/files/undelete paths": ["plans/gone.txt"],
+        "at_ms": ok(alice.get("/versions", &[("space", "docs"), ("path", "plans/a.png")]))[1]["modified_ms"],
+    }));
+    let document = ok(alice.get("/openapi.json", &[]));
+    let state = || {
+        ["/activity", "/shares", "/links", "/trash"].map(|route| ok(alice.get(route, &[("space", "docs")])))
+    };
+    let before = state();
+
+    // The routes that do not refuse a client with one of these statuses.
+    let open_to = |web: &Web, statuses: &[u16]| -> BTreeSet<String> {
+        let mut open = BTreeSet::new();
+        // Signing out comes last, and a viewer's event stream would never end.
+        let mut all = routes(&document);
+        all.sort_by_key(|(method, route)| method == "DELETE" && route == "/session");
+        all.retain(|(_, route)| route != "/events" || web.headers != viewer.headers);
+        for (method, route) in all {
+            let response = samples.call(web, &document, &method, &route);
+            assert!(response.status < 500, "{method} {route}: {}", response.text());
+            if !statuses.contains(&response.status) {
+                open.insert(format!("{method} {route}"));
+            }
+        }
+        open
+    };
+    let set = |routes: &[&[&str]]| routes.concat().into_iter().map(str::to_owned).collect::<BTreeSet<_>>();
+    for web in [&Web::stranger(world.web()), &signed_out, &disabled] {
+        assert_eq!(open_to(web, &[401]), set(&[&["GET /session", "POST /setup"]]));
+    }
+    let own_account: &[&str] = &[
+        "GET /session",
+        "POST /session",
+        "DELETE /session",
+        "GET /account",
+        "GET /account/credentials",
+        "POST /account/app-passwords",
+        "POST /account/pairing-code",
+        "GET /account/keys",
+        "POST /account/keys",
+        "GET /spaces",
+        "POST /spaces",
+    ];
+    let reading: &[&str] = &[
+        "GET /files",
+        "GET /files/entry",
+        "GET /content",
+        "GET /thumbnail",
+        "GET /zip",
+        "GET /search",
+        "GET /versions",
+        "GET /trash",
+        "GET /activity",
+    ];
+    assert_eq!(open_to(&outsider, &[403, 404]), set(&[own_account]));
+    assert_eq!(open_to(&former, &[403, 404]), set(&[own_account]));
+    assert_eq!(open_to(&viewer, &[403, 404]), set(&[own_account, reading]));
+    assert_eq!(state(), before);
+    assert_eq!(world.client().get("/docs/plans/a.png"), SECRET.as_bytes());
+}
+
+#[test]
+fn other_sites_cannot_use_a_session() {
+    let world = World::new();
+    let alice = Web::alice(&world);
+    let folder = json!({ "space": "docs", "path": "forged" });
+    let mut form = alice.clone();
+    form.headers.retain(|(name, _)| name == "cookie");
+    for forged in
+        [form.clone(), form.with("authorization", "Basic eDp5"), alice.with("sec-fetch-site", "same-site")]
+    {
+        refused(forged.json("POST", "/files/folder", folder.clone()), 403);
+    }
+    let remembered = alice.program("alice").with("origin", "http://localhost:9000");
+    refused(remembered.json("POST", "/files/folder", folder), 403);
+    refused(alice.with("sec-fetch-site", "cross-site").get("/spaces", &[]), 403);
+    refused(alice.with("cookie", "holdfast_session=planted").get("/spaces", &[]), 403);
+    let preflight = alice.with("origin", "http://localhost:9000").send("OPTIONS", "/files/folder", b"");
+    assert!(!preflight.headers.contains_key("access-control-allow-origin"));
+    assert!(alice.names("docs", "").is_empty());
+}
+
+#[test]
+fn the_app_and_its_api_description_are_served() {
+    let world = World::new();
+    let stranger = Web::stranger(world.web());
+    let page = stranger.raw("GET", "/files?space=docs", b"");
+    assert!(page.status == 200 && page.text().contains("<title>Holdfast"), "{}", page.text());
+    assert!(page.headers["content-security-policy"].starts_with("default-src 'none'; script-src 'self'"));
+    let gzipped = stranger.with("accept-encoding", "br, gzip").raw("GET", "/", b"");
+    assert_eq!(
+        (gzipped.headers["content-encoding"].as_str(), &gzipped.body[..2]),
+        ("gzip", &[0x1f, 0x8b][..])
+    );
+    assert_eq!(stranger.raw("GET", "/assets/missing.js", b"").status, 404);
+    refused(stranger.get("/missing", &[]), 404);
+    refused(stranger.send("PUT", "/setup", b""), 405);
+    assert!(refused(stranger.send("POST", "/session", b"{\"user\": 1}"), 400).contains("JSON"));
+    refused(stranger.send("POST", "/session", &[b' '; 20_000]), 413);
+
+    let documented = std::fs::read(workspace_root().join("docs/reference/web-api.json")).unwrap();
+    assert!(
+        stranger.get("/openapi.json", &[]).body == documented,
+        "the API changed: save /api/v1/openapi.json of a running server as docs/reference/web-api.json"
+    );
+}

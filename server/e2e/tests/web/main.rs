@@ -1,0 +1,6 @@
+//! End-to-end tests of the web port: the JSON API, WebDAV and link pages. The browser tests are in `web/tests`.
+
+mod access;
+mod account;
+mod client;
+mod listing;
