@@ -9,6 +9,7 @@ mod chunks;
 mod collect;
 mod ends;
 mod expiring;
+mod file_shares;
 mod hosts;
 mod journal;
 mod layout;
@@ -331,7 +332,9 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             Command::ChangeTree { bucket, owner, changes } => self.change_tree(bucket, &owner, changes),
             Command::SetQuota { owner, bytes } => self.set_quota(&owner, bytes),
             Command::Share { bucket, path, user, writes } => self.share(bucket, path, &user, writes),
-            Command::MakeLink { bucket, id, link } => self.make_link(bucket, &id, &link),
+            Command::MakeLink { bucket, id, link } => self.make_link(bucket, keys::link(bucket, &id), &link),
+            Command::MakeUploadLink { bucket, id, link } => self.make_upload_link(bucket, &id, &link),
+            Command::ShareFile { bucket, path, user, writes } => self.share_file(bucket, path, user, writes),
             Command::RemoveLink { bucket, id } => self.remove_link(bucket, &id),
             Command::CountDownload { bucket, id } => self.count_download(bucket, &id),
         }

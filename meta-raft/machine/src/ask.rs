@@ -14,9 +14,9 @@ use crate::{
     people, query,
     records::{
         AccessKey, Account, AdminToken, Archive, AuditState, Authority, Bucket, BucketConfig, BucketUsage,
-        ChecksumAlgorithm, Chunk, ClassPool, Device, Extra, Header, Host, JournalLine, JournalRecord,
-        Keyring, Layout, Link, Maintenance, Pack, Part, Pg, PgBefore3, PlainChunks, Pool, STORAGE_CLASS,
-        Segment, Settings, Shares, Token, Tombstone, Upload, Version, VersionName,
+        ChecksumAlgorithm, Chunk, ClassPool, Device, Extra, FileShare, Header, Host, JournalLine,
+        JournalRecord, Keyring, Layout, Link, Maintenance, Pack, Part, Pg, PgBefore3, PlainChunks, Pool,
+        STORAGE_CLASS, Segment, Settings, Shares, Token, Tombstone, Upload, Version, VersionName,
     },
     renames::{self, RenamesPage},
     search::{self, SearchPage},
@@ -563,6 +563,15 @@ questions! {
     /// See [`activity::recent`].
     false RecentEvents { bucket: BucketId, base: Vec<u8>, before: Option<u64>, limit: u32 } => EventPage:
         |question, view| activity::recent(view, question.bucket, &question.base, question.before, question.limit as usize);
+    true UploadLinkOf { bucket: BucketId, id: [u8; 32] } => Option<Link>:
+        |question, view| people::upload_link(view, question.bucket, &question.id);
+    false UploadLinksOf { bucket: BucketId } => Vec<([u8; 32], Link)>:
+        |question, view| people::upload_links(view, question.bucket);
+    true FileShareOf { bucket: BucketId, number: u64 } => Option<FileShare>:
+        |question, view| people::file_share(view, question.bucket, question.number);
+    /// See [`people::file_shares`].
+    false FileSharesOf { bucket: Option<BucketId>, user: Option<String> } => Vec<(BucketId, u64, FileShare)>:
+        |question, view| people::file_shares(view, question.bucket, question.user.as_deref());
 }
 
 #[cfg(test)]

@@ -165,3 +165,9 @@ pub const MAINTENANCE_MODE: u32 = 21;
 
 /// `Command::SwapExpiring` keeps login limits and WebDAV locks.
 pub const EXPIRING_RECORDS: u32 = 21;
+
+/// `Command::MakeUploadLink` creates a link that receives files.
+pub const UPLOAD_LINKS: u32 = 21;
+
+/// `Command::ShareFile` shares a single file with a user.
+pub const FILE_SHARES: u32 = 21;

@@ -648,4 +648,17 @@ pub enum Command {
         value: Option<Vec<u8>>,
         for_ms: u64,
     },
+    /// Lets whoever has a link add files to a directory. [`Command::RemoveLink`] removes it.
+    MakeUploadLink {
+        bucket: BucketId,
+        id: [u8; 32],
+        link: Box<Link>,
+    },
+    /// [`Command::Share`] for a single file.
+    ShareFile {
+        bucket: BucketId,
+        path: Vec<u8>,
+        user: String,
+        writes: Option<bool>,
+    },
 }

@@ -83,7 +83,7 @@ pub enum Table {
     Account = b'T',
     /// What of a bucket is shared, by its user.
     Share = b'U',
-    /// Links to what is in a bucket, by the hashes of their secrets.
+    /// Links to what is in a bucket, by the hashes of their secrets, and file shares: see [`LinkKey`].
     Link = b'V',
     /// What the chunks of encrypted segments are before they are sealed.
     PlainChunks = b'W',
@@ -174,6 +174,34 @@ pub fn links_of(bucket: BucketId) -> Vec<u8> {
 
 pub fn link(bucket: BucketId, id: &[u8; 32]) -> Vec<u8> {
     key(Table::Link, &[&bucket.0.to_be_bytes(), id])
+}
+
+pub fn upload_link(bucket: BucketId, id: &[u8; 32]) -> Vec<u8> {
+    key(Table::Link, &[&bucket.0.to_be_bytes(), id, b"u"])
+}
+
+pub fn file_share(bucket: BucketId, number: u64) -> Vec<u8> {
+    key(Table::Link, &[&bucket.0.to_be_bytes(), &number.to_be_bytes()])
+}
+
+/// What a key of [`Table::Link`] names. The kinds share the table so that a rename or a deletion needs only one scan
+/// to find everything that follows the file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LinkKey {
+    Download([u8; 32]),
+    Upload([u8; 32]),
+    FileShare(u64),
+}
+
+pub fn parse_link(key: &[u8]) -> Option<(BucketId, LinkKey)> {
+    let (bucket, rest) = key.get(table(Table::Link).len()..)?.split_first_chunk()?;
+    let kind = match rest.split_first_chunk() {
+        Some((id, [])) => LinkKey::Download(*id),
+        Some((id, [b'u'])) => LinkKey::Upload(*id),
+        Some(_) => return None,
+        None => LinkKey::FileShare(u64::from_be_bytes(rest.try_into().ok()?)),
+    };
+    Some((BucketId(u64::from_be_bytes(*bucket)), kind))
 }
 
 pub fn bucket_name(name: &str) -> Vec<u8> {

@@ -1,9 +1,9 @@
 //! What people may have, and what they let others have, as it is asked for.
 
 use crate::{
-    keys::{self, Table},
+    keys::{self, LinkKey, Table},
     query,
-    records::{Account, BucketUsage, Link, Record, Shares},
+    records::{Account, BucketUsage, FileShare, Link, Record, Shares},
 };
 use holdfast_core::{
     ids::BucketId,
@@ -74,12 +74,73 @@ pub fn link<V: View + ?Sized>(view: &V, bucket: BucketId, id: &[u8; 32]) -> Resu
     view.get(&keys::link(bucket, id))?.map(|bytes| Link::from_bytes(&bytes)).transpose()
 }
 
-/// All links to what is in a bucket.
+/// All download links to what is in a bucket.
 ///
 /// # Errors
 /// Where the state cannot be read.
 pub fn links<V: View + ?Sized>(view: &V, bucket: BucketId) -> Result<Vec<([u8; 32], Link)>, KvError> {
+    links_where(view, bucket, |key| if let LinkKey::Download(id) = key { Some(id) } else { None })
+}
+
+/// An upload link, by the hash of its secret.
+///
+/// # Errors
+/// If the state cannot be read.
+pub fn upload_link<V: View + ?Sized>(
+    view: &V,
+    bucket: BucketId,
+    id: &[u8; 32],
+) -> Result<Option<Link>, KvError> {
+    view.get(&keys::upload_link(bucket, id))?.map(|bytes| Link::from_bytes(&bytes)).transpose()
+}
+
+/// All upload links of a bucket.
+///
+/// # Errors
+/// If the state cannot be read.
+pub fn upload_links<V: View + ?Sized>(view: &V, bucket: BucketId) -> Result<Vec<([u8; 32], Link)>, KvError> {
+    links_where(view, bucket, |key| if let LinkKey::Upload(id) = key { Some(id) } else { None })
+}
+
+fn links_where<V: View + ?Sized>(
+    view: &V,
+    bucket: BucketId,
+    id_of: impl Fn(LinkKey) -> Option<[u8; 32]>,
+) -> Result<Vec<([u8; 32], Link)>, KvError> {
     let found = scan_prefix(view, &keys::links_of(bucket), usize::MAX)?;
-    let links = found.into_iter().filter_map(|(key, value)| Some((keys::tail(&key)?, value)));
+    let links = found.into_iter().filter_map(|(key, value)| Some((id_of(keys::parse_link(&key)?.1)?, value)));
     links.map(|(id, value)| Ok((id, Link::from_bytes(&value)?))).collect()
+}
+
+/// A file share, by its number.
+///
+/// # Errors
+/// If the state cannot be read.
+pub fn file_share<V: View + ?Sized>(
+    view: &V,
+    bucket: BucketId,
+    number: u64,
+) -> Result<Option<FileShare>, KvError> {
+    view.get(&keys::file_share(bucket, number))?.map(|bytes| FileShare::from_bytes(&bytes)).transpose()
+}
+
+/// The file shares of one bucket or of all, with one user or with all, each with its number.
+///
+/// # Errors
+/// If the state cannot be read.
+pub fn file_shares<V: View + ?Sized>(
+    view: &V,
+    bucket: Option<BucketId>,
+    user: Option<&str>,
+) -> Result<Vec<(BucketId, u64, FileShare)>, KvError> {
+    let prefix = bucket.map_or_else(|| keys::table(Table::Link), keys::links_of);
+    let mut found = Vec::new();
+    for (key, value) in scan_prefix(view, &prefix, usize::MAX)? {
+        let Some((bucket, LinkKey::FileShare(number))) = keys::parse_link(&key) else { continue };
+        let share = FileShare::from_bytes(&value)?;
+        if user.is_none_or(|user| user == share.user) {
+            found.push((bucket, number, share));
+        }
+    }
+    Ok(found)
 }

@@ -167,7 +167,9 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::ChangeTree { .. }
         | Command::KeepSegments { .. }
         | Command::Share { .. }
+        | Command::ShareFile { .. }
         | Command::MakeLink { .. }
+        | Command::MakeUploadLink { .. }
         | Command::RemoveLink { .. }
         | Command::CountDownload { .. }
         | Command::SwapExpiring { .. }
@@ -283,6 +285,10 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::SharesOf(_)
         | Ask::LinkOf(_)
         | Ask::LinksOf(_)
+        | Ask::UploadLinkOf(_)
+        | Ask::UploadLinksOf(_)
+        | Ask::FileShareOf(_)
+        | Ask::FileSharesOf(_)
         | Ask::UploadOf(_)
         | Ask::UploadsAfter(_)
         | Ask::PartsOf(_)

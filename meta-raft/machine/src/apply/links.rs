@@ -4,9 +4,9 @@ use super::{Step, Tx};
 use crate::{
     cluster_version,
     command::{Outcome, Rejection},
-    keys::{self, Tree},
+    keys::{self, LinkKey, Tree},
     query,
-    records::{Etag, Link, Record, Version},
+    records::{Etag, FileShare, Link, Record, Version},
 };
 use holdfast_core::{
     ids::{BucketId, NodeId},
@@ -22,8 +22,19 @@ const SAVED_WITHIN_MS: u64 = 10_000;
 /// Delete markers under which a file is looked for: S3's clients may delete it again and again.
 const MARKERS_MAX: usize = 8;
 
+fn is_file_share(key: &[u8]) -> bool {
+    matches!(keys::parse_link(key), Some((_, LinkKey::FileShare(_))))
+}
+
 impl<V: View + ?Sized> Tx<'_, V> {
-    pub(super) fn make_link(&mut self, bucket: BucketId, id: &[u8; 32], link: &Link) -> Step<Outcome> {
+    pub(super) fn make_upload_link(&mut self, bucket: BucketId, id: &[u8; 32], link: &Link) -> Step<Outcome> {
+        if !(link.path.is_empty() || link.path.ends_with(b"/")) || link.downloads.is_some() {
+            return Err(Rejection::Malformed.into());
+        }
+        self.make_link(bucket, keys::upload_link(bucket, id), link)
+    }
+
+    pub(super) fn make_link(&mut self, bucket: BucketId, link_key: Vec<u8>, link: &Link) -> Step<Outcome> {
         self.usage(bucket)?;
         let walk = self.walk(Tree::Live, bucket, &link.path)?;
         let is_directory = link.path.is_empty() || link.path.ends_with(b"/");
@@ -32,7 +43,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
             return Err(Rejection::NoSuchKey.into());
         }
         let mut count = 0;
-        for (key, value) in scan_prefix(&self.kv, &keys::links_of(bucket), LINKS_MAX)? {
+        for (key, value) in scan_prefix(&self.kv, &keys::links_of(bucket), usize::MAX)? {
+            if is_file_share(&key) {
+                continue;
+            }
             match Link::from_bytes(&value)?.until_ms.is_some_and(|until| until <= self.wall_ms) {
                 // Nobody can tell one that has ended from one that never was.
                 true => self.kv.delete(key),
@@ -49,17 +63,18 @@ impl<V: View + ?Sized> Tx<'_, V> {
             // Another that gets its name later is not what the link leads to.
             self.keep_directory(bucket, &link.path)?;
         }
-        self.write(keys::link(bucket, id), link);
+        self.write(link_key, link);
         Ok(Outcome::Done)
     }
 
     pub(super) fn remove_link(&mut self, bucket: BucketId, id: &[u8; 32]) -> Step<Outcome> {
-        let key = keys::link(bucket, id);
-        if self.kv.get(&key)?.is_none() {
-            return Err(Rejection::NoSuchKey.into());
+        for key in [keys::link(bucket, id), keys::upload_link(bucket, id)] {
+            if self.kv.get(&key)?.is_some() {
+                self.kv.delete(key);
+                return Ok(Outcome::Done);
+            }
         }
-        self.kv.delete(key);
-        Ok(Outcome::Done)
+        Err(Rejection::NoSuchKey.into())
     }
 
     /// Takes one from the downloads that are left.
@@ -75,15 +90,28 @@ impl<V: View + ?Sized> Tx<'_, V> {
         Ok(Outcome::Done)
     }
 
-    /// Has links go with what they lead to; with `to` of `None`, they end.
+    /// Has links and file shares go with what they lead to; with `to` of `None`, they end.
     pub(super) fn move_links(&mut self, bucket: BucketId, from: &[u8], to: Option<&[u8]>) -> Step<()> {
+        // `None` if the path is not affected, and otherwise its new path, if it has one.
+        let moved = |path: &[u8]| {
+            let rest = path.strip_prefix(from).filter(|rest| rest.is_empty() || from.ends_with(b"/"))?;
+            Some(to.map(|to| [to, rest].concat()))
+        };
         for (key, value) in scan_prefix(&self.kv, &keys::links_of(bucket), usize::MAX)? {
+            if is_file_share(&key) {
+                let share = FileShare::from_bytes(&value)?;
+                match moved(&share.path) {
+                    Some(Some(path)) => self.write(key, &FileShare { path, ..share }),
+                    Some(None) => self.kv.delete(key),
+                    None => {}
+                }
+                continue;
+            }
             let link = Link::from_bytes(&value)?;
-            let is_it = link.path == from || from.ends_with(b"/") && link.path.starts_with(from);
-            let Some(rest) = link.path.strip_prefix(from).filter(|_| is_it) else { continue };
-            match to {
-                Some(to) => self.write(key, &Link { path: [to, rest].concat(), ..link }),
-                None => self.kv.delete(key),
+            match moved(&link.path) {
+                Some(Some(path)) => self.write(key, &Link { path, ..link }),
+                Some(None) => self.kv.delete(key),
+                None => {}
             }
         }
         Ok(())

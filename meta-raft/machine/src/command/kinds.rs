@@ -125,6 +125,8 @@ impl Command {
             Self::RestoreDevice { .. } => cluster_version::RESUMED_DRAINS,
             Self::ChangePool { .. } => cluster_version::POOL_CHANGES,
             Self::SwapExpiring { .. } => cluster_version::EXPIRING_RECORDS,
+            Self::MakeUploadLink { .. } => cluster_version::UPLOAD_LINKS,
+            Self::ShareFile { .. } => cluster_version::FILE_SHARES,
             Self::SetMaintenance { .. } => cluster_version::MAINTENANCE_MODE,
             Self::KeepSegments { .. } => cluster_version::STAGED_SEGMENTS,
             Self::ChangeTree { changes, .. }

@@ -366,6 +366,8 @@ fn a_removal_takes_only_what_it_demands() {
         | other @ Command::KeepSegments { .. }
         | other @ Command::SetMaintenance { .. }
         | other @ Command::SwapExpiring { .. }
+        | other @ Command::MakeUploadLink { .. }
+        | other @ Command::ShareFile { .. }
         | other @ Command::Audited(_)
         | other @ Command::SetAuditRetention { .. }
         | other @ Command::PutObject { .. }

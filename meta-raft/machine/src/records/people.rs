@@ -1,7 +1,7 @@
 //! What people may have, and what they let others have.
 
 use super::Record;
-use holdfast_core::{codec, kv::KvError};
+use holdfast_core::{codec, ids::VersionId, kv::KvError};
 use serde::{Deserialize, Serialize};
 
 /// What an owner of buckets stores, where that is limited.
@@ -26,6 +26,18 @@ pub struct Share {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Shares(pub Vec<Share>);
 record!(Shares, "shares");
+
+/// A single file that is shared with a user.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FileShare {
+    pub path: Vec<u8>,
+    pub user: String,
+    /// Whether the user may write new versions.
+    pub writes: bool,
+    /// The file's version when it was shared. The user sees no earlier one.
+    pub since: VersionId,
+}
+record!(FileShare, "a file share");
 
 /// A link by which whoever has it reads a file, or what is in a directory.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
