@@ -17,6 +17,12 @@ pub const KEPT_MAX: usize = 10_000;
 pub const SPACING: &str = "spacing";
 pub const VERSION_NAME: &str = "name";
 
+/// The document that marks a multipart upload as a resumable upload of the file service.
+pub const RESUMABLE_UPLOAD: &str = "resumable-upload";
+
+/// Days after which such an upload is aborted, whatever the bucket's rules say.
+pub const RESUMABLE_UPLOAD_DAYS: u64 = 7;
+
 /// How far apart a bucket's versions are, in milliseconds.
 pub fn spacing_ms(config: &BucketConfig) -> Option<u64> {
     let seconds = config.documents.get(SPACING)?.parse::<u64>().ok()?;

@@ -75,6 +75,7 @@ const INLINE_MD5_MAX: u64 = 128 << 10;
 enum Md5Of {
     Inline(Md5),
     Lanes(Md5Stream),
+    Skipped,
 }
 
 impl Md5Of {
@@ -82,6 +83,7 @@ impl Md5Of {
         match self {
             Self::Inline(md5) => Some(md5.finish()),
             Self::Lanes(stream) => stream.finish().await,
+            Self::Skipped => None,
         }
     }
 }
@@ -109,7 +111,12 @@ impl BodyDigest {
         Self { md5, sums: wanted.map(|algorithm| algorithm.map(Wanted::new)) }
     }
 
-    /// The MD5 and the checksums; `None` where the process is ending.
+    /// Computes nothing, for a body whose ETag need not be its MD5.
+    pub fn none() -> Self {
+        Self { md5: Md5Of::Skipped, sums: [None, None] }
+    }
+
+    /// The MD5 and the checksums; `None` where the process is ending, or no MD5 was computed.
     pub async fn finish(self) -> Option<(BodyMd5, [Option<Vec<u8>>; 2])> {
         let md5 = self.md5.finish().await?;
         let finish = |Wanted(sum): Wanted| sum.map_or_else(|| md5.to_vec(), Sum::finish);
@@ -120,6 +127,7 @@ impl BodyDigest {
         match &mut self.md5 {
             Md5Of::Inline(md5) => md5.update(piece),
             Md5Of::Lanes(stream) => stream.update(piece.clone()).await,
+            Md5Of::Skipped => {}
         }
         for sum in self.sums.iter_mut().flatten().filter_map(|Wanted(sum)| sum.as_mut()) {
             sum.update(piece);

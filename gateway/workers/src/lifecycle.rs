@@ -5,11 +5,11 @@
 
 use async_recursion::async_recursion as boxed;
 use futures::future::join_all;
-use holdfast_core::ids::{PoolId, UploadId, VersionId};
+use holdfast_core::ids::{PoolId, VersionId};
 use holdfast_gateway_bucket::{
     classes::STORAGE_CLASS,
     lifecycle::{
-        KEPT_MAX, VERSION_NAME,
+        KEPT_MAX, RESUMABLE_UPLOAD, RESUMABLE_UPLOAD_DAYS, VERSION_NAME,
         aside::Aside,
         lifecycle_of,
         rules::{Action, Day, Keeping, Rule, actions, given_up, moves},
@@ -20,10 +20,12 @@ use holdfast_gateway_bucket::{
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_pipeline::engine::{Engine, EngineError};
 use holdfast_meta_raft_machine::{
-    ask::{ConfiguredBuckets, DocumentsOf, HeaderNow, LookAt, LookedUp, UploadsAfter, VersionListing},
+    ask::{
+        ConfiguredBuckets, DocumentsOf, HeaderNow, LookAt, LookedUp, UploadWith, UploadsAfter, VersionListing,
+    },
     command::{Command, Condition, Demand, Precondition, Rejection, Request, VersionChange},
     list::{ListRequest, VersionItem, VersionShown},
-    records::{Bucket, BucketConfig, Content, Upload, VersionName},
+    records::{Bucket, BucketConfig, Content, VersionName},
 };
 use holdfast_meta_raft_server::{MetaError, MetaHandle};
 use std::{
@@ -99,10 +101,10 @@ impl Lifecycle {
         let mut done = 0;
         for (bucket, config) in self.meta.ask(ConfiguredBuckets {}).await? {
             let rules = lifecycle_of(&config);
-            if rules.is_empty() {
-                continue;
-            }
             let result = async {
+                if rules.is_empty() {
+                    return self.uploads(&bucket, &config, &rules).await;
+                }
                 if rules.iter().any(Rule::moves) {
                     // A pool that was made a moment ago is where its class goes: a label alone would stay one.
                     self.engine.refresh_placement().await?;
@@ -445,12 +447,17 @@ impl Lifecycle {
                 return Ok(done);
             }
             after = Some((key.clone(), *id));
-            let is_old = |(key, _, upload): &(Vec<u8>, UploadId, Upload)| {
-                given_up(rules, key, upload.created_ms, self.day).is_some_and(|(at, _)| at <= unix_ms())
-            };
-            let old = page.into_iter().filter(is_old);
-            let abort = |(key, id, _)| Command::AbortUpload { bucket: bucket.id, key, id };
-            done += self.order(old.map(abort).collect()).await?;
+            let mut aborts = Vec::new();
+            for (key, id, upload) in page {
+                let mut is_due =
+                    given_up(rules, &key, upload.created_ms, self.day).is_some_and(|(at, _)| at <= unix_ms());
+                if !is_due && self.day.after(upload.created_ms, RESUMABLE_UPLOAD_DAYS) <= unix_ms() {
+                    let found = self.meta.ask(UploadWith { bucket: bucket.id, key: key.clone(), id }).await?;
+                    is_due = found.is_some_and(|(_, extra)| extra.documents.contains_key(RESUMABLE_UPLOAD));
+                }
+                aborts.extend(is_due.then_some(Command::AbortUpload { bucket: bucket.id, key, id }));
+            }
+            done += self.order(aborts).await?;
         }
     }
 

@@ -1,0 +1,338 @@
+//! Operations by path: validation, lookup, new folders, and the choice of a destination when a name is taken.
+//!
+//! A path here has no slash at either end, also for a folder. The empty path is the root of the space.
+
+use crate::{Entry, FileInfo, Properties, Space, VersionRef, fail};
+use holdfast_core::ids::NodeId;
+use holdfast_gateway_bucket::{Action, ErrorKind, GatewayError, Result};
+use holdfast_meta_raft_machine::{
+    ask::{LookedUp, Object},
+    command::{Changed, Guarded, Outcome, Rejection, TreeChange, Within},
+    records::FILE,
+};
+
+/// Bytes of a new name: what the file systems of synced devices can hold.
+const NAME_BYTES_MAX: usize = 255;
+
+/// The highest number that [`OnConflict::KeepBoth`] tries.
+const COPIES_MAX: u32 = 1000;
+
+/// Attempts at a change that loses races with other changes.
+pub(crate) const ATTEMPTS: usize = 16;
+
+/// What to do if the destination exists.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub enum OnConflict {
+    #[default]
+    Fail,
+    /// A file over a file becomes its new version.
+    Replace,
+    /// Takes the first free name of the form `name (2).ext`.
+    KeepBoth,
+}
+
+/// How a file or folder gets its place.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Placement {
+    pub on_conflict: OnConflict,
+    pub create_parents: bool,
+    /// The destination must be this version of a file.
+    pub expected: Option<VersionRef>,
+}
+
+impl Placement {
+    pub(crate) fn guard(self, change: TreeChange) -> Guarded {
+        Guarded { change, within: (!self.create_parents).then_some(Within::There) }
+    }
+}
+
+/// Where a file or folder ended up.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Placed {
+    pub path: Vec<u8>,
+    pub entry: Entry,
+    pub replaced: bool,
+}
+
+/// What is at a path.
+pub(crate) enum Node {
+    File(Box<Object>),
+    Folder(NodeId),
+}
+
+impl Node {
+    pub(crate) fn entry(&self, path: &[u8]) -> Entry {
+        let (node, file) = match self {
+            Self::Folder(node) => (*node, None),
+            Self::File(object) => {
+                let Object { version, extra, .. } = &**object;
+                let file = FileInfo {
+                    version: version.id,
+                    bytes: version.bytes,
+                    modified_ms: version.modified_ms,
+                    content: None,
+                    properties: Properties::parse(extra.documents.get(FILE).map(String::as_str)),
+                };
+                (version.node, Some(file))
+            }
+        };
+        Entry { node, parent: None, name: split(path).1.to_vec(), file, mtime_ns: None }
+    }
+}
+
+/// A path that the caller may write.
+pub(crate) struct Destination {
+    pub path: Vec<u8>,
+    pub key: Vec<u8>,
+    /// Only with [`OnConflict::Replace`].
+    pub existing: Option<Node>,
+}
+
+impl Destination {
+    /// The file that a new file would replace.
+    pub(crate) fn replaced_file(&self) -> Result<Option<&Object>> {
+        match &self.existing {
+            None => Ok(None),
+            Some(Node::File(object)) => Ok(Some(object)),
+            Some(Node::Folder(_)) => {
+                fail(ErrorKind::Exists, format!("{} is a folder: choose another name", quoted(&self.path)))
+            }
+        }
+    }
+}
+
+/// Checks that a path consists of ordinary names. The empty path is valid.
+///
+/// # Errors
+/// `Invalid`, with the reason.
+pub fn check_path(path: &[u8]) -> Result<()> {
+    for name in path.split(|byte| *byte == b'/').filter(|_| !path.is_empty()) {
+        let problem = match name {
+            b"" => "a path cannot start or end with a slash, or have two slashes in a row",
+            b"." | b".." => "\".\" and \"..\" cannot be used as names",
+            _ if name.contains(&0) => "a name cannot contain a NUL character",
+            _ => continue,
+        };
+        return fail(ErrorKind::Invalid, problem);
+    }
+    Ok(())
+}
+
+/// The parent's path and the last name.
+pub(crate) fn split(path: &[u8]) -> (&[u8], &[u8]) {
+    match path.iter().rposition(|byte| *byte == b'/') {
+        Some(slash) => (&path[..slash], &path[slash + 1..]),
+        None => (&[], path),
+    }
+}
+
+pub(crate) fn join(folder: &[u8], name: &[u8]) -> Vec<u8> {
+    if folder.is_empty() { name.to_vec() } else { [folder, b"/", name].concat() }
+}
+
+pub(crate) fn with_slash(key: &[u8]) -> Vec<u8> {
+    [key, b"/"].concat()
+}
+
+/// The last name of a path, for a message.
+pub(crate) fn quoted(path: &[u8]) -> String {
+    format!("{:?}", String::from_utf8_lossy(split(path).1))
+}
+
+pub(crate) fn not_found(path: &[u8]) -> GatewayError {
+    GatewayError::new(ErrorKind::NotFound, format!("{} does not exist", quoted(path)))
+}
+
+pub(crate) fn kept_changing() -> GatewayError {
+    GatewayError::new(ErrorKind::Conflict, "somebody else is changing the same files: try again")
+}
+
+/// Whether another change came first, so that a new attempt can succeed.
+pub(crate) fn lost_race(error: &GatewayError) -> bool {
+    matches!(error.rejection(), Some(Rejection::Overtaken { .. }))
+}
+
+pub(crate) fn quota_exceeded() -> GatewayError {
+    let message = "the storage quota of this space's owner is too small for this: empty the trash, \
+        or ask an administrator for more";
+    GatewayError::new(ErrorKind::Quota, message)
+}
+
+/// Words the metadata's rejections for people who work with files.
+pub(crate) fn explain(error: GatewayError) -> GatewayError {
+    let (kind, message) = match error.rejection() {
+        Some(Rejection::OverQuota) => return quota_exceeded(),
+        Some(Rejection::Overtaken { .. } | Rejection::SegmentGone) => return kept_changing(),
+        Some(Rejection::NoSuchUpload) => (ErrorKind::NotFound, "the upload has finished or expired"),
+        Some(Rejection::BadKey) => (
+            ErrorKind::Invalid,
+            "a path in this folder would be too long, or has a name that only S3 clients can change",
+        ),
+        Some(Rejection::BucketState) => {
+            (ErrorKind::Invalid, "nothing can be moved or renamed in a space with object lock")
+        }
+        _ => return error,
+    };
+    GatewayError::new(kind, message)
+}
+
+/// `a/report.pdf` becomes `a/report (2).pdf`. A long name is shortened to make room.
+fn numbered(path: &[u8], number: u32, is_folder: bool) -> Vec<u8> {
+    let (parent, name) = split(path);
+    let dot = name.iter().rposition(|byte| *byte == b'.').filter(|dot| *dot > 0 && !is_folder);
+    let (stem, extension) = name.split_at(dot.unwrap_or(name.len()));
+    let suffix = [format!(" ({number})").as_bytes(), extension].concat();
+    let mut end = stem.len().min(NAME_BYTES_MAX.saturating_sub(suffix.len()));
+    // Not inside a UTF-8 character.
+    while end > 0 && stem.get(end).is_some_and(|byte| byte & 0xc0 == 0x80) {
+        end -= 1;
+    }
+    join(parent, &[&stem[..end], &suffix].concat())
+}
+
+impl Space {
+    /// The file or folder at a path, without its parent, its content hash or a folder's time.
+    ///
+    /// # Errors
+    /// If the path is invalid.
+    pub async fn stat(&self, path: &[u8]) -> Result<Option<Entry>> {
+        Ok(self.node_at(path).await?.map(|node| node.entry(path)))
+    }
+
+    /// Creates an empty folder.
+    ///
+    /// # Errors
+    /// `Exists` if the name is taken, and `Conflict` if the parent is missing or is a file.
+    pub async fn create_folder(&self, path: &[u8], create_parents: bool) -> Result<Entry> {
+        let placement = Placement { create_parents, ..Placement::default() };
+        Ok(self.place_folder(path, placement).await?.entry)
+    }
+
+    /// Creates a folder. It never replaces anything.
+    pub(crate) async fn place_folder(&self, path: &[u8], placement: Placement) -> Result<Placed> {
+        for _ in 0..ATTEMPTS {
+            let Destination { path, key, .. } = self.destination(path, placement, true).await?;
+            let change = TreeChange::MakeDirectory { path: with_slash(&key) };
+            match self.commit_guarded(vec![placement.guard(change)]).await {
+                Ok(changed) => {
+                    return Ok(Placed {
+                        entry: Node::Folder(changed.node).entry(&path),
+                        path,
+                        replaced: false,
+                    });
+                }
+                Err(error) if lost_race(&error) => {}
+                Err(error) => return Err(explain(error)),
+            }
+        }
+        Err(kept_changing())
+    }
+
+    /// Applies authorized changes atomically, and returns the result of the first.
+    pub(crate) async fn commit_guarded(&self, changes: Vec<Guarded>) -> Result<Changed> {
+        first_change(self.gateway().engine.run(self.batch(changes).await?).await?)
+    }
+
+    /// The key of a valid path other than the root.
+    pub(crate) fn entry_key(&self, path: &[u8]) -> Result<Vec<u8>> {
+        check_path(path)?;
+        if path.is_empty() {
+            return fail(ErrorKind::Invalid, "the path is empty: name a file or folder in the space");
+        }
+        self.checked_key(path)
+    }
+
+    pub(crate) async fn node_at(&self, path: &[u8]) -> Result<Option<Node>> {
+        if path.is_empty() {
+            return Ok(self.directory_at(&self.base).await?.map(Node::Folder));
+        }
+        let key = self.entry_key(path)?;
+        let (bucket, found) =
+            self.gateway().lookup(&self.bucket.bucket.name, Some((key.clone(), None))).await?;
+        if bucket.is_none_or(|bucket| bucket.bucket.id != self.bucket.bucket.id) {
+            return fail(ErrorKind::NotFound, "the space no longer exists");
+        }
+        if let LookedUp::Found(object) = found
+            && !object.extra.marker
+        {
+            return Ok(Some(Node::File(object)));
+        }
+        Ok(self.directory_at(&with_slash(&key)).await?.map(Node::Folder))
+    }
+
+    /// Chooses and authorizes the path for a new file or folder. The commit must still check that it is unchanged.
+    pub(crate) async fn destination(
+        &self,
+        path: &[u8],
+        placement: Placement,
+        is_folder: bool,
+    ) -> Result<Destination> {
+        let mut candidate = path.to_vec();
+        for number in 2..=COPIES_MAX {
+            let key = self.entry_key(&candidate)?;
+            self.require(Action::PutObject, Some(&if is_folder { with_slash(&key) } else { key.clone() }))?;
+            let existing = self.node_at(&candidate).await?;
+            let is_expected = |expected| matches!(&existing, Some(Node::File(file)) if (file.version.node, file.version.id) == expected);
+            if !placement.expected.is_none_or(is_expected) {
+                return fail(ErrorKind::Conflict, format!("{} has changed meanwhile", quoted(path)));
+            }
+            match (&existing, placement.on_conflict) {
+                (None, _) => self.check_new(&candidate, placement.create_parents).await?,
+                (Some(_), OnConflict::Replace) => {}
+                (Some(_), OnConflict::Fail) => break,
+                (Some(_), OnConflict::KeepBoth) => {
+                    candidate = numbered(path, number, is_folder);
+                    continue;
+                }
+            }
+            return Ok(Destination { path: candidate, key, existing });
+        }
+        fail(ErrorKind::Exists, format!("{} already exists: choose another name", quoted(path)))
+    }
+
+    /// Checks the names that a new path would add, and that it has a folder to go into.
+    async fn check_new(&self, mut path: &[u8], create_parents: bool) -> Result<()> {
+        loop {
+            let (parent, name) = split(path);
+            if name.len() > NAME_BYTES_MAX {
+                return fail(ErrorKind::Invalid, format!("a name can have at most {NAME_BYTES_MAX} bytes"));
+            }
+            if parent.is_empty() || self.directory_at(&with_slash(&self.to_key(parent))).await?.is_some() {
+                return Ok(());
+            }
+            let problem = match self.node_at(parent).await? {
+                Some(Node::Folder(_)) => return Ok(()),
+                Some(Node::File(_)) => "is a file, not a folder",
+                None if !create_parents => "does not exist: create that folder first",
+                None => {
+                    path = parent;
+                    continue;
+                }
+            };
+            return fail(ErrorKind::Conflict, format!("{} {problem}", quoted(parent)));
+        }
+    }
+}
+
+pub(crate) fn first_change(outcome: Outcome) -> Result<Changed> {
+    if let Outcome::Changed(changed) = outcome
+        && let Some(first) = changed.first()
+    {
+        return Ok(*first);
+    }
+    fail(ErrorKind::Internal, "the metadata service gave an unexpected answer")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbered_names_keep_their_extension_and_fit() {
+        assert_eq!(numbered(b"a.b/report.pdf", 2, false), b"a.b/report (2).pdf");
+        assert_eq!(numbered(b".profile", 3, false), b".profile (3)");
+        assert_eq!(numbered(b"v1.0", 2, true), b"v1.0 (2)");
+        let long = numbered(format!("{}.txt", "é".repeat(125)).as_bytes(), 2, false);
+        assert_eq!(long, format!("{} (2).txt", "é".repeat(123)).as_bytes());
+    }
+}

@@ -1,0 +1,235 @@
+//! Moves and copies files and folders, within a space or between two.
+//!
+//! A move within one bucket is a single commit. A copy refers to the stored chunks of its source, unless the encryption
+//! key or the pool differs. A move between buckets copies and then deletes, a page of files at a time.
+
+use crate::{
+    Deleted, OnConflict, Placed, Placement, Space,
+    custom_properties::CUSTOM_PROPERTIES,
+    delete::BATCH,
+    fail,
+    paths::{ATTEMPTS, Destination, Node, explain, kept_changing, lost_race, not_found, with_slash},
+    walk::{Step, Walk},
+};
+use holdfast_core::ids::{NodeId, PoolId};
+use holdfast_gateway_bucket::{Action, ErrorKind, Result};
+use holdfast_meta_raft_machine::{
+    ask::Object,
+    command::{Guarded, NewContent, NewObject, TreeChange, Within},
+    records::{CONTENT, Content, Extra, FILE, PLAIN_CHUNK, Version},
+};
+use std::mem::take;
+
+/// One move or copy.
+struct Transfer<'a> {
+    source: &'a Space,
+    from: &'a [u8],
+    target: &'a Space,
+    to: &'a [u8],
+    placement: Placement,
+    is_move: bool,
+}
+
+impl Space {
+    /// Moves or renames a file or folder. `target` may be this space.
+    ///
+    /// With [`OnConflict::Replace`], a file over a file becomes its new version. Any other destination is deleted first.
+    ///
+    /// # Errors
+    /// If the source is missing, the destination is invalid or taken, or the caller lacks a permission.
+    pub async fn move_to(
+        &self,
+        from: &[u8],
+        target: &Self,
+        to: &[u8],
+        placement: Placement,
+    ) -> Result<Placed> {
+        Box::pin(Transfer { source: self, from, target, to, placement, is_move: true }.run()).await
+    }
+
+    /// Copies a file, or a folder with all its content. A folder's copy that fails halfway keeps what was copied.
+    ///
+    /// # Errors
+    /// As [`move_to`](Self::move_to), and if the quota is too small.
+    pub async fn copy_to(
+        &self,
+        from: &[u8],
+        target: &Self,
+        to: &[u8],
+        placement: Placement,
+    ) -> Result<Placed> {
+        Box::pin(Transfer { source: self, from, target, to, placement, is_move: false }.run()).await
+    }
+
+    /// The change that writes a readable version of `source` to `key`, and whether its bytes were stored again.
+    async fn copy_of(
+        &self,
+        source: &Self,
+        (version, described): (Version, Extra),
+        key: &[u8],
+        replaced: Option<&Object>,
+    ) -> Result<(TreeChange, bool)> {
+        self.require(Action::PutObject, Some(key))?;
+        let engine = &self.gateway().engine;
+        let old_seal = source.read_key(&described).await?;
+        let encryption = self.encryption_over(replaced).await?;
+        let new_seal = encryption.as_ref().map(|encryption| &encryption.seal);
+        let mut extra = Extra { documents: described.documents, ..Extra::default() };
+        extra.documents.retain(|name, _| [FILE, PLAIN_CHUNK, CONTENT, CUSTOM_PROPERTIES].contains(&name.as_str()));
+        let rewrite = old_seal.as_ref() != new_seal || !engine.is_in(&version.content, PoolId::FIRST).await?;
+        let content = match &version.content {
+            _ if rewrite => {
+                self.room_for(version.bytes, replaced).await?;
+                let bucket = source.bucket.bucket.id;
+                let ingested = engine.rewritten(bucket, &version, old_seal, new_seal, PoolId::FIRST).await?;
+                ingested.name_plain(&mut extra);
+                engine.register(ingested).await?
+            }
+            Content::Inline => NewContent::Inline(source.inline(&version).await?.to_vec()),
+            Content::Segments(segments) => NewContent::Segments(segments.clone()),
+        };
+        let Version { bytes, etag, attributes, checksum, parts, .. } = version;
+        let object = NewObject { bytes, etag, content, attributes, checksum, parts };
+        let on = replaced.map(|replaced| (replaced.version.node, replaced.version.id));
+        Ok((self.new_version(key, on, object, encryption.as_ref(), extra).await?, rewrite))
+    }
+}
+
+impl Transfer<'_> {
+    fn is_same_bucket(&self) -> bool {
+        self.source.bucket.bucket.id == self.target.bucket.bucket.id
+    }
+
+    async fn run(self) -> Result<Placed> {
+        let key = self.source.entry_key(self.from)?;
+        let mut replaced = false;
+        for _ in 0..ATTEMPTS {
+            let node = self.source.node_at(self.from).await?.ok_or_else(|| not_found(self.from))?;
+            self.check(&key, &node)?;
+            let is_folder = matches!(node, Node::Folder(_));
+            let destination = self.target.destination(self.to, self.placement, is_folder).await?;
+            replaced |= destination.existing.is_some();
+            let renames = self.is_move && self.is_same_bucket();
+            let done = match (&node, &destination.existing) {
+                (Node::File(file), Some(Node::File(_))) => self.copy_file(&key, file, &destination).await,
+                (_, Some(_)) => {
+                    self.target.delete(&[destination.path]).await?;
+                    continue;
+                }
+                (_, None) if renames => self.rename(&key, &node, &destination).await,
+                (Node::File(file), None) => self.copy_file(&key, file, &destination).await,
+                (Node::Folder(node), None) => self.copy_folder(&key, *node, &destination).await,
+            };
+            match done {
+                Ok(()) => {
+                    let path = destination.path;
+                    let entry = self.target.stat(&path).await?.ok_or_else(kept_changing)?;
+                    return Ok(Placed { path, entry, replaced });
+                }
+                Err(error) if lost_race(&error) => {}
+                Err(error) => return Err(explain(error)),
+            }
+        }
+        Err(kept_changing())
+    }
+
+    /// Refuses what cannot succeed, before anything at the destination is deleted.
+    fn check(&self, key: &[u8], node: &Node) -> Result<()> {
+        let (from, to) = (with_slash(key), with_slash(&self.target.entry_key(self.to)?));
+        let source_key = match node {
+            Node::File(file) => {
+                self.source.require_on_object(Action::GetObject, key, &file.extra)?;
+                key
+            }
+            Node::Folder(_) => {
+                self.source.require(Action::GetObject, Some(&from))?;
+                &from
+            }
+        };
+        if self.is_move {
+            self.source.require_detach(source_key)?;
+        }
+        let replaces = self.placement.on_conflict == OnConflict::Replace;
+        let problem = if !self.is_same_bucket() {
+            return Ok(());
+        } else if from == to && (self.is_move || replaces) {
+            "the source and the destination are the same"
+        } else if from != to && to.starts_with(&from) && matches!(node, Node::Folder(_)) {
+            "a folder cannot be moved or copied into itself"
+        } else if from.starts_with(&to) && replaces {
+            "a folder cannot be replaced by something inside it"
+        } else {
+            return Ok(());
+        };
+        fail(ErrorKind::Invalid, problem)
+    }
+
+    async fn rename(&self, key: &[u8], node: &Node, destination: &Destination) -> Result<()> {
+        let (node, from, to) = match node {
+            Node::File(file) => (file.version.node, key.to_vec(), destination.key.clone()),
+            Node::Folder(node) => (*node, with_slash(key), with_slash(&destination.key)),
+        };
+        self.source.may_move(&from, &to).await?;
+        let change = self.placement.guard(TreeChange::Move { node, from, to });
+        self.target.commit_guarded(vec![change]).await.map(drop)
+    }
+
+    async fn copy_file(&self, key: &[u8], file: &Object, destination: &Destination) -> Result<()> {
+        let (original, replaced) = ((file.version.clone(), file.extra.clone()), destination.replaced_file()?);
+        let (put, _) = self.target.copy_of(self.source, original, &destination.key, replaced).await?;
+        let mut changes = vec![self.placement.guard(put)];
+        let on = (file.version.node, file.version.id);
+        let mut removal = self.is_move.then(|| TreeChange::RemoveFile { path: key.to_vec(), on });
+        changes.extend(removal.take_if(|_| self.is_same_bucket()).map(Guarded::from));
+        self.target.commit_guarded(changes).await?;
+        if let Some(removal) = removal {
+            // The copy exists, so a lost race must not start another attempt.
+            self.source.change_all(vec![removal]).await.map_err(explain)?;
+        }
+        Ok(())
+    }
+
+    async fn copy_folder(&self, key: &[u8], node: NodeId, destination: &Destination) -> Result<()> {
+        let (from, to) = (with_slash(key), with_slash(&destination.key));
+        let create = TreeChange::MakeDirectory { path: to.clone() };
+        self.target.commit_guarded(vec![self.placement.guard(create)]).await?;
+        // The folder exists, so a lost race must not start another attempt.
+        self.copy_content(&from, node, &to).await.map_err(explain)
+    }
+
+    async fn copy_content(&self, from: &[u8], node: NodeId, to: &[u8]) -> Result<()> {
+        let new_key = |key: &[u8]| [to, &key[from.len()..]].concat();
+        let mut walk = Walk::new(from.to_vec(), node);
+        let mut deleted = Deleted { files: 0, deleted_ms: 0 };
+        while let Some(steps) = walk.next(self.source).await? {
+            let (source, target) =
+                (self.source.reopen_in_place().await?, self.target.reopen_in_place().await?);
+            let mut batch = Vec::new();
+            for step in &steps {
+                let (change, rewritten) = match step {
+                    Step::Leave(..) => continue,
+                    Step::Enter(key) => {
+                        target.require(Action::PutObject, Some(&new_key(key)))?;
+                        (TreeChange::MakeDirectory { path: new_key(key) }, false)
+                    }
+                    Step::File(key, of) => {
+                        let original = source.readable_version(key, *of).await?;
+                        target.copy_of(&source, original, &new_key(key), None).await?
+                    }
+                };
+                batch.push(Guarded { change, within: Some(Within::There) });
+                // New chunks without a name are kept only for the grace period.
+                if rewritten || batch.len() == BATCH {
+                    target.commit_guarded(take(&mut batch)).await?;
+                }
+            }
+            if !batch.is_empty() {
+                target.commit_guarded(batch).await?;
+            }
+            if self.is_move {
+                source.remove_steps(steps, &mut deleted).await?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,276 @@
+//! Resumable uploads: a file arrives in pieces, in any order and through any gateway.
+//!
+//! The pieces are the parts of a multipart upload, which keeps their chunks and counts them towards the quota. The file
+//! is then committed like any other, so that a taken name is handled atomically, and the multipart upload is aborted.
+//! The lifecycle worker aborts those that are abandoned.
+
+use crate::{
+    Caller, Files, OnConflict, Placed, Placement, Space, fail,
+    paths::{explain, first_change, lost_race},
+    write::StoredFile,
+};
+use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
+use bytes::Bytes;
+use futures::Stream;
+use holdfast_core::{ids::UploadId, limits::PARTS_MAX};
+use holdfast_gateway_bucket::{
+    Action, ErrorKind, GatewayError, Result, encryption::Encryption, lifecycle::RESUMABLE_UPLOAD,
+};
+use holdfast_gateway_pipeline::{digest::BodyDigest, engine::new_upload_id, upload::BoxError};
+use holdfast_meta_raft_machine::{
+    ask::{PartsOf, UploadWith},
+    command::{Command, NewContent, Outcome, Request},
+    records::{Attributes, Etag, Extra, Part},
+};
+use serde::{Deserialize, Serialize};
+
+const MIB: u64 = 1 << 20;
+
+/// Common proxies refuse request bodies of 100 MB.
+const PIECE_BYTES_MAX: u64 = 95 * MIB;
+
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub struct NewUpload {
+    pub bytes: u64,
+    pub mtime_ns: Option<i64>,
+    pub on_conflict: OnConflict,
+}
+
+impl NewUpload {
+    fn placement(self) -> Placement {
+        Placement { on_conflict: self.on_conflict, create_parents: true, expected: None }
+    }
+}
+
+/// The document [`RESUMABLE_UPLOAD`] of the multipart upload.
+#[derive(Serialize, Deserialize)]
+struct Plan {
+    user: String,
+    piece_bytes: u64,
+    file: NewUpload,
+}
+
+/// An unfinished upload, opened by the user who started it.
+pub struct Upload {
+    space: Space,
+    path: Vec<u8>,
+    key: Vec<u8>,
+    id: UploadId,
+    plan: Plan,
+    encryption: Option<Encryption>,
+}
+
+/// Small files get small pieces, so that a retry costs little. Large ones get large pieces, which need fewer commits.
+fn piece_bytes(bytes: u64) -> Option<u64> {
+    let preferred = (bytes / 64).clamp(8 * MIB, 32 * MIB);
+    let size = preferred.max(bytes.div_ceil(u64::from(PARTS_MAX))).next_multiple_of(MIB);
+    (size <= PIECE_BYTES_MAX).then_some(size)
+}
+
+/// The multipart upload, the space and the path that an id names. An id is no secret and grants nothing.
+fn parse_id(text: &str) -> Option<(UploadId, String, Vec<u8>)> {
+    let bytes = BASE64_URL_SAFE_NO_PAD.decode(text).ok()?;
+    let (id, rest) = bytes.split_first_chunk()?;
+    let (space, path) = rest.split_at(rest.iter().position(|byte| *byte == 0)?);
+    Some((UploadId(*id), String::from_utf8(space.to_vec()).ok()?, path[1..].to_vec()))
+}
+
+impl Space {
+    /// Starts an upload. Missing parents are created when it completes.
+    ///
+    /// # Errors
+    /// If the file could not be written now: see [`write_file`](Self::write_file).
+    pub async fn start_upload(&self, path: &[u8], file: NewUpload) -> Result<Upload> {
+        let Some(piece_bytes) = piece_bytes(file.bytes) else {
+            let limit = PIECE_BYTES_MAX * u64::from(PARTS_MAX) / 1_000_000_000;
+            return fail(ErrorKind::Invalid, format!("an upload can have at most {limit} GB: use hf or S3"));
+        };
+        let destination = self.destination(path, file.placement(), false).await?;
+        let replaced = destination.replaced_file()?;
+        // The pieces count towards the quota beside the file that they replace.
+        self.room_for(file.bytes, None).await?;
+        let encryption = self.encryption_over(replaced).await?;
+        let plan = Plan { user: self.caller.user.clone(), piece_bytes, file };
+        let document = serde_json::to_string(&plan)
+            .map_err(|error| GatewayError::new(ErrorKind::Internal, error.to_string()))?;
+        let extra = Extra { documents: [(RESUMABLE_UPLOAD.to_owned(), document)].into(), ..Extra::default() };
+        let (id, key) = (new_upload_id(), self.entry_key(path)?);
+        let version = self.prepare(&key, encryption.as_ref(), extra).await?;
+        self.gateway().engine.run(version.start_upload(id, Attributes::default(), None)).await?;
+        Ok(Upload { space: self.clone(), path: path.to_vec(), key, id, plan, encryption })
+    }
+}
+
+impl Files {
+    /// Opens an upload by its [`id`](Upload::id), with the caller's current permissions.
+    ///
+    /// # Errors
+    /// `NotFound` if it has finished, has expired or is another user's. `Denied` if the caller may no longer write it.
+    pub async fn open_upload(&self, caller: &Caller, id: &str) -> Result<Upload> {
+        let missing = || GatewayError::new(ErrorKind::NotFound, "the upload has finished or expired");
+        let (id, space, path) = parse_id(id).ok_or_else(missing)?;
+        let space = self.open(caller, &space).await?;
+        let key = space.entry_key(&path)?;
+        let query = UploadWith { bucket: space.bucket.bucket.id, key: key.clone(), id };
+        let (_, extra) = space.meta().ask(query).await?.ok_or_else(missing)?;
+        let plan = extra.documents.get(RESUMABLE_UPLOAD).and_then(|text| serde_json::from_str(text).ok());
+        let plan = plan.filter(|plan: &Plan| plan.user == caller.user).ok_or_else(missing)?;
+        space.require(Action::PutObject, Some(&key))?;
+        let encryption = Encryption::opened(self.gateway(), Some(&space.auth), None, &extra).await?;
+        Ok(Upload { space, path, key, id, plan, encryption })
+    }
+}
+
+impl Upload {
+    /// A URL-safe id for [`Files::open_upload`].
+    pub fn id(&self) -> String {
+        let parts: [&[u8]; 4] = [&self.id.0, self.space.name.as_bytes(), &[0], &self.path];
+        BASE64_URL_SAFE_NO_PAD.encode(parts.concat())
+    }
+
+    /// The size of every piece but the last.
+    pub fn piece_bytes(&self) -> u64 {
+        self.plan.piece_bytes
+    }
+
+    fn pieces(&self) -> u64 {
+        self.plan.file.bytes.div_ceil(self.plan.piece_bytes)
+    }
+
+    /// `None` if the upload has no piece of this number.
+    fn length_of(&self, number: u16) -> Option<u64> {
+        let start = u64::from(number.checked_sub(1)?) * self.plan.piece_bytes;
+        let rest = self.plan.file.bytes.checked_sub(start).filter(|rest| *rest > 0)?;
+        Some(rest.min(self.plan.piece_bytes))
+    }
+
+    async fn parts(&self) -> Result<Vec<(u16, Part)>> {
+        let mut parts = self.space.meta().ask(PartsOf { id: self.id }).await?;
+        parts.retain(|(number, part)| self.length_of(*number) == Some(part.bytes));
+        Ok(parts)
+    }
+
+    /// The numbers of the durable pieces, in order.
+    ///
+    /// # Errors
+    /// If the metadata service does not answer.
+    pub async fn received(&self) -> Result<Vec<u16>> {
+        Ok(self.parts().await?.into_iter().map(|(number, _)| number).collect())
+    }
+
+    /// Stores a piece, or replaces it. Pieces are numbered from 1. `declared` is the body's length, if it is known.
+    ///
+    /// # Errors
+    /// If the number or the length is wrong, the body is cut off, or the quota is used up.
+    pub async fn write_piece<S>(&self, number: u16, declared: Option<u64>, mut body: S) -> Result<()>
+    where
+        S: Stream<Item = Result<Bytes, BoxError>> + Send + Unpin,
+    {
+        let Some(bytes) = self.length_of(number) else {
+            return fail(
+                ErrorKind::Invalid,
+                format!("the upload has {} pieces, numbered from 1", self.pieces()),
+            );
+        };
+        if declared.is_some_and(|declared| declared != bytes) {
+            return fail(ErrorKind::Invalid, format!("piece {number} must have {bytes} bytes"));
+        }
+        let (space, mut digest) = (&self.space, BodyDigest::none());
+        let stored = space.store(&mut body, Some(bytes), bytes, self.encryption.as_ref(), &mut digest, false);
+        let ingested = Box::pin(stored).await?;
+        // The ETag of a file in parts is no MD5 of its bytes, so nothing needs the MD5 of a piece.
+        let md5 = rand::random();
+        let command = |content| Command::PutPart {
+            bucket: space.bucket.bucket.id,
+            key: self.key.clone(),
+            id: self.id,
+            number,
+            bytes,
+            md5,
+            checksum: None,
+            segments: match content {
+                NewContent::Segments(segments) => segments,
+                NewContent::Inline(_) => Vec::new(),
+            },
+        };
+        let committed = space.gateway().engine.commit(ingested, command).await;
+        committed.map(drop).map_err(|error| explain(error.into()))
+    }
+
+    /// Creates the file from its pieces, and ends the upload.
+    ///
+    /// # Errors
+    /// If a piece is missing, or the file cannot be written. If its name is taken, the upload stays open.
+    pub async fn complete(&self) -> Result<Placed> {
+        let parts = self.parts().await?;
+        let (received, pieces) = (parts.len() as u64, self.pieces());
+        if received != pieces {
+            let message = format!("only {received} of {pieces} pieces have arrived: send the others first");
+            return fail(ErrorKind::Conflict, message);
+        }
+        let file = StoredFile {
+            bytes: self.plan.file.bytes,
+            etag: Etag::Multipart { md5: rand::random(), parts: pieces.max(1) as u16 },
+            mtime_ns: self.plan.file.mtime_ns,
+            encryption: self.encryption.clone(),
+            extra: Extra::default(),
+        };
+        let content = NewContent::Segments(parts.into_iter().flat_map(|(_, part)| part.segments).collect());
+        let placed =
+            match self.space.commit_file(&self.path, self.plan.file.placement(), &file, &content).await {
+                Ok(placed) => placed,
+                Err(error) if error.kind() == ErrorKind::Quota => {
+                    return self.exchange(&file, &content).await.map_err(explain);
+                }
+                Err(error) => return Err(explain(error)),
+            };
+        if let Err(error) = self.abort().await {
+            tracing::warn!(%error, "the pieces of a completed upload stay until it expires");
+        }
+        Ok(placed)
+    }
+
+    /// Completes an upload that fits into the quota only once. The pieces are released and the file is committed in one
+    /// submission, so their chunks are not collected in between.
+    async fn exchange(&self, file: &StoredFile, content: &NewContent) -> Result<Placed> {
+        let (space, placement) = (&self.space, self.plan.file.placement());
+        space.room_for(0, None).await?;
+        let destination = space.destination(&self.path, placement, false).await?;
+        let pending = space.prepare_file(file, destination, placement).await?;
+        let id = Some(space.gateway().engine.new_request_id().await?);
+        let put = Request { id, command: pending.command(space, content.clone()) };
+        let mut outcomes = space.meta().submit(vec![Request::idempotent(self.abort_command()), put]).await?;
+        match outcomes.pop().unwrap_or(Outcome::Done).accepted().map_err(GatewayError::from) {
+            Err(error) if lost_race(&error) => space.commit_file(&self.path, placement, file, content).await,
+            outcome => Ok(pending.placed(first_change(outcome?)?)),
+        }
+    }
+
+    /// Ends the upload and frees its pieces.
+    ///
+    /// # Errors
+    /// If it has ended meanwhile.
+    pub async fn abort(&self) -> Result<()> {
+        let aborted = self.space.gateway().engine.run(self.abort_command()).await;
+        aborted.map(drop).map_err(|error| explain(error.into()))
+    }
+
+    fn abort_command(&self) -> Command {
+        Command::AbortUpload { bucket: self.space.bucket.bucket.id, key: self.key.clone(), id: self.id }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pieces_stay_under_100_mb_and_10_000_in_number() {
+        for bytes in [0, 1, 10_000_000_000, 400_000_000_000, 996_000_000_000] {
+            let size = piece_bytes(bytes).expect("a size");
+            assert!(size < 100_000_000 && bytes.div_ceil(size) <= 10_000, "{bytes}");
+        }
+        assert_eq!(piece_bytes(997_000_000_000), None);
+        assert_eq!(piece_bytes(u64::MAX), None);
+    }
+}

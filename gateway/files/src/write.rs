@@ -1,0 +1,264 @@
+//! Writes a whole file from a byte stream. The file appears in one commit after its bytes are durable, or not at all.
+
+use crate::{
+    Entry, FileInfo, Placed, Placement, Properties, Space,
+    custom_properties::CUSTOM_PROPERTIES,
+    fail,
+    paths::{ATTEMPTS, Destination, explain, first_change, kept_changing, lost_race, quota_exceeded, split},
+    read::customer_key,
+};
+use bytes::Bytes;
+use futures::Stream;
+use holdfast_core::{ids::PoolId, limits::OBJECT_BYTES_MAX};
+use holdfast_gateway_bucket::{
+    ErrorKind, GatewayError, Result,
+    encryption::Encryption,
+    write::{NewVersion, PreparedVersion, Writer},
+};
+use holdfast_gateway_common::clock::unix_ms;
+use holdfast_gateway_pipeline::{
+    EngineError,
+    digest::BodyDigest,
+    upload::{BoxError, Incoming, Ingested},
+};
+use holdfast_meta_raft_machine::{
+    ask::{AccountOf, Object},
+    command::{Changed, Command, NewContent, NewObject},
+    records::{Attributes, ENCRYPTION, Etag, Extra, FILE, Versioning},
+};
+use std::{
+    sync::OnceLock,
+    time::{Duration, Instant},
+};
+
+/// A write that took longer than this is authorized again before its commit.
+const REAUTHORIZE_AFTER: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Clone, Copy, Default)]
+pub struct WriteOptions {
+    /// The number of bytes, if it is known. A body of another length is refused.
+    pub length: Option<u64>,
+    /// The modification time, in nanoseconds since 1970.
+    pub mtime_ns: Option<i64>,
+    pub placement: Placement,
+}
+
+/// A file whose content is durable, and that has no name yet.
+pub(crate) struct StoredFile {
+    pub bytes: u64,
+    pub etag: Etag,
+    pub mtime_ns: Option<i64>,
+    pub encryption: Option<Encryption>,
+    /// Documents that describe the stored content.
+    pub extra: Extra,
+}
+
+/// An authorized new version at its destination.
+pub(crate) struct PendingFile<'a> {
+    file: &'a StoredFile,
+    destination: Destination,
+    placement: Placement,
+    properties: Properties,
+    version: PreparedVersion,
+}
+
+impl PendingFile<'_> {
+    pub(crate) fn command(&self, space: &Space, content: NewContent) -> Command {
+        let StoredFile { bytes, etag, .. } = *self.file;
+        let attributes = Attributes::default();
+        let object = NewObject { bytes, etag, content, attributes, checksum: None, parts: Vec::new() };
+        let replaced = self.destination.replaced_file().ok().flatten();
+        let on = replaced.map(|replaced| (replaced.version.node, replaced.version.id));
+        space.tree_command(vec![self.placement.guard(self.version.clone().tree_change(on, object))])
+    }
+
+    pub(crate) fn placed(self, changed: Changed) -> Placed {
+        let Destination { path, existing, .. } = self.destination;
+        let file = changed.version.map(|version| FileInfo {
+            version,
+            bytes: self.file.bytes,
+            modified_ms: unix_ms(),
+            content: None,
+            properties: self.properties,
+        });
+        let name = split(&path).1.to_vec();
+        let entry = Entry { node: changed.node, parent: None, name, file, mtime_ns: None };
+        Placed { path, entry, replaced: existing.is_some() }
+    }
+}
+
+impl Space {
+    /// Creates a file or a new version of one. A body that is cut off must end with an error.
+    ///
+    /// # Errors
+    /// If the path is invalid or taken, the caller may not write it, the body is incomplete, or the quota is too small.
+    pub async fn write_file<S>(&self, path: &[u8], options: WriteOptions, body: S) -> Result<Placed>
+    where
+        S: Stream<Item = Result<Bytes, BoxError>> + Send + Unpin,
+    {
+        // One instance of the large future, for all types of bodies.
+        let mut body = body;
+        Box::pin(self.write_stream(path, options, &mut body)).await
+    }
+
+    async fn write_stream(&self, path: &[u8], options: WriteOptions, body: Body<'_>) -> Result<Placed> {
+        let WriteOptions { length, mtime_ns, placement } = options;
+        let (started, engine) = (Instant::now(), &self.gateway().engine);
+        let destination = self.destination(path, placement, false).await?;
+        let replaced = destination.replaced_file()?;
+        let room = self.room_for(length.unwrap_or(0), replaced).await?;
+        let encryption = self.encryption_over(replaced).await?;
+
+        let mut digest = BodyDigest::new(&engine.shared.md5, length, [None, None]);
+        let stored = self.store(body, length, room, encryption.as_ref(), &mut digest, true);
+        let ingested = stored.await?;
+        let (md5, _) = digest.finish().await.ok_or(EngineError::ShuttingDown)?;
+        let mut extra = Extra::default();
+        ingested.name_plain(&mut extra);
+        let file = StoredFile { bytes: ingested.bytes, etag: Etag::Md5(md5), mtime_ns, encryption, extra };
+
+        let (space, destination) = if started.elapsed() < REAUTHORIZE_AFTER {
+            (self.clone(), destination)
+        } else {
+            let space = self.reopen().await?;
+            let destination = space.destination(path, placement, false).await?;
+            (space, destination)
+        };
+        let pending = space.prepare_file(&file, destination, placement).await?;
+        // The first attempt also registers the content, which further attempts then refer to.
+        let registered = OnceLock::<NewContent>::new();
+        let command = |content| pending.command(&space, registered.get_or_init(|| content).clone());
+        let outcome = engine.commit(ingested, command).await.map_err(GatewayError::from);
+        match (outcome, registered.get()) {
+            (Ok(outcome), _) => Ok(pending.placed(first_change(outcome)?)),
+            (Err(error), Some(content)) if lost_race(&error) => {
+                space.commit_file(path, placement, &file, content).await.map_err(explain)
+            }
+            (Err(error), _) => Err(explain(error)),
+        }
+    }
+
+    /// Makes a body of exactly `length` bytes durable, or one of unknown length up to `room`.
+    pub(crate) async fn store(
+        &self,
+        body: Body<'_>,
+        length: Option<u64>,
+        room: u64,
+        encryption: Option<&Encryption>,
+        digest: &mut BodyDigest,
+        may_inline: bool,
+    ) -> Result<Ingested> {
+        let seal = encryption.map(|encryption| &encryption.seal);
+        let limit = length.unwrap_or(room);
+        let incoming = Incoming { body, length, limit, digest, seal, pool: PoolId::FIRST };
+        let incomplete = "the upload was cut off, and nothing of it was saved: send it again";
+        match self.gateway().engine.ingest(incoming, may_inline).await {
+            Ok(ingested) if length.is_none_or(|length| length == ingested.bytes) => Ok(ingested),
+            Ok(_) | Err(EngineError::Body(_) | EngineError::Stalled) => {
+                fail(ErrorKind::Malformed, incomplete)
+            }
+            Err(EngineError::TooLarge) if length.is_some() => {
+                fail(ErrorKind::Malformed, format!("the upload has more than the expected {limit} bytes"))
+            }
+            Err(EngineError::TooLarge) if room < OBJECT_BYTES_MAX => Err(quota_exceeded()),
+            Err(EngineError::TooLarge) => Err(too_large()),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Gives registered content a name, and decides again whenever another change comes first.
+    pub(crate) async fn commit_file(
+        &self,
+        path: &[u8],
+        placement: Placement,
+        file: &StoredFile,
+        content: &NewContent,
+    ) -> Result<Placed> {
+        for _ in 0..ATTEMPTS {
+            let destination = self.destination(path, placement, false).await?;
+            let pending = self.prepare_file(file, destination, placement).await?;
+            let outcome = self.gateway().engine.run(pending.command(self, content.clone())).await;
+            match outcome.map_err(GatewayError::from) {
+                Err(error) if lost_race(&error) => {}
+                outcome => return Ok(pending.placed(first_change(outcome?)?)),
+            }
+        }
+        Err(kept_changing())
+    }
+
+    pub(crate) async fn prepare_file<'a>(
+        &self,
+        file: &'a StoredFile,
+        destination: Destination,
+        placement: Placement,
+    ) -> Result<PendingFile<'a>> {
+        let documents = destination.replaced_file()?.map(|replaced| &replaced.extra.documents);
+        let must_encrypt = self.bucket.encryption.is_some()
+            || documents.is_some_and(|documents| documents.contains_key(ENCRYPTION));
+        if must_encrypt && file.encryption.is_none() {
+            return fail(
+                ErrorKind::Conflict,
+                "encryption was turned on during the upload: send the file again",
+            );
+        }
+        let before =
+            Properties::parse(documents.and_then(|documents| documents.get(FILE)).map(String::as_str));
+        let properties = Properties {
+            mtime_ns: file.mtime_ns,
+            executable: before.executable && !before.link,
+            link: false,
+        };
+        let mut extra = file.extra.clone();
+        let custom = documents.and_then(|documents| documents.get(CUSTOM_PROPERTIES));
+        extra.documents.extend(custom.map(|text| (CUSTOM_PROPERTIES.to_owned(), text.clone())));
+        extra.documents.extend(properties.to_document().map(|text| (FILE.to_owned(), text)));
+        let version = self.prepare(&destination.key, file.encryption.as_ref(), extra).await?;
+        Ok(PendingFile { file, destination, placement, properties, version })
+    }
+
+    /// The metadata of a version that the caller is authorized to write.
+    pub(crate) async fn prepare(
+        &self,
+        key: &[u8],
+        encryption: Option<&Encryption>,
+        extra: Extra,
+    ) -> Result<PreparedVersion> {
+        let writer = Writer::Client { auth: &self.auth, operation: "Put", request_ids: None };
+        let extra = Extra { owner: self.auth.writer(), ..extra };
+        let new = NewVersion { bucket: &self.bucket, key, writer, extra, encryption, replica: None };
+        self.gateway().prepare_version(new).await
+    }
+
+    /// The space's encryption. In a space without one, a file that S3 encrypted stays encrypted.
+    pub(crate) async fn encryption_over(&self, replaced: Option<&Object>) -> Result<Option<Encryption>> {
+        let encrypted = replaced.filter(|replaced| replaced.extra.documents.contains_key(ENCRYPTION));
+        match (self.encryption().await?, encrypted) {
+            (None, Some(replaced)) => {
+                let before = Encryption::as_before(self.gateway(), &self.auth, &replaced.extra).await?;
+                before.ok_or_else(customer_key).map(Some)
+            }
+            (encryption, _) => Ok(encryption),
+        }
+    }
+
+    /// The largest file that fits now, which must be at least `bytes`. The commit checks the quota again.
+    pub(crate) async fn room_for(&self, bytes: u64, replaced: Option<&Object>) -> Result<u64> {
+        if bytes > OBJECT_BYTES_MAX {
+            return Err(too_large());
+        }
+        let owner = self.bucket.config.owner.clone();
+        let Some(account) = self.meta().ask(AccountOf { owner }).await? else { return Ok(OBJECT_BYTES_MAX) };
+        let freed = replaced.filter(|_| self.bucket.config.versioning != Versioning::Enabled);
+        let used = account.used.saturating_sub(freed.map_or(0, |freed| freed.version.bytes));
+        match account.quota.checked_sub(used) {
+            Some(room) if bytes <= room => Ok(room.min(OBJECT_BYTES_MAX)),
+            Some(_) | None => Err(quota_exceeded()),
+        }
+    }
+}
+
+pub(crate) type Body<'a> = &'a mut (dyn Stream<Item = Result<Bytes, BoxError>> + Send + Unpin);
+
+fn too_large() -> GatewayError {
+    GatewayError::new(ErrorKind::Invalid, "a file can have at most 5 TiB")
+}
