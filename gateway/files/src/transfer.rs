@@ -113,6 +113,9 @@ impl Transfer<'_> {
             let done = match (&node, &destination.existing) {
                 (Node::File(file), Some(Node::File(_))) => self.copy_file(&key, file, &destination).await,
                 (_, Some(_)) => {
+                    if renames && is_folder {
+                        self.source.may_move(&with_slash(&key), &with_slash(&destination.key)).await?;
+                    }
                     self.target.delete(&[destination.path]).await?;
                     continue;
                 }

@@ -13,6 +13,9 @@ use tower::ServiceExt;
 /// Event streams that one user can have open on a gateway.
 const STREAMS_PER_USER: usize = 64;
 
+/// ZIP downloads that one user can run on a gateway. Each keeps an index of its entries in memory.
+const ARCHIVES_PER_USER: usize = 4;
+
 /// Headers of every response that does not set them itself.
 const DEFAULT_HEADERS: [(&str, &str); 6] = [
     ("cache-control", "no-store"),
@@ -39,6 +42,8 @@ pub(crate) struct App {
     /// Open event streams and running restores, by user.
     pub streams: Seats<String>,
     pub restores: Seats<String>,
+    /// Running ZIP downloads, by user.
+    pub archives: Seats<String>,
     /// Becomes true when the server stops, which ends the event streams.
     pub stopped: watch::Receiver<bool>,
 }
@@ -54,6 +59,7 @@ impl WebApp {
             endpoints: Arc::new(endpoints),
             streams: Seats::new(STREAMS_PER_USER),
             restores: Seats::new(1),
+            archives: Seats::new(ARCHIVES_PER_USER),
             stopped,
         };
         Self(api::router(&app).fallback(assets::serve).with_state(app))

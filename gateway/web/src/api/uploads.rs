@@ -1,0 +1,93 @@
+//! Resumable uploads.
+
+use super::{
+    content::{Binary, incoming, nanoseconds},
+    error::ApiResult,
+    extract::{Json, Path, User},
+    files::{OnConflict, placement},
+    model::Found,
+};
+use crate::app::App;
+use axum::{
+    body::Body,
+    http::{HeaderMap, StatusCode},
+};
+use holdfast_gateway_files as files;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+pub(super) fn routes() -> OpenApiRouter<App> {
+    OpenApiRouter::new()
+        .routes(routes!(start_upload))
+        .routes(routes!(get_upload, cancel_upload))
+        .routes(routes!(upload_piece))
+        .routes(routes!(complete_upload))
+}
+
+#[derive(Deserialize, ToSchema)]
+struct NewUpload {
+    space: String,
+    /// Missing parents are created.
+    path: String,
+    bytes: u64,
+    modified_ms: Option<i64>,
+    on_conflict: Option<OnConflict>,
+}
+
+/// An unfinished upload. It expires after seven days.
+#[derive(Serialize, ToSchema)]
+struct Upload {
+    /// Works through any gateway, and only for the user who started the upload.
+    id: String,
+    /// The size of every piece but the last.
+    piece_bytes: u64,
+    /// The numbers of the pieces that are stored.
+    received: Vec<u16>,
+}
+
+/// Start a resumable upload
+#[utoipa::path(post, path = "/uploads", request_body = NewUpload, responses((status = 200, body = Upload)))]
+async fn start_upload(user: User, Json(new): Json<NewUpload>) -> ApiResult<Json<Upload>> {
+    let (mtime_ns, on_conflict) = (nanoseconds(new.modified_ms)?, placement(new.on_conflict).on_conflict);
+    let file = files::NewUpload { bytes: new.bytes, mtime_ns, on_conflict };
+    let upload = user.open(&new.space).await?.start_upload(new.path.as_bytes(), file).await?;
+    Ok(Json(Upload { id: upload.id(), piece_bytes: upload.piece_bytes(), received: Vec::new() }))
+}
+
+/// See which pieces have arrived
+#[utoipa::path(get, path = "/uploads/{id}", params(("id" = String, Path)), responses((status = 200, body = Upload)))]
+async fn get_upload(user: User, Path(id): Path<String>) -> ApiResult<Json<Upload>> {
+    let upload = user.files.open_upload(&user.caller, &id).await?;
+    Ok(Json(Upload { id, piece_bytes: upload.piece_bytes(), received: upload.received().await? }))
+}
+
+/// Send a piece
+///
+/// Pieces are numbered from 1. They can be sent in parallel, and again.
+#[utoipa::path(put, path = "/uploads/{id}/pieces/{number}", params(("id" = String, Path), ("number" = u16, Path)),
+    request_body(content = inline(Binary), content_type = "application/octet-stream"), responses((status = 204)))]
+async fn upload_piece(
+    user: User,
+    Path((id, number)): Path<(String, u16)>,
+    headers: HeaderMap,
+    body: Body,
+) -> ApiResult<StatusCode> {
+    let (length, body) = incoming(&headers, body);
+    user.files.open_upload(&user.caller, &id).await?.write_piece(number, length, body).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Create the file from its pieces
+#[utoipa::path(post, path = "/uploads/{id}/complete", params(("id" = String, Path)),
+    responses((status = 200, body = Found)))]
+async fn complete_upload(user: User, Path(id): Path<String>) -> ApiResult<Json<Found>> {
+    Ok(Json(user.files.open_upload(&user.caller, &id).await?.complete().await?.into()))
+}
+
+/// Cancel an upload
+#[utoipa::path(delete, path = "/uploads/{id}", params(("id" = String, Path)), responses((status = 204)))]
+async fn cancel_upload(user: User, Path(id): Path<String>) -> ApiResult<StatusCode> {
+    user.files.open_upload(&user.caller, &id).await?.abort().await?;
+    Ok(StatusCode::NO_CONTENT)
+}
