@@ -37,6 +37,9 @@ impl Space {
     /// If the metadata service does not answer.
     pub async fn activity(&self, mut before: Option<u64>) -> Result<ActivityPage> {
         let mut events = Vec::new();
+        if self.is_file() {
+            return Ok(ActivityPage { events, before: None });
+        }
         for _ in 0..QUERIES {
             let (bucket, base, limit) =
                 (self.bucket.bucket.id, self.base.clone(), (EVENTS - events.len()) as u32);

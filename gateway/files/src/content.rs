@@ -41,7 +41,7 @@ impl Space {
         let found = self.meta().ask(VersionsOf { bucket: self.bucket.bucket.id, wanted }).await?;
         let found = found.into_iter().next().flatten();
         let (version, extra) = found.filter(|(_, extra)| !extra.marker).ok_or_else(no_such_file)?;
-        if self.is_hidden(path, &extra).await? {
+        if self.predates_file_share(id) || self.is_hidden(path, &extra).await? {
             return Err(no_such_file());
         }
         self.require_on_object(Action::GetObjectVersion, path, &extra)?;

@@ -94,6 +94,15 @@ impl Space {
         mut after: Vec<u8>,
         mut marker: Option<VersionName>,
     ) -> Result<(Vec<VersionShown>, bool)> {
+        if let Some(share) = &self.file {
+            let (mut page, more) = self.history(prefix, after, marker).await?;
+            let is_seen = |shown: &VersionShown| {
+                shown.key == share.path && (shown.latest || !self.predates_file_share(shown.id))
+            };
+            let more = more && page.last().is_some_and(is_seen);
+            page.retain(is_seen);
+            return Ok((page, more));
+        }
         let Some(shared) = self.shared_in().await? else {
             return self.history(prefix, after, marker).await;
         };

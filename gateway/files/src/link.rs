@@ -7,7 +7,8 @@ use holdfast_gateway_bucket::{Action, ErrorKind, Result};
 use holdfast_gateway_common::{LINK_PREFIX, clock::unix_ms};
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
-    ask::LinksOf,
+    ask::{LinksOf, UploadLinksOf},
+    cluster_version::UPLOAD_LINKS,
     command::{Command, Rejection},
     records::Link,
 };
@@ -16,11 +17,21 @@ use holdfast_meta_raft_server::audit_log::add_detail;
 /// Hexadecimal digits of a link's id that form its name.
 const NAME_DIGITS: usize = 12;
 
+/// What the holder of a link can do. The kinds are stored apart, so that one is never taken for the other.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum LinkKind {
+    #[default]
+    Download,
+    /// Add files to a directory, and read nothing.
+    Upload,
+}
+
 /// A link to create.
 #[derive(Clone, Default)]
 pub struct NewLink {
     /// A file or a directory; empty for the whole space.
     pub path: Vec<u8>,
+    pub kind: LinkKind,
     pub password: Option<String>,
     /// When the link expires, in milliseconds since 1970.
     pub until_ms: Option<u64>,
@@ -34,10 +45,18 @@ pub struct CreatedLink {
     pub name: String,
 }
 
+impl CreatedLink {
+    /// The URL without its origin. Every port that serves links takes it.
+    pub fn url_path(&self) -> &str {
+        self.url.rfind(LINK_PREFIX).map_or(&self.url, |start| &self.url[start..])
+    }
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LinkInfo {
     pub name: String,
     pub path: Vec<u8>,
+    pub kind: LinkKind,
     pub until_ms: Option<u64>,
     /// Downloads that are left.
     pub downloads: Option<u64>,
@@ -61,14 +80,21 @@ impl Space {
         let mut details = vec![("path", path), ("has_password", new.password.is_some().to_string())];
         details.extend(new.until_ms.map(|until| ("until_ms", until.to_string())));
         details.extend(new.downloads.map(|downloads| ("downloads", downloads.to_string())));
+        details.extend((new.kind == LinkKind::Upload).then(|| ("kind", "upload".to_owned())));
         self.audited("link.create", details, self.store_link(new)).await
     }
 
     async fn store_link(&self, new: NewLink) -> Result<CreatedLink> {
         self.require_owner()?;
-        let NewLink { path, password, until_ms, downloads } = new;
-        let key = self.to_key(&path);
-        self.require(Action::GetObject, Some(&key))?;
+        let NewLink { path, kind, password, until_ms, downloads } = new;
+        let key = match kind {
+            LinkKind::Download => self.to_key(&path),
+            LinkKind::Upload => self.upload_link_key(&path, downloads).await?,
+        };
+        self.require(
+            if kind == LinkKind::Upload { Action::PutObject } else { Action::GetObject },
+            Some(&key),
+        )?;
         if key.len() > KEY_BYTES_MAX {
             return fail(ErrorKind::Malformed, "a path that is too long");
         }
@@ -86,7 +112,12 @@ impl Space {
         let (id, bucket, creator) = (link_id(&secret), self.bucket.bucket.id, self.caller.user.clone());
         add_detail("link", name_of(&id));
         let link = Link { path: key, creator, created_ms: unix_ms(), password, until_ms, downloads };
-        let create = |link: Link| self.change_link(Command::MakeLink { bucket, id, link: Box::new(link) });
+        let create = |link: Link| {
+            self.change_link(match kind {
+                LinkKind::Download => Command::MakeLink { bucket, id, link: Box::new(link) },
+                LinkKind::Upload => Command::MakeUploadLink { bucket, id, link: Box::new(link) },
+            })
+        };
         let may_be_file = !link.path.is_empty() && !link.path.ends_with(b"/");
         match create(link.clone()).await {
             // No file has the name, but a directory may.
@@ -102,24 +133,56 @@ impl Space {
         })
     }
 
+    /// The key of the directory for a new upload link.
+    async fn upload_link_key(&self, path: &[u8], downloads: Option<u64>) -> Result<Vec<u8>> {
+        self.files.require_cluster_version(UPLOAD_LINKS).await?;
+        if downloads.is_some() {
+            return fail(ErrorKind::Invalid, "an upload link has no download limit");
+        }
+        let mut key = self.to_key(path);
+        if !key.is_empty() && !key.ends_with(b"/") {
+            key.push(b'/');
+        }
+        if !key.is_empty() && self.directory_at(&key).await?.is_none() {
+            return fail(
+                ErrorKind::NotFound,
+                "an upload link needs a folder, and there is none of that name",
+            );
+        }
+        Ok(key)
+    }
+
+    async fn stored_links(&self) -> Result<Vec<(LinkKind, [u8; 32], Link)>> {
+        let bucket = self.bucket.bucket.id;
+        let downloads = self.meta().ask(LinksOf { bucket }).await?;
+        let mut links: Vec<_> =
+            downloads.into_iter().map(|(id, link)| (LinkKind::Download, id, link)).collect();
+        if !self.gateway().is_before(UPLOAD_LINKS).await? {
+            let uploads = self.meta().ask(UploadLinksOf { bucket }).await?;
+            links.extend(uploads.into_iter().map(|(id, link)| (LinkKind::Upload, id, link)));
+        }
+        Ok(links)
+    }
+
     /// The links into the space that have not expired.
     ///
     /// # Errors
     /// If the caller is not the owner.
     pub async fn list_links(&self) -> Result<Vec<LinkInfo>> {
         self.require_owner()?;
-        let links = self.meta().ask(LinksOf { bucket: self.bucket.bucket.id }).await?;
+        let links = self.stored_links().await?;
         let is_listed = |link: &Link| {
             link.path.starts_with(&self.base) && link.until_ms.is_none_or(|until| unix_ms() < until)
         };
-        let info = |(id, link): ([u8; 32], Link)| LinkInfo {
+        let info = |(kind, id, link): (LinkKind, [u8; 32], Link)| LinkInfo {
             name: name_of(&id),
             path: self.to_path(link.path),
+            kind,
             until_ms: link.until_ms,
             downloads: link.downloads,
             has_password: link.password.is_some(),
         };
-        Ok(links.into_iter().filter(|(_, link)| is_listed(link)).map(info).collect())
+        Ok(links.into_iter().filter(|(_, _, link)| is_listed(link)).map(info).collect())
     }
 
     /// # Errors
@@ -133,8 +196,8 @@ impl Space {
     async fn delete_link(&self, name: &str) -> Result<()> {
         self.require_owner()?;
         let bucket = self.bucket.bucket.id;
-        let links = self.meta().ask(LinksOf { bucket }).await?;
-        let Some((id, _)) = links.into_iter().find(|(id, _)| name_of(id) == name) else {
+        let links = self.stored_links().await?;
+        let Some((_, id, _)) = links.into_iter().find(|(_, id, _)| name_of(id) == name) else {
             return fail(ErrorKind::NotFound, "there is no link of that name");
         };
         self.change_link(Command::RemoveLink { bucket, id }).await
@@ -144,6 +207,9 @@ impl Space {
         match self.gateway().engine.run(command).await {
             Err(EngineError::Rejected(Rejection::NoSuchKey)) => {
                 fail(ErrorKind::NotFound, "there is nothing of that name")
+            }
+            Err(EngineError::Rejected(Rejection::TooLarge)) => {
+                fail(ErrorKind::Invalid, "this space has too many links: remove some")
             }
             done => Ok(done.map(drop)?),
         }

@@ -117,6 +117,12 @@ impl Space {
     /// # Errors
     /// If the directory does not exist.
     pub async fn list_directory(&self, path: &[u8], after: Vec<u8>, limit: u32) -> Result<Listing> {
+        if let Some(share) = &self.file {
+            return match path {
+                [] => self.list_shared_file(share).await,
+                _ => fail(ErrorKind::NotFound, "there is no such directory"),
+            };
+        }
         let mut base = self.to_key(path);
         if !path.is_empty() {
             base.push(b'/');
@@ -147,6 +153,9 @@ impl Space {
     /// # Errors
     /// If the space's directory no longer exists.
     pub async fn changes(&self, cursor: u64, limit: u32) -> Result<ChangePage> {
+        if let Some(share) = &self.file {
+            return self.shared_file_changes(share, cursor).await;
+        }
         let (bucket, base) = (self.bucket.bucket.id, self.base.clone());
         let query = NamesChanged { bucket, base, from: cursor, limit: limit.clamp(1, PAGE_MAX) };
         let page = self.meta().ask(query).await?;

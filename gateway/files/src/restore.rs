@@ -285,6 +285,9 @@ impl Space {
 
     /// The key of a file or directory that can be restored to `at_ms`, without a slash at its end.
     pub(crate) fn restore_root(&self, path: &[u8], at_ms: u64) -> Result<Vec<u8>> {
+        if self.is_file() {
+            return fail(ErrorKind::Denied, "only this file is shared with you: restore one of its versions");
+        }
         if at_ms < self.bucket.bucket.created_ms {
             return fail(ErrorKind::Invalid, "the space did not exist then");
         }

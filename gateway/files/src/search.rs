@@ -39,6 +39,9 @@ impl Space {
                 format!("search for a part of a name, of at most {TEXT_MAX} bytes"),
             );
         }
+        if self.is_file() {
+            return Ok(SearchResults { found: Vec::new(), after: None });
+        }
         let (started, mut found, mut after) = (Instant::now(), Vec::new(), self.to_key(after));
         loop {
             let (bucket, base, limit) =

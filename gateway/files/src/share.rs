@@ -1,14 +1,19 @@
-//! Directories that users share with each other.
+//! Directories and files that users share with each other.
 
-use crate::{Files, Space, SpaceInfo, fail};
+use crate::{
+    Files, Space, SpaceInfo, fail,
+    paths::{Node, not_found},
+};
 use holdfast_core::{
     ids::{BucketId, NodeId},
     limits::KEY_BYTES_MAX,
 };
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, settings::Ownership};
+use holdfast_gateway_identity::shown;
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
     ask::SharesOf,
+    cluster_version::FILE_SHARES,
     command::{Command, Rejection},
     records::{Share, Shares},
 };
@@ -18,7 +23,7 @@ use std::collections::BTreeMap;
 const NAME_MAX: usize = 64;
 
 /// Shares that a user's list of spaces shows. The list must fit in one response.
-const SHOWN_MAX: usize = 1000;
+pub(crate) const SHOWN_MAX: usize = 1000;
 
 /// What a user may do in a space.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,12 +47,18 @@ impl Role {
     }
 }
 
-/// A directory that is shared with a user.
+/// A directory or a file that is shared with a user.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ShareInfo {
     pub path: Vec<u8>,
     pub user: String,
     pub role: Role,
+}
+
+impl ShareInfo {
+    pub fn is_file(&self) -> bool {
+        !self.path.is_empty() && !self.path.ends_with(b"/")
+    }
 }
 
 /// Splits `NAME@NODE`, the name of a shared directory that stays valid when the directory moves.
@@ -71,7 +82,28 @@ impl Space {
         self.audited("share.set", details, self.grant(path, user, role)).await
     }
 
-    async fn grant(&self, path: &[u8], user: &str, role: Role) -> Result<()> {
+    /// [`share`](Self::share) for the directory or the file at `path`, which has no slash at its end.
+    ///
+    /// # Errors
+    /// As [`share`](Self::share), and if the user is the caller.
+    pub async fn share_entry(&self, path: &[u8], user: &str, role: Role) -> Result<()> {
+        let mut details = audit_details(path, user);
+        details.push(("role", role.name().to_owned()));
+        let work = async {
+            self.check_grant(user, role)?;
+            if user == self.caller.user {
+                return fail(ErrorKind::Invalid, "this is yours already: name another user");
+            }
+            match self.node_at(path).await? {
+                Some(Node::File(_)) => self.grant_file(path, user, role).await,
+                None if !path.is_empty() => Err(not_found(path)),
+                Some(Node::Folder(_)) | None => self.grant(path, user, role).await,
+            }
+        };
+        self.audited("share.set", details, work).await
+    }
+
+    fn check_grant(&self, user: &str, role: Role) -> Result<()> {
         self.require_owner()?;
         if role == Role::Owner {
             return fail(ErrorKind::Invalid, "a role is viewer or editor");
@@ -85,6 +117,35 @@ impl Space {
                 BucketOwnerEnforced, by S3, to share it";
             return fail(ErrorKind::Invalid, text);
         }
+        Ok(())
+    }
+
+    async fn grant_file(&self, path: &[u8], user: &str, role: Role) -> Result<()> {
+        self.files.require_cluster_version(FILE_SHARES).await?;
+        let key = self.checked_key(path)?;
+        if role == Role::Viewer {
+            self.check_no_editor_above(&key, user).await?;
+        }
+        self.set_file_share(key, user, Some(role == Role::Editor)).await
+    }
+
+    async fn set_file_share(&self, path: Vec<u8>, user: &str, writes: Option<bool>) -> Result<()> {
+        let command =
+            Command::ShareFile { bucket: self.bucket.bucket.id, path, user: user.to_owned(), writes };
+        match self.gateway().engine.run(command).await {
+            Err(EngineError::Rejected(Rejection::NoSuchKey)) => {
+                fail(ErrorKind::NotFound, "the file was moved or deleted meanwhile")
+            }
+            Err(EngineError::Rejected(Rejection::TooLarge)) => fail(
+                ErrorKind::Invalid,
+                "this space has too many shared files: remove shares, or share a folder",
+            ),
+            done => Ok(done.map(drop)?),
+        }
+    }
+
+    async fn grant(&self, path: &[u8], user: &str, role: Role) -> Result<()> {
+        self.check_grant(user, role)?;
         let key = self.share_key(path, user)?;
         if role == Role::Viewer {
             self.check_no_editor_above(&key, user).await?;
@@ -92,14 +153,24 @@ impl Space {
         self.set_share(key, user, Some(role == Role::Editor)).await
     }
 
-    /// Stops sharing a directory with a user.
+    /// Stops sharing a directory or a file with a user.
     ///
     /// # Errors
     /// If the caller is not the owner, or there is no such share.
     pub async fn unshare(&self, path: &[u8], user: &str) -> Result<()> {
         let work = async {
             self.require_owner()?;
-            self.set_share(self.share_key(path, user)?, user, None).await
+            let (directory, file) = (self.share_key(path, user)?, self.to_key(path));
+            let files = self.files.file_shares(Some(self.bucket.bucket.id), Some(user)).await?;
+            if !files.iter().any(|(_, _, share)| share.path == file) {
+                return self.set_share(directory, user, None).await;
+            }
+            self.set_file_share(file, user, None).await?;
+            // A directory can have the same name, and a share of its own.
+            match self.set_share(directory, user, None).await {
+                Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+                done => done,
+            }
         };
         self.audited("share.remove", audit_details(path, user), work).await
     }
@@ -112,7 +183,9 @@ impl Space {
         let all = found
             .into_iter()
             .flat_map(|(_, user, Shares(shares))| shares.into_iter().map(move |share| (user.clone(), share)));
-        let inside = all.filter(|(_, share)| share.path.starts_with(&self.base));
+        let files = self.files.file_shares(Some(self.bucket.bucket.id), None).await?.into_iter();
+        let files = files.map(|(_, _, file)| (file.user, Share { path: file.path, writes: file.writes }));
+        let inside = all.chain(files).filter(|(_, share)| share.path.starts_with(&self.base));
         let info = |(user, share): (String, Share)| ShareInfo {
             path: self.to_path(share.path),
             user,
@@ -159,6 +232,14 @@ impl Space {
 }
 
 impl Files {
+    /// Refuses a feature until a rolling upgrade has reached its cluster version.
+    pub(crate) async fn require_cluster_version(&self, version: u32) -> Result<()> {
+        if self.gateway().is_before(version).await? {
+            return fail(ErrorKind::Busy, "the cluster is being upgraded: try again when all hosts are done");
+        }
+        Ok(())
+    }
+
     /// The current key of the shared directory that `NAME@NODE` names.
     pub(crate) async fn pinned_share(
         &self,
@@ -175,16 +256,16 @@ impl Files {
         Ok(None)
     }
 
-    /// The directories that are shared with a user, as spaces. `names` has the names of all buckets.
+    /// The directories that are shared with a user, as spaces. `names` has the name and the owner of each bucket.
     pub(crate) async fn shared_with(
         &self,
         user: &str,
-        names: &BTreeMap<BucketId, String>,
+        names: &BTreeMap<BucketId, (String, String)>,
     ) -> Result<Vec<SpaceInfo>> {
         let query = SharesOf { bucket: None, user: Some(user.to_owned()) };
         let mut spaces = Vec::new();
         for (bucket, _, Shares(shares)) in self.gateway().meta().ask(query).await? {
-            let Some(name) = names.get(&bucket) else { continue };
+            let Some((name, owner)) = names.get(&bucket) else { continue };
             for share in shares {
                 let name = format!("{name}/{}", String::from_utf8_lossy(&share.path));
                 let name = name.trim_end_matches('/').to_owned();
@@ -197,7 +278,8 @@ impl Files {
                 if spaces.len() == SHOWN_MAX {
                     return Ok(spaces);
                 }
-                spaces.push(SpaceInfo { name, id, role: Role::of_guest(share.writes), bytes: 0, files: 0 });
+                let (owner, role) = (shown(owner).to_owned(), Role::of_guest(share.writes));
+                spaces.push(SpaceInfo { name, id, owner, role, bytes: 0, files: 0 });
             }
         }
         Ok(spaces)

@@ -1,6 +1,11 @@
 //! A caller's handle on a space, and the permission checks that all operations use.
 
-use crate::{Caller, Files, fail, share::parse_pinned};
+use crate::{
+    Caller, Files, fail,
+    file_share::{self, NO_DIRECTORY, file_name},
+    link_visit::LinkAccess,
+    share::parse_pinned,
+};
 use holdfast_core::{
     ids::{BucketId, NodeId},
     limits::KEY_BYTES_MAX,
@@ -8,7 +13,7 @@ use holdfast_core::{
 use holdfast_gateway_bucket::{Action, AuthContext, BucketView, ErrorKind, Gateway, GatewayError, Result};
 use holdfast_meta_raft_machine::{
     ask::{NamesAfter, SharesFor},
-    records::{Extra, Share},
+    records::{Extra, FileShare, Share},
 };
 use holdfast_meta_raft_server::{Meta, audit_log::Action as AuditAction};
 use std::sync::Arc;
@@ -24,27 +29,37 @@ pub struct Space {
     pub(crate) files: Files,
     pub(crate) caller: Caller,
     /// The name by which the caller opened the space.
-    name: String,
+    pub(crate) name: String,
     pub(crate) bucket: Arc<BucketView>,
     pub(crate) auth: AuthContext,
     /// The key of the space's root directory; empty for a whole bucket.
     pub(crate) base: Vec<u8>,
     /// The directories of the bucket that are shared with the caller.
     pub(crate) shares: Vec<Share>,
+    /// Set if the space is a single shared file.
+    pub(crate) file: Option<FileShare>,
+    /// Set if the holder of a link acts in the caller's name.
+    pub(crate) link: Option<LinkAccess>,
 }
 
 impl Files {
     /// Opens `BUCKET`, `BUCKET/DIRECTORY`, or `BUCKET/NAME@NODE`, which follows a shared directory wherever it moves.
+    /// `BUCKET@NUMBER` opens a single shared file.
     ///
     /// # Errors
     /// `NotFound` if the space does not exist or the caller may not list it; the two cases look the same.
     pub async fn open(&self, caller: &Caller, name: &str) -> Result<Space> {
         let (bucket, directory) =
             name.split_once('/').map_or((name, None), |(bucket, rest)| (bucket, Some(rest)));
+        let shared_file = file_share::parse_space_name(name);
+        let bucket = shared_file.map_or(bucket, |(bucket, _)| bucket);
         let (bucket, _) = self.gateway().lookup(bucket, None).await?;
         let who = self.cached_identity(caller)?;
         let missing = || {
             let message = match parse_pinned(name) {
+                Some((name, _)) if shared_file.is_some() || name.ends_with('/') => {
+                    "it was deleted, or is no longer shared with you".to_owned()
+                }
                 Some((name, _)) => format!("{name} is gone, or no longer shared with you"),
                 None => format!("there is no space {name}, or it is not yours"),
             };
@@ -55,12 +70,17 @@ impl Files {
         let device = caller.device.as_ref().and_then(|id| identities.device_name(&caller.user, id, 0));
         let auth =
             AuthContext::for_files(who, bucket.clone(), caller.peer).on_device(device.unwrap_or_default());
-        let mut shares = Vec::new();
-        if auth.is_cross_account() {
+        let has_shares = auth.is_cross_account();
+        let (mut shares, mut file) = (Vec::new(), None);
+        if let Some((name, number)) = shared_file {
+            let share = self.file_share((bucket.bucket.id, name), number, &caller.user).await?;
+            file = Some(share.filter(|_| has_shares).ok_or_else(missing)?);
+        } else if has_shares {
             let query = SharesFor { bucket: bucket.bucket.id, user: caller.user.clone() };
             shares = self.gateway().meta().ask(query).await?.0;
         }
         let base = match directory {
+            _ if file.is_some() => NO_DIRECTORY.to_vec(),
             None => Vec::new(),
             Some(directory) => match self.pinned_share(bucket.bucket.id, directory, &shares).await? {
                 Some(key) => key,
@@ -75,6 +95,8 @@ impl Files {
             auth,
             base,
             shares,
+            file,
+            link: None,
         };
         if space.is_allowed(Action::ListBucket, None) { Ok(space) } else { Err(missing()) }
     }
@@ -92,7 +114,14 @@ impl Space {
     /// # Errors
     /// See [`Files::open`].
     pub async fn reopen(&self) -> Result<Self> {
-        self.files.open(&self.caller, &self.name).await
+        let space = self.files.open(&self.caller, &self.name).await?;
+        match &self.link {
+            Some(link) => {
+                link.check(&space).await?;
+                Ok(space.through_link(link.clone()))
+            }
+            None => Ok(space),
+        }
     }
 
     pub fn bucket(&self) -> &BucketView {
@@ -131,7 +160,10 @@ impl Space {
 
     /// The bucket's key for a path in the space.
     pub fn to_key(&self, path: &[u8]) -> Vec<u8> {
-        [self.base.as_slice(), path].concat()
+        match &self.file {
+            Some(share) if path == file_name(share) => share.path.clone(),
+            Some(_) | None => [self.base.as_slice(), path].concat(),
+        }
     }
 
     /// [`to_key`](Self::to_key) for a name that is about to be changed.
@@ -148,7 +180,10 @@ impl Space {
 
     /// The path in the space for a key of the bucket; empty if the key is outside the space.
     pub(crate) fn to_path(&self, key: Vec<u8>) -> Vec<u8> {
-        key.strip_prefix(self.base.as_slice()).map_or_else(Vec::new, <[u8]>::to_vec)
+        match &self.file {
+            Some(share) if key == share.path => file_name(share).to_vec(),
+            Some(_) | None => key.strip_prefix(self.base.as_slice()).map_or_else(Vec::new, <[u8]>::to_vec),
+        }
     }
 
     pub(crate) fn is_allowed(&self, action: Action, key: Option<&[u8]>) -> bool {
@@ -162,12 +197,19 @@ impl Space {
         key: Option<&[u8]>,
         object: Option<&Extra>,
     ) -> bool {
+        // Whatever policies allow, a shared file's space has no other key.
+        if self.file.as_ref().zip(key).is_some_and(|(share, key)| key != share.path) {
+            return false;
+        }
         let text = key.map(String::from_utf8_lossy);
         self.auth.is_allowed_on_file(action, text.as_deref(), object, self.is_shared(action, key))
     }
 
     /// Whether a share lets the caller perform `action` on `key`, or on the space's root.
     fn is_shared(&self, action: Action, key: Option<&[u8]>) -> bool {
+        if let Some(share) = &self.file {
+            return file_share::covers(share, action, key);
+        }
         let key = key.unwrap_or(&self.base);
         let covers = |share: &Share| action.reads_files() || action.writes_files() && share.writes;
         self.shares.iter().any(|share| key.starts_with(&share.path) && covers(share))

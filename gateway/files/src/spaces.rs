@@ -7,6 +7,7 @@ use holdfast_gateway_bucket::{
     encryption::BY_SYSTEM,
     lifecycle::{KEPT_MAX, SPACING},
 };
+use holdfast_gateway_identity::shown;
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, UsageOf},
@@ -36,6 +37,8 @@ pub struct SpaceInfo {
     pub name: String,
     /// The id of the bucket, or the node of the shared directory.
     pub id: u64,
+    /// The name of the user who owns the bucket.
+    pub owner: String,
     pub role: Role,
     /// Size and number of files; 0 for a share.
     pub bytes: u64,
@@ -115,10 +118,12 @@ impl Files {
     pub async fn list_spaces(&self, caller: &Caller) -> Result<SpaceList> {
         let (who, meta) = (self.identify(caller).await?, self.gateway().meta());
         let buckets = meta.buckets(None).await?;
-        let names = buckets.iter().map(|(bucket, _)| (bucket.id, bucket.name.clone())).collect();
+        let names =
+            buckets.iter().map(|(bucket, config)| (bucket.id, (bucket.name.clone(), config.owner.clone())));
+        let names = names.collect();
         let mut spaces = Vec::new();
         for (bucket, config) in buckets {
-            let (id, name) = (bucket.id, bucket.name.clone());
+            let (id, name, owner) = (bucket.id, bucket.name.clone(), shown(&config.owner).to_owned());
             let view = Arc::new(self.gateway().view(bucket, config));
             let auth = AuthContext::for_files(who.clone(), view, caller.peer);
             if buckets::is_hidden(&name) || !auth.is_allowed_on_file(Action::ListBucket, None, None, false) {
@@ -130,7 +135,7 @@ impl Files {
             } else {
                 Role::Owner
             };
-            spaces.push(SpaceInfo { name, id: id.0, role, bytes: usage.bytes, files: usage.objects });
+            spaces.push(SpaceInfo { name, id: id.0, owner, role, bytes: usage.bytes, files: usage.objects });
         }
         spaces.extend(self.shared_with(&caller.user, &names).await?);
         let account = meta.ask(AccountOf { owner: who.canonical().unwrap_or_default().to_owned() }).await?;

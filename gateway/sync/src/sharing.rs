@@ -2,7 +2,7 @@
 
 use crate::{Answer, Session, refuse, say, say_done};
 use holdfast_client_link::Stream;
-use holdfast_gateway_files::{CreatedLink, LinkInfo, NewLink, Role, ShareInfo};
+use holdfast_gateway_files::{CreatedLink, LinkInfo, LinkKind, NewLink, Role, ShareInfo};
 use holdfast_proto::sync::{
     Link, Links, ListLinks, ListShares, MadeLink, MakeLink, RemoveLink, Share, ShareFolder, Shares,
     failure::Code, reply::Reply,
@@ -28,14 +28,16 @@ impl Session {
 
     pub(super) async fn make_link(&self, stream: &mut Stream, call: MakeLink) -> Answer {
         let MakeLink { space, path, password, until_ms, downloads } = call;
-        let new = NewLink { path, password, until_ms, downloads };
+        let new = NewLink { path, kind: LinkKind::Download, password, until_ms, downloads };
         let CreatedLink { url, name } = self.at(&space).await?.create_link(new).await?;
         say(stream, Reply::MadeLink(MadeLink { url, name })).await
     }
 
     pub(super) async fn list_links(&self, stream: &mut Stream, call: ListLinks) -> Answer {
-        let links = self.at(&call.space).await?.list_links().await?;
-        let encode = |LinkInfo { name, path, until_ms, downloads, has_password }| Link {
+        let mut links = self.at(&call.space).await?.list_links().await?;
+        // Clients take every listed link for a download link.
+        links.retain(|link| link.kind == LinkKind::Download);
+        let encode = |LinkInfo { name, path, until_ms, downloads, has_password, .. }| Link {
             name,
             path,
             until_ms,

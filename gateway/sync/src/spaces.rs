@@ -9,7 +9,7 @@ impl Session {
     pub(super) async fn list_spaces(&self, stream: &mut Stream) -> Answer {
         let (_, caller) = self.caller()?;
         let SpaceList { spaces, used, quota } = self.door.files.list_spaces(&caller).await?;
-        let encode = |SpaceInfo { name, id, role, bytes, files }| Space {
+        let encode = |SpaceInfo { name, id, role, bytes, files, .. }| Space {
             name,
             id,
             role: role.name().to_owned(),

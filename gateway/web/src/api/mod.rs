@@ -2,16 +2,22 @@
 
 mod account;
 mod auth;
+mod content;
 pub(crate) mod error;
 mod events;
 mod extract;
+mod files;
 mod history;
 mod listing;
 mod model;
 mod openapi;
 mod people;
 mod session;
+mod sharing;
+mod spaces;
+mod thumbnails;
 mod trash;
+mod uploads;
 
 use crate::app::App;
 use axum::{
@@ -30,12 +36,18 @@ const PREFIX: &str = "/api/v1";
 fn protected_routes() -> OpenApiRouter<App> {
     OpenApiRouter::new()
         .merge(account::routes())
+        .merge(content::routes())
         .merge(events::routes())
+        .merge(files::routes())
         .merge(history::routes())
         .merge(listing::routes())
         .merge(people::routes())
         .merge(session::routes())
+        .merge(sharing::routes())
+        .merge(spaces::routes())
+        .merge(thumbnails::routes())
         .merge(trash::routes())
+        .merge(uploads::routes())
 }
 
 static DOCUMENT: LazyLock<String> = LazyLock::new(|| {

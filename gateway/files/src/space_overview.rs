@@ -1,0 +1,70 @@
+//! Everything that a user can open, single shared files included.
+
+use crate::{
+    Caller, Files, Role, SpaceInfo,
+    file_share::{file_name, space_name},
+    share::SHOWN_MAX,
+};
+use holdfast_gateway_bucket::Result;
+use holdfast_gateway_identity::shown;
+use std::collections::{BTreeMap, BTreeSet};
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SpaceOverview {
+    /// What [`Files::open`] takes. It stays the same when a shared folder or file is moved or renamed.
+    pub id: String,
+    /// The name of the bucket, or of the shared folder or file.
+    pub name: String,
+    pub owner: String,
+    pub role: Role,
+    pub is_file: bool,
+    /// Size and number of files; 0 for a shared folder.
+    pub bytes: u64,
+    pub files: u64,
+}
+
+impl From<SpaceInfo> for SpaceOverview {
+    fn from(SpaceInfo { name, id, owner, role, bytes, files }: SpaceInfo) -> Self {
+        let id = name.split_once('/').map_or_else(|| name.clone(), |(bucket, _)| format!("{bucket}/@{id}"));
+        let name = name.rsplit('/').next().unwrap_or_default().to_owned();
+        Self { id, name, owner, role, is_file: false, bytes, files }
+    }
+}
+
+impl Files {
+    /// The caller's spaces, then the folders and the files that are shared with the caller.
+    ///
+    /// # Errors
+    /// If the caller is no longer valid.
+    pub async fn space_overview(&self, caller: &Caller) -> Result<Vec<SpaceOverview>> {
+        let mut spaces: Vec<SpaceOverview> = Vec::new();
+        let mut ids = BTreeSet::new();
+        for space in self.list_spaces(caller).await?.spaces.into_iter().map(SpaceOverview::from) {
+            let is_shared_with_self = space.role != Role::Owner && space.owner == caller.user;
+            if !is_shared_with_self && ids.insert(space.id.clone()) {
+                spaces.push(space);
+            }
+        }
+        let shares = self.file_shares(None, Some(&caller.user)).await?;
+        if shares.is_empty() {
+            return Ok(spaces);
+        }
+        let buckets = self.gateway().meta().buckets(None).await?;
+        let buckets: BTreeMap<_, _> =
+            buckets.into_iter().map(|(bucket, config)| (bucket.id, (bucket.name, config.owner))).collect();
+        for (bucket, number, share) in shares.into_iter().take(SHOWN_MAX) {
+            let Some((bucket, owner)) = buckets.get(&bucket) else { continue };
+            let Some(bytes) = self.shared_file_size(bucket, &share).await? else { continue };
+            spaces.push(SpaceOverview {
+                id: space_name(bucket, number),
+                name: String::from_utf8_lossy(file_name(&share)).into_owned(),
+                owner: shown(owner).to_owned(),
+                role: Role::of_guest(share.writes),
+                is_file: true,
+                bytes,
+                files: 1,
+            });
+        }
+        Ok(spaces)
+    }
+}

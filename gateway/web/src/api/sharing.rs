@@ -1,0 +1,176 @@
+//! Shares with other users, and public links. Only a space's owner can use these routes.
+
+use super::{
+    error::ApiResult,
+    extract::{Json, Path, Query, User},
+    model::{EntryKind, InSpace, path_text},
+};
+use crate::app::App;
+use axum::http::StatusCode;
+use holdfast_gateway_files::{self as files, LinkInfo, ShareInfo};
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+pub(super) fn routes() -> OpenApiRouter<App> {
+    OpenApiRouter::new()
+        .routes(routes!(list_shares, share, unshare))
+        .routes(routes!(list_links, create_link))
+        .routes(routes!(remove_link))
+}
+
+#[derive(Clone, Copy, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Role {
+    Owner,
+    Editor,
+    Viewer,
+}
+
+impl From<files::Role> for Role {
+    fn from(role: files::Role) -> Self {
+        match role {
+            files::Role::Owner => Self::Owner,
+            files::Role::Editor => Self::Editor,
+            files::Role::Viewer => Self::Viewer,
+        }
+    }
+}
+
+impl From<Role> for files::Role {
+    fn from(role: Role) -> Self {
+        match role {
+            Role::Owner => Self::Owner,
+            Role::Editor => Self::Editor,
+            Role::Viewer => Self::Viewer,
+        }
+    }
+}
+
+#[derive(Serialize, ToSchema)]
+struct Share {
+    path: String,
+    kind: EntryKind,
+    user: String,
+    role: Role,
+}
+
+/// List the shares of a space
+#[utoipa::path(get, path = "/shares", params(InSpace), responses((status = 200, body = [Share])))]
+async fn list_shares(user: User, Query(at): Query<InSpace>) -> ApiResult<Json<Vec<Share>>> {
+    let convert = |share: ShareInfo| Share {
+        kind: if share.is_file() { EntryKind::File } else { EntryKind::Folder },
+        path: path_text(share.path),
+        user: share.user,
+        role: share.role.into(),
+    };
+    Ok(Json(user.open(&at.space).await?.list_shares().await?.into_iter().map(convert).collect()))
+}
+
+#[derive(Deserialize, ToSchema)]
+struct NewShare {
+    space: String,
+    /// A folder or a file; empty for the whole space.
+    path: String,
+    user: String,
+    /// `viewer` or `editor`.
+    role: Role,
+}
+
+/// Share a folder or a file with a user, or change the user's role
+#[utoipa::path(put, path = "/shares", request_body = NewShare, responses((status = 204)))]
+async fn share(user: User, Json(new): Json<NewShare>) -> ApiResult<StatusCode> {
+    user.open(&new.space).await?.share_entry(new.path.as_bytes(), &new.user, new.role.into()).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct ShareQuery {
+    space: String,
+    path: String,
+    user: String,
+}
+
+/// Stop sharing a folder or a file with a user
+#[utoipa::path(delete, path = "/shares", params(ShareQuery), responses((status = 204)))]
+async fn unshare(user: User, Query(share): Query<ShareQuery>) -> ApiResult<StatusCode> {
+    user.open(&share.space).await?.unshare(share.path.as_bytes(), &share.user).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+#[derive(Clone, Copy, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+enum LinkKind {
+    Download,
+    Upload,
+}
+
+#[derive(Serialize, ToSchema)]
+struct Link {
+    id: String,
+    path: String,
+    kind: LinkKind,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    expires_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    downloads_left: Option<u64>,
+    has_password: bool,
+}
+
+impl From<LinkInfo> for Link {
+    fn from(LinkInfo { name, path, kind, until_ms, downloads, has_password }: LinkInfo) -> Self {
+        let kind = match kind {
+            files::LinkKind::Download => LinkKind::Download,
+            files::LinkKind::Upload => LinkKind::Upload,
+        };
+        let path = path_text(path);
+        Self { id: name, path, kind, expires_ms: until_ms, downloads_left: downloads, has_password }
+    }
+}
+
+/// List the links of a space that have not expired
+#[utoipa::path(get, path = "/links", params(InSpace), responses((status = 200, body = [Link])))]
+async fn list_links(user: User, Query(at): Query<InSpace>) -> ApiResult<Json<Vec<Link>>> {
+    Ok(Json(user.open(&at.space).await?.list_links().await?.into_iter().map(Link::from).collect()))
+}
+
+#[derive(Deserialize, ToSchema)]
+struct NewLink {
+    space: String,
+    /// Empty for the whole space. An upload link needs a folder.
+    path: String,
+    kind: LinkKind,
+    password: Option<String>,
+    /// When the link expires.
+    expires_ms: Option<u64>,
+    /// How often a download link can be used.
+    downloads: Option<u64>,
+}
+
+#[derive(Serialize, ToSchema)]
+struct CreatedLink {
+    id: String,
+    /// The link's URL without its origin. It holds the link's secret, and cannot be shown again.
+    url_path: String,
+}
+
+/// Create a link for people without an account
+#[utoipa::path(post, path = "/links", request_body = NewLink, responses((status = 200, body = CreatedLink)))]
+async fn create_link(user: User, Json(new): Json<NewLink>) -> ApiResult<Json<CreatedLink>> {
+    let NewLink { space, path, kind, password, expires_ms, downloads } = new;
+    let kind = match kind {
+        LinkKind::Download => files::LinkKind::Download,
+        LinkKind::Upload => files::LinkKind::Upload,
+    };
+    let new = files::NewLink { path: path.into_bytes(), kind, password, until_ms: expires_ms, downloads };
+    let created = user.open(&space).await?.create_link(new).await?;
+    Ok(Json(CreatedLink { url_path: created.url_path().to_owned(), id: created.name }))
+}
+
+/// Remove a link
+#[utoipa::path(delete, path = "/links/{id}", params(("id" = String, Path), InSpace), responses((status = 204)))]
+async fn remove_link(user: User, Path(id): Path<String>, Query(at): Query<InSpace>) -> ApiResult<StatusCode> {
+    user.open(&at.space).await?.remove_link(&id).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
