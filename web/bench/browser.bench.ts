@@ -1,7 +1,11 @@
+import { once } from 'node:events';
+import { Agent, request, type IncomingMessage } from 'node:http';
 import { gzipSync } from 'node:zlib';
 import { expect, folderUrl, test } from '../tests/fixtures.ts';
 
 const ENTRIES = Number(process.env.HOLDFAST_BENCH_ENTRIES ?? 100_000);
+const NAMES = Number(process.env.HOLDFAST_BENCH_NAMES ?? 1_000_000);
+const SMALL_FOLDER = 1000;
 
 function summary(times: number[]): string {
   const sorted = times.toSorted((a, b) => a - b);
@@ -24,18 +28,28 @@ test('first page', async ({ page, user }) => {
   console.log(`first page: ${bytes} bytes gzipped, in ${bodies.length} files`);
 });
 
-test('large folder', async ({ page, user }) => {
+test('large folder, and search', async ({ page, user, server }) => {
+  const app = await user.api.call('POST', '/account/app-passwords', { data: { name: 'benchmark' } });
+  const auth = `${user.name}:${((await app.json()) as { password: string }).password}`;
+  const agent = new Agent({ keepAlive: true });
   let created = 0;
   const fill = async () => {
-    while (created < ENTRIES) {
-      const response = await user.api.call('PUT', '/content', {
-        params: { space: user.space, path: `large/file ${created++}.txt` },
-        data: Buffer.from('x'),
-      });
-      await response.dispose();
+    while (created < ENTRIES + SMALL_FOLDER) {
+      const path = `${created < ENTRIES ? 'large' : 'more/0'}/file ${created++}.txt`;
+      const query = new URLSearchParams({ space: user.space, path }).toString();
+      const sent = request(`${server.url}/api/v1/content?${query}`, { method: 'PUT', agent, auth }).end();
+      const [response] = (await once(sent, 'response')) as [IncomingMessage];
+      if (response.resume().statusCode !== 200) throw new Error(`${path}: ${response.statusCode}`);
     }
   };
-  await Promise.all(Array.from({ length: 32 }, fill));
+  await Promise.all(Array.from({ length: 64 }, fill));
+  agent.destroy();
+  for (let copy = 1; ENTRIES + copy * SMALL_FOLDER < NAMES; copy++)
+    await user.api.call('POST', '/files/copy', {
+      data: { space: user.space, from: 'more/0', to: `more/${copy}` },
+    });
+  // The search reaches this name last.
+  await user.api.put(user.space, 'more/last/needle.txt', '');
 
   await page.goto(folderUrl(user.space, 'large'), { waitUntil: 'commit' });
   const shown = async (selector: string) =>
@@ -57,6 +71,20 @@ test('large folder', async ({ page, user }) => {
     return times;
   });
   console.log(`frames while scrolling: ${summary(frames)}`);
+
+  for (const text of ['file', '4711', 'needle']) {
+    await page.goto(folderUrl(user.space));
+    await page.getByRole('searchbox').fill(text);
+    const start = performance.now();
+    await page.getByRole('searchbox').press('Enter');
+    await page.waitForFunction(
+      (word) => [...document.querySelectorAll('main a')].some((link) => link.textContent.includes(word)),
+      text,
+    );
+    console.log(
+      `first result for "${text}" among ${NAMES} names: ${(performance.now() - start).toFixed(0)} ms`,
+    );
+  }
 });
 
 test('live update', async ({ page, user, server }) => {
