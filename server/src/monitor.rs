@@ -22,7 +22,7 @@ use prometheus::Registry;
 use serde_json::json;
 use std::{
     sync::{Arc, Mutex, OnceLock, PoisonError},
-    time::Duration,
+    time::{Duration, Instant},
 };
 use tokio::{sync::Notify, time::sleep};
 
@@ -32,6 +32,9 @@ const RETRY_PACE: Duration = Duration::from_millis(500);
 /// The pause between assessments. It grows with the number of hosts, which bounds the load on the leader.
 const PACE: Duration = Duration::from_secs(2);
 const PACE_PER_HOST: Duration = Duration::from_millis(100);
+
+/// After a start, hosts and devices look down until their first heartbeats arrive. That is not logged.
+const QUIET_START: Duration = Duration::from_secs(5);
 
 /// Degraded packs that one assessment counts.
 const PACKS_COUNTED: u32 = 10_000;
@@ -141,6 +144,7 @@ impl Monitor {
     ) -> Result<(), SystemError> {
         members.sort();
         members.dedup();
+        let (started, mut logged) = (Instant::now(), None::<Arc<Snapshot>>);
         loop {
             let before = self.snapshot.load_full();
             let gather = async {
@@ -151,7 +155,6 @@ impl Monitor {
             let snapshot = match quorum::unless_lost(&tls, &members, gather).await {
                 Ok(Ok(facts)) => {
                     members = members_of(&facts.topology);
-                    let before = before.clone();
                     let assessed =
                         tokio::task::spawn_blocking(move || assess_after(before.as_deref(), facts));
                     assessed.await.map_err(crate::system::panicked)?
@@ -160,12 +163,16 @@ impl Monitor {
                 Err(lost) => outage(*lost),
             };
             // One host logs for the cluster. Without metadata, each logs for itself.
-            if snapshot.facts.as_ref().is_none_or(|facts| facts.heartbeats.leader == self.host.0) {
-                log_changes(before.as_ref().map(|before| &before.health), &snapshot.health);
+            let snapshot = Arc::new(snapshot);
+            if started.elapsed() > QUIET_START {
+                if snapshot.facts.as_ref().is_none_or(|facts| facts.heartbeats.leader == self.host.0) {
+                    log_changes(logged.as_ref().map(|logged| &logged.health), &snapshot.health);
+                }
+                logged = Some(snapshot.clone());
             }
             let hosts = snapshot.facts.as_ref().map_or(0, |facts| facts.heartbeats.hosts.len() as u32);
             let pace = if snapshot.facts.is_some() { PACE.max(PACE_PER_HOST * hosts) } else { RETRY_PACE };
-            self.snapshot.store(Some(Arc::new(snapshot)));
+            self.snapshot.store(Some(snapshot));
             tokio::select! {
                 () = sleep(pace) => {}
                 () = self.phase_changed.notified() => {}
