@@ -36,7 +36,7 @@ fn the_setup_link_creates_one_administrator() {
     refused(bob.get("/spaces", &[]), 401);
 
     let server = world.server.take().expect("it runs");
-    assert!(!server.log().contains(&token));
+    assert!(!server.log().contains(&token) && !server.log().contains("critical"), "{}", server.log());
     server.stop();
     world.start();
     assert_eq!(world.server.as_ref().expect("it runs").setup_token, None);

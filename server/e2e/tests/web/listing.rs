@@ -76,6 +76,7 @@ fn history_names_authors_and_restores_versions_and_folders() {
     let world = World::new();
     let alice = Web::alice(&world);
     let at = [("space", "docs"), ("path", "plans/a.txt")];
+    alice.put("docs", "plans/kept.txt", b"kept");
     alice.put("docs", "plans/a.txt", b"first");
     let first = ok(alice.get("/versions", &at))[0].clone();
     assert_eq!((&first["author"], &first["device"]), (&json!("alice"), &json!("Browser")));
@@ -99,7 +100,7 @@ fn history_names_authors_and_restores_versions_and_folders() {
     let rewound =
         ok(alice.json("POST", "/rewind", json!({ "space": "docs", "path": "plans", "at_ms": at_ms })));
     assert_eq!((&rewound["files"], &rewound["removed"]), (&json!(2), &json!(1)));
-    assert_eq!(alice.names("docs", "plans"), ["a.txt"]);
+    assert_eq!(alice.names("docs", "plans"), ["a.txt", "kept.txt"]);
     let trash = || each(&ok(alice.get("/trash", &[("space", "docs")]))["items"], "path");
     assert_eq!(trash(), ["plans/b.txt"]);
     ok(alice.json("POST", "/trash/empty", json!({ "space": "docs" })));
