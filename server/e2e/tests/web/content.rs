@@ -124,6 +124,15 @@ fn files_are_the_same_through_the_web_s3_and_sync() {
     ok(exchange(&alice.address, head.as_bytes(), b"2\r\nab\r\n1\r\nc\r\n0\r\n\r\n", false)
         .expect("an answer"));
     assert_eq!(read(&alice, "docs", "chunked.txt"), b"abc");
+
+    let customer_key = [
+        ("x-amz-server-side-encryption-customer-algorithm", "AES256"),
+        ("x-amz-server-side-encryption-customer-key", "pO3upElrwuEXSoFwCfnZPdSsmt/xWeFa0N9KgDijwVs="),
+        ("x-amz-server-side-encryption-customer-key-md5", "DWygnHRtgiJ77HCm+1rvHw=="),
+    ];
+    assert_eq!(world.client().with_headers("PUT", "/docs/own/key", &customer_key, b"secret").status, 200);
+    assert!(refused(alice.get("/content", &at("own/key")), 400).contains("SSE-C"));
+    assert!(refused(alice.get("/zip", &at("own")), 400).contains("SSE-C"));
 }
 
 #[test]
