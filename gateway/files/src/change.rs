@@ -156,7 +156,7 @@ impl Space {
         Ok(self.tree_command(changes))
     }
 
-    fn tree_command(&self, changes: Vec<Guarded>) -> Command {
+    pub(crate) fn tree_command(&self, changes: Vec<Guarded>) -> Command {
         Command::ChangeTree { bucket: self.bucket.bucket.id, owner: self.auth.writer(), changes }
     }
 
