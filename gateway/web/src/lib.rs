@@ -3,7 +3,10 @@
 mod api;
 mod app;
 mod assets;
+mod download;
 mod links;
+mod thumbnail;
+mod zip;
 
 pub use app::{Endpoints, WebApp};
 pub use links::{Links, Overloaded};
