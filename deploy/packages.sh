@@ -45,6 +45,7 @@ test)
     wish exfat-fuse mount.exfat-fuse
     wish exfatprogs mkfs.exfat
     wish fuse3 fusermount3
+    wish litmus
     wish nginx-light nginx
     wish rclone
     wish s3cmd

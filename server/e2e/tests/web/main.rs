@@ -3,4 +3,7 @@
 mod access;
 mod account;
 mod client;
+mod content;
+mod dav;
 mod listing;
+mod sharing;

@@ -1,0 +1,58 @@
+//! Failures, as HTTP statuses with a line of plain text.
+
+use holdfast_gateway_files::{ErrorKind, GatewayError};
+use hyper::{
+    Response, StatusCode,
+    header::{self, HeaderValue},
+};
+
+pub(crate) type Result<T> = std::result::Result<T, Failure>;
+
+#[derive(Debug)]
+pub(crate) struct Failure {
+    pub status: StatusCode,
+    pub message: String,
+}
+
+pub(crate) fn fail<T>(status: StatusCode, message: impl Into<String>) -> Result<T> {
+    Err(Failure { status, message: message.into() })
+}
+
+impl From<GatewayError> for Failure {
+    fn from(error: GatewayError) -> Self {
+        let status = match error.kind() {
+            ErrorKind::Malformed | ErrorKind::Invalid => StatusCode::BAD_REQUEST,
+            ErrorKind::Unauthenticated => StatusCode::UNAUTHORIZED,
+            ErrorKind::Denied => StatusCode::FORBIDDEN,
+            ErrorKind::NotFound => StatusCode::NOT_FOUND,
+            ErrorKind::Exists => StatusCode::METHOD_NOT_ALLOWED,
+            ErrorKind::Conflict => StatusCode::CONFLICT,
+            ErrorKind::Quota | ErrorKind::Full => StatusCode::INSUFFICIENT_STORAGE,
+            ErrorKind::Busy | ErrorKind::ChunksGone => StatusCode::SERVICE_UNAVAILABLE,
+            ErrorKind::Internal => {
+                tracing::error!(%error, "WebDAV request failed");
+                let message = "internal error: the server's log has the cause".to_owned();
+                return Self { status: StatusCode::INTERNAL_SERVER_ERROR, message };
+            }
+        };
+        Self { status, message: error.to_string() }
+    }
+}
+
+impl Failure {
+    pub fn into_response(self) -> Response<s3s::Body> {
+        let mut response = Response::new(s3s::Body::from(format!("{}\n", self.message)));
+        *response.status_mut() = self.status;
+        let mut set = |name, value| response.headers_mut().insert(name, HeaderValue::from_static(value));
+        set(header::CONTENT_TYPE, "text/plain; charset=utf-8");
+        match self.status {
+            StatusCode::UNAUTHORIZED => {
+                set(header::WWW_AUTHENTICATE, "Basic realm=\"Holdfast\", charset=\"UTF-8\"")
+            }
+            StatusCode::METHOD_NOT_ALLOWED => set(header::ALLOW, crate::METHODS),
+            StatusCode::SERVICE_UNAVAILABLE => set(header::RETRY_AFTER, "1"),
+            _ => None,
+        };
+        response
+    }
+}
