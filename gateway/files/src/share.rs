@@ -266,6 +266,9 @@ impl Files {
         let mut spaces = Vec::new();
         for (bucket, _, Shares(shares)) in self.gateway().meta().ask(query).await? {
             let Some((name, owner)) = names.get(&bucket) else { continue };
+            if !self.gateway().identities.directory.now().is_enabled(owner) {
+                continue;
+            }
             for share in shares {
                 let name = format!("{name}/{}", String::from_utf8_lossy(&share.path));
                 let name = name.trim_end_matches('/').to_owned();

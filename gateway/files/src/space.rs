@@ -70,7 +70,8 @@ impl Files {
         let device = caller.device.as_ref().and_then(|id| identities.device_name(&caller.user, id, 0));
         let auth =
             AuthContext::for_files(who, bucket.clone(), caller.peer).on_device(device.unwrap_or_default());
-        let has_shares = auth.is_cross_account();
+        // Shares stop while their owner is disabled, and when the owner is deleted.
+        let has_shares = auth.is_cross_account() && identities.is_enabled(&bucket.config.owner);
         let (mut shares, mut file) = (Vec::new(), None);
         if let Some((name, number)) = shared_file {
             let share = self.file_share((bucket.bucket.id, name), number, &caller.user).await?;

@@ -54,6 +54,9 @@ impl Files {
             buckets.into_iter().map(|(bucket, config)| (bucket.id, (bucket.name, config.owner))).collect();
         for (bucket, number, share) in shares.into_iter().take(SHOWN_MAX) {
             let Some((bucket, owner)) = buckets.get(&bucket) else { continue };
+            if !self.gateway().identities.directory.now().is_enabled(owner) {
+                continue;
+            }
             let Some(bytes) = self.shared_file_size(bucket, &share).await? else { continue };
             spaces.push(SpaceOverview {
                 id: space_name(bucket, number),

@@ -139,7 +139,7 @@ fn a_directorys_link_leads_to_what_is_in_it_and_nowhere_else() {
     let (world, a) = a_space();
     let url = create(&a, &["docs/team"]);
     let page = curl(&[&url]);
-    for name in [">plan.txt<", ">more/<", ">large<"] {
+    for name in [">plan.txt<", ">more<", ">large<"] {
         assert!(page.text().contains(name), "{name}: {}", page.text());
     }
     assert!(!page.text().contains("secret"));

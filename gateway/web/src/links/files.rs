@@ -1,0 +1,169 @@
+//! Sends the bytes behind a download link: one file, or a folder as a ZIP archive. Each counts as one download.
+
+use super::{
+    Links, Reply, Visit,
+    html::{self, Icon},
+};
+use crate::{
+    download::{OCTET_STREAM, attachment_headers, media_type},
+    zip,
+};
+use bytes::Bytes;
+use futures::{Stream, TryStreamExt, stream};
+use holdfast_core::seats::address_of;
+use holdfast_gateway_bucket::versions::range_applies;
+use holdfast_gateway_common::clock::unix_ms;
+use holdfast_gateway_files::{ErrorKind, GatewayError, OpenFile};
+use holdfast_meta_raft_machine::{ask::Object, command::Rejection, records::Version};
+use http_body_util::StreamBody;
+use hyper::{
+    HeaderMap, Method, Response, StatusCode,
+    body::Frame,
+    header::{self, HeaderValue},
+};
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use std::{io, ops::Range};
+
+/// A download checks after so many bytes that its link still exists.
+const RECHECK_BYTES: usize = 16 << 20;
+
+/// The requested part of a version, or all of it. `None` if the version has no such part.
+fn requested_range(headers: &HeaderMap, version: &Version) -> Option<Range<u64>> {
+    let text = headers.get(header::RANGE).and_then(|text| text.to_str().ok());
+    // A malformed header is ignored (RFC 9110, 14.2).
+    let range = text.and_then(|text| s3s::dto::Range::parse(text).ok());
+    let range =
+        range.filter(|_| range_applies(headers.get(header::IF_RANGE).map(HeaderValue::as_bytes), version));
+    range.map_or(Some(0..version.bytes), |range| range.check(version.bytes).ok())
+}
+
+/// Counts a download. Returns the refusal if the link does not allow it.
+async fn count(visit: &Visit) -> Result<Option<Reply>, GatewayError> {
+    let Err(error) = visit.found.count_download().await else { return Ok(None) };
+    match error.rejection() {
+        Some(Rejection::PreconditionFailed) => Ok(Some(html::used_up(StatusCode::GONE))),
+        Some(_) => Ok(Some(html::not_found())),
+        None => Err(error),
+    }
+}
+
+fn attachment(name: &str, media_type: &'static str) -> Reply {
+    let mut response = Response::new(s3s::Body::empty());
+    *response.headers_mut() = attachment_headers(name.as_bytes(), media_type);
+    html::protect(response.headers_mut());
+    response
+}
+
+impl Links {
+    /// The requested file, or the page that says why it cannot be read.
+    pub(super) async fn open(&self, visit: &Visit) -> Result<Result<OpenFile, Reply>, GatewayError> {
+        let Some(object) = visit.found.file(&visit.address.rest).await? else {
+            return Ok(Err(html::not_found()));
+        };
+        match visit.found.cipher_of(&object).await {
+            Ok(seal) => {
+                let (Object { version, extra, .. }, bucket) = (*object, visit.found.bucket.bucket.id);
+                Ok(Ok(OpenFile::authorized(self.files.gateway(), bucket, version, &extra, seal)))
+            }
+            Err(busy) if busy.kind() == ErrorKind::Busy => Err(busy),
+            Err(_) => {
+                let text = "It is encrypted with a key that the link's creator may not use.";
+                Ok(Err(html::message(StatusCode::FORBIDDEN, Icon::Lock, "This file cannot be opened", text)))
+            }
+        }
+    }
+
+    pub(super) async fn send_file(&self, visit: &Visit, file: &OpenFile) -> Result<Reply, GatewayError> {
+        let (version, name) = (&file.version, visit.name_at(&visit.address.rest));
+        // With a limit, every part would count as a download.
+        let (all, in_parts) = (0..version.bytes, visit.found.link.downloads.is_none());
+        let range = if in_parts { requested_range(&visit.head.headers, version) } else { Some(all.clone()) };
+        let Some(range) = range else {
+            let status = StatusCode::RANGE_NOT_SATISFIABLE;
+            return Ok(html::message(status, Icon::Alert, "No such part", "The file is shorter than that."));
+        };
+        // A preview is a download with a media type. It counts like any other.
+        let is_preview = visit.parameter("preview").is_some();
+        let mut response = attachment(&name, if is_preview { media_type(&name) } else { OCTET_STREAM });
+        if visit.head.method != Method::HEAD {
+            if let Some(refusal) = count(visit).await? {
+                return Ok(refusal);
+            }
+            let content = file.read(range.clone()).await?.map_err(io::Error::other);
+            *response.body_mut() = self.while_valid(visit, content);
+        }
+        if range != all {
+            *response.status_mut() = StatusCode::PARTIAL_CONTENT;
+        }
+        let part = format!("bytes {}-{}/{}", range.start, range.end.saturating_sub(1), version.bytes);
+        let name = utf8_percent_encode(&name, NON_ALPHANUMERIC);
+        let headers = [
+            (header::CONTENT_LENGTH, (range.end - range.start).to_string()),
+            (header::ACCEPT_RANGES, if in_parts { "bytes" } else { "none" }.to_owned()),
+            (header::ETAG, format!("\"{}\"", version.etag)),
+            (header::CONTENT_DISPOSITION, format!("attachment; filename*=UTF-8''{name}")),
+        ];
+        for (name, value) in
+            headers.into_iter().chain((range != all).then_some((header::CONTENT_RANGE, part)))
+        {
+            if let Ok(value) = value.parse() {
+                response.headers_mut().insert(name, value);
+            }
+        }
+        Ok(response)
+    }
+
+    pub(super) async fn send_archive(&self, visit: &Visit) -> Result<Reply, GatewayError> {
+        let (rest, title) = (&visit.address.rest, "This folder cannot be downloaded at once");
+        if visit.found.link.downloads == Some(0) {
+            return Ok(html::used_up(StatusCode::GONE));
+        }
+        let Some(seat) = self.archives.take(address_of(visit.peer.address)) else {
+            let text = "Wait until one of your other downloads has finished.";
+            return Ok(html::message(StatusCode::TOO_MANY_REQUESTS, Icon::Clock, "Try again later", text));
+        };
+        let items = match visit.found.archive(rest.strip_suffix(b"/").unwrap_or(rest)).await {
+            Ok(items) => items,
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(html::not_found()),
+            Err(error) if matches!(error.kind(), ErrorKind::Invalid | ErrorKind::Denied) => {
+                let text = format!("Download its files or subfolders one by one. The reason: {error}.");
+                return Ok(html::message(StatusCode::FORBIDDEN, Icon::Alert, title, &text));
+            }
+            Err(error) => return Err(error),
+        };
+        let mut response = attachment(&format!("{}.zip", visit.name_at(rest)), "application/zip");
+        if visit.head.method != Method::HEAD {
+            if let Some(refusal) = count(visit).await? {
+                return Ok(refusal);
+            }
+            let content = zip::stream(items).inspect_ok(move |_| {
+                let _held_by_the_stream = &seat;
+            });
+            *response.body_mut() = self.while_valid(visit, content);
+        }
+        Ok(response)
+    }
+
+    /// A body that breaks off if the link is removed or its creator disabled. What began before the link expired may finish.
+    fn while_valid(
+        &self,
+        visit: &Visit,
+        content: impl Stream<Item = io::Result<Bytes>> + Send + 'static,
+    ) -> s3s::Body {
+        let (peer, begun_ms) = (visit.peer, unix_ms());
+        let state = (Box::pin(content), self.clone(), visit.address.clone(), 0);
+        let pieces = stream::try_unfold(state, move |(mut content, links, address, sent)| async move {
+            let Some(piece) = content.try_next().await? else { return Ok(None) };
+            let mut sent = sent + piece.len();
+            if sent >= RECHECK_BYTES {
+                sent = 0;
+                // An outage of the metadata service need not break the download.
+                if matches!(links.find(&address, peer, begun_ms).await, Ok(None)) {
+                    return Err(io::Error::other("the link was removed"));
+                }
+            }
+            Ok(Some((Frame::data(piece), (content, links, address, sent))))
+        });
+        s3s::Body::http_body_unsync(StreamBody::new(pieces))
+    }
+}
