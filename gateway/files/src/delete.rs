@@ -29,6 +29,11 @@ pub struct Deleted {
 }
 
 impl Space {
+    /// Whether deleted and replaced files can be restored. A bucket that was created through S3 may keep no versions.
+    pub fn keeps_versions(&self) -> bool {
+        self.bucket.config.versioning == Versioning::Enabled
+    }
+
     /// Deletes files, and folders with all their content. A space that keeps versions keeps them in its trash.
     /// Missing paths are skipped, so a call that failed halfway can be repeated.
     ///

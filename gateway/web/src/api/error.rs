@@ -14,8 +14,8 @@ pub(crate) type ApiResult<T> = Result<T, ApiError>;
 /// The body of every error response.
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Problem {
-    /// One of unauthenticated, denied, not_found, exists, conflict, invalid, too_large, quota, too_many_attempts, busy
-    /// (try again) and internal.
+    /// One of unauthenticated, denied, not_found, exists, conflict, no_trash, invalid, too_large, quota,
+    /// too_many_attempts, busy (try again) and internal.
     #[schema(value_type = String)]
     code: &'static str,
     /// A sentence for people.

@@ -1,11 +1,12 @@
 //! Looks up, creates, moves, copies and deletes files and folders.
 
 use super::{
-    error::ApiResult,
+    error::{ApiError, ApiResult},
     extract::{Json, Query, User},
     model::{AtPath, Entry, Found, text},
 };
 use crate::app::App;
+use axum::http::StatusCode;
 use holdfast_gateway_files::{self as files, ErrorKind, GatewayError, Placed, Placement, Space};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -108,6 +109,8 @@ struct Selection {
     space: String,
     /// At most 1,000 files or folders. Missing ones are skipped.
     paths: Vec<String>,
+    /// Needed in a space that keeps no versions, and so has no trash.
+    allow_permanent: Option<bool>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -121,7 +124,12 @@ struct Deleted {
 #[utoipa::path(post, path = "/files/delete", request_body = Selection, responses((status = 200, body = Deleted)))]
 async fn delete_entries(user: User, Json(selection): Json<Selection>) -> ApiResult<Json<Deleted>> {
     let paths: Vec<_> = selection.paths.into_iter().map(String::into_bytes).collect();
-    let files::Deleted { files, deleted_ms } = user.open(&selection.space).await?.delete(&paths).await?;
+    let space = user.open(&selection.space).await?;
+    if !space.keeps_versions() && selection.allow_permanent != Some(true) {
+        let text = "this space keeps no versions, so a deletion would be permanent";
+        return Err(ApiError::new(StatusCode::CONFLICT, "no_trash", text));
+    }
+    let files::Deleted { files, deleted_ms } = space.delete(&paths).await?;
     Ok(Json(Deleted { files, deleted_ms }))
 }
 

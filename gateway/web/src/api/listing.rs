@@ -38,6 +38,8 @@ struct Listing {
     next: Option<String>,
     /// Pass the first page's cursor to /events to follow changes.
     cursor: u64,
+    /// If false, deleting or replacing a file is permanent.
+    keeps_versions: bool,
 }
 
 /// List a folder
@@ -54,7 +56,13 @@ async fn list_folder(user: User, Query(query): Query<ListQuery>) -> ApiResult<Js
         after = page.after;
     }
     let folder = first.directory.to_string();
-    Ok(Json(Listing { folder, entries, next: page_token(after), cursor: first.cursor }))
+    Ok(Json(Listing {
+        folder,
+        entries,
+        next: page_token(after),
+        cursor: first.cursor,
+        keeps_versions: space.keeps_versions(),
+    }))
 }
 
 #[derive(Deserialize, IntoParams)]

@@ -1,13 +1,14 @@
 import type { Entry, EntryKind } from '../../api';
 import { ConflictDialog, RewindDialog, ShareDialog, TransferDialog, VersionsDialog } from '../../app/lazy';
+import { ConfirmDialog } from '../../ui';
 import { RemoveSpaceDialog } from '../spaces/SpaceDialogs';
 import { NameDialog } from './NameDialog';
-import { createFolder, rename, type Place } from './operations';
+import { createFolder, describe, removePermanently, rename, type Place } from './operations';
 
 export type OpenDialog =
   | { type: 'create' | 'remove-space' }
   | { type: 'rename' | 'resolve'; entry: Entry }
-  | { type: 'move' | 'copy'; entries: Entry[] }
+  | { type: 'move' | 'copy' | 'delete'; entries: Entry[] }
   | { type: 'versions' | 'rewind'; path: string }
   | { type: 'share'; path: string; kind: EntryKind };
 
@@ -46,6 +47,18 @@ export function FileDialogs({
     case 'move':
     case 'copy':
       return <TransferDialog verb={dialog.type} from={place} entries={dialog.entries} onClose={onClose} />;
+    case 'delete':
+      return (
+        <ConfirmDialog
+          title="Delete permanently?"
+          confirmLabel="Delete permanently"
+          danger
+          onConfirm={() => removePermanently(place, dialog.entries)}
+          onClose={onClose}
+        >
+          This space has no trash, so you cannot get {describe(dialog.entries)} back.
+        </ConfirmDialog>
+      );
     case 'resolve':
       return <ConflictDialog place={place} copy={dialog.entry} onClose={onClose} />;
     case 'share':

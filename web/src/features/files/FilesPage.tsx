@@ -81,7 +81,10 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
     if (id === 'download') download(place, targets, targets.length === entries.length && !listing?.next);
     else if (id === 'delete') {
       selection.clear();
-      remove(place, targets).catch(toastError);
+      remove(place, targets).catch((error: unknown) => {
+        if (isApiError(error, 'no_trash')) setDialog({ type: 'delete', entries: targets });
+        else toastError(error);
+      });
     } else if (id === 'move' || id === 'copy') setDialog({ type: id, entries: targets });
     else if (id === 'rename' || id === 'resolve') setDialog({ type: id, entry });
     else setDialog({ type: id, path: joinPath(path, entry.name), kind: entry.kind });
@@ -167,6 +170,13 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
         <div className="files-inset">
           <Notice>
             Only the first {formatCount(entries.length, 'item')} are shown. Use search to find the others.
+          </Notice>
+        </div>
+      )}
+      {listing?.keeps_versions === false && canWrite(space) && (
+        <div className="files-inset">
+          <Notice tone="warning">
+            This space keeps no versions. Deleting or replacing a file is permanent.
           </Notice>
         </div>
       )}

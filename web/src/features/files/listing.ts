@@ -17,6 +17,7 @@ export interface Listing {
   next?: string;
   /** The position in the journal up to which changes have been applied. */
   cursor: number;
+  keeps_versions: boolean;
   /** Differs for each fetch of the first page. */
   generation: number;
   /** Why the remaining pages did not load. */

@@ -106,6 +106,21 @@ export async function remove({ space, path }: Place, entries: Entry[]): Promise<
   }
 }
 
+/** Deletes entries in a space that has no trash. */
+export async function removePermanently({ space, path }: Place, entries: Entry[]): Promise<void> {
+  try {
+    for (let start = 0; start < entries.length; start += DELETE_BATCH) {
+      const paths = entries.slice(start, start + DELETE_BATCH).map(({ name }) => joinPath(path, name));
+      await unwrap(
+        api.POST('/api/v1/files/delete', { body: { space: space.id, paths, allow_permanent: true } }),
+      );
+    }
+  } finally {
+    spaceChanged(space);
+  }
+  toast(`Deleted ${describe(entries)}`);
+}
+
 /** Why entries cannot go to a folder, or nothing if they can. */
 export function transferProblem(
   verb: 'move' | 'copy',
