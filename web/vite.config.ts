@@ -11,6 +11,12 @@ const server = { target: process.env.HOLDFAST_WEB_URL ?? 'http://127.0.0.1:9003'
 export default defineConfig({
   plugins: [react(), englishOnly(), pdfData(), serviceWorker(), gzip()],
   server: { proxy: { '/api/': server, '/dav': server, '/-/': server } },
-  // The Content-Security-Policy allows no data: scripts or styles.
-  build: { assetsInlineLimit: 0, emptyOutDir: true, reportCompressedSize: false },
+  build: {
+    // The Content-Security-Policy allows no data: scripts or styles.
+    assetsInlineLimit: 0,
+    // In kB, before compression. The largest chunk is the first page, with React and React Aria.
+    chunkSizeWarningLimit: 600,
+    emptyOutDir: true,
+    reportCompressedSize: false,
+  },
 });

@@ -1,4 +1,16 @@
-import { checkScreen, expect, folderUrl, openRow, row, rowAction, test } from './fixtures.ts';
+import { readFile } from 'node:fs/promises';
+import {
+  button,
+  checkScreen,
+  choose,
+  field,
+  expect,
+  folderUrl,
+  openRow,
+  row,
+  rowAction,
+  test,
+} from './fixtures.ts';
 
 test('rename, move, delete and undo with keyboard and mouse @desktop', async ({ page, user }) => {
   for (const path of ['a.txt', 'b.txt', 'inbox/c.txt']) await user.api.put(user.space, path, path);
@@ -33,7 +45,7 @@ test('hostile names stay text and survive a reload', async ({ page, user }) => {
   await checkScreen(page, 'hostile-names');
 });
 
-test('a conflicted copy replaces its original', async ({ page, user }) => {
+test('a conflicted copy replaces its original @desktop', async ({ page, user }) => {
   const copy = 'plan (conflicted copy, laptop, 2026-11-23) 2.txt';
   await user.api.put(user.space, 'plan.txt', 'first');
   await user.api.put(user.space, copy, 'second');
@@ -46,13 +58,89 @@ test('a conflicted copy replaces its original', async ({ page, user }) => {
   expect(await user.api.read(user.space, 'plan.txt')).toBe('second');
 });
 
-test('a file saved through hf appears, and search finds it', async ({ page, user, server }) => {
+test('create a folder, copy and move into it, and download it', async ({ page, user }) => {
+  await user.api.put(user.space, 'a.txt', 'first');
   await page.goto(folderUrl(user.space));
-  await expect(page.getByText('This folder is empty')).toBeVisible();
-  server.hf(user.name)(['cp', '-', `${user.space}:notes.txt`], 'text');
-  await expect(row(page, 'notes.txt')).toBeVisible();
-  await page.getByRole('searchbox').fill('note');
-  await page.keyboard.press('Enter');
-  await expect(page.getByRole('link', { name: /notes\.txt/ })).toBeVisible();
+  await button(page, 'New folder').click();
+  await field(page, 'Name').fill('a.txt');
+  await button(page, 'Create').click();
+  await expect(page.getByRole('dialog').getByRole('alert')).toBeVisible();
+  await checkScreen(page, 'new-folder');
+  await field(page, 'Name').fill('Archive');
+  await button(page, 'Create').click();
+  await expect(row(page, 'Archive')).toBeVisible();
+
+  await button(row(page, 'a.txt'), 'Actions').click();
+  await expect(page.getByRole('menuitem', { name: 'Copy' })).toBeVisible();
+  await checkScreen(page, 'row-menu');
+  await page.getByRole('menuitem', { name: 'Copy' }).click();
+  await button(page, 'Archive').click();
+  await checkScreen(page, 'copy');
+  await button(page, 'Copy here').click();
+  await expect(page.getByText('Copied “a.txt” to “Archive”')).toBeVisible();
+
+  await rowAction(page, 'a.txt', 'Move');
+  await button(page, 'Archive').click();
+  await button(page, 'Move here').click();
+  await button(page, 'Keep both').click();
+  await expect(row(page, 'a.txt')).toBeHidden();
+  expect(await user.api.read(user.space, 'Archive/a (2).txt')).toBe('first');
+
+  await row(page, 'Archive').locator('[data-part=check]').click();
+  await expect(page.getByText('1 selected')).toBeVisible();
+  await checkScreen(page, 'selection');
+  const [download] = await Promise.all([page.waitForEvent('download'), button(page, 'Download').click()]);
+  expect(download.suggestedFilename()).toBe('Archive.zip');
+  expect(await readFile(await download.path(), 'latin1')).toMatch(/^PK[^]*a \(2\)\.txt/);
+});
+
+test('search finds names in subfolders', async ({ page, user }) => {
+  for (const path of ['work/Notes.txt', 'work/plan.txt', 'notebooks/a.txt'])
+    await user.api.put(user.space, path, path);
+  await page.goto(folderUrl(user.space));
+  const search = async (text: string) => {
+    await page.getByRole('searchbox').fill(text);
+    await page.keyboard.press('Enter');
+  };
+  await search('absent');
+  await expect(page.getByRole('heading', { name: 'No matches' })).toBeVisible();
+  await search('note');
+  await expect(page.getByText('2 results')).toBeVisible();
   await checkScreen(page, 'search');
+  await page.getByRole('link', { name: /Notes\.txt/ }).click();
+  await expect(page.getByRole('region', { name: 'Preview' })).toHaveText('work/Notes.txt');
+});
+
+test('missing pages and a lost server say what happened @desktop', async ({ page, user }) => {
+  const heading = (name: string) => page.getByRole('heading', { name });
+  await page.goto('/nowhere');
+  await expect(heading('Page not found')).toBeVisible();
+  await page.goto(folderUrl('no-such-space'));
+  await expect(heading('Space not found')).toBeVisible();
+  await page.goto(folderUrl(user.space, 'gone'));
+  await expect(heading('Folder not found')).toBeVisible();
+  await checkScreen(page, 'not-found');
+
+  await page.context().setOffline(true);
+  await page.getByRole('link', { name: `Go to ${user.space}` }).click();
+  await expect(heading('No connection')).toBeVisible();
+  await checkScreen(page, 'no-connection');
+  await page.context().setOffline(false);
+  await expect(heading('This folder is empty')).toBeVisible();
+});
+
+test('remove a space and create another @desktop', async ({ page, user }) => {
+  await page.goto(folderUrl(user.space));
+  await choose(page, 'Folder actions', 'Remove space');
+  await checkScreen(page, 'remove-space');
+  await button(page, 'Remove space').click();
+  await expect(page.getByRole('link', { name: user.space })).toBeHidden();
+  await button(page, 'New space').click();
+  await field(page, 'Name').fill('Not Valid');
+  await button(page, 'Create').click();
+  await expect(page.getByRole('dialog').getByRole('alert')).toBeVisible();
+  await checkScreen(page, 'new-space');
+  await field(page, 'Name').fill(`new-${user.space}`);
+  await button(page, 'Create').click();
+  await expect(page.getByRole('heading', { name: `new-${user.space}` })).toBeVisible();
 });

@@ -1,5 +1,12 @@
 import { AxeBuilder } from '@axe-core/playwright';
-import { test as base, expect, type BrowserContext, type Page } from '@playwright/test';
+import {
+  test as base,
+  expect,
+  type BrowserContext,
+  type FileChooser,
+  type Locator,
+  type Page,
+} from '@playwright/test';
 import { Api } from './support/api.ts';
 import { PASSWORD, startServer, type Server } from './support/server.ts';
 
@@ -104,6 +111,42 @@ export async function openRow(page: Page, name: string) {
   await row(page, name).getByRole('link').click();
 }
 
+export function button(scope: Page | Locator, name: string) {
+  return scope.getByRole('button', { name, exact: true });
+}
+
+export function field(scope: Page | Locator, label: string) {
+  return scope.getByLabel(label, { exact: true });
+}
+
+/** Opens the menu of a button, and chooses from it. */
+export async function choose(page: Page, menu: string | RegExp, item: string) {
+  await page.getByRole('button', { name: menu, exact: true }).click();
+  await page.getByRole('menuitem', { name: item, exact: true }).click();
+}
+
+/** Picks files or a folder through the Upload menu. */
+export async function upload(
+  page: Page,
+  item: 'Files' | 'Folder',
+  files: Parameters<FileChooser['setFiles']>[0],
+) {
+  const [chooser] = await Promise.all([page.waitForEvent('filechooser'), choose(page, 'Upload', item)]);
+  await chooser.setFiles(files);
+}
+
+/** Fills in the sign-in page. */
+export async function signIn(page: Page, user: string, password = PASSWORD) {
+  await field(page, 'User name').fill(user);
+  await field(page, 'Password').fill(password);
+  await button(page, 'Sign in').click();
+}
+
+/** Follows a link in the sidebar. */
+export async function goTo(page: Page, name: string | RegExp) {
+  await (await sidebar(page)).getByRole('link', { name }).click();
+}
+
 /** Returns the sidebar. On a phone, it opens the drawer first. */
 export async function sidebar(page: Page) {
   if ((page.viewportSize()?.width ?? 0) <= 760)
@@ -116,12 +159,15 @@ export async function sidebar(page: Page) {
  * If HOLDFAST_SCREENSHOTS names a directory, it saves pictures there.
  */
 export async function checkScreen(page: Page, name: string) {
+  await expect(page.getByRole('status', { name: 'Loading' })).toHaveCount(0);
   for (const colorScheme of ['dark', 'light'] as const) {
     await page.emulateMedia({ colorScheme });
     const directory = process.env.HOLDFAST_SCREENSHOTS;
     if (directory)
       await page.screenshot({ path: `${directory}/${name}-${test.info().project.name}-${colorScheme}.png` });
     const axe = new AxeBuilder({ page }).setLegacyMode().options({ resultTypes: ['violations'] });
+    // React Aria keeps a spoken announcement for some seconds after the button that it names has gone.
+    axe.exclude('[data-live-announcer]');
     // The themes differ only in colour, so one of them needs only the contrast rules.
     if (colorScheme === 'dark') axe.withRules(['color-contrast', 'link-in-text-block']);
     const serious = (await axe.analyze()).violations

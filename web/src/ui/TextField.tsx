@@ -16,6 +16,8 @@ interface TextFieldProps extends Omit<AriaTextFieldProps, 'className' | 'childre
   /** Bounds for the types "number", "date" and "datetime-local". */
   min?: string | number;
   max?: string | number;
+  /** For "datetime-local", in seconds. */
+  step?: number;
   inputRef?: Ref<HTMLInputElement>;
 }
 
@@ -26,6 +28,7 @@ export function TextField({
   className = '',
   min,
   max,
+  step,
   inputRef,
   ...props
 }: TextFieldProps) {
@@ -37,6 +40,7 @@ export function TextField({
         placeholder={placeholder}
         min={min}
         max={max}
+        step={step}
         autoCapitalize="none"
         ref={inputRef}
       />

@@ -17,6 +17,8 @@ export interface Server {
   directory: string;
   /** Logs in with the real `hf`, and returns a function that runs its commands. */
   hf: (user: string) => (args: string[], input?: string) => string;
+  /** Runs an administration command of `holdfast` on this server. */
+  holdfast: (args: string[]) => void;
   stop: () => Promise<void>;
 }
 
@@ -77,6 +79,11 @@ export async function startServer(): Promise<Server> {
         execFileSync(join(BIN_DIR, 'hf'), args, { env, input, encoding: 'utf8', stdio: 'pipe' });
       run(['login', sync, '--user', user, '--device', 'laptop', '--password-stdin'], `${PASSWORD}\n`);
       return run;
+    },
+    holdfast(args) {
+      execFileSync(join(BIN_DIR, 'holdfast'), [...args, '--data', join(directory, 'data')], {
+        stdio: 'pipe',
+      });
     },
     async stop() {
       process.off('exit', kill);

@@ -49,6 +49,7 @@ export function RewindDialog({ space, path, onClose }: { space: Space; path: str
       <TextField
         label="Date and time"
         type="datetime-local"
+        step={1}
         value={time}
         onChange={setTime}
         isRequired
@@ -78,9 +79,9 @@ function Report({
   atMs: number;
   onClose: () => void;
 }) {
-  const { files, removed, names, unavailable, skipped } = result;
+  const { files, removed, names, unavailable, skipped, renames_incomplete } = result;
   const changes = [
-    files > 0 && `${formatCount(files, 'file')} restored`,
+    files > removed && `${formatCount(files - removed, 'file')} restored`,
     removed > 0 && `${formatCount(removed, 'newer file')} moved to the trash`,
     names > 0 && `${formatCount(names, 'change')} to names and folders undone`,
   ].filter((line) => line !== false);
@@ -101,6 +102,12 @@ function Report({
         <Notice tone="warning">
           For {formatCount(unavailable, 'file')}, the version from that time is no longer kept. Each got an
           earlier version or stayed as it was.
+        </Notice>
+      )}
+      {renames_incomplete && (
+        <Notice tone="warning">
+          The history of renames may not reach back to that time. Some files and folders may still have their
+          later names.
         </Notice>
       )}
       {skipped.length > 0 && (

@@ -1,0 +1,116 @@
+import {
+  button,
+  checkScreen,
+  choose,
+  expect,
+  field,
+  folderUrl,
+  goTo,
+  PASSWORD,
+  sidebar,
+  signIn,
+  test,
+} from './fixtures.ts';
+
+const NEW_PASSWORD = 'another long password';
+
+test('app passwords, S3 keys and devices are created and revoked', async ({
+  page,
+  user,
+  server,
+  request,
+}) => {
+  server.hf(user.name);
+  await page.goto(folderUrl(user.space));
+  await choose(page, /^Account menu/, 'Account');
+  await expect(button(page, 'Revoke laptop')).toBeVisible();
+  await checkScreen(page, 'account');
+
+  await button(page, 'Pair a device').click();
+  await expect(field(page, 'Command')).toHaveValue(new RegExp(`hf login .* --user ${user.name}`));
+  await checkScreen(page, 'pair');
+  await button(page, 'Done').click();
+
+  await button(page, 'New S3 key').click();
+  const key = await field(page, 'Access key').inputValue();
+  await expect(field(page, 'Secret key')).not.toBeEmpty();
+  await button(page, 'Done').click();
+
+  await button(page, 'New app password').click();
+  await field(page, 'Name').fill('Tablet');
+  await button(page, 'Create').click();
+  const password = await field(page, 'App password').inputValue();
+  await checkScreen(page, 'app-password');
+  await button(page, 'Done').click();
+  const headers = { Authorization: `Basic ${btoa(`${user.name}:${password}`)}` };
+  const status = async () => (await request.get('/api/v1/spaces', { headers })).status();
+  expect(await status()).toBe(200);
+
+  for (const name of ['laptop', key, 'Tablet']) {
+    await button(page, `Revoke ${name}`).click();
+    await button(page, 'Revoke').click();
+    await expect(page.getByRole('dialog')).toBeHidden();
+    await expect(button(page, `Revoke ${name}`)).toBeHidden();
+  }
+  expect(await status()).toBe(401);
+});
+
+test('change the password, sign out and sign in @desktop', async ({ page, user }) => {
+  await page.goto('/account');
+  await button(page, 'Change password').click();
+  await field(page, 'Current password').fill(PASSWORD);
+  await field(page, 'New password').fill(NEW_PASSWORD);
+  await field(page, 'Repeat the new password').fill(NEW_PASSWORD);
+  await checkScreen(page, 'change-password');
+  await page.keyboard.press('Enter');
+  await expect(page.getByText('Your password is changed')).toBeVisible();
+
+  await choose(page, /^Account menu/, 'Sign out');
+  await signIn(page, user.name);
+  await expect(page.getByRole('alert')).toBeVisible();
+  await checkScreen(page, 'sign-in');
+  await signIn(page, user.name, NEW_PASSWORD);
+  await expect(page.getByRole('link', { name: user.space })).toBeVisible();
+});
+
+test('an administrator disables a user and sets their password @desktop', async ({
+  page,
+  user,
+  otherPage,
+}) => {
+  const admin = await otherPage();
+  await admin.goto('/people');
+  await signIn(admin, 'admin');
+  const actions = `Actions for ${user.name}`;
+  await choose(admin, actions, 'Disable');
+  await button(admin, 'Disable').click();
+  await expect(admin.getByRole('dialog')).toBeHidden();
+  await expect(admin.getByText('Disabled')).toBeVisible();
+  await checkScreen(admin, 'people');
+  await page.goto('/');
+  await expect(button(page, 'Sign in')).toBeVisible();
+
+  await choose(admin, actions, 'Enable');
+  await expect(admin.getByText('Disabled')).toBeHidden();
+  await choose(admin, actions, 'Set password');
+  await field(admin, 'Password').fill(NEW_PASSWORD);
+  await button(admin, 'Set password').click();
+  await expect(admin.getByRole('dialog')).toBeHidden();
+  await signIn(page, user.name, NEW_PASSWORD);
+  await expect(page.getByRole('link', { name: user.space })).toBeVisible();
+  await expect(page.getByRole('link', { name: 'People' })).toBeHidden();
+});
+
+test('the drawer navigates, and the chosen theme lasts @phone', async ({ page, user }) => {
+  await page.goto(folderUrl(user.space));
+  await expect((await sidebar(page)).getByRole('link', { name: 'Trash' })).toBeVisible();
+  await checkScreen(page, 'drawer');
+  await button(page, 'Close navigation').click();
+  await goTo(page, 'Offline files');
+  await expect(page.getByRole('heading', { name: 'No offline files' })).toBeVisible();
+  await page.getByRole('button', { name: 'Account menu' }).click();
+  await checkScreen(page, 'account-menu');
+  await page.getByRole('menuitemradio', { name: 'Dark' }).click();
+  await page.reload();
+  await expect(page.locator('html')).toHaveCSS('color-scheme', 'dark');
+});

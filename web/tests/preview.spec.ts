@@ -1,0 +1,76 @@
+import { button, checkScreen, expect, folderUrl, openRow, row, test } from './fixtures.ts';
+import { audio, image, pdf, video } from './support/samples.ts';
+
+test('documents have a preview', async ({ page, user }) => {
+  await user.api.put(user.space, 'a.pdf', pdf('Annual report'));
+  await user.api.put(
+    user.space,
+    'b.md',
+    '# Plan\n\nPack **light**.\n\n| Day | Place |\n|-|-|\n| 1 | Coast |',
+  );
+  await page.goto(folderUrl(user.space));
+  await openRow(page, 'a.pdf');
+  await expect(page.getByRole('group', { name: 'Page 1' })).toHaveText('Annual report');
+  await checkScreen(page, 'preview-pdf');
+  await page.keyboard.press('ArrowRight');
+  await expect(page.getByRole('cell', { name: 'Coast' })).toBeVisible();
+  await checkScreen(page, 'preview-markdown');
+  await page.keyboard.press('Escape');
+  await expect(page.getByRole('dialog')).toBeHidden();
+});
+
+test('media play, images have thumbnails, and other files offer a download @desktop', async ({
+  page,
+  user,
+}) => {
+  const files = {
+    'a.wav': audio(),
+    'b.webm': await video(page),
+    'c.bin': '\0\0',
+    'd.png': await image(page),
+  };
+  for (const [name, content] of Object.entries(files)) await user.api.put(user.space, name, content);
+  await page.goto(folderUrl(user.space));
+  await button(page, 'Show as grid').click();
+  await expect(row(page, 'd.png').locator('img')).not.toHaveJSProperty('naturalWidth', 0);
+  await checkScreen(page, 'grid');
+  await openRow(page, 'a.wav');
+  await expect(page.locator('audio')).toHaveJSProperty('duration', 1);
+  await checkScreen(page, 'preview-audio');
+  await button(page, 'Next file').click();
+  await expect(page.locator('video')).toHaveJSProperty('videoWidth', 320);
+  await checkScreen(page, 'preview-video');
+  await button(page, 'Next file').click();
+  await expect(button(page, 'Download file')).toBeVisible();
+  await checkScreen(page, 'preview-none');
+});
+
+test('scripts in uploaded files never run @desktop', async ({ page, user }) => {
+  const script = '<script>localStorage.ran = "yes"</script>';
+  const files = {
+    'a.html': `<h1>Hello</h1>${script}`,
+    'b.svg': `<svg xmlns="http://www.w3.org/2000/svg" width="40" height="40">${script}</svg>`,
+    'c.md': `${script}\n\n[Open](javascript:localStorage.ran='yes') ![Logo](/favicon.svg)`,
+  };
+  for (const [name, content] of Object.entries(files)) await user.api.put(user.space, name, content);
+  await page.goto(folderUrl(user.space));
+  const preview = page.getByRole('region', { name: 'Preview' });
+  await openRow(page, 'a.html');
+  await expect(preview).toHaveText(files['a.html']);
+  await checkScreen(page, 'preview-text');
+  await button(page, 'Next file').click();
+  await expect(preview.getByRole('img')).toHaveJSProperty('naturalWidth', 40);
+  await button(page, 'Next file').click();
+  await expect(preview).toContainText('Open [Image: Logo]');
+  await expect(preview.locator('a, img, script')).toHaveCount(0);
+
+  for (const path of ['a.html', 'b.svg']) {
+    const url = `/api/v1/content?space=${user.space}&path=${path}`;
+    const [download] = await Promise.all([
+      page.waitForEvent('download'),
+      page.evaluate((to) => location.assign(to), url),
+    ]);
+    expect(download.suggestedFilename()).toBe(path);
+  }
+  expect(await page.evaluate(() => localStorage.getItem('ran'))).toBeNull();
+});

@@ -1,0 +1,68 @@
+// Small files for the previews, made on the spot.
+
+import type { Page } from '@playwright/test';
+
+/** A PNG of 640 by 480 pixels. */
+export async function image(page: Page): Promise<Buffer> {
+  const url = await page.evaluate(() => {
+    const canvas = Object.assign(document.createElement('canvas'), { width: 640, height: 480 });
+    const context = canvas.getContext('2d') as CanvasRenderingContext2D;
+    for (const [index, color] of ['skyblue', 'steelblue', 'wheat'].entries()) {
+      context.fillStyle = color;
+      context.fillRect(0, index * 190, 640, 190);
+    }
+    return canvas.toDataURL();
+  });
+  return Buffer.from(url.slice(url.indexOf(',') + 1), 'base64');
+}
+
+/** A WebM of a few frames, 320 pixels wide. */
+export async function video(page: Page): Promise<Buffer> {
+  const bytes = await page.evaluate(async () => {
+    const canvas = Object.assign(document.createElement('canvas'), { width: 320, height: 180 });
+    const context = canvas.getContext('2d') as CanvasRenderingContext2D;
+    const recorder = new MediaRecorder(canvas.captureStream(), { mimeType: 'video/webm;codecs=vp8' });
+    const chunks: Blob[] = [];
+    const painter = setInterval(() => context.fillRect(0, 0, 320, 180), 20);
+    recorder.ondataavailable = ({ data }) => {
+      if (data.size > 0 && chunks.push(data) === 3) recorder.stop();
+    };
+    recorder.start(50);
+    await new Promise((resolve) => (recorder.onstop = resolve));
+    clearInterval(painter);
+    return [...new Uint8Array(await new Blob(chunks).arrayBuffer())];
+  });
+  return Buffer.from(bytes);
+}
+
+/** One second of silence as WAV: 8,000 samples of 16 bits. */
+export function audio(): Buffer {
+  const header = '52494646a43e000057415645666d74201000000001000100401f0000803e00000200100064617461803e0000';
+  return Buffer.concat([Buffer.from(header, 'hex'), Buffer.alloc(16_000)]);
+}
+
+/** A PDF of one page. */
+export function pdf(text: string): string {
+  const content = `BT /F1 24 Tf 72 760 Td (${text}) Tj ET`;
+  const objects = [
+    '<</Type/Catalog/Pages 2 0 R>>',
+    '<</Type/Pages/Kids[3 0 R]/Count 1>>',
+    '<</Type/Page/Parent 2 0 R/MediaBox[0 0 595 842]/Contents 4 0 R/Resources<</Font<</F1 5 0 R>>>>>>',
+    `<</Length ${content.length}>>\nstream\n${content}\nendstream`,
+    '<</Type/Font/Subtype/Type1/BaseFont/Helvetica>>',
+  ];
+  let file = '%PDF-1.4\n';
+  let index = 'xref\n0 6\n0000000000 65535 f \n';
+  for (const [number, object] of objects.entries()) {
+    index += `${String(file.length).padStart(10, '0')} 00000 n \n`;
+    file += `${number + 1} 0 obj\n${object}\nendobj\n`;
+  }
+  return `${file}${index}trailer\n<</Size 6/Root 1 0 R>>\nstartxref\n${file.length}\n%%EOF\n`;
+}
+
+/** A text file for a file chooser. */
+export const textFile = (name: string, text: string) => ({
+  name,
+  mimeType: 'text/plain',
+  buffer: Buffer.from(text),
+});
