@@ -16,7 +16,6 @@ export function gzip(): Plugin {
     },
     closeBundle: {
       order: 'post',
-      sequential: true,
       async handler() {
         for (const name of await readdir(outDir, { recursive: true })) {
           if (!COMPRESSIBLE.test(name)) continue;

@@ -14,7 +14,7 @@ import {
 
 const NEW_PASSWORD = 'another long password';
 
-test('app passwords, S3 keys and devices are created and revoked', async ({
+test('app passwords, S3 keys and devices are created and revoked @phone', async ({
   page,
   user,
   server,

@@ -94,7 +94,7 @@ test('create a folder, copy and move into it, and download it', async ({ page, u
   expect(await readFile(await download.path(), 'latin1')).toMatch(/^PK[^]*a \(2\)\.txt/);
 });
 
-test('search finds names in subfolders', async ({ page, user }) => {
+test('search finds names in subfolders @phone', async ({ page, user }) => {
   for (const path of ['work/Notes.txt', 'work/plan.txt', 'notebooks/a.txt'])
     await user.api.put(user.space, path, path);
   await page.goto(folderUrl(user.space));

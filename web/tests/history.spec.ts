@@ -11,7 +11,7 @@ import {
   test,
 } from './fixtures.ts';
 
-test('deleted files come back from the trash, and activity lists it all', async ({ page, user }) => {
+test('deleted files come back from the trash, and activity lists it all @phone', async ({ page, user }) => {
   for (const path of ['a.txt', 'old/b.txt', 'old/c.txt']) await user.api.put(user.space, path, path);
   await page.goto(folderUrl(user.space));
   await rowAction(page, 'old', 'Delete');

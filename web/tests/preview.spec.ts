@@ -1,7 +1,7 @@
 import { button, checkScreen, expect, folderUrl, openRow, row, test } from './fixtures.ts';
 import { audio, image, pdf, video } from './support/samples.ts';
 
-test('documents have a preview', async ({ page, user }) => {
+test('documents have a preview @phone', async ({ page, user }) => {
   await user.api.put(user.space, 'a.pdf', pdf('Annual report'));
   await user.api.put(
     user.space,

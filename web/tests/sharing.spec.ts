@@ -52,7 +52,11 @@ test('an editor works in a shared folder and a shared file until the share ends 
   await expect(guest.getByRole('heading', { name: 'Space not found' })).toBeVisible();
 });
 
-test('an upload link with a password takes files until it is removed', async ({ page, user, otherPage }) => {
+test('an upload link with a password takes files until it is removed @phone', async ({
+  page,
+  user,
+  otherPage,
+}) => {
   await user.api.put(user.space, 'inbox/secret.txt', 'secret');
   await page.goto(folderUrl(user.space));
   await rowAction(page, 'inbox', 'Share');

@@ -30,12 +30,13 @@ test('an upload resumes after a lost connection @desktop', async ({ page, user, 
   expect(content.equals(await stored.body())).toBe(true);
 });
 
-test('a full quota stops uploads until there is room', async ({ page, user, server }) => {
+test('a full quota stops uploads until there is room @phone', async ({ page, user, server }) => {
   await user.api.put(user.space, 'old.txt', 'x'.repeat(950));
   server.holdfast(['user', 'quota', user.name, '1000']);
   await page.goto(folderUrl(user.space));
   await upload(page, 'Files', textFile('new.txt', 'x'.repeat(5000)));
   await expect(page.getByRole('alert')).toContainText('The storage quota is full');
+  await expect(page.getByText('0 B of 5 kB')).toBeVisible();
   await checkScreen(page, 'quota');
   server.holdfast(['user', 'quota', user.name, 'none']);
   await button(page, 'Resume uploads').click();

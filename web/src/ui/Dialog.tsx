@@ -18,7 +18,7 @@ function Frame({ title, onClose, wide, children }: FrameProps) {
       <Modal className={wide ? 'modal modal-wide' : 'modal'}>
         <AriaDialog className="dialog">
           <div className="dialog-header">
-            <Heading slot="title" className="grow truncate">
+            <Heading slot="title" className="grow dialog-title">
               {title}
             </Heading>
             <IconButton label="Close" icon={X} onPress={onClose} />

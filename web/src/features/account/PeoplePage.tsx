@@ -70,6 +70,8 @@ export function PeoplePage() {
 function PersonRow({ person, isSelf }: { person: Schemas['Person']; isSelf: boolean }) {
   const { name, administrator, disabled } = person;
   const [dialog, setDialog] = useState<'password' | 'disable' | 'promote'>();
+  const hasFullName = person.display_name !== '' && person.display_name !== name;
+  const detail = [hasFullName && name, isSelf && 'You'].filter(Boolean).join(' · ');
   const close = () => setDialog(undefined);
   const change = (body: Schemas['PersonChange']) => void changePerson(name, body).catch(toastError);
   return (
@@ -77,7 +79,7 @@ function PersonRow({ person, isSelf }: { person: Schemas['Person']; isSelf: bool
       <UserRound className="muted" size={20} aria-hidden />
       <div className="grow">
         <Name>{person.display_name || name}</Name>
-        <Name className="muted small">{isSelf ? `${name} (you)` : name}</Name>
+        {detail && <Name className="muted small">{detail}</Name>}
       </div>
       {disabled ? (
         <Badge tone="warning">Disabled</Badge>

@@ -188,6 +188,8 @@ class UploadQueue {
   private shouldRetry(item: Item, error: unknown, readable: boolean): boolean {
     const status = error instanceof ApiError ? error.status : undefined;
     if (status === 507 || status === 401) {
+      // The server has not kept these bytes. Pieces that it has are counted again on resuming.
+      item.sent = 0;
       this.halt(status === 507 ? 'quota' : 'signed_out');
       return false;
     }
