@@ -13,6 +13,8 @@ const XML_BYTES_MAX: usize = 64 << 10;
 const XML_ELEMENTS_MAX: usize = 256;
 const XML_NAMESPACES_MAX: usize = 128;
 const XML_TIMEOUT: Duration = Duration::from_secs(30);
+/// The parser and the response repeat a namespace for every element.
+const NAMESPACE_BYTES_MAX: usize = 256;
 const IF_BYTES_MAX: usize = 8 << 10;
 
 pub(crate) fn text<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
@@ -49,6 +51,14 @@ fn check_xml(xml: &[u8]) -> Result<()> {
         let message = format!(
             "a request's XML can have at most {XML_ELEMENTS_MAX} elements and {XML_NAMESPACES_MAX} namespaces"
         );
+        return fail(StatusCode::PAYLOAD_TOO_LARGE, message);
+    }
+    let is_long = |after_xmlns: &str| {
+        let quoted = after_xmlns.find(['"', '\'']).map(|at| after_xmlns[at..].split_at(1));
+        quoted.is_some_and(|(quote, rest)| rest.find(quote).is_some_and(|end| end > NAMESPACE_BYTES_MAX))
+    };
+    if xml.match_indices("xmlns").any(|(at, _)| is_long(&xml[at..])) {
+        let message = format!("an XML namespace can have at most {NAMESPACE_BYTES_MAX} bytes");
         return fail(StatusCode::PAYLOAD_TOO_LARGE, message);
     }
     Ok(())

@@ -5,11 +5,17 @@ use holdfast_gateway_bucket::Result;
 pub use holdfast_meta_raft_machine::activity::EventKind;
 use holdfast_meta_raft_machine::ask::RecentEvents;
 
+/// The cluster version from which every host knows the query.
+pub(crate) const ACTIVITY_SINCE: u32 = 21;
+
 /// Events of one page.
 const EVENTS: usize = 100;
 
 /// Queries for one page. In a shared directory, most of the journal can be about other directories.
 const QUERIES: usize = 20;
+
+/// Events of one query while those of earlier pages are skipped.
+const SKIPPED_EVENTS: usize = 1000;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Activity {
@@ -35,27 +41,33 @@ impl Space {
     ///
     /// # Errors
     /// If the metadata service does not answer.
-    pub async fn activity(&self, mut before: Option<u64>) -> Result<ActivityPage> {
+    pub async fn activity(&self, before: Option<u64>) -> Result<ActivityPage> {
         let mut events = Vec::new();
         if self.is_file() {
             return Ok(ActivityPage { events, before: None });
         }
+        self.files.require_cluster_version(ACTIVITY_SINCE).await?;
+        // A directory's feed ends where it got its name, and older events can be about a private directory. So that no
+        // `before` leads past that point, every page of it is read from the newest event on.
+        let end = before.unwrap_or(u64::MAX);
+        let mut position = before.filter(|_| self.base.is_empty());
         for _ in 0..QUERIES {
-            let (bucket, base, limit) =
-                (self.bucket.bucket.id, self.base.clone(), (EVENTS - events.len()) as u32);
-            let page = self.meta().ask(RecentEvents { bucket, base, before, limit }).await?;
-            events.extend(page.events.into_iter().map(|event| Activity {
+            let is_skipping = position.unwrap_or(u64::MAX) > end;
+            let limit = if is_skipping { SKIPPED_EVENTS } else { EVENTS - events.len() } as u32;
+            let (bucket, base) = (self.bucket.bucket.id, self.base.clone());
+            let page = self.meta().ask(RecentEvents { bucket, base, before: position, limit }).await?;
+            events.extend(page.events.into_iter().filter(|event| event.number < end).map(|event| Activity {
                 number: event.number,
                 kind: event.kind,
                 path: self.to_path(event.key),
                 at_ms: event.at_ms,
                 author: event.author.as_deref().and_then(Author::parse),
             }));
-            before = page.before;
-            if before.is_none() || events.len() >= EVENTS {
+            position = page.before;
+            if position.is_none() || events.len() >= EVENTS {
                 break;
             }
         }
-        Ok(ActivityPage { events, before })
+        Ok(ActivityPage { events, before: position.filter(|position| *position < end) })
     }
 }

@@ -1,7 +1,9 @@
 //! Deletes files and whole folders, and brings them back from the trash.
 
 use crate::{
-    EventKind, Space, fail,
+    EventKind, Space,
+    activity::ACTIVITY_SINCE,
+    fail,
     paths::{ATTEMPTS, Node, explain, kept_changing, lost_race, quoted, with_slash},
     walk::{Step, Walk},
 };
@@ -57,6 +59,7 @@ impl Space {
 
     async fn delete_one(&self, path: &[u8], deleted: &mut Deleted) -> Result<()> {
         let key = self.entry_key(path)?;
+        self.require_unambiguous(path).await?;
         match self.node_at(path).await? {
             None => self.require(Action::DeleteObject, Some(&key)),
             Some(Node::File(file)) => {
@@ -119,8 +122,10 @@ impl Space {
             );
         }
         let folders = match since_ms {
-            Some(since_ms) => self.folders_removed(paths, since_ms).await?,
-            None => Vec::new(),
+            Some(since_ms) if !self.gateway().is_before(ACTIVITY_SINCE).await? => {
+                self.folders_removed(paths, since_ms).await?
+            }
+            Some(_) | None => Vec::new(),
         };
         let mut files = 0;
         for path in paths {

@@ -260,6 +260,27 @@ impl Space {
         Ok(self.directory_at(&with_slash(&key)).await?.map(Node::Folder))
     }
 
+    /// # Errors
+    /// `Conflict` if the path names both a file and a folder, which S3 clients can create.
+    pub async fn require_unambiguous(&self, path: &[u8]) -> Result<()> {
+        if matches!(self.node_at(path).await?, Some(Node::File(_)))
+            && self.directory_at(&with_slash(&self.to_key(path))).await?.is_some()
+        {
+            let text = format!("{} is both a file and a folder: rename one with an S3 client", quoted(path));
+            return fail(ErrorKind::Conflict, text);
+        }
+        Ok(())
+    }
+
+    /// Whether a link's holder would write over a deleted file, and so take it out of the trash.
+    async fn would_hide_trash(&self, key: &[u8]) -> Result<bool> {
+        if self.link.is_none() {
+            return Ok(false);
+        }
+        let (_, found) = self.gateway().lookup(&self.bucket.bucket.name, Some((key.to_vec(), None))).await?;
+        Ok(matches!(found, LookedUp::Found(_)))
+    }
+
     /// Chooses and authorizes the path for a new file or folder. The commit must still check that it is unchanged.
     pub(crate) async fn destination(
         &self,
@@ -275,6 +296,10 @@ impl Space {
             let is_expected = |expected| matches!(&existing, Some(Node::File(file)) if (file.version.node, file.version.id) == expected);
             if !placement.expected.is_none_or(is_expected) {
                 return fail(ErrorKind::Conflict, format!("{} has changed meanwhile", quoted(path)));
+            }
+            if self.would_hide_trash(&key).await? {
+                candidate = numbered(path, number, is_folder);
+                continue;
             }
             match (&existing, placement.on_conflict) {
                 (None, _) => self.check_new(&candidate, placement.create_parents).await?,

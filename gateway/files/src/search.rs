@@ -8,6 +8,9 @@ use std::{
     time::{Duration, Instant},
 };
 
+/// The cluster version from which every host knows the query.
+const SEARCH_SINCE: u32 = 21;
+
 /// Results of one page.
 const RESULTS: usize = 100;
 
@@ -42,6 +45,7 @@ impl Space {
         if self.is_file() {
             return Ok(SearchResults { found: Vec::new(), after: None });
         }
+        self.files.require_cluster_version(SEARCH_SINCE).await?;
         let (started, mut found, mut after) = (Instant::now(), Vec::new(), self.to_key(after));
         loop {
             let (bucket, base, limit) =

@@ -8,14 +8,17 @@ use crate::{
     custom_properties::CUSTOM_PROPERTIES,
     delete::BATCH,
     fail,
-    paths::{ATTEMPTS, Destination, Node, explain, kept_changing, lost_race, not_found, with_slash},
+    paths::{ATTEMPTS, Destination, Node, explain, kept_changing, lost_race, not_found, quoted, with_slash},
     walk::{Step, Walk},
 };
-use holdfast_core::ids::{NodeId, PoolId};
+use holdfast_core::{
+    ids::{NodeId, PoolId},
+    limits::{KEY_BYTES_MAX, OBJECT_BYTES_MAX},
+};
 use holdfast_gateway_bucket::{Action, ErrorKind, Result};
 use holdfast_meta_raft_machine::{
-    ask::Object,
-    command::{Guarded, NewContent, NewObject, TreeChange, Within},
+    ask::{LookedUp, Object},
+    command::{Guarded, NewContent, NewObject, Rejection, TreeChange, Within},
     records::{CONTENT, Content, Extra, FILE, PLAIN_CHUNK, Version},
 };
 use std::mem::take;
@@ -75,7 +78,12 @@ impl Space {
         let encryption = self.encryption_over(replaced).await?;
         let new_seal = encryption.as_ref().map(|encryption| &encryption.seal);
         let mut extra = Extra { documents: described.documents, ..Extra::default() };
-        extra.documents.retain(|name, _| [FILE, PLAIN_CHUNK, CONTENT, CUSTOM_PROPERTIES].contains(&name.as_str()));
+        extra
+            .documents
+            .retain(|name, _| [FILE, PLAIN_CHUNK, CONTENT, CUSTOM_PROPERTIES].contains(&name.as_str()));
+        if self.is_allowed(Action::PutObjectTagging, Some(key)) {
+            extra.tags = described.tags;
+        }
         let rewrite = old_seal.as_ref() != new_seal || !engine.is_in(&version.content, PoolId::FIRST).await?;
         let content = match &version.content {
             _ if rewrite => {
@@ -102,6 +110,7 @@ impl Transfer<'_> {
 
     async fn run(self) -> Result<Placed> {
         let key = self.source.entry_key(self.from)?;
+        self.source.require_unambiguous(self.from).await?;
         let mut replaced = false;
         for _ in 0..ATTEMPTS {
             let node = self.source.node_at(self.from).await?.ok_or_else(|| not_found(self.from))?;
@@ -110,6 +119,9 @@ impl Transfer<'_> {
             let destination = self.target.destination(self.to, self.placement, is_folder).await?;
             replaced |= destination.existing.is_some();
             let renames = self.is_move && self.is_same_bucket();
+            if destination.existing.is_some() || (self.is_move && !renames) {
+                self.check_content(&key, &node, &destination.key, renames).await?;
+            }
             let done = match (&node, &destination.existing) {
                 (Node::File(file), Some(Node::File(_))) => self.copy_file(&key, file, &destination).await,
                 (_, Some(_)) => {
@@ -165,6 +177,48 @@ impl Transfer<'_> {
             return Ok(());
         };
         fail(ErrorKind::Invalid, problem)
+    }
+
+    /// Goes through the source before a transfer that deletes something, to refuse what would fail halfway or be lost.
+    async fn check_content(&self, key: &[u8], node: &Node, to: &[u8], renames: bool) -> Result<()> {
+        if renames && self.source.bucket.config.object_lock {
+            return Err(explain(Rejection::BucketState.into()));
+        }
+        let Node::Folder(node) = node else { return Ok(()) };
+        let (mut walk, mut bytes) = (Walk::new(with_slash(key), *node), 0);
+        while let Some(steps) = walk.next(self.source).await? {
+            for step in steps {
+                let (Step::Enter(inner) | Step::File(inner, _) | Step::Leave(inner, _)) = &step;
+                if inner.len() - key.len() + to.len() > KEY_BYTES_MAX {
+                    return Err(explain(Rejection::BadKey.into()));
+                }
+                match step {
+                    Step::File(key, of) if !renames => {
+                        bytes += self.source.readable_version(&key, of).await?.0.bytes
+                    }
+                    Step::Leave(key, _) if !renames => self.require_plain_folder(key).await?,
+                    Step::Enter(_) | Step::File(..) | Step::Leave(..) => {}
+                }
+            }
+        }
+        if !renames && !self.is_move {
+            self.target.room_for(bytes.min(OBJECT_BYTES_MAX), None).await?;
+        }
+        Ok(())
+    }
+
+    /// S3 clients can store bytes under a folder's own key, and a copy of the folder would not have them.
+    async fn require_plain_folder(&self, key: Vec<u8>) -> Result<()> {
+        let name = quoted(&key[..key.len() - 1]);
+        let (_, found) =
+            self.source.gateway().lookup(&self.source.bucket.bucket.name, Some((key, None))).await?;
+        if matches!(found, LookedUp::Found(object) if !object.extra.marker && object.version.bytes > 0) {
+            return fail(
+                ErrorKind::Invalid,
+                format!("the folder {name} is also an S3 object with content: move it with an S3 client"),
+            );
+        }
+        Ok(())
     }
 
     async fn rename(&self, key: &[u8], node: &Node, destination: &Destination) -> Result<()> {

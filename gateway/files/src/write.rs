@@ -152,7 +152,8 @@ impl Space {
         let limit = length.unwrap_or(room);
         // The pipeline needs a body that is `Sync`. The mutex is never locked.
         let mut body = tokio::sync::Mutex::new(body);
-        let body = futures::stream::poll_fn(move |cx| futures::StreamExt::poll_next_unpin(body.get_mut(), cx));
+        let body =
+            futures::stream::poll_fn(move |cx| futures::StreamExt::poll_next_unpin(body.get_mut(), cx));
         let incoming = Incoming { body, length, limit, digest, seal, pool: PoolId::FIRST };
         let incomplete = "the upload was cut off, and nothing of it was saved: send it again";
         match self.gateway().engine.ingest(incoming, may_inline).await {

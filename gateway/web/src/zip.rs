@@ -6,6 +6,7 @@ use holdfast_gateway_files::{ARCHIVE_ENTRIES_MAX, ArchiveItem, Result};
 use holdfast_gateway_pipeline::upload::BoxError;
 use rawzip::{CompressionMethod, ZipArchiveWriter, time::UtcDateTime};
 use std::{
+    collections::HashSet,
     io::{self, Write},
     mem::take,
     pin::pin,
@@ -52,12 +53,14 @@ async fn write(
 ) -> Result<(), BoxError> {
     let buffer = Buffer::default();
     let (mut archive, mut items, mut count) = (ZipArchiveWriter::new(buffer.clone()), pin!(items), 0);
+    let mut used = HashSet::new();
     while let Some(ArchiveItem { path, file }) = items.try_next().await? {
         count += 1;
         if count > ARCHIVE_ENTRIES_MAX {
             return Err("the archive has too many entries".into());
         }
         let name = entry_name(&path);
+        let name = if file.is_some() { unused_name(name, count, &mut used) } else { name };
         if let Some(file) = file {
             // A symbolic link becomes a regular file, so that no later entry can be extracted through it.
             let mode = if file.properties.executable { 0o100_755 } else { 0o100_644 };
@@ -83,6 +86,14 @@ async fn write(
     Ok(sender.send(buffer.take()).await?)
 }
 
+/// Two paths can have the same safe name. The later one gets its number in the archive, so that both are extracted.
+fn unused_name(mut name: String, number: usize, used: &mut HashSet<blake3::Hash>) -> String {
+    while !used.insert(blake3::hash(name.as_bytes())) {
+        name.insert_str(name.rfind('/').map_or(0, |slash| slash + 1), &format!("{number}_"));
+    }
+    name
+}
+
 /// A relative path that stays inside the folder that it is extracted to, also on Windows.
 fn entry_name(path: &[u8]) -> String {
     let safe = |name: &str| {
@@ -98,6 +109,13 @@ fn entry_name(path: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn entries_never_share_a_name() {
+        let mut used = HashSet::new();
+        let names = [b"x/a:b", b"x/a_b"].map(|path| unused_name(entry_name(path), 2, &mut used));
+        assert_eq!(names, ["x/a_b", "x/2_a_b"]);
+    }
 
     #[test]
     fn entry_names_cannot_leave_the_folder() {

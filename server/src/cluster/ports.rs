@@ -55,6 +55,7 @@ fn optional_web(config: &HostConfig, address: SocketAddr) -> Option<TcpListener>
         true => Err(std::io::ErrorKind::AddrInUse.into()),
         false => holdfast_gateway_server::listen(address),
     };
-    let warn = |error: &_| tracing::warn!(%address, %error, "the web app is off: choose a free port with --web");
+    let warn =
+        |error: &_| tracing::warn!(%address, %error, "the web app is off: choose a free port with --web");
     listener.inspect_err(warn).ok()
 }

@@ -47,12 +47,7 @@ use std::{
     sync::{Arc, Mutex, OnceLock, atomic::AtomicBool},
     time::Duration,
 };
-use tokio::{
-    net::TcpListener,
-    sync::watch,
-    task::JoinSet,
-    time::interval,
-};
+use tokio::{net::TcpListener, sync::watch, task::JoinSet, time::interval};
 
 /// Buffers for payloads that are kept for the next ones.
 const IDLE_BUFFERS: usize = 32;
@@ -222,7 +217,8 @@ pub async fn run(
                 identity.fingerprint()
             );
             ready.push_str(&format!(" sync={}", listener.address().map_err(io_at("sync"))?));
-            endpoints.sync = Some((listener.address().map_err(io_at("sync"))?, identity.fingerprint().to_string()));
+            endpoints.sync =
+                Some((listener.address().map_err(io_at("sync"))?, identity.fingerprint().to_string()));
             let (proxies, stop) = (host.config.door.proxies.clone(), until(host.stopped.clone()));
             running.duties.spawn(async move {
                 sync.serve(listener, proxies, stop).await;
@@ -231,7 +227,10 @@ pub async fn run(
         }
         if let Some(listener) = &web {
             let address = listener.local_addr().map_err(io_at("web"))?;
-            ready.push_str(&format!(" web={}", super::web::announce(&files, host.config.door.scheme(), address).await));
+            ready.push_str(&format!(
+                " web={}",
+                super::web::announce(&files, host.config.door.scheme(), address).await
+            ));
         }
         let web = web.map(|listener| (listener, WebApp::new(files.clone(), endpoints, host.stopped.clone())));
         let (doorway, stop) = (host.config.door.open()?, Box::pin(until(host.stopped.clone())));

@@ -16,13 +16,16 @@ pub async fn announce(files: &Files, scheme: &str, address: SocketAddr) -> Strin
     }
     println!("The web app is at {scheme}://{reachable}");
     let token = tokio::time::timeout(TOKEN_TIMEOUT, files.new_setup_token()).await;
-    match token.map_err(|error| error.to_string()).and_then(|token| token.map_err(|error| error.to_string())) {
+    match token.map_err(|error| error.to_string()).and_then(|token| token.map_err(|error| error.to_string()))
+    {
         Ok(Some(token)) => {
             println!("\nOpen this link to create the first administrator. It works once:");
             println!("  {scheme}://{reachable}/setup#{token}\n");
         }
         Ok(None) => {}
-        Err(error) => tracing::warn!(%error, "could not check for an administrator: restart to get a setup link"),
+        Err(error) => {
+            tracing::warn!(%error, "could not check for an administrator: restart to get a setup link")
+        }
     }
     format!("{scheme}://{address}")
 }

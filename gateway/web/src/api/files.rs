@@ -81,10 +81,18 @@ struct Transfer {
 impl Transfer {
     async fn spaces(&self, user: &User) -> ApiResult<(Space, Space)> {
         let source = user.open(&self.space).await?;
-        match &self.to_space {
-            Some(target) => Ok((source, user.open(target).await?)),
-            None => Ok((source.clone(), source)),
+        let target = match &self.to_space {
+            Some(target) => user.open(target).await?,
+            None => source.clone(),
+        };
+        if matches!(self.on_conflict, Some(OnConflict::Replace))
+            && let Some(from) = source.stat(self.from.as_bytes()).await?
+            && let Some(to) = target.stat(self.to.as_bytes()).await?
+            && (from.file.is_none() || to.file.is_none())
+        {
+            return Err(ApiError::invalid("only a file can replace a file: delete the destination first"));
         }
+        Ok((source, target))
     }
 }
 

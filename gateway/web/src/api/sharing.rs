@@ -80,7 +80,9 @@ struct NewShare {
 /// Share a folder or a file with a user, or change the user's role
 #[utoipa::path(put, path = "/shares", request_body = NewShare, responses((status = 204)))]
 async fn share(user: User, Json(new): Json<NewShare>) -> ApiResult<StatusCode> {
-    user.open(&new.space).await?.share_entry(new.path.as_bytes(), &new.user, new.role.into()).await?;
+    let space = user.open(&new.space).await?;
+    space.require_unambiguous(new.path.as_bytes()).await?;
+    space.share_entry(new.path.as_bytes(), &new.user, new.role.into()).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -164,7 +166,9 @@ async fn create_link(user: User, Json(new): Json<NewLink>) -> ApiResult<Json<Cre
         LinkKind::Upload => files::LinkKind::Upload,
     };
     let new = files::NewLink { path: path.into_bytes(), kind, password, until_ms: expires_ms, downloads };
-    let created = user.open(&space).await?.create_link(new).await?;
+    let space = user.open(&space).await?;
+    space.require_unambiguous(&new.path).await?;
+    let created = space.create_link(new).await?;
     Ok(Json(CreatedLink { url_path: created.url_path().to_owned(), id: created.name }))
 }
 

@@ -6,4 +6,5 @@ mod client;
 mod content;
 mod dav;
 mod listing;
+mod safeguards;
 mod sharing;

@@ -1,6 +1,7 @@
 // Starts the service worker, and ties the offline files to the signed-in user.
 import { QueryObserver } from '@tanstack/react-query';
 import { queryClient, sessionQuery, type Session } from '../../api';
+import { forgetAllUploads } from '../uploads/resume';
 import { discardSharedFiles } from '../uploads/shared-files';
 import { offlineFilesChanged, refreshQuery } from './queries';
 import { claimOfflineFiles, deleteOfflineFiles, lockOfflineFiles, offlineSupported } from './store';
@@ -39,5 +40,6 @@ export function registerServiceWorker(): void {
 
 /** Removes every file that this browser holds for the user. */
 export async function clearOfflineData(): Promise<void> {
+  forgetAllUploads();
   await Promise.all([deleteOfflineFiles(), discardSharedFiles()]);
 }

@@ -52,3 +52,11 @@ export function forgetExpired() {
     }
   });
 }
+
+/** Forgets all unfinished uploads, whose keys contain a user's name and paths. */
+export function forgetAllUploads(): void {
+  inMemory.clear();
+  withStorage((storage) => {
+    for (const key of Object.keys(storage)) if (key.startsWith(PREFIX)) storage.removeItem(key);
+  });
+}
