@@ -2,7 +2,7 @@
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help run build everything test test-all quick lint deny bench sim torment scale chaos fuzz setup setup-test web lint-web test-web
+.PHONY: help run build everything test test-all quick lint deny bench sim torment scale chaos fuzz setup setup-test web lint-web test-web bench-web
 
 # RocksDB is built once for a machine and linked by every later build.
 ROCKSDB = ROCKSDB_LIB_DIR="$$(deploy/rocksdb.sh)" && export ROCKSDB_LIB_DIR ROCKSDB_STATIC=1
@@ -40,6 +40,9 @@ lint-web: web/node_modules/.package-lock.json
 
 test-web: everything ## Run only the browser tests
 	@$(NPM) test
+
+bench-web: everything ## Measure the web app in a browser; needs 30 GB of temporary space
+	@$(NPM) run --silent bench
 
 build: setup web ## Build holdfast, hf and holdfast-chaos in target/release
 	@$(CARGO) build --release --locked -p holdfast-server -p holdfast-client-cli -p holdfast-chaos-tests-cluster
