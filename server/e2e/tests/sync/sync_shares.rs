@@ -212,24 +212,23 @@ fn who_only_looks_restores_nothing_and_what_editors_write_is_the_owners() {
 }
 
 #[test]
-fn an_owner_who_is_gone_takes_nothing_from_others() {
+fn shares_stop_with_their_owner_and_guests_keep_their_files() {
     let team = Team::new(&[("plan", "alice's")]);
     let bob = team.guest("bob", "editor");
+    let is_stopped = |device: &Device| !device.output(&["sync", "wait", "--timeout", "1"]).status.success();
     team.world.operate(&["user", "disable", "alice"]);
-    let waits = || !team.alice.output(&["sync", "wait", "--timeout", "1"]).status.success();
-    eventually("alice is told", waits);
     bob.write("plan", "bob's");
-    bob.wait();
-    assert_eq!(team.alice.tree(), ["team/", "team/plan=alice's"]);
+    eventually("both are told", || is_stopped(&team.alice) && is_stopped(&bob));
+    assert_eq!(team.world.client().get("/docs/team/plan"), b"alice's");
     team.world.operate(&["user", "enable", "alice"]);
-    eventually("it comes to her again", || team.alice.read("team/plan") == "bob's");
-    // And for good.
+    eventually("the guest's edit arrives", || team.alice.read("team/plan") == "bob's");
+
     team.world.operate(&["user", "delete", "alice"]);
-    eventually("alice is told", waits);
-    bob.write("new", "nobody's");
-    bob.wait();
+    bob.write("new", "unsent");
+    eventually("both are told", || is_stopped(&team.alice) && is_stopped(&bob));
     assert_eq!(team.alice.tree(), ["team/", "team/plan=bob's"]);
-    assert_eq!(team.world.client().get("/docs/team/new"), b"nobody's");
+    assert_eq!(bob.tree(), ["new=unsent", "plan=bob's"]);
+    assert_eq!(team.world.client().list("docs", "team/"), ["team/plan"]);
 }
 
 #[test]
