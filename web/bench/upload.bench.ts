@@ -49,6 +49,8 @@ test('upload with rclone over S3', async ({ context }) => {
   const env = {
     PATH: process.env.PATH,
     RCLONE_S3_PROVIDER: 'Other',
+    // A space has no ACLs, and accepts only this one.
+    RCLONE_S3_ACL: 'bucket-owner-full-control',
     RCLONE_S3_ENDPOINT: account.s3_url,
     RCLONE_S3_ACCESS_KEY_ID: key.access_key,
     RCLONE_S3_SECRET_ACCESS_KEY: key.secret_key,
