@@ -239,8 +239,14 @@ impl Disk {
     /// Whether nothing can come to a place: something is there, whatever it is called, or another file system is mounted on the
     /// way there.
     pub fn is_taken(&self, names: &[Vec<u8>]) -> bool {
-        match self.parent(names).and_then(|(parent, name)| parent.stat(name)) {
-            Ok(_) => true,
+        let exists = || {
+            let (parent, name) = self.parent(names)?;
+            // After a file is removed, FUSE answers `stat` for other spellings of its name from a cache. `open` is not cached.
+            let is_removed = || parent.open(name).is_err_and(|error| error.kind() == io::ErrorKind::NotFound);
+            io::Result::Ok(parent.stat(name)?.class != Class::File || !is_removed())
+        };
+        match exists() {
+            Ok(exists) => exists,
             Err(error) => error.kind() == io::ErrorKind::CrossesDevices,
         }
     }
