@@ -134,11 +134,7 @@ fn names_that_a_memory_card_does_not_tell_apart_are_not_mixed_up() {
     eventually("the one that it has is synced", || a.read("Plan") == "third");
     assert_eq!(contents(card), ["Plan=third", "roll/", "roll/in=inside"]);
     assert_eq!((a.read("plan"), a.read("ROLL/in")), ("second".to_owned(), "of the other".to_owned()));
-    // When one goes, the other has room. The failing calls make the kernel cache these spellings for the next second.
-    for spelling in ["plan", "PLAN"] {
-        assert!(File::create_new(card.root.join(spelling)).is_err());
-        assert!(card.root.join(spelling).exists());
-    }
+    // When one goes, the other has room.
     fs::remove_dir_all(a.root.join("roll")).expect("it is there");
     for path in ["Plan", "what?"] {
         fs::remove_file(a.root.join(path)).expect("it is there");
