@@ -6,7 +6,7 @@ use holdfast_core::{
     topology::{FailureDomain, Place},
 };
 use holdfast_gateway_bucket::Gateway;
-use holdfast_gateway_common::Peer;
+use holdfast_gateway_common::{Peer, clock::unix_ms};
 use holdfast_gateway_files::{
     Caller, ErrorKind, Files, NewFile, NewSpace, Properties, Result, Space, VersionRef,
 };
@@ -17,7 +17,6 @@ use holdfast_gateway_identity::{
 use holdfast_gateway_pipeline::{DeviceSlots, Engine, EngineConfig, GatewayMetrics};
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
-    ask::HeaderNow,
     command::{Command, NewContent, NewObject, Outcome, Request},
     records::{Attributes, DeviceSpec, Etag, Extra, PoolSpec},
 };
@@ -85,12 +84,9 @@ impl Service {
     /// The time of a file's current version. Every later change gets a later time.
     pub async fn moment(&self, space: &Space, path: &str) -> u64 {
         let (version, _) = space.version(path.as_bytes(), None).await.expect("the file exists");
-        let meta = self.files.gateway().meta();
-        while meta.ask(HeaderNow {}).await.expect("an answer").expect("a header").clock_ms
-            <= version.modified_ms
-        {
-            // The metadata's clock moves with each log entry.
-            run(meta, Command::RaiseClusterVersion { version: CLUSTER_VERSION }).await;
+        // Versions are stamped with the wall clock.
+        while unix_ms() <= version.modified_ms {
+            tokio::time::sleep(Duration::from_millis(1)).await;
         }
         version.modified_ms
     }
