@@ -17,7 +17,7 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::{
-    io::{AsyncWriteExt, BufReader},
+    io::{AsyncWriteExt, BufReader, BufWriter},
     runtime::Handle,
     sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc, oneshot},
     time::timeout,
@@ -271,7 +271,7 @@ impl Remote {
         let ended = Arc::new(Notify::new());
         let end = ended.clone();
         let reader = tokio::spawn(async move {
-            let mut source = BufReader::with_capacity(64 << 10, source);
+            let mut source = BufReader::with_capacity(frame::READ_BUFFER, source);
             while let Ok(Some(frame)) = frame::read(&mut source, &pool, Limits::HOST).await {
                 let (Ok(reply), Some(connection)) = (Reply::decode(frame.head), reading.upgrade()) else {
                     break;
@@ -298,9 +298,11 @@ impl Remote {
 
 /// Writes frames until there are no more senders or the connection fails.
 pub(crate) async fn write_frames(
-    mut sink: impl tokio::io::AsyncWrite + Unpin,
+    sink: impl tokio::io::AsyncWrite + Unpin,
     mut frames: mpsc::Receiver<Frame>,
 ) {
+    // Small frames share a TLS record and a system call. Large payloads bypass the buffer.
+    let mut sink = BufWriter::with_capacity(16 << 10, sink);
     while let Some(frame) = frames.recv().await {
         if frame::write(&mut sink, &frame).await.is_err() {
             return;

@@ -19,6 +19,9 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 const VERSION: u8 = 1;
 const HEADER: usize = 20;
 
+/// The buffer for reading headers and small frames. Larger reads bypass it, so payloads are not copied again.
+pub(crate) const READ_BUFFER: usize = 4 << 10;
+
 /// What a frame may hold, at most.
 #[derive(Debug, Clone, Copy)]
 pub struct Limits {

@@ -148,7 +148,7 @@ async fn connection(
     handler: Arc<dyn Handler>,
     pool: BufferPool,
 ) -> io::Result<()> {
-    let mut source = BufReader::with_capacity(64 << 10, source);
+    let mut source = BufReader::with_capacity(frame::READ_BUFFER, source);
     let (answers, outgoing) = mpsc::channel(QUEUE);
     let mut tasks = JoinSet::new();
     tasks.spawn(write_frames(sink, outgoing));

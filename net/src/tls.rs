@@ -130,7 +130,12 @@ pub struct Tls {
 }
 
 pub(crate) fn provider() -> Arc<CryptoProvider> {
-    Arc::new(aws_lc_rs::default_provider())
+    let mut provider = aws_lc_rs::default_provider();
+    // AES-128 has ten rounds instead of fourteen, and every shard is encrypted and decrypted once.
+    provider
+        .cipher_suites
+        .sort_by_key(|suite| suite.suite() != rustls::CipherSuite::TLS13_AES_128_GCM_SHA256);
+    Arc::new(provider)
 }
 
 fn certified(key: &[u8], certificate: &[u8], authority: &[u8]) -> Result<Arc<CertifiedKey>, TlsError> {

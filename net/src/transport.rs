@@ -8,7 +8,7 @@ use futures::future::BoxFuture;
 use socket2::{SockRef, TcpKeepalive};
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 use tokio::{
-    io::{AsyncRead, AsyncWrite},
+    io::{AsyncRead, AsyncWrite, BufReader},
     net::{TcpListener, TcpStream},
     time::timeout,
 };
@@ -71,6 +71,11 @@ fn prepare(stream: &TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)
 }
 
+/// The TLS library reads a few KiB at a time. This buffer turns that into few system calls.
+fn buffered(stream: TcpStream) -> BufReader<TcpStream> {
+    BufReader::with_capacity(128 << 10, stream)
+}
+
 /// TLS over TCP.
 pub struct Tcp;
 
@@ -86,7 +91,7 @@ impl Transport for Tcp {
             let stream = TcpStream::connect(address).await.map_err(say)?;
             prepare(&stream).map_err(say)?;
             let (connector, name) = tls.connector(target).map_err(|error| error.to_string())?;
-            let stream = connector.connect(name, stream).await.map_err(say)?;
+            let stream = connector.connect(name, buffered(stream)).await.map_err(say)?;
             let (source, sink) = tokio::io::split(stream);
             Ok((Box::new(source) as Source, Box::new(sink) as Sink))
         })
@@ -116,7 +121,7 @@ impl Acceptor for TcpAcceptor {
             let acceptor = tokio_rustls::TlsAcceptor::from(self.tls.server.clone());
             let arrival: Arrival = Box::pin(async move {
                 prepare(&stream)?;
-                let shaken = timeout(HANDSHAKE, acceptor.accept(stream)).await;
+                let shaken = timeout(HANDSHAKE, acceptor.accept(buffered(stream))).await;
                 let stream = shaken.map_err(io::Error::other)??;
                 let caller = caller_of(stream.get_ref().1.peer_certificates())?;
                 let (source, sink) = tokio::io::split(stream);

@@ -151,23 +151,29 @@ impl Making<'_> {
             let (_, bytes) = self.chunks.first().ok_or_else(|| self.damaged())?;
             let left = *bytes as usize - self.coming.len();
             let (now, later) = data.split_at(left.min(data.len()));
-            self.coming.extend_from_slice(now);
             data = later;
+            // A chunk that arrives in one piece is not copied.
+            if now.len() == *bytes as usize {
+                self.write_next(now)?;
+                continue;
+            }
+            self.coming.extend_from_slice(now);
             if now.len() == left {
-                self.take_what_came()?;
+                let chunk = std::mem::take(&mut self.coming);
+                self.write_next(&chunk)?;
             }
         }
         Ok(())
     }
 
-    fn take_what_came(&mut self) -> Result<()> {
+    /// Verifies and writes the next chunk.
+    fn write_next(&mut self, chunk: &[u8]) -> Result<()> {
         let Some(((id, _), rest)) = self.chunks.split_first() else { return Ok(()) };
-        if ChunkId::of(&self.coming) != *id {
+        if ChunkId::of(chunk) != *id {
             return Err(self.damaged());
         }
-        write(self.out, &self.coming).map_err(at(self.path))?;
-        (self.wrote)(self.coming.len() as u64);
-        self.coming.clear();
+        write(self.out, chunk).map_err(at(self.path))?;
+        (self.wrote)(chunk.len() as u64);
         self.chunks = rest;
         self.take_what_is_here()
     }

@@ -12,10 +12,16 @@ use std::{
     sync::{Arc, Mutex, OnceLock, PoisonError},
 };
 use tokio::{
+    io::BufReader,
     net::{TcpListener, TcpStream},
     time::timeout,
 };
 use tokio_rustls::{TlsAcceptor, TlsConnector, client::TlsStream};
+
+/// The TLS library reads a few KiB at a time. This buffer turns that into few system calls.
+fn buffered(socket: TcpStream) -> BufReader<TcpStream> {
+    BufReader::with_capacity(64 << 10, socket)
+}
 
 /// A client's connections to a gateway, as many as calls go on at once.
 pub(crate) struct Connections {
@@ -49,12 +55,12 @@ impl Connections {
         self.in_time(async { self.idle.over(self.secured().await?).await }).await
     }
 
-    async fn secured(&self) -> Result<TlsStream<TcpStream>, LinkError> {
+    async fn secured(&self) -> Result<TlsStream<BufReader<TcpStream>>, LinkError> {
         let socket = TcpStream::connect(self.to).await?;
         prepare(&socket)?;
         let connector = TlsConnector::from(Arc::new(self.pinned.client(b"http/1.1")?));
         let name = "holdfast".try_into().map_err(|_| LinkError::Malformed("a name"))?;
-        connector.connect(name, socket).await.map_err(|error| self.pinned.explain(error))
+        connector.connect(name, buffered(socket)).await.map_err(|error| self.pinned.explain(error))
     }
 
     async fn in_time<T>(
@@ -118,7 +124,7 @@ impl Door {
 pub(crate) async fn shake(socket: TcpStream, acceptor: TlsAcceptor) -> Result<Served, LinkError> {
     let shaking = async {
         prepare(&socket)?;
-        Served::over(acceptor.accept(socket).await?).await
+        Served::over(acceptor.accept(buffered(socket)).await?).await
     };
     timeout(TRANSIT, shaking).await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))?
 }
