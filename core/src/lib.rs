@@ -14,6 +14,7 @@ pub mod pack;
 pub mod profile;
 pub mod roles;
 pub mod seats;
+pub mod simd;
 pub mod size;
 pub mod text;
 pub mod topology;
