@@ -41,7 +41,14 @@ impl ErasureCode {
     }
 
     /// The code for `profile` with a kernel of the caller's choice, for benches and tests.
+    ///
+    /// # Panics
+    /// If the processor does not support `kernel`.
     pub fn with_kernel(profile: Profile, kernel: Kernel) -> Self {
+        assert!(
+            Kernel::available().contains(&kernel),
+            "this processor does not support the {kernel:?} kernel"
+        );
         let vandermonde = Matrix::vandermonde(profile.total(), profile.data());
         let top = vandermonde.rows(0..profile.data());
         let inverse = top.inverse().expect("a square Vandermonde matrix of distinct points is invertible");

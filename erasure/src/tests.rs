@@ -80,3 +80,29 @@ fn what_cannot_be_decoded_is_an_error() {
     assert_eq!(code.reconstruct(&short, &[5], &mut [&mut out]), Err(ErasureError::Lengths));
     assert_eq!(code.encode(&[&shard], &mut [&mut out]), Err(ErasureError::Index));
 }
+
+#[test]
+fn selection_picks_the_fastest_kernel_within_the_limit() {
+    use Kernel::{Avx2, Gfni, Neon, Portable};
+    use holdfast_core::simd::SimdLevel;
+    let select = |available: &[Kernel]| {
+        [SimdLevel::Auto, SimdLevel::Avx2, SimdLevel::Portable].map(|limit| Kernel::select(available, limit))
+    };
+    assert_eq!(select(&[Portable, Avx2, Gfni]), [Gfni, Avx2, Portable]);
+    assert_eq!(select(&[Portable, Avx2]), [Avx2, Avx2, Portable]);
+    assert_eq!(select(&[Portable, Neon]), [Neon, Neon, Portable]);
+    assert_eq!(select(&[Portable]), [Portable; 3]);
+}
+
+#[test]
+#[should_panic(expected = "does not support")]
+fn a_kernel_that_the_processor_lacks_is_rejected() {
+    let kernel = if cfg!(target_arch = "x86_64") { Kernel::Neon } else { Kernel::Avx2 };
+    ErasureCode::with_kernel(profile(4, 2), kernel);
+}
+
+#[test]
+#[cfg(target_arch = "aarch64")]
+fn neon_is_available_on_arm() {
+    assert_eq!(Kernel::available(), [Kernel::Portable, Kernel::Neon]);
+}

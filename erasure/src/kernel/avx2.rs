@@ -1,8 +1,7 @@
 //! A product by a constant is the exclusive or of two 16-entry look-ups, one for each nibble: `vpshufb` does 32 at once.
 #![allow(unsafe_code)]
 
-use super::OUTPUTS;
-use crate::galois::multiply as product;
+use super::{OUTPUTS, nibbles};
 use std::arch::x86_64::*;
 
 const VECTOR: usize = 32;
@@ -15,20 +14,13 @@ struct Nibbles {
 }
 
 #[target_feature(enable = "avx2")]
-fn nibbles(coefficient: u8) -> Nibbles {
-    let table = |shift: u32| {
-        let mut bytes = [0; VECTOR];
-        for (i, byte) in bytes.iter_mut().enumerate() {
-            *byte = product(coefficient, ((i % 16) << shift) as u8);
-        }
-        bytes
-    };
-    let (low, high) = (table(0), table(4));
-    // SAFETY: both arrays are 32 bytes, and unaligned loads are allowed anywhere.
+fn load_tables(coefficient: u8) -> Nibbles {
+    let [low, high] = nibbles::tables(coefficient);
+    // SAFETY: both arrays are 16 bytes, and unaligned loads are allowed anywhere.
     unsafe {
         Nibbles {
-            low: _mm256_loadu_si256(low.as_ptr().cast()),
-            high: _mm256_loadu_si256(high.as_ptr().cast()),
+            low: _mm256_broadcastsi128_si256(_mm_loadu_si128(low.as_ptr().cast())),
+            high: _mm256_broadcastsi128_si256(_mm_loadu_si128(high.as_ptr().cast())),
         }
     }
 }
@@ -40,7 +32,7 @@ pub fn multiply(rows: &[&[u8]], inputs: &[&[u8]], out: &mut [&mut [u8]]) -> usiz
     assert!(rows.len() == out.len() && out.len() <= OUTPUTS, "the caller groups outputs");
     assert!(inputs.iter().all(|i| i.len() >= len) && out.iter().all(|o| o.len() >= len), "one length");
     let tables: Vec<[Nibbles; OUTPUTS]> = (0..inputs.len())
-        .map(|c| std::array::from_fn(|r| nibbles(rows.get(r).map_or(0, |row| row[c]))))
+        .map(|c| std::array::from_fn(|r| load_tables(rows.get(r).map_or(0, |row| row[c]))))
         .collect();
     let mask = _mm256_set1_epi8(0x0f);
     for at in (0..len).step_by(VECTOR) {
