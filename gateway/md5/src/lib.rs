@@ -1,20 +1,26 @@
 //! MD5 (RFC 1321) of many streams at once.
 //!
-//! S3's ETag is an MD5, whose steps wait for one another: one stream cannot be made faster. Sixteen can share the steps, one
-//! in each lane of a 512-bit register, which the processor runs as fast as one. [`advance`] takes what streams there are.
+//! S3's ETag is an MD5. Each step of MD5 depends on the previous one, so SIMD cannot speed up a single stream.
+//! [`advance`] instead hashes up to 16 streams together, one in each 32-bit lane of the vector registers.
+
+#[macro_use]
+mod rounds;
 
 #[cfg(target_arch = "x86_64")]
+mod avx2;
+#[cfg(target_arch = "x86_64")]
 mod avx512;
+#[cfg(all(target_arch = "aarch64", target_endian = "little"))]
+mod neon;
 mod scalar;
+
+use holdfast_core::simd::{self, SimdLevel};
 
 /// Bytes of a block.
 pub const BLOCK: usize = 64;
 
 /// Streams that one call can advance together.
 pub const LANES: usize = 16;
-
-/// Fewer streams are faster one after another: a lane is slower than the scalar unit.
-const LANES_WORTH: usize = 3;
 
 /// The four words of a running MD5.
 pub type State = [u32; 4];
@@ -97,41 +103,105 @@ pub struct Lane<'a> {
 /// How blocks are compressed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kernel {
-    /// One stream after another, on any processor.
+    /// Two interleaved streams at a time, on any processor.
     Scalar,
-    /// Sixteen at once.
+    /// One or two groups of 8 streams, on x86-64.
+    Avx2,
+    /// 16 streams, on x86-64.
     Avx512,
+    /// Up to four groups of 4 streams, on 64-bit Arm.
+    Neon,
 }
 
 impl Kernel {
-    /// The widest kernel of this processor.
+    /// All kernels that this processor can run, the slowest first. The SIMD limit does not apply.
+    pub fn available() -> Vec<Self> {
+        [Self::Scalar, Self::Neon, Self::Avx2, Self::Avx512]
+            .into_iter()
+            .filter(|kernel| kernel.is_supported())
+            .collect()
+    }
+
+    /// The fastest kernel that this processor has and [`simd::limit`] allows.
     pub fn detect() -> Self {
-        #[cfg(target_arch = "x86_64")]
-        if is_x86_feature_detected!("avx512f") {
-            return Self::Avx512;
+        Self::select(&Self::available(), simd::limit())
+    }
+
+    /// The last kernel of `available` that `limit` allows.
+    pub(crate) fn select(available: &[Self], limit: SimdLevel) -> Self {
+        available.iter().copied().rfind(|kernel| limit.allows(kernel.level())).unwrap_or(Self::Scalar)
+    }
+
+    /// The lowest limit that allows this kernel.
+    fn level(self) -> SimdLevel {
+        match self {
+            Self::Scalar => SimdLevel::Portable,
+            Self::Avx2 | Self::Neon => SimdLevel::Avx2,
+            Self::Avx512 => SimdLevel::Auto,
         }
-        Self::Scalar
+    }
+
+    fn is_supported(self) -> bool {
+        #[cfg(target_arch = "x86_64")]
+        if self == Self::Avx2 {
+            return is_x86_feature_detected!("avx2");
+        } else if self == Self::Avx512 {
+            return is_x86_feature_detected!("avx512f");
+        }
+        #[cfg(all(target_arch = "aarch64", target_endian = "little"))]
+        if self == Self::Neon {
+            return std::arch::is_aarch64_feature_detected!("neon");
+        }
+        self == Self::Scalar
+    }
+
+    /// The stream count from which this kernel is faster than the scalar one.
+    ///
+    /// The x86-64 counts come from `benches/md5.rs`. The NEON count is an estimate: its instructions have twice
+    /// the latency of scalar ones on common cores, so one full vector only ties with two scalar pairs.
+    fn streams_min(self) -> usize {
+        match self {
+            Self::Scalar => 1,
+            Self::Avx2 | Self::Avx512 => 3,
+            Self::Neon => 5,
+        }
     }
 }
 
-/// Advances up to [`LANES`] streams by equally many blocks.
+/// Advances up to [`LANES`] streams by the same number of blocks.
 ///
 /// # Panics
-/// Where there are more lanes, or their blocks are not equally long, or not whole.
+/// If the processor does not support `kernel`, there are too many lanes, or the lanes do not all hold the same whole
+/// number of blocks.
 #[allow(unsafe_code)]
 pub fn advance(kernel: Kernel, lanes: &mut [Lane<'_>]) {
+    assert!(kernel.is_supported(), "this processor does not support the {kernel:?} kernel");
     let len = lanes.first().map_or(0, |lane| lane.blocks.len());
     assert!(lanes.len() <= LANES && len.is_multiple_of(BLOCK), "lanes hold whole blocks");
     assert!(lanes.iter().all(|lane| lane.blocks.len() == len), "lanes advance together");
-    match kernel {
+    match if lanes.len() >= kernel.streams_min() { kernel } else { Kernel::Scalar } {
+        Kernel::Scalar => scalar::advance_in_pairs(lanes),
         #[cfg(target_arch = "x86_64")]
-        // SAFETY: `detect` gives out this kernel only where the processor has its features.
-        Kernel::Avx512 if lanes.len() >= LANES_WORTH => unsafe { avx512::advance(lanes, len) },
-        Kernel::Scalar | Kernel::Avx512 => {
-            for lane in lanes {
-                lane.blocks.chunks_exact(BLOCK).for_each(|block| scalar::compress(lane.state, block));
+        // SAFETY: the first assertion checked that the processor has AVX2.
+        Kernel::Avx2 => unsafe {
+            if lanes.len() <= avx2::WIDTH { avx2::advance::<1>(lanes) } else { avx2::advance::<2>(lanes) }
+        },
+        #[cfg(target_arch = "x86_64")]
+        // SAFETY: the first assertion checked that the processor has AVX-512F.
+        Kernel::Avx512 => unsafe { avx512::advance::<1>(lanes) },
+        #[cfg(all(target_arch = "aarch64", target_endian = "little"))]
+        // SAFETY: the first assertion checked that the processor has NEON.
+        Kernel::Neon => unsafe {
+            match lanes.len().div_ceil(neon::WIDTH) {
+                ..=2 => neon::advance::<2>(lanes),
+                3 => neon::advance::<3>(lanes),
+                _ => neon::advance::<4>(lanes),
             }
-        }
+        },
+        #[cfg(not(target_arch = "x86_64"))]
+        Kernel::Avx2 | Kernel::Avx512 => unreachable!("the kernel is supported"),
+        #[cfg(not(all(target_arch = "aarch64", target_endian = "little")))]
+        Kernel::Neon => unreachable!("the kernel is supported"),
     }
 }
 
@@ -179,7 +249,7 @@ impl Md5 {
         let (blocks, tail) = rest.as_chunks::<BLOCK>();
         let state = self.lend_if_aligned(blocks.len());
         if let Some(state) = state {
-            blocks.iter().for_each(|block| scalar::compress(state, block));
+            scalar::compress(state, blocks.as_flattened());
             self.begun[..tail.len()].copy_from_slice(tail);
             self.len += tail.len() as u64;
         }

@@ -1,30 +1,101 @@
-//! One stream.
+//! The scalar kernel, for every processor. A vector is a single word.
 
-use crate::{BLOCK, K, State};
+use crate::{BLOCK, Lane, State};
 
-/// Rotations of each round's four steps.
-const ROTATIONS: [[u32; 4]; 4] = [[7, 12, 17, 22], [5, 9, 14, 20], [4, 11, 16, 23], [6, 10, 15, 21]];
+type Vector = u32;
 
-/// Compresses one block.
-pub fn compress(state: &mut State, block: &[u8]) {
-    assert_eq!(block.len(), BLOCK, "blocks are whole");
-    let mut words = [0u32; 16];
-    for (word, bytes) in words.iter_mut().zip(block.chunks_exact(4)) {
-        *word = u32::from_le_bytes([bytes[0], bytes[1], bytes[2], bytes[3]]);
+const WIDTH: usize = 1;
+
+define_advance!(#[allow(clippy::modulo_one)]);
+
+/// Advances one stream by whole blocks.
+pub fn compress(state: &mut State, blocks: &[u8]) {
+    advance::<1>(&mut [Lane { state, blocks }]);
+}
+
+/// Advances any number of streams, two at a time. The second stream uses execution units that one leaves idle.
+pub fn advance_in_pairs(lanes: &mut [Lane<'_>]) {
+    let (pairs, rest) = lanes.as_chunks_mut::<2>();
+    for pair in pairs {
+        advance::<2>(pair);
     }
-    let [mut a, mut b, mut c, mut d] = *state;
-    for i in 0..64 {
-        let (mixed, word) = match i / 16 {
-            0 => (d ^ (b & (c ^ d)), i),
-            1 => (c ^ (d & (b ^ c)), 5 * i + 1),
-            2 => (b ^ c ^ d, 3 * i + 5),
-            _ => (c ^ (b | !d), 7 * i),
-        };
-        let sum = a.wrapping_add(mixed).wrapping_add(K[i]).wrapping_add(words[word % 16]);
-        (a, d, c) = (d, c, b);
-        b = b.wrapping_add(sum.rotate_left(ROTATIONS[i / 16][i % 4]));
+    if !rest.is_empty() {
+        advance::<1>(rest);
     }
-    for (word, sum) in state.iter_mut().zip([a, b, c, d]) {
-        *word = word.wrapping_add(sum);
-    }
+}
+
+#[inline(always)]
+fn load_words<'a>(streams: &[&'a [[u8; BLOCK]]; WIDTH], at: usize) -> &'a [u8; BLOCK] {
+    &streams[0][at]
+}
+
+#[inline(always)]
+fn from_array([word]: [u32; WIDTH]) -> Vector {
+    word
+}
+
+#[inline(always)]
+fn to_array(vector: Vector) -> [u32; WIDTH] {
+    [vector]
+}
+
+#[inline(always)]
+fn word(block: &[u8; BLOCK], i: usize) -> Vector {
+    u32::from_le_bytes(block.as_chunks().0[i])
+}
+
+#[inline(always)]
+#[allow(unsafe_code, asm_sub_register)]
+fn barrier(x: Vector) -> Vector {
+    #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
+    let mut x = x;
+    #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
+    // SAFETY: the assembly is only a comment.
+    unsafe {
+        std::arch::asm!("/* {0} */", inout(reg) x, options(pure, nomem, nostack, preserves_flags))
+    };
+    x
+}
+
+#[inline(always)]
+fn splat(word: u32) -> Vector {
+    word
+}
+
+#[inline(always)]
+fn add(x: Vector, y: Vector) -> Vector {
+    x.wrapping_add(y)
+}
+
+#[inline(always)]
+fn xor(x: Vector, y: Vector) -> Vector {
+    x ^ y
+}
+
+#[inline(always)]
+fn rotate<const LEFT: i32, const RIGHT: i32>(x: Vector) -> Vector {
+    x.rotate_left(LEFT.cast_unsigned())
+}
+
+#[inline(always)]
+fn add_f(sum: Vector, b: Vector, c: Vector, d: Vector) -> Vector {
+    add(sum, d ^ (b & barrier(c ^ d)))
+}
+
+#[inline(always)]
+fn add_g(sum: Vector, b: Vector, c: Vector, d: Vector) -> Vector {
+    // The two terms have no bits in common, so the one without `b` can be added first.
+    add(barrier(add(sum, !d & c)), d & b)
+}
+
+#[inline(always)]
+fn add_h(sum: Vector, b: Vector, _c: Vector, d: Vector, c_xor_d: &mut Vector) -> Vector {
+    let parity = xor(b, *c_xor_d);
+    *c_xor_d = barrier(xor(parity, d));
+    add(sum, parity)
+}
+
+#[inline(always)]
+fn add_i(sum: Vector, b: Vector, c: Vector, d: Vector) -> Vector {
+    add(sum, c ^ (b | !d))
 }
