@@ -47,6 +47,12 @@ impl ChunkerProfile {
         );
         Some(cdc.cut(0, window.len()).1)
     }
+
+    /// Like [`Self::cut`], but also searches fewer bytes than the largest chunk has. Less is left over, and a search
+    /// that fails is repeated with the next call, so call it after large reads only.
+    pub fn cut_early(&self, bytes: &[u8], last: bool) -> Option<usize> {
+        self.cut(bytes, true).filter(|len| last || *len < bytes.len() || *len == self.max())
+    }
 }
 
 #[cfg(test)]
@@ -102,13 +108,15 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(24))]
         #[test]
-        fn cuts_do_not_depend_on_how_the_bytes_arrive(seed in 1u64.., step in 1usize..2_000_000) {
+        fn cuts_do_not_depend_on_how_the_bytes_arrive(seed in 1u64.., step in 1usize..2_000_000, early: bool) {
+            let cut = if early { ChunkerProfile::cut_early } else { ChunkerProfile::cut };
+            let step = if early { step / 8 + 10_000 } else { step };
             let bytes = noise(seed, 3 << 20);
             let whole = cuts(&bytes);
             let mut streamed = Vec::new();
             let (mut start, mut end) = (0, 0);
             while start < bytes.len() {
-                match ChunkerProfile::V1.cut(&bytes[start..end], end == bytes.len()) {
+                match cut(&ChunkerProfile::V1, &bytes[start..end], end == bytes.len()) {
                     Some(len) if len > 0 => { start += len; streamed.push(start); }
                     _ => end = (end + step).min(bytes.len()),
                 }

@@ -1,10 +1,10 @@
 //! The thread that computes the MD5 of all large bodies that are arriving, in the lanes of wide registers.
 //!
-//! Lanes take what is there and never wait to fill: one body alone is digested as it comes. Each body may have so many bytes
-//! waiting, and then waits itself.
+//! A single body is digested as it arrives. With several bodies, the thread waits briefly until more lanes have data,
+//! because a round costs the same for one lane as for all. A body whose backlog is full waits.
 
 use bytes::{Buf, Bytes};
-use crossbeam_channel::{Receiver, Sender, unbounded};
+use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, unbounded};
 use holdfast_gateway_md5::{BLOCK, Kernel, LANES, Lane, Md5, advance};
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -13,14 +13,19 @@ use std::{
         atomic::{AtomicU64, Ordering},
     },
     thread,
+    time::{Duration, Instant},
 };
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
 /// What one permit of a body's room stands for.
 const ROOM_UNIT: usize = 64 << 10;
 
-/// A body may have 1 MiB waiting.
-const ROOM: usize = 16;
+/// MiB of one body that may wait. Uploads produce data in bursts, which only overlap if several fit.
+pub const BACKLOG_MIB: u32 = 4;
+const ROOM: usize = ((BACKLOG_MIB as usize) << 20) / ROOM_UNIT;
+
+/// How long bytes wait for other lanes to fill.
+const FILL_TIMEOUT: Duration = Duration::from_millis(20);
 
 /// Blocks that lanes advance before new bodies are looked at.
 const ROUND_BLOCKS: usize = 512;
@@ -91,11 +96,19 @@ impl Drop for Md5Stream {
 #[derive(Default)]
 struct Stream {
     md5: Md5,
-    pending: VecDeque<(Bytes, OwnedSemaphorePermit)>,
+    /// Pieces with their share of the backlog, and the time by which they are digested even alone.
+    pending: VecDeque<(Bytes, (OwnedSemaphorePermit, Instant))>,
     answer: Option<oneshot::Sender<[u8; 16]>>,
 }
 
 impl Stream {
+    /// Whether the body has ended, or is about to wait for the thread.
+    fn is_urgent(&self) -> bool {
+        let nearly_full =
+            |(_, (room, _)): &(_, (OwnedSemaphorePermit, _))| room.semaphore().available_permits() < ROOM / 4;
+        self.answer.is_some() || self.pending.front().is_some_and(nearly_full)
+    }
+
     /// Brings whole blocks to the front of what is pending; how many there are.
     fn ready_blocks(&mut self) -> usize {
         while let Some((front, _)) = self.pending.front_mut() {
@@ -115,12 +128,24 @@ fn run(messages: &Receiver<Message>) {
     let kernel = Kernel::detect();
     let mut streams: BTreeMap<u64, Stream> = BTreeMap::new();
     loop {
-        let idle = streams.values().all(|stream| stream.pending.is_empty());
-        if idle {
-            let Ok(message) = messages.recv() else { return };
-            take(&mut streams, message);
-        }
         messages.try_iter().for_each(|message| take(&mut streams, message));
+        let due = streams.values().filter_map(|stream| stream.pending.front()).map(|(_, (_, due))| *due);
+        let (ready, due) = (due.clone().count(), due.min());
+        let starts = (ready > 0 && ready >= streams.len().min(LANES))
+            || due.is_some_and(|due| due <= Instant::now())
+            || streams.values().any(Stream::is_urgent);
+        if !starts {
+            let message = match due {
+                Some(due) => messages.recv_deadline(due),
+                None => messages.recv().map_err(RecvTimeoutError::from),
+            };
+            match message {
+                Ok(message) => take(&mut streams, message),
+                Err(RecvTimeoutError::Timeout) => {}
+                Err(RecvTimeoutError::Disconnected) => return,
+            }
+            continue;
+        }
         round(kernel, &mut streams);
         let done = |stream: &Stream| stream.pending.is_empty() && stream.answer.is_some();
         let finished: Vec<u64> =
@@ -137,7 +162,11 @@ fn run(messages: &Receiver<Message>) {
 fn take(streams: &mut BTreeMap<u64, Stream>, message: Message) {
     match message {
         Message::Bytes { stream, bytes, room } => {
-            streams.entry(stream).or_default().pending.push_back((bytes, room));
+            streams
+                .entry(stream)
+                .or_default()
+                .pending
+                .push_back((bytes, (room, Instant::now() + FILL_TIMEOUT)));
         }
         Message::Finish { stream, answer } => streams.entry(stream).or_default().answer = Some(answer),
         Message::Forget { stream } => {
@@ -151,8 +180,10 @@ fn round(kernel: Kernel, streams: &mut BTreeMap<u64, Stream>) {
     let mut ready: Vec<(usize, &mut Stream)> = streams
         .values_mut()
         .filter_map(|stream| Some((stream.ready_blocks(), stream)).filter(|(blocks, _)| *blocks > 0))
-        .take(LANES)
         .collect();
+    // With more bodies than lanes, those that are waited for go first.
+    ready.sort_by_key(|(_, stream)| !stream.is_urgent());
+    ready.truncate(LANES);
     let blocks = ready.iter().map(|(blocks, _)| *blocks).min().unwrap_or(0).min(ROUND_BLOCKS);
     let mut lanes: Vec<Lane<'_>> = ready
         .iter_mut()

@@ -2,16 +2,16 @@
 //!
 //! Each domain has packs of its own, and a task that fills them, so that a pool that is slow delays no other.
 //!
-//! There is no timer: while packs are being written, what arrives waits and then shares the next one. An idle system
-//! writes at once, a busy one in batches as large as its disks are slow.
+//! Full packs are written at once, several at a time. Partial packs are written one at a time, and what arrives meanwhile
+//! shares the next one. An idle system writes at once. A busy one waits briefly for the clients of the previous pack.
 
 use crate::{
-    engine::{EngineError, Shared},
+    engine::{EngineError, MIB, Shared},
     pack_io::{PLACEMENT_RETRIES, Written},
 };
 use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
-use futures::future::BoxFuture;
+use futures::{FutureExt, future::BoxFuture};
 use holdfast_core::{
     ids::{ChunkId, DomainId},
     limits::PACK_BYTES,
@@ -23,18 +23,28 @@ use holdfast_storage_node_store::WriteClass;
 use std::{
     collections::{BTreeMap, VecDeque},
     sync::{Arc, Mutex, PoisonError},
+    time::Duration,
 };
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot},
     task::{JoinHandle, JoinSet},
+    time::{Instant, sleep_until},
 };
 
-/// Packs of small objects of a domain that are written at once. One: a second one makes smaller batches and so more syncs (measured
-/// with 4 KiB objects, 0.85 flushes an object instead of 0.70), for a throughput that is the same.
-const IN_FLIGHT: usize = 1;
+/// Full packs of a domain that are written at once.
+const FULL_IN_FLIGHT: usize = 8;
+
+/// A pack counts as full from this size: about one largest chunk below its capacity.
+const FULL_BYTES: usize = PACK_BYTES - MIB - (4 << 10);
+
+/// With fewer concurrent jobs than this, a partial pack does not wait for more.
+const LINGER_FROM: usize = 4;
+
+/// A partial pack waits for more jobs as long as the previous write took, and at most this long.
+const LINGER_MAX: Duration = Duration::from_millis(10);
 
 /// Packs of a domain that are durable and not registered yet, whose bytes are kept until they are.
-const UNREGISTERED_MAX: usize = 8;
+const UNREGISTERED_MAX: usize = 16;
 
 /// Jobs that wait; more wait at their senders, who hold memory budget for them.
 const QUEUE: usize = 16;
@@ -94,14 +104,24 @@ impl Packer {
 
 async fn run(shared: Arc<Shared>, domain: DomainId, mut jobs: mpsc::Receiver<Job>) {
     let mut waiting: VecDeque<Job> = VecDeque::new();
-    let mut writes: JoinSet<()> = JoinSet::new();
+    let (mut full, mut partial) = (JoinSet::new(), JoinSet::new());
     let unregistered = Arc::new(Semaphore::new(UNREGISTERED_MAX));
+    // The next partial pack waits for this many jobs, or until this time.
+    let (mut expected, mut linger_until) = (0, Instant::now());
     let mut open = true;
-    while open || !waiting.is_empty() || !writes.is_empty() {
+    while open || !waiting.is_empty() || !full.is_empty() || !partial.is_empty() {
         waiting.retain(|job| !job.done.is_closed());
-        while writes.len() < IN_FLIGHT && !waiting.is_empty() {
+        while full.len() < FULL_IN_FLIGHT && fills_a_pack(&waiting) {
+            full.spawn(write(shared.clone(), domain, next_batch(&mut waiting), unregistered.clone()));
+        }
+        let can_start = partial.is_empty() && !waiting.is_empty();
+        let lingers = can_start && waiting.len() < expected && Instant::now() < linger_until;
+        if can_start && !lingers {
             let batch = next_batch(&mut waiting);
-            writes.spawn(write(shared.clone(), domain, batch, unregistered.clone()));
+            let (count, began) = (batch.len(), Instant::now());
+            partial.spawn(
+                write(shared.clone(), domain, batch, unregistered.clone()).map(move |()| (count, began)),
+            );
         }
         tokio::select! {
             // What waits here is bounded: whoever sent it may have gone, and its memory been given to others.
@@ -116,9 +136,21 @@ async fn run(shared: Arc<Shared>, domain: DomainId, mut jobs: mpsc::Receiver<Job
                 }
                 None => open = false,
             },
-            Some(_) = writes.join_next() => {}
+            Some(_) = full.join_next() => {}
+            Some(written) = partial.join_next() => {
+                if let Ok((count, began)) = written {
+                    expected = Some(count + waiting.len()).filter(|jobs| *jobs >= LINGER_FROM).unwrap_or(0);
+                    linger_until = Instant::now() + began.elapsed().min(LINGER_MAX);
+                }
+            }
+            () = sleep_until(linger_until), if lingers => {}
+            else => {}
         }
     }
+}
+
+fn fills_a_pack(waiting: &VecDeque<Job>) -> bool {
+    waiting.iter().map(Job::bytes).sum::<usize>() >= FULL_BYTES
 }
 
 /// Jobs that fit a pack.

@@ -18,6 +18,7 @@ use holdfast_core::{
     ids::ChunkId,
     limits::{KEY_BYTES_MAX, PACK_BYTES, PACK_CHUNKS_MAX},
 };
+use holdfast_gateway_common::seal::SEAL_BYTES;
 use holdfast_gateway_pipeline::engine::{Engine, EngineError, MIB};
 use holdfast_meta_raft_machine::{
     ask::AccountOf,
@@ -244,6 +245,10 @@ impl Session {
             };
             let Some(chunk) = next else { break };
             let id = chunk_id(&chunk.id)?;
+            // A batch that overflows its pack would write a second, nearly empty one.
+            if arrived.batch.bytes + chunk.data.len() + SEAL_BYTES as usize > PACK_BYTES {
+                at = self.store(&asked.space, &mut arrived).await?;
+            }
             if arrived.batch.memory.is_none() {
                 // Memory for what arrives, and for the pack that it fills: past the budget, devices wait.
                 let memory = arrived.engine.shared.upload_memory.clone();

@@ -6,6 +6,7 @@
 use super::{BoxError, Incoming, Ingested, NewSegment, Pace, ROOM_PATIENCE, lease::LeaseKeeper};
 use crate::{
     engine::{Engine, EngineError, Shared, new_segment_id},
+    md5_lanes::BACKLOG_MIB,
     packer::Registration,
 };
 use bytes::Bytes;
@@ -21,7 +22,12 @@ use holdfast_meta_raft_machine::{
     command::{NewContent, Outcome},
     records::{ChunkRef, SegmentRef},
 };
-use std::{borrow::Cow, collections::HashSet, sync::Arc, time::Duration};
+use std::{
+    borrow::Cow,
+    collections::{HashSet, VecDeque},
+    sync::Arc,
+    time::Duration,
+};
 use tokio::{
     sync::{OwnedSemaphorePermit, SemaphorePermit},
     task::JoinHandle,
@@ -30,14 +36,17 @@ use tokio::{
 /// Bytes that gather before chunks are cut: several chunks are looked up at once.
 const WINDOW: usize = 2 << 20;
 
-/// MiB that an upload holds while it has bytes in memory: window, pack and parity.
-const ACTIVE_MIB: u32 = 10;
+/// MiB that an upload holds while it has bytes in memory: window, pack, parity, and what waits for its MD5.
+const ACTIVE_MIB: u32 = 9 + BACKLOG_MIB;
 
 /// MiB more where chunks are sealed: those of a window.
 const SEALED_MIB: u32 = 3;
 
 /// MiB of a pack that is being written while the next one fills.
 const PACK_MIB: u32 = 6;
+
+/// Packs of one upload that are written at once, if the memory budget allows it.
+const WRITING_MAX: usize = 2;
 
 /// A body that sends nothing for so long gives its memory to others.
 const QUIET_AFTER: Duration = Duration::from_secs(1);
@@ -56,7 +65,7 @@ pub struct StreamIngest<'a> {
     window: Vec<u8>,
     bytes: u64,
     builder: Option<PackBuilder>,
-    writing: Option<JoinHandle<Result<Registration, EngineError>>>,
+    writing: VecDeque<JoinHandle<Result<Registration, EngineError>>>,
     /// That of the pack that was written last.
     registration: Option<Registration>,
     /// Chunks since the last segment was registered.
@@ -88,7 +97,7 @@ impl<'a> StreamIngest<'a> {
             window: Vec::new(),
             bytes: 0,
             builder: None,
-            writing: None,
+            writing: VecDeque::new(),
             registration: None,
             pending: Vec::new(),
             plain: Vec::new(),
@@ -111,6 +120,8 @@ impl<'a> StreamIngest<'a> {
             if self.bytes > self.limit {
                 return Err(EngineError::TooLarge);
             }
+            // The MD5 backlog is part of this upload's memory.
+            self.activate().await?;
             digest.update(&piece).await;
             self.take(&piece).await?;
         }
@@ -142,7 +153,6 @@ impl<'a> StreamIngest<'a> {
     }
 
     async fn take(&mut self, piece: &[u8]) -> Result<(), EngineError> {
-        self.activate().await?;
         self.window.reserve_exact((WINDOW + piece.len()).saturating_sub(self.window.len()));
         self.window.extend_from_slice(piece);
         if self.window.len() >= WINDOW { self.cut(false).await } else { Ok(()) }
@@ -167,7 +177,7 @@ impl<'a> StreamIngest<'a> {
         let mut chunks: Vec<Chunk<'_>> = Vec::new();
         let mut at = 0;
         while at < window.len()
-            && let Some(len) = ChunkerProfile::V1.cut(&window[at..], last)
+            && let Some(len) = ChunkerProfile::V1.cut_early(&window[at..], last)
         {
             let plain = &window[at..at + len];
             let bytes = self.seal.map_or(Cow::Borrowed(plain), |seal| Cow::Owned(seal.seal(plain)));
@@ -206,15 +216,20 @@ impl<'a> StreamIngest<'a> {
         Ok(())
     }
 
-    /// Begins to write the pack; waits for the one before, and where memory is short for this one too.
+    /// Starts writing the pack. Waits for an earlier one if too many are in flight, and for all if memory is short.
     async fn flush(&mut self) -> Result<(), EngineError> {
         let Some(builder) = self.builder.take() else { return Ok(()) };
-        self.settle().await?;
+        self.settle_down_to(WRITING_MAX - 1).await?;
         let (shared, domain) = (self.shared.clone(), self.domain);
-        let memory = self.shared.upload_memory.clone().try_acquire_many_owned(PACK_MIB).ok();
+        let try_memory = || shared.upload_memory.clone().try_acquire_many_owned(PACK_MIB).ok();
+        let mut memory = try_memory();
+        if memory.is_none() {
+            self.settle().await?;
+            memory = try_memory();
+        }
         let is_short = memory.is_none();
         let memory = memory.or_else(|| self.memory.take());
-        self.writing = Some(tokio::spawn(async move { shared.store_pack(builder, domain, memory).await }));
+        self.writing.push_back(tokio::spawn(async move { shared.store_pack(builder, domain, memory).await }));
         if is_short {
             self.settle().await?;
             // Others have waited in order; this upload now waits behind them.
@@ -223,14 +238,21 @@ impl<'a> StreamIngest<'a> {
         Ok(())
     }
 
-    /// Waits until the pack that is being written is durable and its registration queued, and the one before is registered.
+    /// Waits until all packs are durable, and all but the last are registered.
     async fn settle(&mut self) -> Result<(), EngineError> {
-        let Some(writing) = self.writing.take() else { return Ok(()) };
-        let next = writing.await.map_err(|_| EngineError::ShuttingDown)??;
-        match self.registration.replace(next) {
-            Some(before) => before.ended().await,
-            None => Ok(()),
+        self.settle_down_to(0).await
+    }
+
+    async fn settle_down_to(&mut self, in_flight: usize) -> Result<(), EngineError> {
+        while self.writing.len() > in_flight
+            && let Some(writing) = self.writing.pop_front()
+        {
+            let next = writing.await.map_err(|_| EngineError::ShuttingDown)??;
+            if let Some(before) = self.registration.replace(next) {
+                before.ended().await?;
+            }
         }
+        Ok(())
     }
 
     /// Registers the pending chunks as a segment, whose references keep them from then on.
