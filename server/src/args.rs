@@ -161,6 +161,8 @@ pub struct DevArgs {
     /// Treat all empty device directories as replaced disks, and rebuild them
     #[arg(long)]
     pub accept_lost: bool,
+    #[command(flatten)]
+    pub resources: crate::config::resources::Resources,
 }
 
 /// Arguments of `holdfast recover`.
@@ -216,6 +218,8 @@ pub struct ServerArgs {
     /// Single host only: treat all empty device directories as replaced disks, and rebuild them
     #[arg(long)]
     pub accept_lost: bool,
+    #[command(flatten)]
+    pub resources: crate::config::resources::Resources,
 }
 
 /// Options that every command accepts.

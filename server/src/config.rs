@@ -3,7 +3,9 @@
 pub mod check;
 pub mod file;
 pub mod host;
+mod memory;
 pub mod proxies;
+pub mod resources;
 pub mod single;
 pub mod values;
 
@@ -52,6 +54,7 @@ pub struct Config {
     /// Access and secret key; made and kept where not given.
     pub keys: Option<(String, String)>,
     pub cluster: single::ClusterPorts,
+    pub resources: resources::Resources,
 }
 
 /// Where a gateway serves the web app and WebDAV.
@@ -275,6 +278,7 @@ impl Config {
             accept_lost: dev.accept_lost,
             keys: dev.access_key.zip(dev.secret_key),
             cluster: single::ClusterPorts { listen: dev.listen, advertise: dev.advertise, admin: dev.admin },
+            resources: dev.resources,
             data: dev.data,
         };
         let mistakes = config.mistakes();
@@ -374,6 +378,7 @@ impl Config {
             scrub_period: file.scrub_period(),
             lifecycle_day: file.lifecycle_day(),
             accept_lost: false,
+            resources: file.resources(),
             keys: file.string("access_key").zip(file.parsed("secret_key_file", secret)),
         };
         file.distinct_ports(&[

@@ -85,6 +85,8 @@ fn command(program: &str) -> Command {
     let mut command = Command::new(program);
     let path = std::env::var("PATH").unwrap_or_default();
     command.env("PATH", format!("{path}:/usr/sbin:/sbin"));
+    // A gateway's read cache would hide lost data.
+    command.env("HOLDFAST_READ_CACHE", "0");
     command
 }
 

@@ -110,6 +110,7 @@ fn engine_kind(error: &EngineError) -> ErrorKind {
         | EngineError::Unreadable(_)
         | EngineError::Archive(_)
         | EngineError::Kv(_)
+        | EngineError::CacheDir { .. }
         | EngineError::Thread(_) => ErrorKind::Internal,
     }
 }

@@ -5,8 +5,10 @@ use async_recursion::async_recursion as boxed;
 use holdfast_gateway_identity::{Authenticator, Credentials, OWNER_ACCOUNT};
 use holdfast_gateway_pipeline::Engine;
 use holdfast_meta_raft_machine::{
-    ask::{BucketNamed, CurrentVersion, HeaderNow, Look, LookAt, LookedUp, Object},
+    ask::{BucketNamed, CurrentVersion, HeaderNow, Look, LookAt, LookToRead, LookedUp, Object},
+    cluster_version::READ_PREFETCH,
     command::{Command, ConfigChange},
+    prefetch::Prefetched,
     records::{Bucket, BucketConfig, Extra, VersionName},
 };
 use holdfast_meta_raft_server::{Meta, MetaError};
@@ -101,35 +103,53 @@ impl Gateway {
     ///
     /// # Errors
     /// If the metadata service does not answer.
-    #[boxed]
     pub async fn lookup(
         &self,
         bucket: &str,
         key: Option<(Vec<u8>, Option<VersionName>)>,
     ) -> Result<(Option<Arc<BucketView>>, LookedUp)> {
+        let (view, object, _) = self.lookup_with(bucket, key, false).await?;
+        Ok((view, object))
+    }
+
+    /// [`Self::lookup`]. With `prefetch`, the same call also reads the content records of a small object.
+    ///
+    /// # Errors
+    /// If the metadata service does not answer.
+    #[boxed]
+    pub async fn lookup_with(
+        &self,
+        bucket: &str,
+        key: Option<(Vec<u8>, Option<VersionName>)>,
+        prefetch: bool,
+    ) -> Result<(Option<Arc<BucketView>>, LookedUp, Option<Prefetched>)> {
         if is_hidden(bucket) {
-            return Ok((None, LookedUp::NotAsked));
+            return Ok((None, LookedUp::NotAsked, None));
         }
         let directory = &self.identities.directory;
         let cached = self.buckets.get(bucket);
         let seen = cached.as_ref().map(|view| (view.bucket.id, view.config.number));
         let query = LookAt { bucket: bucket.to_owned(), seen, key: key.clone() };
         let plain = cached.as_ref().is_none_or(|view| view.config.number == 0) && directory.now().number == 0;
-        let look = match self.meta().ask(query).await {
+        let answer = match prefetch && !self.is_before(READ_PREFETCH).await? {
+            true => self.meta().ask(LookToRead { at: query }).await,
+            false => self.meta().ask(query).await.map(|look| (look, None)),
+        };
+        let (look, prefetched) = match answer {
             // The fallback ignores settings and users, so it is only safe if none was ever seen.
-            Err(MetaError::Refused(_)) if plain => self.lookup_before_version_4(bucket, key).await?,
+            Err(MetaError::Refused(_)) if plain => (self.lookup_before_version_4(bucket, key).await?, None),
             other => other?,
         };
         directory.refresh(look.identities).await?;
         let Some(found) = look.bucket else {
             self.buckets.forget(bucket);
-            return Ok((None, look.object));
+            return Ok((None, look.object, None));
         };
         let view = match (look.config, cached) {
             (None, Some(view)) => view,
             (config, _) => self.buckets.keep(self.view(found, config.unwrap_or_default())),
         };
-        Ok((Some(view), look.object))
+        Ok((Some(view), look.object, prefetched))
     }
 
     /// The lookup for metadata members older than cluster version 4, where buckets have no settings.

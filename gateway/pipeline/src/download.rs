@@ -1,7 +1,7 @@
 //! Versions back to bytes.
 //!
-//! A version's segments are resolved one at a time, and their chunks to runs that lie together in packs. Runs are read
-//! ahead, within a budget of memory; every chunk is verified before a byte of it is sent.
+//! A version's segments are resolved one at a time, and their chunks are grouped into runs. Runs are read ahead, within
+//! a memory budget, from the read cache or from the disks. Every chunk is verified before a byte of it is sent.
 
 use crate::{
     ReadFuture,
@@ -11,15 +11,16 @@ use crate::{
 };
 use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
-use futures::{Stream, StreamExt, stream};
+use futures::{Stream, StreamExt, TryStreamExt, stream};
 use holdfast_core::{
-    ids::{BucketId, DomainId, NodeId, PackId, VersionId},
+    ids::{BucketId, ChunkId, DomainId, NodeId, VersionId},
     pack::Entry,
 };
 use holdfast_gateway_common::seal::{SEAL_BYTES, Seal};
 use holdfast_meta_raft_machine::{
-    ask::{ChunksOf, Found, InlineBytes, Locate, SegmentOf, VersionsOf},
-    records::{ChunkRef, Content, SegmentRef, Version},
+    ask::{Found, InlineBytes, Locate, SegmentOf, VersionsOf},
+    prefetch::Prefetched,
+    records::{ChunkRef, Content, Segment, SegmentRef, Version},
 };
 use std::{ops::Range, sync::Arc};
 use tokio::sync::OwnedSemaphorePermit;
@@ -27,7 +28,7 @@ use tokio::sync::OwnedSemaphorePermit;
 /// Runs that are read at once for one client.
 const READ_AHEAD: usize = 4;
 
-/// Bytes of one run at most, plain or as stored: a shard's, so that a client's buffers are bounded and its runs are read from
+/// Plain bytes of one run at most: a shard's, so that a client's buffers are bounded and its runs are read from
 /// several devices at once.
 const RUN_BYTES: u32 = MIB as u32;
 
@@ -49,6 +50,8 @@ struct Run {
     domain: DomainId,
     chunks: Vec<ChunkRef>,
     wanted: Range<u64>,
+    /// Locations that came with the version. They may be out of date.
+    prefetched: Vec<Located>,
 }
 
 /// How chunks become an object's bytes.
@@ -81,11 +84,31 @@ impl Engine {
         range: Range<u64>,
         seal: Option<Seal>,
     ) -> Result<impl Stream<Item = Result<Bytes, EngineError>> + Send + use<>, EngineError> {
+        self.content_with(bucket, version, range, seal, None).await
+    }
+
+    /// [`Self::content`], with the content records that were read together with `version`.
+    ///
+    /// # Errors
+    /// As [`Self::content`].
+    pub async fn content_with(
+        &self,
+        bucket: BucketId,
+        version: &Version,
+        range: Range<u64>,
+        seal: Option<Seal>,
+        mut prefetched: Option<Prefetched>,
+    ) -> Result<impl Stream<Item = Result<Bytes, EngineError>> + Send + use<>, EngineError> {
         let opener = Opener(seal);
         let segments = match &version.content {
             Content::Inline => {
                 let question = InlineBytes { bucket, node: version.node, version: version.id };
-                let bytes = self.shared.meta.ask(question).await?.ok_or(EngineError::Gone)?;
+                let bytes = match prefetched {
+                    Some(Prefetched::Inline(bytes)) => bytes,
+                    Some(Prefetched::Segment(..)) | None => {
+                        self.shared.meta.ask(question).await?.ok_or(EngineError::Gone)?
+                    }
+                };
                 let bytes = match bytes.is_empty() {
                     true => Bytes::new(),
                     false => opener.open(Bytes::from(bytes))?,
@@ -100,14 +123,14 @@ impl Engine {
         let resolve = shared.clone();
         let of_runs = opener.clone();
         let runs = stream::iter(segments).enumerate().then(move |(nth, (at, segment, wanted))| {
-            let (shared, opener) = (resolve.clone(), of_runs.clone());
+            let (shared, opener, prefetched) = (resolve.clone(), of_runs.clone(), prefetched.take());
             ahead(nth, async move {
                 let origin = Origin { bucket, node, version, at };
-                let mut runs = runs_of(&shared, origin, segment, wanted.clone(), &opener).await;
+                let mut runs = runs_of(&shared, origin, segment, wanted.clone(), &opener, prefetched).await;
                 if matches!(runs, Err(EngineError::Gone))
                     && let Some(moved) = segment_now(&shared, origin).await
                 {
-                    runs = runs_of(&shared, origin, moved, wanted, &opener).await;
+                    runs = runs_of(&shared, origin, moved, wanted, &opener, None).await;
                 }
                 match runs {
                     Ok(runs) => stream::iter(runs.into_iter().map(Ok).collect::<Vec<_>>()),
@@ -184,7 +207,7 @@ fn wanted_segments(segments: &[SegmentRef], range: &Range<u64>) -> Vec<(usize, S
     wanted
 }
 
-/// The runs of a segment's part: chunks that lie one behind another in one pack.
+/// Groups the chunks that hold the `wanted` bytes of a segment into runs.
 #[boxed(Sync)]
 async fn runs_of(
     shared: &Shared,
@@ -192,45 +215,40 @@ async fn runs_of(
     segment: SegmentRef,
     wanted: Range<u64>,
     opener: &Opener,
+    prefetched: Option<Prefetched>,
 ) -> Result<Vec<Run>, EngineError> {
-    let record = shared.meta.ask(SegmentOf { id: segment.id }).await?.ok_or(EngineError::Gone)?;
-    let domain = record.domain;
-    let mut start = 0;
-    let mut chunks = Vec::new();
-    for chunk in record.chunks {
-        let end = start + opener.bytes(chunk);
-        if start < wanted.end && end > wanted.start {
-            chunks.push((chunk, start));
-        }
-        start = end;
-    }
-    let ids = chunks.iter().map(|(chunk, _)| chunk.id).collect();
-    let found = shared.meta.ask(ChunksOf { domain, ids }).await?;
+    let (record, found) = match prefetched {
+        Some(Prefetched::Segment(record, found)) => (Arc::new(record), found),
+        Some(Prefetched::Inline(_)) | None => (shared.segment(segment).await?, Vec::new()),
+    };
+    let mut found = found.into_iter();
     let mut runs: Vec<Run> = Vec::new();
-    // Where the last run ends: its pack, the offset behind it, and its stored bytes.
-    let mut tail: Option<(PackId, u32, u32)> = None;
-    for ((chunk, start), place) in chunks.into_iter().zip(found) {
-        let place = place.ok_or(EngineError::Gone)?;
-        let follows = tail.is_some_and(|(pack, end, stored)| {
-            pack == place.pack
-                && end == place.offset
-                && stored.saturating_add(place.plain.max(place.stored)) <= RUN_BYTES
-        });
-        let clip =
-            |start: u64| wanted.start.max(start) - start..wanted.end.min(start + opener.bytes(chunk)) - start;
-        match runs.last_mut() {
-            Some(run) if follows => {
-                let before: u64 = run.chunks.iter().map(|chunk| opener.bytes(*chunk)).sum();
-                run.wanted.end = before + clip(start).end;
-                run.chunks.push(chunk);
-            }
-            Some(_) | None => runs.push(Run { origin, domain, chunks: vec![chunk], wanted: clip(start) }),
+    let (mut end, mut run_start, mut run_bytes) = (0, 0, 0u32);
+    for &chunk in &record.chunks {
+        let (start, location) = (end, found.next().flatten());
+        end += opener.bytes(chunk);
+        if end <= wanted.start || wanted.end <= start {
+            continue;
         }
-        let stored =
-            if follows { tail.map_or(0, |(_, _, stored)| stored) } else { 0 } + place.plain.max(place.stored);
-        tail = Some((place.pack, place.offset + place.stored, stored));
+        run_bytes = run_bytes.saturating_add(chunk.plain);
+        if runs.is_empty() || run_bytes > RUN_BYTES {
+            (run_start, run_bytes) = (start, chunk.plain);
+            let from = wanted.start.saturating_sub(start);
+            let (chunks, prefetched) = (Vec::new(), Vec::new());
+            runs.push(Run { origin, domain: record.domain, chunks, wanted: from..from, prefetched });
+        }
+        let run = runs.last_mut().expect("a run was started");
+        run.wanted.end = wanted.end.min(end) - run_start;
+        run.chunks.push(chunk);
+        run.prefetched.extend(location.map(|found| located(chunk.id, found)));
     }
     Ok(runs)
+}
+
+fn located(chunk: ChunkId, Found { chunk: place, pack }: Found) -> Located {
+    let entry =
+        Entry { chunk, offset: place.offset, stored: place.stored, plain: place.plain, codec: place.codec };
+    Located { entry, pack: place.pack, epoch: pack.epoch, shard_len: pack.shard_len, missing: pack.missing }
 }
 
 impl Shared {
@@ -247,17 +265,52 @@ impl Shared {
         opener: &'a Opener,
     ) -> ReadFuture<'a, Result<Vec<Bytes>, EngineError>> {
         Box::pin(async move {
-            let mut chunks = self.read_wherever(run.domain, &run.chunks).await;
+            let fetch = |chunks| self.fetch(&run, chunks);
+            let chunks = match &self.read_cache {
+                Some(cache) => cache.read(&run.chunks, &fetch).await?,
+                None => fetch(run.chunks.clone()).await?,
+            };
+            let opened = chunks.into_iter().map(|chunk| opener.open(chunk)).collect::<Result<_, _>>()?;
+            Ok(clip(opened, &run.wanted))
+        })
+    }
+
+    /// A segment's chunk list, which never changes.
+    async fn segment(&self, SegmentRef { id, .. }: SegmentRef) -> Result<Arc<Segment>, EngineError> {
+        if let Some(cached) = self.read_cache.as_ref().and_then(|cache| cache.segment(id)) {
+            return Ok(cached);
+        }
+        let record = Arc::new(self.meta.ask(SegmentOf { id }).await?.ok_or(EngineError::Gone)?);
+        if let Some(cache) = &self.read_cache {
+            cache.insert_segment(id, record.clone());
+        }
+        Ok(record)
+    }
+
+    /// Reads some chunks of a run from the disks.
+    fn fetch<'a>(
+        self: &'a Arc<Self>,
+        run: &'a Run,
+        chunks: Vec<ChunkRef>,
+    ) -> ReadFuture<'a, Result<Vec<Bytes>, EngineError>> {
+        Box::pin(async move {
+            let known =
+                |chunk: &ChunkRef| run.prefetched.iter().find(|at| at.entry.chunk == chunk.id).cloned();
+            if let Some(located) = chunks.iter().map(known).collect::<Option<Vec<_>>>() {
+                match self.read_located(&located).await {
+                    Err(EngineError::Gone | EngineError::Unreadable(_)) => {}
+                    other => return other,
+                }
+            }
+            let read = self.read_wherever(run.domain, &chunks).await;
             // Read so slowly that the version was moved meanwhile, and what was there collected.
-            if matches!(chunks, Err(EngineError::Gone | EngineError::Unreadable(_)))
+            if matches!(read, Err(EngineError::Gone | EngineError::Unreadable(_)))
                 && let Some(domain) = self.domain_now(run.origin).await
                 && domain != run.domain
             {
-                chunks = self.read_wherever(domain, &run.chunks).await;
+                return self.read_wherever(domain, &chunks).await;
             }
-            let chunks = chunks?;
-            let opened = chunks.into_iter().map(|chunk| opener.open(chunk)).collect::<Result<_, _>>()?;
-            Ok(clip(opened, &run.wanted))
+            read
         })
     }
 
@@ -292,39 +345,23 @@ impl Shared {
         domain: DomainId,
         chunks: &[ChunkRef],
     ) -> Result<Vec<Bytes>, EngineError> {
-        let located = self.locate(domain, chunks).await?;
-        let mut read = Vec::with_capacity(chunks.len());
-        // One run, unless chunks were moved since it was made.
-        for run in
-            located.chunk_by(|a, b| a.pack == b.pack && a.entry.offset + a.entry.stored == b.entry.offset)
-        {
-            read.extend(self.read_chunks(run).await?);
-        }
-        Ok(read)
-    }
-
-    async fn locate(&self, domain: DomainId, chunks: &[ChunkRef]) -> Result<Vec<Located>, EngineError> {
         let ids = chunks.iter().map(|chunk| chunk.id).collect();
         let found = self.meta.ask(Locate { domain, ids }).await?;
-        let mut located = Vec::with_capacity(chunks.len());
-        for (chunk, found) in chunks.iter().zip(found) {
-            let Found { chunk: place, pack } = found.ok_or(EngineError::Gone)?;
-            let entry = Entry {
-                chunk: chunk.id,
-                offset: place.offset,
-                stored: place.stored,
-                plain: place.plain,
-                codec: place.codec,
-            };
-            located.push(Located {
-                entry,
-                pack: place.pack,
-                epoch: pack.epoch,
-                shard_len: pack.shard_len,
-                missing: pack.missing,
-            });
-        }
-        Ok(located)
+        let located = chunks.iter().zip(found).map(|(chunk, found)| Some(located(chunk.id, found?)));
+        let located: Vec<Located> = located.collect::<Option<_>>().ok_or(EngineError::Gone)?;
+        self.read_located(&located).await
+    }
+
+    /// Reads chunks with one request for each range that is contiguous in a pack.
+    fn read_located<'a>(
+        self: &'a Arc<Self>,
+        located: &'a [Located],
+    ) -> ReadFuture<'a, Result<Vec<Bytes>, EngineError>> {
+        let ranges =
+            located.chunk_by(|a, b| a.pack == b.pack && a.entry.offset + a.entry.stored == b.entry.offset);
+        let reads: Vec<ReadFuture<'a, _>> =
+            ranges.map(|range| Box::pin(self.read_chunks(range)) as _).collect();
+        Box::pin(stream::iter(reads).buffered(READ_AHEAD).try_concat())
     }
 }
 

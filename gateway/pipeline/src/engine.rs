@@ -6,6 +6,7 @@ use crate::{
     metrics::GatewayMetrics,
     packer::Packer,
     placement::{DeviceSlots, Placement},
+    read_cache::{ReadCache, ReadCacheConfig},
 };
 use async_recursion::async_recursion as boxed;
 use holdfast_core::{
@@ -21,7 +22,7 @@ use holdfast_meta_raft_machine::{
 };
 use holdfast_meta_raft_server::{Meta, MetaError};
 use holdfast_storage_node_server::Foreground;
-use std::{sync::Arc, time::Duration};
+use std::{path::PathBuf, sync::Arc, time::Duration};
 use thiserror::Error;
 use tokio::sync::Semaphore;
 
@@ -30,6 +31,9 @@ pub const MIB: usize = 1 << 20;
 
 /// MiB of the memory for readers of which fewer mean that some wait.
 const READERS_ROOM: usize = 16;
+
+/// Pack buffers that are kept for reuse, however large the upload budget is.
+const IDLE_BUFFERS_MAX: usize = 48;
 
 /// The default of [`EngineConfig::client_timeout`].
 pub const CLIENT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -47,6 +51,7 @@ pub struct EngineConfig {
     pub uploads_max: usize,
     /// Memory for bodies on their way to clients.
     pub download_budget_mib: usize,
+    pub read_cache: ReadCacheConfig,
     /// How long a pack waits for all of its shards before the write quorum is enough.
     pub write_patience: Duration,
     /// How long a pack waits for its write quorum.
@@ -68,6 +73,7 @@ impl EngineConfig {
             upload_budget_mib: 256,
             uploads_max: 128,
             download_budget_mib: 256,
+            read_cache: ReadCacheConfig::default(),
             write_patience: Duration::from_secs(2),
             write_timeout: Duration::from_secs(30),
             hedge_after: Duration::from_millis(250),
@@ -108,6 +114,8 @@ pub enum EngineError {
     Kv(#[from] KvError),
     #[error("a thread cannot be started: {0}")]
     Thread(#[source] std::io::Error),
+    #[error("cannot use {dir} for the read cache: {source}. Make it writable, or change `read_cache_dir`")]
+    CacheDir { dir: PathBuf, source: std::io::Error },
     #[error("the process is shutting down")]
     ShuttingDown,
 }
@@ -137,6 +145,7 @@ pub struct Shared {
     pub started: Stopwatch,
     pub buffers: BufferPool,
     pub md5: Md5Lanes,
+    pub(crate) read_cache: Option<ReadCache>,
     pub metrics: GatewayMetrics,
     /// One permit a MiB of upload buffers.
     pub upload_memory: Arc<Semaphore>,
@@ -160,7 +169,8 @@ impl Engine {
         let placement = Placement::new(meta.clone(), devices).await?;
         let shared = Arc::new(Shared {
             md5: Md5Lanes::start().map_err(EngineError::Thread)?,
-            buffers: BufferPool::new(config.upload_budget_mib / 8),
+            buffers: BufferPool::with_huge_pages((config.upload_budget_mib / 8).min(IDLE_BUFFERS_MAX)),
+            read_cache: ReadCache::open(&config.read_cache, metrics.read_cache.clone())?,
             upload_memory: Arc::new(Semaphore::new(config.upload_budget_mib)),
             upload_slots: Arc::new(Semaphore::new(config.uploads_max)),
             download_memory: Arc::new(Semaphore::new(config.download_budget_mib)),

@@ -14,6 +14,7 @@ pub mod metrics;
 pub mod pack_io;
 mod packer;
 pub mod placement;
+mod read_cache;
 mod rebuild;
 mod transfer;
 pub mod upload;
@@ -21,6 +22,7 @@ pub mod upload;
 pub use engine::{Engine, EngineConfig, EngineError};
 pub use metrics::GatewayMetrics;
 pub use placement::{DeviceSlots, Placement};
+pub use read_cache::ReadCacheConfig;
 
 /// A boxed future on the read path. It is `Sync` because the body of an S3 response must be.
 ///

@@ -1,5 +1,6 @@
 //! What the gateway counts.
 
+use crate::read_cache::ReadCacheMetrics;
 use prometheus::{
     Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, IntGauge, IntGaugeVec, Opts, Registry,
     exponential_buckets,
@@ -30,6 +31,7 @@ pub struct GatewayMetrics {
     pub degraded_packs: IntGauge,
     pub devices_out: IntGauge,
     pub journal_unread: IntGaugeVec,
+    pub(crate) read_cache: ReadCacheMetrics,
 }
 
 impl GatewayMetrics {
@@ -118,6 +120,7 @@ impl GatewayMetrics {
             )?,
             devices_out: gauge("holdfast_devices_out", "Devices out of service")?,
             journal_unread,
+            read_cache: ReadCacheMetrics::new(registry)?,
         })
     }
 }

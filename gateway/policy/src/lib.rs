@@ -240,6 +240,11 @@ impl Policy {
         })
     }
 
+    /// Whether any statement has a condition.
+    pub fn has_conditions(&self) -> bool {
+        self.statements.iter().any(|statement| !statement.conditions.is_empty())
+    }
+
     /// Whether it allows something to everybody without a condition that pins down who that is ("The meaning of public",
     /// Amazon S3 user guide).
     pub fn is_public(&self) -> bool {

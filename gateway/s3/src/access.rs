@@ -32,6 +32,7 @@ use holdfast_gateway_identity::Who;
 use holdfast_gateway_workers::access_log::{Note, Noted};
 use holdfast_meta_raft_machine::{
     ask::{LookedUp, Object},
+    prefetch::Prefetched,
     records::{Extra, INITIATOR},
 };
 use hyper::{
@@ -45,6 +46,8 @@ use std::{ops::Deref, sync::Arc};
 pub struct Scene {
     auth: AuthContext,
     pub object: LookedUp,
+    /// The content records of `object`, for a GET of a small object.
+    pub prefetched: Option<Prefetched>,
     /// It is about a page of a website.
     visit: bool,
     facts: Arc<Facts>,
@@ -84,7 +87,7 @@ impl Scene {
         facts: Arc<Facts>,
     ) -> Self {
         let auth = AuthContext::new(who, bucket, facts.peer, facts.now_ms, facts.clone());
-        Self { auth, object, visit, facts }
+        Self { auth, object, prefetched: None, visit, facts }
     }
 
     /// The bucket.
@@ -343,11 +346,11 @@ impl S3Door {
             (Some(key), Target::Object | Target::Body) => Some((key.clone().into_bytes(), name)),
             _ => None,
         };
-        let (bucket, object) = match &bucket_name {
-            Some(bucket) => self.look(bucket, wanted).await?,
-            // No bucket has an empty name: what is learned is whether identities changed.
-            None => self.look("", None).await?,
-        };
+        // No bucket has an empty name: what is learned is whether identities changed.
+        let (named, reads) =
+            (bucket_name.as_deref().unwrap_or_default(), context.s3_op().name() == "GetObject");
+        let (bucket, object, prefetched) =
+            self.gateway.lookup_with(named, wanted, reads).await.map_err(error::gateway)?;
         let credentials = match &original {
             Some(original) => original.credentials.as_ref(),
             None => context.credentials(),
@@ -369,7 +372,7 @@ impl S3Door {
             facts.upload = self.encryption_of_upload(&who, bucket, key, id).await?;
         }
         let visit = context.extensions_mut().get::<Visited>().is_some();
-        let scene = Scene::new(who, bucket, object, visit, Arc::new(facts));
+        let scene = Scene { prefetched, ..Scene::new(who, bucket, object, visit, Arc::new(facts)) };
         if let Some(bucket) = scene.auth.bucket() {
             self.check_owner(context.headers(), "x-amz-expected-bucket-owner", bucket)?;
         }

@@ -219,6 +219,7 @@ pub fn engine(error: EngineError) -> S3Error {
             s3_error!(SlowDown, "Please reduce your request rate")
         }
         EngineError::ShuttingDown
+        | EngineError::CacheDir { .. }
         | EngineError::Thread(_)
         | EngineError::Archive(_)
         | EngineError::Meta(MetaError::Stopped) => {

@@ -10,6 +10,7 @@ mod amended;
 mod attributes;
 mod aws_chunked;
 mod buckets;
+mod caching;
 mod catalogue;
 mod classes;
 mod conditions;

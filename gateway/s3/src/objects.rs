@@ -7,6 +7,7 @@ use super::{
     attributes::{
         attribute_fields, attributes, checksum_type, etag, metadata, second, set_checksum, timestamp,
     },
+    caching::{self, expires},
     conditions::{ReadConditions, check_demand, write_condition},
     digest::{Expected, Verified},
     encryption::{self, set_encryption},
@@ -37,8 +38,8 @@ use holdfast_meta_raft_machine::{
     records::{Checksum, Content, Etag, Extra, Version},
 };
 use hyper::{
-    HeaderMap, Uri,
-    header::{CACHE_CONTROL, EXPIRES, HeaderValue, IF_RANGE},
+    Uri,
+    header::{EXPIRES, HeaderValue, IF_RANGE},
 };
 use s3s::{
     S3Request, S3Response, S3Result,
@@ -266,6 +267,15 @@ fn known_checksum<'a>(version: &'a Version, range: &Range<u64>, part: Option<i32
     }
 }
 
+/// The `Cache-Control` of a read's response: the request's override, the object's own, or the default.
+macro_rules! cache_control {
+    ($scene:expr, $object:expr, $input:expr) => {
+        ($input.response_cache_control.as_deref())
+            .or($object.version.attributes.cache_control.as_deref())
+            .or_else(|| caching::default_control(&$scene, $object, $input.version_id.as_deref()))
+    };
+}
+
 /// Fills the fields that GET and HEAD share.
 macro_rules! describe {
     ($output:expr, $scene:expr, $object:expr, $range:expr, $partial:expr, $input:expr) => {{
@@ -279,7 +289,7 @@ macro_rules! describe {
         $output.e_tag = Some(etag(&version.etag));
         $output.last_modified = Some(second(version.modified_ms));
         let known = &version.attributes;
-        $output.cache_control = $input.response_cache_control.clone().or_else(|| known.cache_control.clone());
+        $output.cache_control = cache_control!($scene, $object, $input).map(str::to_owned);
         $output.content_disposition =
             $input.response_content_disposition.clone().or_else(|| known.content_disposition.clone());
         $output.content_encoding =
@@ -319,29 +329,9 @@ fn tag_count(scene: &Scene, key: &str, extra: &Extra) -> Option<i32> {
     scene.may_change(Action::GetObjectTagging, key, extra).then_some(count)
 }
 
-/// When an object expires, in the words of whoever wrote it, or asks for it.
-fn expires(object: &Object, wanted: Option<&Timestamp>, uri: &Uri) -> Option<HeaderValue> {
-    let query = wanted.map(|_| Query::parse(uri.query().unwrap_or_default()));
-    let asked = query.as_ref().and_then(|query| query.get("response-expires"));
-    HeaderValue::from_str(asked.or(object.version.attributes.expires.as_deref())?).ok()
-}
-
-/// `Cache-Control` and `Expires` of a read's response, with the request's overrides.
-fn caching_headers(
-    object: &Object,
-    control: Option<&str>,
-    until: Option<&Timestamp>,
-    uri: &Uri,
-) -> HeaderMap {
-    let control = control.or(object.version.attributes.cache_control.as_deref());
-    let control = control.and_then(|text| HeaderValue::from_str(text).ok());
-    let headers = [(CACHE_CONTROL, control), (EXPIRES, expires(object, until, uri))];
-    headers.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
-}
-
 /// Evaluates the conditions of a read's input.
 macro_rules! check_conditions {
-    ($input:expr, $object:expr, $uri:expr) => {
+    ($input:expr, $scene:expr, $object:expr, $uri:expr) => {
         ReadConditions {
             if_match: $input.if_match.as_ref(),
             if_none_match: $input.if_none_match.as_ref(),
@@ -349,12 +339,8 @@ macro_rules! check_conditions {
             if_unmodified_since: $input.if_unmodified_since.as_ref(),
         }
         .check(&$object.version.etag, $object.version.modified_ms, || {
-            caching_headers(
-                $object,
-                $input.response_cache_control.as_deref(),
-                $input.response_expires.as_ref(),
-                $uri,
-            )
+            let control = cache_control!($scene, $object, $input);
+            caching::headers(control, expires($object, $input.response_expires.as_ref(), $uri))
         })
     };
 }
@@ -390,7 +376,7 @@ pub async fn get_object(
         let current = again.as_ref().unwrap_or(&*scene);
         let object = current.found(name.is_some())?;
         let version = &object.version;
-        check_conditions!(input, object, &request.uri)?;
+        check_conditions!(input, current, object, &request.uri)?;
         let range = input
             .range
             .as_ref()
@@ -398,7 +384,9 @@ pub async fn get_object(
         let (range, partial) = wanted(version, range, input.part_number)?;
         let encryption = encryption::of_read(door, current, &request.headers, &object.extra).await?;
         let seal = encryption.as_ref().map(|encryption| encryption.seal.clone());
-        let content = match door.engine.content(bucket.bucket.id, version, range.clone(), seal).await {
+        let prefetched = current.prefetched.clone();
+        let reading = door.engine.content_with(bucket.bucket.id, version, range.clone(), seal, prefetched);
+        let content = match reading.await {
             Err(EngineError::Gone) => {
                 let key = Some((input.key.clone().into_bytes(), name));
                 let (view, found) = door.look(&input.bucket, key).await?;
@@ -495,7 +483,7 @@ pub async fn head_object(
     let with_checksum = input.checksum_mode.is_some();
     let encryption =
         encryption::of_head(door, &scene, &request.headers, &object.extra, with_checksum).await?;
-    check_conditions!(input, object, &request.uri)?;
+    check_conditions!(input, scene, object, &request.uri)?;
     let (range, partial) = wanted(version, input.range.as_ref(), input.part_number)?;
     let mut output = HeadObjectOutput::default();
     describe!(output, scene, object, range, partial, input);

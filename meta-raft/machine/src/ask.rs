@@ -11,7 +11,9 @@ use crate::{
     layout::{self, Rewrite},
     list::{self, ListRequest, Page, VersionPage},
     names::{self, ChangesPage, Named, NamesPage},
-    people, query,
+    people,
+    prefetch::{Prefetched, prefetch},
+    query,
     records::{
         AccessKey, Account, AdminToken, Archive, AuditState, Authority, Bucket, BucketConfig, BucketUsage,
         ChecksumAlgorithm, Chunk, ClassPool, Device, Extra, FileShare, Header, Host, JournalLine,
@@ -572,6 +574,13 @@ questions! {
     /// See [`people::file_shares`].
     false FileSharesOf { bucket: Option<BucketId>, user: Option<String> } => Vec<(BucketId, u64, FileShare)>:
         |question, view| people::file_shares(view, question.bucket, question.user.as_deref());
+    /// [`LookAt`], and the content records of the object if it is small.
+    false LookToRead { at: LookAt } => (Look, Option<Prefetched>): |question, view| {
+        let look = look(view, &question.at)?;
+        let (Some(bucket), LookedUp::Found(object)) = (&look.bucket, &look.object) else { return Ok((look, None)) };
+        let prefetched = prefetch(view, bucket.id, &object.version)?;
+        Ok((look, prefetched))
+    };
 }
 
 #[cfg(test)]

@@ -171,3 +171,6 @@ pub const UPLOAD_LINKS: u32 = 21;
 
 /// `Command::ShareFile` shares a single file with a user.
 pub const FILE_SHARES: u32 = 21;
+
+/// `Ask::LookToRead` returns the content records of a small object together with its version.
+pub const READ_PREFETCH: u32 = 21;

@@ -21,6 +21,7 @@ pub mod layout;
 pub mod list;
 pub mod names;
 pub mod people;
+pub mod prefetch;
 pub mod query;
 pub mod records;
 pub mod renames;

@@ -299,6 +299,7 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::BacklogNow(_)
         | Ask::HostOf(_)
         | Ask::LookAt(_)
+        | Ask::LookToRead(_)
         | Ask::VersionListing(_)
         | Ask::UsageOf(_)
         | Ask::JournalHeads(_)

@@ -47,7 +47,7 @@ impl Cluster {
     fn run(&self, command: &str, args: &[&str]) -> (bool, String) {
         let mut process = Command::new(script());
         process.arg(command).args(args).arg("--data").arg(&self.data);
-        process.env("HOLDFAST_BIN", super::holdfast());
+        process.env("HOLDFAST_BIN", super::holdfast()).envs(super::resource_settings());
         let output = process.output().expect("the script runs");
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
         (output.status.success(), text + &String::from_utf8_lossy(&output.stderr))

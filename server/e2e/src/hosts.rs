@@ -78,7 +78,7 @@ impl Host {
     pub fn spawn(&mut self, args: &[&str]) {
         let log = fs::File::create(self.dir.join("log")).expect("a log");
         let mut command = Command::new(holdfast());
-        command.args(["server", "--config", &self.config()]).args(args);
+        command.args(["server", "--config", &self.config()]).args(args).envs(super::resource_settings());
         command.stdout(log.try_clone().expect("a log")).stderr(log);
         self.process = Some(command.spawn().expect("it starts"));
     }

@@ -67,11 +67,29 @@ pub struct Server {
     pub data: PathBuf,
 }
 
+/// The memory settings of servers under test, so that results do not depend on the machine. The environment overrides them.
+///
+/// The read cache is off in the suite `cluster`, whose reads must show what is on the disks, and in the benchmark
+/// `budgets`. Elsewhere it is small, so that tests also evict from it.
+pub fn resource_settings() -> impl Iterator<Item = (&'static str, &'static str)> {
+    let program = std::env::current_exe().expect("the path of the running executable");
+    let name = program.file_name().unwrap_or_default().to_string_lossy();
+    let uncached = name.starts_with("cluster-") || name.starts_with("budgets-");
+    let settings = [
+        ("HOLDFAST_UPLOAD_MEMORY", "256MiB"),
+        ("HOLDFAST_DOWNLOAD_MEMORY", "256MiB"),
+        ("HOLDFAST_METADATA_CACHE", "64MiB"),
+        ("HOLDFAST_READ_CACHE", if uncached { "0" } else { "32MiB" }),
+    ];
+    settings.into_iter().filter(|(name, _)| std::env::var_os(name).is_none())
+}
+
 /// `holdfast dev` on ports of the system's choice.
 pub fn command(data: &Path, extra: &[&str]) -> Command {
     let mut command = Command::new(holdfast());
     command.args(["dev", "--s3", "127.0.0.1:0", "--metrics", "127.0.0.1:0", "--data"]).arg(data).args(extra);
     command.env("HOLDFAST_ACCESS_KEY", ACCESS_KEY).env("HOLDFAST_SECRET_KEY", SECRET_KEY);
+    command.envs(resource_settings());
     command
 }
 

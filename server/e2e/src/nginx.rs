@@ -1,4 +1,4 @@
-//! A real nginx that runs `deploy/nginx.conf` in front of a server.
+//! A real nginx that runs a file from `deploy/` in front of a server.
 
 use super::{eventually, free_address, workspace_root};
 use std::{
@@ -17,8 +17,14 @@ pub struct Nginx {
 impl Nginx {
     /// Starts nginx in `dir`, which holds `fullchain.pem` and `key.pem`. `None` if nginx is not installed.
     pub fn start(dir: &Path, gateway: &str) -> Option<Self> {
+        Self::with_file(dir, gateway, "nginx.conf")
+    }
+
+    /// As [`Self::start`], with another file from `deploy/`.
+    pub fn with_file(dir: &Path, gateway: &str, file: &str) -> Option<Self> {
         let (address, here) = (free_address(), dir.display());
-        let mut site = fs::read_to_string(workspace_root().join("deploy/nginx.conf")).expect("the file");
+        let site = fs::read_to_string(workspace_root().join("deploy").join(file)).expect("the file");
+        let mut site = site.replace("/var/cache/nginx", &here.to_string());
         for (theirs, ours) in [
             ("server 127.0.0.1:9000", format!("server {gateway}")),
             ("listen 443", format!("listen {address}")),

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     admin::{http as admin, local},
-    config::host::HostConfig,
+    config::{host::HostConfig, resources::Budgets},
     monitor::{Monitor, Phase},
     single::SingleHost,
     system::{SystemError, flatten, io_at, panicked, refuse, told_to_stop},
@@ -18,11 +18,11 @@ use crate::{
 use bytes::Bytes;
 use futures::{FutureExt, future::BoxFuture};
 use holdfast_client_link::Listener as SyncListener;
-use holdfast_core::{buffer::BufferPool, ids::HostId, roles::Role};
+use holdfast_core::{buffer::BufferPool, ids::HostId, roles::Role, simd, size::MIB};
 use holdfast_gateway_bucket::Gateway;
 use holdfast_gateway_files::Files;
 use holdfast_gateway_identity::Credentials;
-use holdfast_gateway_pipeline::{DeviceSlots, Engine, EngineConfig, GatewayMetrics};
+use holdfast_gateway_pipeline::{DeviceSlots, Engine, EngineConfig, GatewayMetrics, ReadCacheConfig};
 use holdfast_gateway_server::{Endpoints, WebApp, serve, serve_metrics};
 use holdfast_gateway_sync::SyncDoor;
 use holdfast_gateway_workers::{Lifecycle, journal::Journals, notify::Notifier, replicate::Replicator};
@@ -114,6 +114,7 @@ struct Running {
 #[derive(Clone)]
 struct Host {
     config: Arc<HostConfig>,
+    budgets: Budgets,
     single: Option<Arc<SingleHost>>,
     id: HostId,
     cluster: String,
@@ -281,6 +282,18 @@ async fn start(
     })?;
     let keeps_metadata = found::check_metadata(&config, &identity)?;
     let tls = identity.tls()?;
+    let mut budgets = config.resources.budgets();
+    if !config.roles.has(Role::Gateway) {
+        budgets.read_cache = ReadCacheConfig::default();
+    }
+    simd::set_limit(budgets.simd);
+    tracing::info!(
+        upload_mib = budgets.upload / MIB,
+        download_mib = budgets.download / MIB,
+        metadata_cache_mib = budgets.metadata_cache / MIB,
+        read_cache_mib = budgets.read_cache.memory_bytes / MIB,
+        "memory budgets"
+    );
     let pool = BufferPool::new(IDLE_BUFFERS);
     let listener = Listener::bind(config.listen, tls.clone()).await;
     let listener = listener.map_err(io_at(listening("listen", config.listen)))?;
@@ -325,7 +338,8 @@ async fn start(
     let mut identity = identity;
     if let Some(service) = meta_service {
         let known = Arc::new(NetPeers::new(tls.clone(), pool.clone()));
-        let member = start_member(&config, &identity, known.clone(), service, &registry, &mut duties)?;
+        let member =
+            start_member(&config, &budgets, &identity, known.clone(), service, &registry, &mut duties)?;
         let hosts = member.handle().glance(&TopologyNow {})?.hosts;
         let others = hosts.iter().any(|(id, host)| *id != identity.host() && !host.revoked);
         if others && any_port {
@@ -369,6 +383,7 @@ async fn start(
     });
     let host = Host {
         config: Arc::new(config),
+        budgets,
         single: single.map(Arc::new),
         id: identity.host(),
         cluster: identity.cluster.clone(),
@@ -394,6 +409,7 @@ async fn start(
 /// Starts the metadata member and what its leader does.
 fn start_member(
     config: &HostConfig,
+    budgets: &Budgets,
     identity: &HostIdentity,
     peers: Arc<NetPeers>,
     service: MetaService,
@@ -401,7 +417,8 @@ fn start_member(
     duties: &mut Duties,
 ) -> Result<MetaNode, SystemError> {
     let member = MemberId(identity.host().0);
-    let meta_config = MetaConfig::new(config.data.join("meta"), member, false, rand::random());
+    let mut meta_config = MetaConfig::new(config.data.join("meta"), member, false, rand::random());
+    meta_config.tuning.block_cache_bytes = budgets.metadata_cache as usize;
     let node = MetaNode::start(&meta_config, peers.clone(), MetaMetrics::new(registry)?)?;
     let handle = node.handle();
     service.open(handle.clone());
@@ -448,10 +465,17 @@ impl Host {
         let watching = tokio::spawn(async move { watch.run().await });
         self.until_there_is_a_pool().await;
         let own = self.shelf.slots().cloned().unwrap_or_else(|| DeviceSlots::new([]));
+        let upload_budget_mib = (self.budgets.upload / MIB) as usize;
+        let defaults = EngineConfig::new(self.config.gc_grace);
         let config = EngineConfig {
+            upload_budget_mib,
+            // An idle upload keeps up to a chunk outside the budget.
+            uploads_max: defaults.uploads_max.max(upload_budget_mib / 2),
+            download_budget_mib: (self.budgets.download / MIB) as usize,
+            read_cache: self.budgets.read_cache.clone(),
             foreground: self.foreground.clone(),
             client_timeout: self.config.door.client_timeout,
-            ..EngineConfig::new(self.config.gc_grace)
+            ..defaults
         };
         let metrics = GatewayMetrics::new(&self.registry)?;
         let engine = Engine::new(config, Meta::Remote(self.remote.clone()), own, metrics).await?;

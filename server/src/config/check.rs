@@ -83,7 +83,11 @@ pub fn single_host(server: &ServerArgs) -> Result<Config, ConfigError> {
         }
     }
     warn_about_token(server);
-    Ok(Config { accept_lost: server.accept_lost, ..config })
+    Ok(Config {
+        accept_lost: server.accept_lost,
+        resources: server.resources.or(&config.resources),
+        ..config
+    })
 }
 
 /// The configuration of `holdfast server` for a cluster host.
@@ -95,7 +99,8 @@ pub fn cluster_host(server: &ServerArgs) -> Result<HostConfig, ConfigError> {
         tracing::warn!("--accept-lost has no effect on a cluster host: use \"holdfast device replace\"");
     }
     warn_about_token(server);
-    HostConfig::from_file(&server.config)
+    let config = HostConfig::from_file(&server.config)?;
+    Ok(HostConfig { resources: server.resources.or(&config.resources), ..config })
 }
 
 fn warn_about_token(server: &ServerArgs) {

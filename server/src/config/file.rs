@@ -183,6 +183,19 @@ impl<'a> File<'a> {
         parse(&self.string(key)?).map_err(|error| self.error(key, &format!("{error} (in `{key}`)"))).ok()
     }
 
+    /// A size, converted by `parse`. A number of bytes needs no quotes.
+    pub fn size(
+        &mut self,
+        key: &'static str,
+        parse: impl FnOnce(&str) -> Result<u64, String>,
+    ) -> Option<u64> {
+        let text = self.typed(key, "a size, such as \"512MiB\"", |value| {
+            let number = value.as_integer().filter(|number| number.radix() == 10);
+            value.as_str().or(number.map(|number| number.as_str())).map(str::to_owned)
+        })?;
+        parse(&text).map_err(|error| self.error(key, &format!("{error} (in `{key}`)"))).ok()
+    }
+
     /// A list of strings, each converted by `parse`. Wrong items are reported and left out.
     pub fn list<T>(
         &mut self,

@@ -4,6 +4,7 @@ use super::{
     ConfigError, DoorConfig, WebPort, address,
     file::{Checked, File},
     from_str, local_port, read,
+    resources::Resources,
     values::reachable,
 };
 use holdfast_core::{
@@ -57,11 +58,12 @@ pub struct HostConfig {
     pub transport: String,
     /// Metadata members to ask beside those that are known.
     pub members: Vec<String>,
+    pub resources: Resources,
 }
 
 /// Keys that only one role uses.
 const ROLE_KEYS: [(Role, &str, &[&str]); 3] = [
-    (Role::Meta, "meta", &["admin", "out_after", "lifecycle_day"]),
+    (Role::Meta, "meta", &["admin", "out_after", "lifecycle_day", "metadata_cache"]),
     (Role::Storage, "storage", &["scrub_period"]),
     (
         Role::Gateway,
@@ -81,6 +83,8 @@ const ROLE_KEYS: [(Role, &str, &[&str]); 3] = [
             "proxy_headers",
             "proxy_protocol",
             "sync_proxy_protocol",
+            "read_cache",
+            "read_cache_dir",
         ],
     ),
 ];
@@ -149,6 +153,7 @@ impl HostConfig {
             out_after: file.duration("out_after").unwrap_or(OUT_AFTER),
             transport: transport.clone().unwrap_or_else(|| "tcp".to_owned()),
             members: file.list("members", from_str).unwrap_or_default(),
+            resources: file.resources(),
         };
         for error in config.members.iter().filter_map(|member| reachable(member).err()) {
             file.error_if_new("members", &format!("{error} (in `members`)"));

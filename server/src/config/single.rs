@@ -36,6 +36,7 @@ impl Config {
             out_after: super::host::OUT_AFTER,
             transport: "tcp".to_owned(),
             members: Vec::new(),
+            resources: self.resources.clone(),
         }
     }
 }

@@ -1,6 +1,7 @@
 //! End-to-end tests of the S3 API: SDKs, third-party clients, authentication and malformed requests.
 
 mod abuse;
+mod caching;
 mod clients;
 mod encryption;
 mod federation;

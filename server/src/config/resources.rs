@@ -1,0 +1,183 @@
+//! The settings for memory budgets, the read cache and SIMD kernels.
+
+use super::{file::File, from_str, memory};
+use holdfast_core::{
+    simd::SimdLevel,
+    size::{self, GIB, MIB},
+};
+use holdfast_gateway_pipeline::ReadCacheConfig;
+use std::path::PathBuf;
+
+/// The smallest budget. It holds a few large transfers.
+const BUDGET_MIN: u64 = 64 * MIB;
+
+/// A smaller cache cannot hold a useful number of chunks.
+const CACHE_MIN: u64 = 4 * MIB;
+
+const MEMORY_MAX: u64 = 4096 * GIB;
+const CACHE_DIR_DEFAULT: u64 = 10 * GIB;
+
+/// The settings from flags, variables or a file. Those that are not set get defaults from the host's memory.
+#[derive(Debug, Clone, Default, clap::Args)]
+pub struct Resources {
+    /// Memory for uploads in progress [default: 1/32 of the host's or the cgroup's memory]
+    #[arg(long, value_name = "SIZE", env = "HOLDFAST_UPLOAD_MEMORY", value_parser = budget)]
+    upload_memory: Option<u64>,
+    /// Memory for downloads in progress [default: 1/32 of the memory]
+    #[arg(long, value_name = "SIZE", env = "HOLDFAST_DOWNLOAD_MEMORY", value_parser = budget)]
+    download_memory: Option<u64>,
+    /// Memory for the metadata database's cache [default: 1/32 of the memory]
+    #[arg(long, value_name = "SIZE", env = "HOLDFAST_METADATA_CACHE", value_parser = metadata_cache)]
+    metadata_cache: Option<u64>,
+    /// Memory for the read cache; 0 turns it off [default: 1/16 of the memory]
+    #[arg(long, value_name = "SIZE", env = "HOLDFAST_READ_CACHE", value_parser = read_cache)]
+    read_cache: Option<u64>,
+    /// Directory on a local SSD for a second tier of the read cache
+    #[arg(long, value_name = "DIR", env = "HOLDFAST_READ_CACHE_DIR")]
+    read_cache_dir: Option<PathBuf>,
+    /// Space that the read cache may use in its directory [default: 10GiB]
+    #[arg(long, value_name = "SIZE", env = "HOLDFAST_READ_CACHE_DIR_SIZE", value_parser = cache_dir_size)]
+    read_cache_dir_size: Option<u64>,
+    /// Widest vector instructions for MD5 and erasure coding: auto, avx2 or portable [default: auto]
+    #[arg(long, value_name = "LEVEL", env = "HOLDFAST_SIMD", value_parser = from_str::<SimdLevel>)]
+    simd: Option<SimdLevel>,
+}
+
+/// The values that a host runs with. Sizes are in bytes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Budgets {
+    pub upload: u64,
+    pub download: u64,
+    pub metadata_cache: u64,
+    pub read_cache: ReadCacheConfig,
+    pub simd: SimdLevel,
+}
+
+impl Resources {
+    /// These settings, with those of `file` for the ones that are not set.
+    #[must_use]
+    pub fn or(&self, file: &Self) -> Self {
+        Self {
+            upload_memory: self.upload_memory.or(file.upload_memory),
+            download_memory: self.download_memory.or(file.download_memory),
+            metadata_cache: self.metadata_cache.or(file.metadata_cache),
+            read_cache: self.read_cache.or(file.read_cache),
+            read_cache_dir: self.read_cache_dir.clone().or_else(|| file.read_cache_dir.clone()),
+            read_cache_dir_size: self.read_cache_dir_size.or(file.read_cache_dir_size),
+            simd: self.simd.or(file.simd),
+        }
+    }
+
+    /// Fills in the defaults for this host.
+    pub fn budgets(&self) -> Budgets {
+        self.budgets_for(memory::limit())
+    }
+
+    fn budgets_for(&self, memory: u64) -> Budgets {
+        let share = |parts: u64, max: u64| (memory / parts).clamp(BUDGET_MIN, max);
+        let dir_size = self.read_cache_dir_size.unwrap_or(CACHE_DIR_DEFAULT);
+        Budgets {
+            upload: self.upload_memory.unwrap_or(share(32, 4 * GIB)),
+            download: self.download_memory.unwrap_or(share(32, 4 * GIB)),
+            metadata_cache: self.metadata_cache.unwrap_or(share(32, 8 * GIB)),
+            read_cache: ReadCacheConfig {
+                memory_bytes: self.read_cache.unwrap_or((memory / 16).clamp(CACHE_MIN, 16 * GIB)),
+                disk: self.read_cache_dir.clone().map(|dir| (dir, dir_size)),
+            },
+            simd: self.simd.unwrap_or_default(),
+        }
+    }
+}
+
+impl File<'_> {
+    /// Reads the keys for memory, the read cache and SIMD kernels.
+    pub fn resources(&mut self) -> Resources {
+        if self.has("read_cache_dir_size") && !self.has("read_cache_dir") {
+            self.warn("read_cache_dir_size", "`read_cache_dir_size` has no effect without `read_cache_dir`");
+        }
+        Resources {
+            upload_memory: self.size("upload_memory", budget),
+            download_memory: self.size("download_memory", budget),
+            metadata_cache: self.size("metadata_cache", metadata_cache),
+            read_cache: self.size("read_cache", read_cache),
+            read_cache_dir: self.path("read_cache_dir"),
+            read_cache_dir_size: self.size("read_cache_dir_size", cache_dir_size),
+            simd: self.parsed("simd", from_str),
+        }
+    }
+}
+
+fn size_between(text: &str, min: u64, max: u64) -> Result<u64, String> {
+    match size::parse(text, 1)? {
+        bytes if bytes < min => {
+            Err(format!("{text:?} is too small: write at least {}MiB, with the unit", min / MIB))
+        }
+        bytes if bytes > max => Err(format!("{text:?} is too large: the limit is {}GiB", max / GIB)),
+        bytes => Ok(bytes),
+    }
+}
+
+fn budget(text: &str) -> Result<u64, String> {
+    size_between(text, BUDGET_MIN, MEMORY_MAX)
+}
+
+fn metadata_cache(text: &str) -> Result<u64, String> {
+    size_between(text, CACHE_MIN, MEMORY_MAX)
+}
+
+fn read_cache(text: &str) -> Result<u64, String> {
+    if text.trim().eq_ignore_ascii_case("off") || size::parse(text, 1) == Ok(0) {
+        return Ok(0);
+    }
+    size_between(text, CACHE_MIN, MEMORY_MAX)
+}
+
+fn cache_dir_size(text: &str) -> Result<u64, String> {
+    size_between(text, CACHE_MIN, 16 * MEMORY_MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(text: &str) -> Result<Resources, String> {
+        let mut file = File::new("f", text);
+        let resources = file.resources();
+        file.finish(resources).map(|checked| checked.config).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn defaults_follow_the_memory_within_limits() {
+        let sizes = |memory| {
+            let budgets = Resources::default().budgets_for(memory);
+            [budgets.upload, budgets.download, budgets.metadata_cache, budgets.read_cache.memory_bytes]
+                .map(|bytes| bytes / MIB)
+        };
+        assert_eq!(sizes(512 * MIB), [64, 64, 64, 32]);
+        assert_eq!(sizes(8 * GIB), [256, 256, 256, 512]);
+        assert_eq!(sizes(1024 * GIB), [4096, 4096, 8192, 16384]);
+    }
+
+    #[test]
+    fn flags_override_the_file() {
+        let file =
+            read("upload_memory = \"1 GiB\"\ndownload_memory = \"1GiB\"\nread_cache = 0").expect("valid");
+        let flags = Resources { upload_memory: Some(2 * GIB), ..Resources::default() };
+        let budgets = flags.or(&file).budgets_for(8 * GIB);
+        assert_eq!((budgets.upload, budgets.download, budgets.read_cache.memory_bytes), (2 * GIB, GIB, 0));
+    }
+
+    #[test]
+    fn wrong_values_name_the_key_and_the_fix() {
+        for (line, expected) in [
+            ("upload_memory = 256", "at least 64MiB, with the unit (in `upload_memory`)"),
+            ("download_memory = \"9EB\"", "too large"),
+            ("read_cache = \"lots\"", "is not a size"),
+            ("metadata_cache = true", "must be a size"),
+            ("simd = \"sse\"", "portable"),
+        ] {
+            let error = read(line).expect_err(line);
+            assert!(error.contains(expected), "{error}");
+        }
+    }
+}
