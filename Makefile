@@ -2,7 +2,7 @@
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help run build everything test test-all quick lint deny bench sim torment scale chaos fuzz setup setup-test web lint-web test-web bench-web
+.PHONY: help run build everything test test-all quick lint deny bench bench-peers sim torment scale chaos fuzz setup setup-test web lint-web test-web bench-web
 
 # RocksDB is built once for a machine and linked by every later build.
 ROCKSDB = ROCKSDB_LIB_DIR="$$(deploy/rocksdb.sh)" && export ROCKSDB_LIB_DIR ROCKSDB_STATIC=1
@@ -99,3 +99,6 @@ fuzz: setup ## Fuzz each parser for some seconds: make fuzz SECONDS=60, with TAR
 
 bench: everything ## Run the benchmarks; HOLDFAST_BIN_DIR=DIR measures another build of the server
 	@$(CARGO) bench --locked --workspace --bench '*'
+
+bench-peers: everything ## Compare with MinIO, SeaweedFS and Syncthing; needs 30 GB of temporary space; ARGS=--help
+	@HOLDFAST_PEERS_DIR="$$(deploy/peers.sh)" && export HOLDFAST_PEERS_DIR && target/release/holdfast-bench-peers $(ARGS)

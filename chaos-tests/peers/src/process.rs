@@ -1,0 +1,112 @@
+//! Starts child processes and threads, and waits for them.
+
+use std::{
+    fs::{self, File},
+    io,
+    path::{Path, PathBuf},
+    process::{Child, Command, Output, Stdio},
+    time::{Duration, Instant},
+};
+
+/// The longest wait for a server to start or for a file to arrive, on a slow machine.
+const WAIT_MAX: Duration = Duration::from_secs(300);
+
+/// Lines of a log that an error message shows.
+const LOG_TAIL_LINES: usize = 10;
+
+/// A child process that is killed when it is dropped.
+pub struct Daemon {
+    child: Child,
+    log: PathBuf,
+}
+
+impl Daemon {
+    pub fn spawn(command: &mut Command, log: PathBuf) -> io::Result<Self> {
+        let file = File::create(&log)?;
+        let child = command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file).spawn()?;
+        Ok(Self { child, log })
+    }
+
+    pub fn pid(&self) -> u32 {
+        self.child.id()
+    }
+
+    /// Fails with the end of the log if the process has exited.
+    fn check_running(&mut self) -> io::Result<()> {
+        let Some(status) = self.child.try_wait()? else { return Ok(()) };
+        let log = fs::read_to_string(&self.log).unwrap_or_default();
+        let lines: Vec<_> = log.lines().collect();
+        let tail = lines[lines.len().saturating_sub(LOG_TAIL_LINES)..].join("\n");
+        Err(io::Error::other(format!("a process ended with {status}:\n{tail}")))
+    }
+}
+
+impl Drop for Daemon {
+    fn drop(&mut self) {
+        let _gone = self.child.kill();
+        let _gone = self.child.wait();
+    }
+}
+
+/// Runs a command that must succeed, and returns its stdout.
+pub fn output(command: &mut Command) -> io::Result<String> {
+    let program = command.get_program().display().to_string();
+    let result = command.output().map_err(|error| io::Error::other(format!("{program}: {error}")))?;
+    stdout_of(&program, &result)
+}
+
+/// The stdout of a command, or its stderr as an error if it failed.
+pub fn stdout_of(program: &str, output: &Output) -> io::Result<String> {
+    if !output.status.success() {
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        return Err(io::Error::other(format!("{program} failed: {}", stderr.trim())));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// Polls until `done` is true. Fails after a timeout, or when one of `daemons` exits.
+pub fn wait_until(
+    what: &str,
+    interval: Duration,
+    daemons: &mut [Daemon],
+    mut done: impl FnMut() -> bool,
+) -> io::Result<()> {
+    let start = Instant::now();
+    while !done() {
+        daemons.iter_mut().try_for_each(Daemon::check_running)?;
+        if start.elapsed() > WAIT_MAX {
+            return Err(io::Error::other(format!("timed out waiting for {what}")));
+        }
+        pause(interval);
+    }
+    Ok(())
+}
+
+pub fn pause(duration: Duration) {
+    let end = Instant::now() + duration;
+    while let Some(left) = end.checked_duration_since(Instant::now()) {
+        std::thread::park_timeout(left);
+    }
+}
+
+/// Runs `work` on one thread for each input, and returns the results or the first error.
+pub fn parallel<I: Send, T: Send>(
+    inputs: impl IntoIterator<Item = I>,
+    work: impl Fn(I) -> io::Result<T> + Sync,
+) -> io::Result<Vec<T>> {
+    std::thread::scope(|scope| {
+        let work = &work;
+        let threads: Vec<_> = inputs.into_iter().map(|input| scope.spawn(move || work(input))).collect();
+        threads.into_iter().map(|thread| thread.join().expect("workers do not panic")).collect()
+    })
+}
+
+/// User and system time of the processes together, in seconds.
+pub fn cpu_s(pids: &[u32]) -> f64 {
+    pids.iter().copied().map(holdfast_e2e::cpu_s).sum()
+}
+
+/// Writes back the file system of `dir`, so that a run does not pay for the dirty pages of the run before it.
+pub fn flush_file_system(dir: &Path) -> io::Result<()> {
+    output(Command::new("sync").arg("--file-system").arg(dir)).map(drop)
+}

@@ -1,0 +1,316 @@
+//! Turns samples into medians and ratios, and formats them as Markdown and JSON.
+
+use crate::{
+    chart::{self, Bar},
+    options::{Against, Config},
+    process,
+    rows::Row,
+};
+use serde_json::{Value, json};
+use std::{path::Path, process::Command};
+
+/// One timed run of one system.
+#[derive(Clone, Copy)]
+pub struct Sample {
+    pub operations: u64,
+    pub bytes: u64,
+    pub seconds: f64,
+    /// CPU time of all the system's processes.
+    pub cpu_s: f64,
+}
+
+#[derive(Clone, Copy)]
+pub enum Unit {
+    Throughput,
+    Requests,
+    Files,
+    /// The only unit in which less is better.
+    Latency,
+}
+
+#[derive(Clone, Copy)]
+pub struct Target {
+    pub ratio: f64,
+    /// Holdfast must also use no more CPU time for the same work.
+    pub no_more_cpu: bool,
+}
+
+/// The runs of one system for one row.
+pub struct Side {
+    pub label: &'static str,
+    pub samples: Vec<Sample>,
+}
+
+pub struct Comparison {
+    pub unit: Unit,
+    /// This build, then the system that it is compared with, if any.
+    pub sides: Vec<Side>,
+    pub target: Option<Target>,
+    /// The hit ratio of Holdfast's read cache during a cached row.
+    pub hit_ratio: Option<f64>,
+}
+
+pub enum Outcome {
+    Comparison(Comparison),
+    /// A measurement without a peer. It is printed below the table.
+    Note {
+        text: String,
+        figures: Value,
+    },
+}
+
+pub fn median(mut values: Vec<f64>) -> f64 {
+    values.sort_by(f64::total_cmp);
+    (values[(values.len() - 1) / 2] + values[values.len() / 2]) / 2.0
+}
+
+impl Unit {
+    /// The names of the figure's unit and of the CPU cost's unit.
+    fn names(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Throughput => ("MB/s", "s/GB"),
+            Self::Requests => ("req/s", "µs/req"),
+            Self::Files => ("files/s", "µs/file"),
+            Self::Latency => ("ms", "ms"),
+        }
+    }
+
+    fn figure(self, sample: &Sample) -> f64 {
+        match self {
+            Self::Throughput => sample.bytes as f64 / 1e6 / sample.seconds,
+            Self::Requests | Self::Files => sample.operations as f64 / sample.seconds,
+            Self::Latency => sample.seconds * 1e3 / sample.operations as f64,
+        }
+    }
+
+    fn cpu(self, sample: &Sample) -> f64 {
+        match self {
+            Self::Throughput => sample.cpu_s * 1e9 / sample.bytes as f64,
+            Self::Requests | Self::Files => sample.cpu_s * 1e6 / sample.operations as f64,
+            Self::Latency => sample.cpu_s * 1e3 / sample.operations as f64,
+        }
+    }
+}
+
+impl Comparison {
+    fn figures(&self, side: &Side) -> Vec<f64> {
+        side.samples.iter().map(|sample| self.unit.figure(sample)).collect()
+    }
+
+    fn figure(&self, side: &Side) -> f64 {
+        median(self.figures(side))
+    }
+
+    fn cpu(&self, side: &Side) -> f64 {
+        median(side.samples.iter().map(|sample| self.unit.cpu(sample)).collect())
+    }
+
+    /// How many times faster this build is.
+    fn ratio(&self) -> Option<f64> {
+        let (ours, theirs) = (self.figure(&self.sides[0]), self.figure(self.sides.get(1)?));
+        Some(if matches!(self.unit, Unit::Latency) { theirs / ours } else { ours / theirs })
+    }
+
+    fn meets_target(&self) -> Option<bool> {
+        let (target, ratio) = (self.target?, self.ratio()?);
+        let uses_more_cpu = self.cpu(&self.sides[0]) > self.cpu(&self.sides[1]);
+        Some(ratio >= target.ratio && !(target.no_more_cpu && uses_more_cpu))
+    }
+
+    fn table_row(&self, title: &str) -> String {
+        let (unit, cpu_unit) = self.unit.names();
+        let cells =
+            |side| format!("{} {unit} | {} {cpu_unit}", number(self.figure(side)), number(self.cpu(side)));
+        let hits = self.hit_ratio.map(|ratio| format!(" ({:.0} % hits)", ratio * 100.0)).unwrap_or_default();
+        let ours = format!("| {title}{hits} | {} |", cells(&self.sides[0]));
+        let (Some(other), Some(ratio)) = (self.sides.get(1), self.ratio()) else { return ours + "\n" };
+        let target = self.target.zip(self.meets_target()).map_or("none".to_owned(), |(target, is_met)| {
+            let cpu = if target.no_more_cpu { " at no more CPU" } else { "" };
+            format!("{}x{cpu}: {}", target.ratio, if is_met { "met" } else { "missed" })
+        });
+        format!("{ours} {} | {} | **{ratio:.2}x** | {target} |\n", other.label, cells(other))
+    }
+
+    fn table_header(&self) -> &'static str {
+        match self.sides.len() {
+            1 => "| Work | Holdfast | CPU |\n|---|--:|--:|\n",
+            _ => {
+                "| Work | Holdfast | CPU | Against | Result | CPU | Ratio | Target |\n|---|--:|--:|---|--:|--:|--:|---|\n"
+            }
+        }
+    }
+
+    fn json(&self) -> Value {
+        let side = |side: &Side| json!({"system": side.label, "median": self.figure(side), "cpu": self.cpu(side), "runs": self.figures(side)});
+        json!({
+            "unit": self.unit.names().0,
+            "cpu_unit": self.unit.names().1,
+            "holdfast": side(&self.sides[0]),
+            "against": self.sides.get(1).map(side),
+            "ratio": self.ratio(),
+            "target": self.target.map(|target| target.ratio),
+            "target_met": self.meets_target(),
+            "hit_ratio": self.hit_ratio,
+        })
+    }
+}
+
+/// About three significant digits, and no fraction for large values.
+fn number(value: f64) -> String {
+    let decimals = usize::from(value < 100.0) + usize::from(value < 10.0);
+    format!("{value:.decimals$}")
+}
+
+/// The results so far, and the conditions under which they were measured.
+pub struct Report {
+    processor: String,
+    /// The peers with their versions, or the baseline.
+    against: Vec<String>,
+    method: String,
+    chart_title: &'static str,
+    rows: Vec<(Row, Outcome)>,
+}
+
+impl Report {
+    pub fn new(config: &Config) -> Self {
+        let (against, chart_title) = match &config.against {
+            Against::Peers(bin) => (peer_versions(bin), "Holdfast's speed relative to its peers"),
+            Against::Baseline(bin) => {
+                (vec![format!("the build in {}", bin.display())], "Holdfast's speed relative to the baseline")
+            }
+            Against::Nothing => (Vec::new(), "Holdfast was measured alone"),
+        };
+        let (runs, seconds) = (config.repeats, config.duration.as_secs());
+        let mut method = format!(
+            "Runs for each row and system: {runs}, of up to {seconds} s for S3 rows. Figures are medians. CPU is the \
+             time of all processes of a system. Holdfast's read cache is on only in rows that say so."
+        );
+        if config.quick {
+            method += " This is a smoke test with data sets that are smaller than the rows say.";
+        }
+        Self { processor: processor(), against, method, chart_title, rows: Vec::new() }
+    }
+
+    pub fn heading(&self) -> String {
+        let against = match self.against.is_empty() {
+            true => String::new(),
+            false => format!(" Compared with {}.", self.against.join(", ")),
+        };
+        format!("Processor: {}.{against}\n{}\n", self.processor, self.method)
+    }
+
+    /// Records a row, and returns the Markdown to print for it. The first row of a table brings the header.
+    pub fn add(&mut self, row: &Row, outcome: Outcome) -> String {
+        let text = match (&outcome, self.rows.last().map(|(_, previous)| previous)) {
+            (Outcome::Comparison(new), Some(Outcome::Comparison(_))) => new.table_row(&row.title),
+            (Outcome::Comparison(new), _) => format!("\n{}{}", new.table_header(), new.table_row(&row.title)),
+            (Outcome::Note { text, .. }, _) => format!("\n{}: {text}\n", row.title),
+        };
+        self.rows.push((row.clone(), outcome));
+        text
+    }
+
+    pub fn json(&self) -> Value {
+        let row = |(row, outcome): &(Row, Outcome)| {
+            let mut value = match outcome {
+                Outcome::Comparison(comparison) => comparison.json(),
+                Outcome::Note { figures, .. } => figures.clone(),
+            };
+            value["name"] = json!(row.name);
+            value["title"] = json!(row.title);
+            value
+        };
+        let rows: Vec<_> = self.rows.iter().map(row).collect();
+        json!({"processor": self.processor, "against": self.against, "method": self.method, "rows": rows})
+    }
+
+    pub fn chart(&self) -> String {
+        let bars = self.rows.iter().filter_map(|(row, outcome)| {
+            let Outcome::Comparison(comparison) = outcome else { return None };
+            Some(Bar {
+                label: &row.title,
+                against: comparison.sides.get(1)?.label,
+                ratio: comparison.ratio()?,
+            })
+        });
+        chart::render(self.chart_title, &self.processor, &bars.collect::<Vec<_>>())
+    }
+}
+
+/// The model, the usable cores, the widest x86 vector extension and the level that `HOLDFAST_SIMD` forces.
+fn processor() -> String {
+    let lscpu = process::output(Command::new("lscpu").env("LC_ALL", "C")).unwrap_or_default();
+    let field = |name: &str| lscpu.lines().find_map(|line| line.trim().strip_prefix(name)).map(str::trim);
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    let mut parts = vec![field("Model name:").unwrap_or("unknown").to_owned(), format!("{cores} cores")];
+    let has = |flag: &str| field("Flags:").is_some_and(|flags| flags.split(' ').any(|found| found == flag));
+    let extension = [("avx512f", "AVX-512"), ("avx2", "AVX2")].into_iter().find(|(flag, _)| has(flag));
+    parts.extend(extension.map(|(_, name)| name.to_owned()));
+    parts.extend(std::env::var("HOLDFAST_SIMD").ok().map(|level| format!("HOLDFAST_SIMD={level}")));
+    parts.join(", ")
+}
+
+fn peer_versions(bin: &Path) -> Vec<String> {
+    // Each peer with the position of the version among the words that it prints.
+    let peers = [
+        ("MinIO", "minio", "--version", 2),
+        ("SeaweedFS", "weed", "version", 2),
+        ("Syncthing", "syncthing", "--version", 1),
+    ];
+    let version = |(name, program, argument, position): (&str, &str, &str, usize)| {
+        let text = process::output(Command::new(bin.join(program)).arg(argument)).ok()?;
+        Some(format!("{name} {}", text.split_whitespace().nth(position)?))
+    };
+    peers.into_iter().filter_map(version).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Runs that each move 1 GB in one operation.
+    fn side(label: &'static str, seconds: &[f64], cpu_s: f64) -> Side {
+        let sample = |&seconds: &f64| Sample { operations: 1, bytes: 1_000_000_000, seconds, cpu_s };
+        Side { label, samples: seconds.iter().map(sample).collect() }
+    }
+
+    fn row(unit: Unit, sides: Vec<Side>, target: Option<(f64, bool)>) -> String {
+        let target = target.map(|(ratio, no_more_cpu)| Target { ratio, no_more_cpu });
+        let comparison = Comparison { unit, sides, target, hit_ratio: None };
+        let row = comparison.table_row("work");
+        assert_eq!(row.matches('|').count() * 2, comparison.table_header().matches('|').count());
+        row
+    }
+
+    #[test]
+    fn the_ratio_compares_medians() {
+        let sides = vec![side("Holdfast", &[2.0, 100.0, 1.0], 3.0), side("MinIO", &[4.0], 2.5)];
+        assert_eq!(
+            row(Unit::Throughput, sides, Some((1.3, false))),
+            "| work | 500 MB/s | 3.00 s/GB | MinIO | 250 MB/s | 2.50 s/GB | **2.00x** | 1.3x: met |\n"
+        );
+    }
+
+    #[test]
+    fn more_cpu_misses_a_target_that_limits_it() {
+        let sides = vec![side("Holdfast", &[2.0], 3.0), side("MinIO", &[4.0], 2.5)];
+        assert!(row(Unit::Throughput, sides, Some((1.3, true))).ends_with("1.3x at no more CPU: missed |\n"));
+    }
+
+    #[test]
+    fn a_higher_latency_is_a_ratio_below_one() {
+        let sides = vec![side("Holdfast", &[0.08], 0.01), side("baseline", &[0.04], 0.01)];
+        assert!(row(Unit::Latency, sides, Some((0.95, false))).ends_with("**0.50x** | 0.95x: missed |\n"));
+    }
+
+    #[test]
+    fn a_row_without_a_peer_has_no_ratio() {
+        let sides = vec![side("Holdfast", &[0.05], 0.001)];
+        assert_eq!(row(Unit::Requests, sides, None), "| work | 20.0 req/s | 1000 µs/req |\n");
+    }
+
+    #[test]
+    fn the_median_of_an_even_count_is_the_mean_of_the_middle_two() {
+        assert_eq!(median(vec![4.0, 1.0, 2.0, 9.0]), 3.0);
+    }
+}

@@ -1,0 +1,298 @@
+//! Starts the S3 servers: Holdfast, MinIO and SeaweedFS.
+//!
+//! Holdfast and MinIO store 4+2 shards durably. SeaweedFS stores one copy and does not call fsync.
+
+use crate::{
+    data::{Content, MIB},
+    process::{self, Daemon},
+    s3::{Connection, Endpoint},
+    sandbox::LOOPBACK_ALIAS,
+};
+use holdfast_e2e::{ACCESS_KEY, SECRET_KEY, Server, client};
+use std::{
+    collections::BTreeMap,
+    fs, io,
+    path::{Path, PathBuf},
+    process::Command,
+    time::Duration,
+};
+use tempfile::TempDir;
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Topology {
+    /// One process with six drives.
+    Single,
+    /// Holdfast: 3 metadata, 6 storage and 1 gateway process. MinIO: 6 processes.
+    Cluster,
+}
+
+/// The memory settings of a Holdfast server.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Tuning {
+    Uncached,
+    ReadCacheMib(u64),
+    /// No read cache, and the fixed budgets of the `memory` row.
+    FixedBudgets,
+}
+
+/// A system to start, with the directory of its programs. Rows with equal specs share one running system.
+#[derive(Clone, PartialEq)]
+pub enum Spec {
+    Holdfast { bin: PathBuf, is_baseline: bool, topology: Topology, tuning: Tuning },
+    Minio { bin: PathBuf, topology: Topology },
+    Seaweed { bin: PathBuf },
+}
+
+/// A running system. Dropping it kills its processes and then removes its data.
+pub struct System {
+    pub endpoint: Endpoint,
+    pub pids: Vec<u32>,
+    /// The data sets that were uploaded for read rows, by object size.
+    pub data_sets: BTreeMap<u64, Vec<Content>>,
+    /// The address of Holdfast's `/metrics`.
+    metrics: Option<String>,
+    processes: Processes,
+    _dir: TempDir,
+}
+
+/// The owners of a system's processes.
+#[derive(Default)]
+struct Processes {
+    daemons: Vec<Daemon>,
+    _server: Option<Server>,
+    _cluster: Option<ClusterNodes>,
+}
+
+/// The nodes that `deploy/local/cluster` started in this directory.
+struct ClusterNodes(PathBuf);
+
+/// Hits and misses of Holdfast's read cache, in chunks.
+#[derive(Clone, Copy)]
+pub struct CacheCounters {
+    hits: f64,
+    misses: f64,
+}
+
+impl Spec {
+    pub fn label(&self) -> &'static str {
+        match self {
+            Self::Holdfast { is_baseline: false, .. } => "Holdfast",
+            Self::Holdfast { is_baseline: true, .. } => "baseline",
+            Self::Minio { .. } => "MinIO",
+            Self::Seaweed { .. } => "SeaweedFS",
+        }
+    }
+
+    /// Starts the system below `scratch`, and waits until it stores objects.
+    pub fn start(&self, scratch: &Path) -> io::Result<System> {
+        let dir = tempfile::tempdir_in(scratch)?;
+        let mut system = match self {
+            Self::Holdfast { bin, topology: Topology::Single, tuning, .. } => holdfast(bin, *tuning, dir),
+            Self::Holdfast { bin, topology: Topology::Cluster, tuning, .. } => cluster(bin, *tuning, dir)?,
+            Self::Minio { bin, topology } => minio(bin, *topology, dir)?,
+            Self::Seaweed { bin } => seaweed(bin, dir)?,
+        };
+        let mut last_error = String::new();
+        let is_ready = || probe(&system.endpoint).map_err(|error| last_error = error.to_string()).is_ok();
+        process::wait_until(self.label(), POLL_INTERVAL, &mut system.processes.daemons, is_ready)
+            .map_err(|error| io::Error::other(format!("{error} (last request: {last_error})")))?;
+        Ok(system)
+    }
+}
+
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// The object is large enough to need a volume in SeaweedFS, which creates none in its first 15 seconds.
+fn probe(endpoint: &Endpoint) -> io::Result<()> {
+    let mut connection = Connection::open(endpoint)?;
+    connection.create_bucket()?;
+    connection.put("ready", Content::unique(MIB))
+}
+
+impl System {
+    fn new(addresses: Vec<String>, daemons: Vec<Daemon>, dir: TempDir) -> Self {
+        Self {
+            endpoint: Endpoint { addresses, access_key: ACCESS_KEY.into(), secret_key: SECRET_KEY.into() },
+            pids: daemons.iter().map(Daemon::pid).collect(),
+            data_sets: BTreeMap::new(),
+            metrics: None,
+            processes: Processes { daemons, ..Processes::default() },
+            _dir: dir,
+        }
+    }
+
+    /// Both counters are zero for a peer, and for a build without a read cache.
+    pub fn cache_counters(&self) -> CacheCounters {
+        let page =
+            self.metrics.as_ref().map(|address| client::fetch(address, "/metrics")).unwrap_or_default();
+        CacheCounters {
+            hits: sum_series(&page, "holdfast_read_cache_hits_total"),
+            misses: sum_series(&page, "holdfast_read_cache_misses_total"),
+        }
+    }
+}
+
+impl CacheCounters {
+    /// `None` if the cache counted nothing since `earlier`.
+    pub fn hit_ratio_since(self, earlier: Self) -> Option<f64> {
+        let (hits, misses) = (self.hits - earlier.hits, self.misses - earlier.misses);
+        (hits + misses > 0.0).then(|| hits / (hits + misses))
+    }
+}
+
+/// The sum of a metric over all its labels.
+fn sum_series(page: &str, name: &str) -> f64 {
+    let series = page.lines().filter_map(|line| line.strip_prefix(name));
+    let exact = series.filter(|rest| rest.starts_with([' ', '{']));
+    exact.filter_map(|rest| rest.rsplit(' ').next()?.parse::<f64>().ok()).sum()
+}
+
+impl Tuning {
+    fn apply(self, command: &mut Command) {
+        match self {
+            Self::Uncached => command.env("HOLDFAST_READ_CACHE", "0"),
+            Self::ReadCacheMib(mib) => command.env("HOLDFAST_READ_CACHE", format!("{mib}MiB")),
+            Self::FixedBudgets => command.envs([
+                ("HOLDFAST_READ_CACHE", "0"),
+                ("HOLDFAST_UPLOAD_MEMORY", "256MiB"),
+                ("HOLDFAST_DOWNLOAD_MEMORY", "256MiB"),
+                ("HOLDFAST_METADATA_CACHE", "64MiB"),
+            ]),
+        };
+    }
+}
+
+/// Starts `holdfast dev` from the directory `bin`, with its data in `dir/data`.
+pub fn dev_server(bin: &Path, tuning: Tuning, dir: &Path, arguments: &[&str]) -> Server {
+    let data = dir.join("data");
+    let mut command = Command::new(bin.join("holdfast"));
+    command.args(["dev", "--ec", "4+2", "--devices", "6", "--s3", "127.0.0.1:0", "--metrics", "127.0.0.1:0"]);
+    command.args(arguments).arg("--data").arg(&data);
+    command.env("HOLDFAST_ACCESS_KEY", ACCESS_KEY).env("HOLDFAST_SECRET_KEY", SECRET_KEY);
+    tuning.apply(&mut command);
+    Server::spawn(command, &data)
+}
+
+fn holdfast(bin: &Path, tuning: Tuning, dir: TempDir) -> System {
+    let server = dev_server(bin, tuning, dir.path(), &[]);
+    let mut system = System::new(vec![server.s3.clone()], Vec::new(), dir);
+    system.pids = vec![server.pid()];
+    system.metrics = Some(server.metrics.clone());
+    system.processes._server = Some(server);
+    system
+}
+
+fn cluster(bin: &Path, tuning: Tuning, dir: TempDir) -> io::Result<System> {
+    let nodes = ClusterNodes(dir.path().join("cluster"));
+    let mut command = Command::new(holdfast_e2e::workspace_root().join("deploy/local/cluster"));
+    command.args(["up", "--meta", "3", "--storage", "6", "--gateways", "1", "--profile", "4+2"]);
+    command.arg("--data").arg(&nodes.0).env("HOLDFAST_BIN", bin.join("holdfast"));
+    tuning.apply(&mut command);
+    let printed = process::output(&mut command)?;
+    let gateway = fs::read_to_string(nodes.0.join("gateway-1/config.toml"))?;
+    let mut system = System::new(vec![value_after(&printed, "S3_ENDPOINTS=")?], Vec::new(), dir);
+    system.endpoint.access_key = value_after(&printed, "ACCESS_KEY=")?;
+    system.endpoint.secret_key = value_after(&printed, "SECRET_KEY=")?;
+    system.metrics = Some(value_after(&gateway, "metrics = ")?);
+    system.pids = nodes.pids();
+    system.processes._cluster = Some(nodes);
+    Ok(system)
+}
+
+fn value_after(text: &str, prefix: &str) -> io::Result<String> {
+    let value = text.lines().find_map(|line| line.strip_prefix(prefix));
+    let value =
+        value.ok_or_else(|| io::Error::other(format!("the cluster script did not write `{prefix}`")))?;
+    Ok(value.trim_matches('"').to_owned())
+}
+
+impl ClusterNodes {
+    fn pids(&self) -> Vec<u32> {
+        let nodes = fs::read_dir(&self.0).into_iter().flatten().flatten();
+        nodes
+            .filter_map(|node| fs::read_to_string(node.path().join("pid")).ok()?.trim().parse().ok())
+            .collect()
+    }
+}
+
+impl Drop for ClusterNodes {
+    fn drop(&mut self) {
+        let pids = self.pids();
+        let _gone = Command::new("kill").arg("-KILL").args(pids.iter().map(u32::to_string)).output();
+        let are_gone = || !pids.iter().any(|pid| Path::new(&format!("/proc/{pid}")).exists());
+        let _gone = process::wait_until("the cluster to stop", POLL_INTERVAL, &mut [], are_gone);
+    }
+}
+
+/// The peers' ports are fixed, because the sandbox has its own network. Holdfast's clusters use ports from 10000 up.
+fn minio(bin: &Path, topology: Topology, dir: TempDir) -> io::Result<System> {
+    let root = dir.path().display();
+    let (ports, drives) = match topology {
+        Topology::Single => (7000..=7000, vec![format!("{root}/drive{{1...6}}")]),
+        Topology::Cluster => {
+            let drive = |port| format!("http://{LOOPBACK_ALIAS}:{port}{root}/drive{port}");
+            (7001..=7006, (7001..=7006).map(drive).collect())
+        }
+    };
+    let addresses: Vec<_> = ports.map(|port| format!("{LOOPBACK_ALIAS}:{port}")).collect();
+    let spawn = |address: &String| {
+        let mut command = Command::new(bin.join("minio"));
+        command.args(["server", "--quiet", "--address", address]).args(&drives);
+        command.env("HOME", dir.path()).envs([
+            ("MINIO_ROOT_USER", ACCESS_KEY),
+            ("MINIO_ROOT_PASSWORD", SECRET_KEY),
+            ("MINIO_STORAGE_CLASS_STANDARD", "EC:2"),
+            // Allows drives on the root file system.
+            ("MINIO_CI_CD", "1"),
+            ("MINIO_API_REQUESTS_MAX", "1000"),
+            ("MINIO_UPDATE", "off"),
+            ("MINIO_BROWSER", "off"),
+            ("MINIO_CALLHOME_ENABLE", "off"),
+        ]);
+        Daemon::spawn(&mut command, dir.path().join(format!("{address}.log")))
+    };
+    let mut daemons = addresses.iter().map(spawn).collect::<io::Result<Vec<_>>>()?;
+    let is_healthy = |address: &String| {
+        let head =
+            format!("GET /minio/health/cluster HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n\r\n");
+        client::exchange(address, head.as_bytes(), b"", false).is_ok_and(|response| response.status == 200)
+    };
+    process::wait_until("MinIO", POLL_INTERVAL, &mut daemons, || addresses.iter().all(is_healthy))?;
+    // The health check needs only a quorum. The other drives connect within this time.
+    process::pause(Duration::from_secs(3));
+    Ok(System::new(addresses, daemons, dir))
+}
+
+/// SeaweedFS always creates these sockets in `/tmp`, one for each gRPC port, and leaves them behind.
+pub const SEAWEED_SOCKETS: &str = "/tmp/seaweedfs-*-grpc-701[1357].sock";
+
+fn seaweed(bin: &Path, dir: TempDir) -> io::Result<System> {
+    let identity = serde_json::json!({"identities": [{
+        "name": "bench",
+        "credentials": [{"accessKey": ACCESS_KEY, "secretKey": SECRET_KEY}],
+        "actions": ["Admin", "Read", "Write", "List"],
+    }]});
+    fs::write(dir.path().join("s3.json"), identity.to_string())?;
+    let mut command = Command::new(bin.join("weed"));
+    command.current_dir(dir.path()).env("HOME", dir.path()).env("TMPDIR", dir.path());
+    command.args(["server", "-dir=.", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false"]);
+    for (service, port) in [("master", 7010), ("volume", 7012), ("filer", 7014), ("s3", 7016)] {
+        command.args([format!("-{service}.port={port}"), format!("-{service}.port.grpc={}", port + 1)]);
+    }
+    command.args(["-volume.max=200", "-master.volumeSizeLimitMB=4000", "-filer.localSocket=filer.sock"]);
+    command.args(["-s3", "-s3.config=s3.json", "-s3.port.iceberg=0", "-s3.localSocket=s3.sock"]);
+    let daemon = Daemon::spawn(&mut command, dir.path().join("weed.log"))?;
+    Ok(System::new(vec!["127.0.0.1:7016".to_owned()], vec![daemon], dir))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_metric_is_summed_over_its_labels_only() {
+        let page =
+            "# HELP hits 9\nhits{tier=\"memory\"} 3\nhits{tier=\"disk\"} 4\nhits_bytes 100\nmisses 2\n";
+        assert_eq!((sum_series(page, "hits"), sum_series(page, "misses")), (7.0, 2.0));
+    }
+}
