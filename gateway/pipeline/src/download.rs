@@ -359,8 +359,19 @@ impl Shared {
     ) -> ReadFuture<'a, Result<Vec<Bytes>, EngineError>> {
         let ranges =
             located.chunk_by(|a, b| a.pack == b.pack && a.entry.offset + a.entry.stored == b.entry.offset);
-        let reads: Vec<ReadFuture<'a, _>> =
-            ranges.map(|range| Box::pin(self.read_chunks(range)) as _).collect();
+        // Each range pins a pooled buffer of about 1 MiB. Scattered chunks are copied out, to stay within the budget.
+        let scattered = ranges.clone().count() > 2;
+        let read = |range: &'a [Located]| -> ReadFuture<'a, Result<Vec<Bytes>, EngineError>> {
+            Box::pin(async move {
+                let chunks = self.read_chunks(range).await?;
+                Ok(if scattered {
+                    chunks.iter().map(|chunk| Bytes::copy_from_slice(chunk)).collect()
+                } else {
+                    chunks
+                })
+            })
+        };
+        let reads: Vec<_> = ranges.map(read).collect();
         Box::pin(stream::iter(reads).buffered(READ_AHEAD).try_concat())
     }
 }

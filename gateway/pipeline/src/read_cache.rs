@@ -251,5 +251,5 @@ impl ReadCache {
 }
 
 fn estimated_entries(capacity: u64) -> usize {
-    (capacity / TYPICAL_CHUNK).clamp(1, 1 << 22) as usize
+    (capacity / TYPICAL_CHUNK).clamp(1, 1 << 20) as usize
 }

@@ -466,16 +466,15 @@ impl Host {
         self.until_there_is_a_pool().await;
         let own = self.shelf.slots().cloned().unwrap_or_else(|| DeviceSlots::new([]));
         let upload_budget_mib = (self.budgets.upload / MIB) as usize;
-        let defaults = EngineConfig::new(self.config.gc_grace);
         let config = EngineConfig {
             upload_budget_mib,
-            // An idle upload keeps up to a chunk outside the budget.
-            uploads_max: defaults.uploads_max.max(upload_budget_mib / 2),
+            // An upload that waits for memory keeps about 2 MiB outside the budget.
+            uploads_max: upload_budget_mib / 2,
             download_budget_mib: (self.budgets.download / MIB) as usize,
             read_cache: self.budgets.read_cache.clone(),
             foreground: self.foreground.clone(),
             client_timeout: self.config.door.client_timeout,
-            ..defaults
+            ..EngineConfig::new(self.config.gc_grace)
         };
         let metrics = GatewayMetrics::new(&self.registry)?;
         let engine = Engine::new(config, Meta::Remote(self.remote.clone()), own, metrics).await?;

@@ -20,13 +20,13 @@ const CACHE_DIR_DEFAULT: u64 = 10 * GIB;
 /// The settings from flags, variables or a file. Those that are not set get defaults from the host's memory.
 #[derive(Debug, Clone, Default, clap::Args)]
 pub struct Resources {
-    /// Memory for uploads in progress [default: 1/32 of the host's or the cgroup's memory]
+    /// Memory for uploads in progress [default: 256MiB, or 1/32 of a large host's memory]
     #[arg(long, value_name = "SIZE", env = "HOLDFAST_UPLOAD_MEMORY", value_parser = budget)]
     upload_memory: Option<u64>,
-    /// Memory for downloads in progress [default: 1/32 of the memory]
+    /// Memory for downloads in progress [default: as for uploads]
     #[arg(long, value_name = "SIZE", env = "HOLDFAST_DOWNLOAD_MEMORY", value_parser = budget)]
     download_memory: Option<u64>,
-    /// Memory for the metadata database's cache [default: 1/32 of the memory]
+    /// Memory for the metadata database's cache [default: 1/32 of the host's or the cgroup's memory]
     #[arg(long, value_name = "SIZE", env = "HOLDFAST_METADATA_CACHE", value_parser = metadata_cache)]
     metadata_cache: Option<u64>,
     /// Memory for the read cache; 0 turns it off [default: 1/16 of the memory]
@@ -75,10 +75,12 @@ impl Resources {
 
     fn budgets_for(&self, memory: u64) -> Budgets {
         let share = |parts: u64, max: u64| (memory / parts).clamp(BUDGET_MIN, max);
+        // Small hosts get a larger share, so that a few slow clients cannot use up a transfer budget.
+        let transfers = share(32, 4 * GIB).max(share(8, 256 * MIB));
         let dir_size = self.read_cache_dir_size.unwrap_or(CACHE_DIR_DEFAULT);
         Budgets {
-            upload: self.upload_memory.unwrap_or(share(32, 4 * GIB)),
-            download: self.download_memory.unwrap_or(share(32, 4 * GIB)),
+            upload: self.upload_memory.unwrap_or(transfers),
+            download: self.download_memory.unwrap_or(transfers),
             metadata_cache: self.metadata_cache.unwrap_or(share(32, 8 * GIB)),
             read_cache: ReadCacheConfig {
                 memory_bytes: self.read_cache.unwrap_or((memory / 16).clamp(CACHE_MIN, 16 * GIB)),
@@ -154,6 +156,7 @@ mod tests {
                 .map(|bytes| bytes / MIB)
         };
         assert_eq!(sizes(512 * MIB), [64, 64, 64, 32]);
+        assert_eq!(sizes(2 * GIB), [256, 256, 64, 128]);
         assert_eq!(sizes(8 * GIB), [256, 256, 256, 512]);
         assert_eq!(sizes(1024 * GIB), [4096, 4096, 8192, 16384]);
     }

@@ -14,9 +14,9 @@ use std::{
     hash::RandomState,
     io::{self, Read},
     path::{Path, PathBuf},
-    sync::Arc,
+    sync::{Arc, Mutex, PoisonError},
     thread,
-    time::Duration,
+    time::{Duration, Instant},
 };
 use tokio::{sync::Semaphore, time::timeout};
 
@@ -29,25 +29,34 @@ const WRITE_QUEUE: usize = 32;
 /// A file counts as at least this many bytes, which bounds the number of files and the index's memory.
 const FILE_BYTES_MIN: u64 = 32 << 10;
 
+/// In a large directory a file counts as more, so that there are at most this many.
+const FILES_MAX: u64 = 1 << 21;
+
 /// Concurrent reads. A disk that hangs blocks no more threads than this.
 const READS_MAX: usize = 32;
 
 /// A slower read is a miss.
 const READ_TIMEOUT: Duration = Duration::from_millis(500);
 
+/// How long the tier is skipped after a read timed out.
+const PAUSE: Duration = Duration::from_secs(10);
+
 #[derive(Clone)]
-struct Files(PathBuf);
+struct Files {
+    dir: PathBuf,
+    weight_min: u64,
+}
 
 impl Files {
     fn path(&self, id: ChunkId) -> PathBuf {
         let name = hex::encode(id.as_bytes());
-        self.0.join(&name[..2]).join(name)
+        self.dir.join(&name[..2]).join(name)
     }
 }
 
 impl Weighter<ChunkId, u64> for Files {
     fn weight(&self, _: &ChunkId, bytes: &u64) -> u64 {
-        bytes.next_multiple_of(4096).max(FILE_BYTES_MIN)
+        bytes.next_multiple_of(4096).max(self.weight_min)
     }
 }
 
@@ -84,14 +93,16 @@ pub struct DiskCache {
     admission: Admission,
     writes: Sender<(ChunkId, Bytes)>,
     reads: Arc<Semaphore>,
+    paused_until: Mutex<Instant>,
 }
 
 impl DiskCache {
     /// Opens the cache in `dir`. Files of earlier runs are indexed in the background.
     pub fn open(dir: &Path, capacity: u64, metrics: ReadCacheMetrics) -> io::Result<Self> {
-        let files = Files(dir.join(SUBDIRECTORY));
-        fs::create_dir_all(&files.0)?;
-        let probe = files.0.join("write-test");
+        let files =
+            Files { dir: dir.join(SUBDIRECTORY), weight_min: FILE_BYTES_MIN.max(capacity / FILES_MAX) };
+        fs::create_dir_all(&files.dir)?;
+        let probe = files.dir.join("write-test");
         fs::write(&probe, [])?;
         fs::remove_file(&probe)?;
         let entries = estimated_entries(capacity);
@@ -103,12 +114,21 @@ impl DiskCache {
             writer.write_queued(&queue);
         })?;
         let reads = Arc::new(Semaphore::new(READS_MAX));
-        Ok(Self { store, admission: Admission::new(capacity), writes, reads })
+        Ok(Self {
+            store,
+            admission: Admission::new(capacity),
+            writes,
+            reads,
+            paused_until: Mutex::new(Instant::now()),
+        })
     }
 
     /// Reads chunks, verified and in order. The answer is empty if none of them can be read in time.
     pub async fn get(&self, chunks: Vec<ChunkRef>) -> Vec<Option<Bytes>> {
-        if !chunks.iter().any(|chunk| self.store.index.contains_key(&chunk.id)) {
+        let paused_until = || self.paused_until.lock().unwrap_or_else(PoisonError::into_inner);
+        if Instant::now() < *paused_until()
+            || !chunks.iter().any(|chunk| self.store.index.contains_key(&chunk.id))
+        {
             return Vec::new();
         }
         let store = self.store.clone();
@@ -120,7 +140,14 @@ impl DiskCache {
             };
             tokio::task::spawn_blocking(read).await.ok()
         };
-        let found = timeout(READ_TIMEOUT, reading).await.ok().flatten().unwrap_or_default();
+        let Ok(found) = timeout(READ_TIMEOUT, reading).await else {
+            let now = Instant::now();
+            if std::mem::replace(&mut *paused_until(), now + PAUSE) <= now {
+                tracing::warn!(dir = %self.store.files.dir.display(), "the read cache directory is slow: skipping it for {PAUSE:?}");
+            }
+            return Vec::new();
+        };
+        let found = found.unwrap_or_default();
         self.store.metrics.disk.hits.inc_by(found.iter().flatten().count() as u64);
         found
     }
@@ -161,7 +188,7 @@ impl Store {
 
     fn index_existing_files(&self) {
         let list = |dir: PathBuf| fs::read_dir(dir).into_iter().flatten().flatten();
-        for file in list(self.files.0.clone()).flat_map(|dir| list(dir.path())) {
+        for file in list(self.files.dir.clone()).flat_map(|dir| list(dir.path())) {
             let name = hex::decode(file.file_name().as_encoded_bytes()).unwrap_or_default();
             if let Some(id) = ChunkId::from_slice(&name).filter(|id| self.files.path(*id) == file.path())
                 && let Ok(metadata) = file.metadata()

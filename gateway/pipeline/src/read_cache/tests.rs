@@ -156,3 +156,21 @@ async fn a_smaller_size_evicts_only_the_caches_own_files() {
     }
     assert!(dir.path().join("notes.txt").exists());
 }
+
+#[tokio::test]
+async fn a_directory_that_hangs_is_skipped() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let fixture = Fixture::new(0, Some((dir.path().to_owned(), 8 << 20)));
+    fixture.read(&[1, 2]).await;
+    fixture.until_disk_holds(2).await;
+    // Opening a FIFO blocks until it has a writer.
+    let name = hex::encode(chunk(1).id.as_bytes());
+    let fifo = files(dir.path()).into_iter().find(|path| path.ends_with(&name)).expect("its file");
+    fs::remove_file(&fifo).expect("it is removed");
+    assert!(std::process::Command::new("mkfifo").arg(&fifo).status().expect("mkfifo runs").success());
+    fixture.fetches();
+    fixture.read(&[1]).await;
+    fixture.read(&[2]).await;
+    drop(fs::File::create(&fifo).expect("the blocked read ends"));
+    assert_eq!(fixture.fetches(), 2);
+}

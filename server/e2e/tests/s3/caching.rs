@@ -168,4 +168,6 @@ fn nginx_with_the_documented_file_caches_public_objects() {
         refused(get("/box/page?X-Amz-Signature=0", &[])) && refused(get(&url, &["-H", "Authorization: x"]))
     );
     assert!(refused(get("/box/page", &["-X", "DELETE"])));
+    let log = std::fs::read_to_string(dir.path().join("holdfast-cache.log")).expect("nginx's log");
+    assert!(log.contains("/box/page") && !log.contains("Signature"), "{log}");
 }
