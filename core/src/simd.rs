@@ -87,7 +87,7 @@ mod tests {
 
     #[test]
     fn the_parse_error_lists_the_valid_values() {
-        let error = "sse2".parse::<SimdLevel>().unwrap_err();
+        let error = "sse2".parse::<SimdLevel>().expect_err("an unknown level");
         assert!(error.contains("auto, avx2 or portable"), "{error}");
     }
 

@@ -33,19 +33,18 @@ use holdfast_gateway_common::SMALL_BODY;
 use holdfast_gateway_identity::Who;
 use holdfast_gateway_pipeline::{engine::EngineError, upload::Incoming};
 use holdfast_meta_raft_machine::{
-    ask::Object,
     command::{NewObject, Outcome, Precondition},
     records::{Checksum, Content, Etag, Extra, Version},
 };
 use hyper::{
-    Uri,
+    HeaderMap, Uri,
     header::{EXPIRES, HeaderValue, IF_RANGE},
 };
 use s3s::{
     S3Request, S3Response, S3Result,
     dto::{
         self, GetObjectInput, GetObjectOutput, HeadObjectInput, HeadObjectOutput, PutObjectInput,
-        PutObjectOutput, StreamingBlob, Timestamp,
+        PutObjectOutput, StreamingBlob,
     },
     s3_error,
     stream::{ByteStream, RemainingLength},
