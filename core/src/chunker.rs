@@ -3,8 +3,10 @@
 //!
 //! The same bytes must be cut the same way for ever, or deduplication silently ends. A profile is therefore named by a
 //! number that every bucket records, golden cut points are kept in the tests, and the crate is pinned exactly.
+//!
+//! The search uses the crate's tables in a loop without bounds checks. Tests compare it with the crate's own search.
 
-use fastcdc::v2020::{FastCDC, Normalization};
+use fastcdc::v2020::{MASKS, get_gear_with_seed};
 use serde::{Deserialize, Serialize};
 
 /// Sizes between which chunks are cut, in bytes.
@@ -38,14 +40,13 @@ impl ChunkerProfile {
             return None;
         }
         let window = &bytes[..bytes.len().min(self.max())];
-        let cdc = FastCDC::with_level(
-            window,
-            self.min as usize,
-            self.average as usize,
-            self.max(),
-            Normalization::Level1,
-        );
-        Some(cdc.cut(0, window.len()).1)
+        // Normalization level 1: a stricter mask before the average size, and a looser one after it.
+        let bits = self.average.ilog2() as usize;
+        let (min, average) = (self.min().min(window.len()), (self.average as usize).min(window.len()));
+        let mut hash = 0;
+        let early = find_boundary(&window[min..average], MASKS[bits + 1], &mut hash).map(|at| min + at);
+        let late = || find_boundary(&window[average..], MASKS[bits - 1], &mut hash).map(|at| average + at);
+        Some(early.or_else(late).unwrap_or(window.len()))
     }
 
     /// Like [`Self::cut`], but also searches fewer bytes than the largest chunk has. Less is left over, and a search
@@ -55,9 +56,29 @@ impl ChunkerProfile {
     }
 }
 
+/// Rolls the gear hash over `bytes`, two at a time, and returns the first position where it matches `mask`.
+fn find_boundary(bytes: &[u8], mask: u64, state: &mut u64) -> Option<usize> {
+    let (gear, shifted_gear) = get_gear_with_seed(0);
+    let (gear, shifted_gear) = (&gear[..256], &shifted_gear[..256]);
+    let mut hash = *state;
+    for (pair, [first, second]) in bytes.as_chunks().0.iter().enumerate() {
+        hash = (hash << 2).wrapping_add(shifted_gear[usize::from(*first)]);
+        if hash & (mask << 1) == 0 {
+            return Some(2 * pair);
+        }
+        hash = hash.wrapping_add(gear[usize::from(*second)]);
+        if hash & mask == 0 {
+            return Some(2 * pair + 1);
+        }
+    }
+    *state = hash;
+    None
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use fastcdc::v2020::{FastCDC, Normalization};
     use proptest::prelude::*;
 
     /// xorshift64*: bytes that every version of this test agrees on.
@@ -90,6 +111,25 @@ mod tests {
         assert_eq!(cuts(&vec![0; 3 << 20]), [1 << 20, 2 << 20, 3 << 20]);
         assert_eq!(cuts(&noise(2, 100_000)), [100_000]);
         assert!(cuts(&[]).is_empty());
+    }
+
+    #[test]
+    fn cuts_match_the_reference_implementation() {
+        // With a small profile, every length and both masks occur often.
+        let small = ChunkerProfile { min: 128, average: 256, max: 1024 };
+        for (profile, step) in [(small, 1), (ChunkerProfile::V1, 33_333)] {
+            let bytes = noise(4, 24 * profile.max());
+            for (len, start) in (0..profile.max() + 2 * step).step_by(step).zip((0..).step_by(20 * step)) {
+                let window = &bytes[start..start + len];
+                let (min, average, max) = (profile.min(), profile.average as usize, profile.max());
+                let reference = FastCDC::with_level(window, min, average, max, Normalization::Level1);
+                assert_eq!(
+                    profile.cut(window, true),
+                    Some(reference.cut(0, len).1),
+                    "{len} bytes at {start}"
+                );
+            }
+        }
     }
 
     const GOLDEN_NOISE: [usize; 7] =
