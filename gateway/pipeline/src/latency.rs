@@ -75,14 +75,22 @@ impl Latency {
 /// A device that was late so often, without being in time once, is a straggler.
 const LATE_MAX: u32 = 3;
 
-/// A straggler is asked once in so long, to see whether it still is one.
-const PROBE_EVERY: Duration = Duration::from_secs(5);
+/// A straggler is probed after this time. The interval doubles with each late probe, up to the maximum.
+const PROBE_FIRST: Duration = Duration::from_millis(250);
+const PROBE_MAX: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Default)]
 struct Lateness {
     in_a_row: u32,
     /// On the caller's clock.
     asked_again_at: Duration,
+    counted_at: Duration,
+}
+
+impl Lateness {
+    fn probe_interval(&self) -> Duration {
+        PROBE_FIRST.saturating_mul(2u32.saturating_pow(self.in_a_row.saturating_sub(LATE_MAX))).min(PROBE_MAX)
+    }
 }
 
 /// Devices that are late time and again: what they have is computed from others at once, instead of after waiting.
@@ -98,12 +106,16 @@ impl Stragglers {
         self.late.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A read of the device was late at `now`.
-    pub fn late(&self, device: DeviceId, now: Duration) {
+    /// A read of the device that began at `began` was late at `now`. Reads that overlap count once, because one stall
+    /// delays them all.
+    pub fn late(&self, device: DeviceId, began: Duration, now: Duration) {
         let mut late = self.lock();
         let lateness = late.entry(device).or_default();
-        lateness.in_a_row += 1;
-        lateness.asked_again_at = now + PROBE_EVERY;
+        if began >= lateness.counted_at {
+            lateness.in_a_row = lateness.in_a_row.saturating_add(1);
+            lateness.counted_at = now;
+            lateness.asked_again_at = now + lateness.probe_interval();
+        }
         self.count.store(late.len(), Ordering::Relaxed);
     }
 
@@ -128,7 +140,7 @@ impl Stragglers {
         if now < lateness.asked_again_at {
             return true;
         }
-        lateness.asked_again_at = now + PROBE_EVERY;
+        lateness.asked_again_at = now + lateness.probe_interval();
         false
     }
 }
@@ -139,22 +151,31 @@ mod tests {
 
     #[test]
     fn stragglers_are_asked_now_and_then() {
-        let (stragglers, device, s) = (Stragglers::default(), DeviceId(3), Duration::from_secs);
-        for _ in 0..LATE_MAX {
-            assert!(!stragglers.is_one(device, s(1)));
-            stragglers.late(device, s(1));
+        let (stragglers, device, ms) = (Stragglers::default(), DeviceId(3), Duration::from_millis);
+        let late = |at| stragglers.late(device, ms(at), ms(at + 10));
+        for at in [0, 10, 20] {
+            assert!(!stragglers.is_one(device, ms(at)));
+            late(at);
         }
-        assert!(stragglers.is_one(device, s(2)));
-        assert!(!stragglers.is_one(DeviceId(4), s(2)));
-        assert!(!stragglers.is_one(device, s(6)), "one asks again");
-        assert!(stragglers.is_one(device, s(6)), "and only one");
-        stragglers.late(device, s(7));
-        assert!(stragglers.is_one(device, s(11)));
-        assert!(!stragglers.is_one(device, s(12)));
+        assert!(stragglers.is_one(device, ms(270)));
+        assert!(!stragglers.is_one(DeviceId(4), ms(270)));
+        assert!(!stragglers.is_one(device, ms(280)), "one read probes it");
+        assert!(stragglers.is_one(device, ms(280)), "and only one");
+        late(280);
+        assert!(stragglers.is_one(device, ms(780)), "the interval doubles");
+        (1..100).for_each(|n| late(1000 * n));
+        assert!(stragglers.is_one(device, ms(104_000)));
+        assert!(!stragglers.is_one(device, ms(104_010)), "up to five seconds");
         stragglers.prompt(device);
-        assert!(!stragglers.is_one(device, s(12)), "it is itself again");
-        stragglers.late(device, s(13));
-        assert!(!stragglers.is_one(device, s(13)), "once is no rule");
+        late(105_000);
+        assert!(!stragglers.is_one(device, ms(105_010)), "a prompt answer resets the count");
+    }
+
+    #[test]
+    fn one_stall_makes_no_straggler() {
+        let (stragglers, device, ms) = (Stragglers::default(), DeviceId(3), Duration::from_millis);
+        (0..10).for_each(|n| stragglers.late(device, ms(n), ms(100 + n)));
+        assert!(!stragglers.is_one(device, ms(110)));
     }
 
     #[test]

@@ -348,6 +348,7 @@ impl Shared {
         let mut damaged = 0u32;
         let mut gone = true;
         let mut late_at: Option<tokio::time::Instant> = None;
+        let began = self.started.now();
         loop {
             while let Some(fetch) = session.poll_fetch() {
                 let device = devices.get(fetch.shard).and_then(|device| self.placement.devices.get(*device));
@@ -393,7 +394,7 @@ impl Shared {
                 }
                 () = tokio::time::sleep_until(late_at.unwrap_or_else(tokio::time::Instant::now)) => {
                     let late = session.pending().filter_map(|shard| devices.get(shard));
-                    late.for_each(|device| self.stragglers.late(*device, self.started.now()));
+                    late.for_each(|device| self.stragglers.late(*device, began, self.started.now()));
                     late_at = Some(tokio::time::Instant::now() + self.config.hedge_after);
                     self.metrics.hedged_reads.inc();
                     session.handle_late();
