@@ -22,7 +22,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     io,
     ops::ControlFlow,
-    sync::{Mutex, MutexGuard, PoisonError},
+    sync::{LazyLock, Mutex, MutexGuard, PoisonError},
 };
 use thiserror::Error;
 
@@ -33,8 +33,8 @@ pub const SEGMENT_BYTES: u64 = 64 << 20;
 /// Room is taken from the file system in steps of this, so that a little data does not hold a whole segment's space.
 const RESERVE_STEP: u64 = 4 << 20;
 
-/// Buffers of shard reads that are kept for the next ones.
-const IDLE_READ_BUFFERS: usize = 4;
+/// Buffers for shard reads. All stores share them, because a burst of reads is never spread evenly.
+static READ_BUFFERS: LazyLock<BufferPool> = LazyLock::new(|| BufferPool::new(40));
 
 /// Empty segments that are kept for reuse; more are removed.
 const SPARE_SEGMENTS: usize = 1;
@@ -280,7 +280,6 @@ pub struct ShardStore<D, S> {
     device: Incarnation,
     config: StoreConfig,
     allocator: Mutex<Allocator>,
-    buffers: BufferPool,
 }
 
 /// Where each shard of a batch goes.
@@ -563,7 +562,7 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
                 Bytes::copy_from_slice(payload.get(from..to).ok_or(ShardError::Damaged)?)
             }
             Place::Segment { segment, offset: at, .. } => {
-                let mut buffer = self.buffers.take();
+                let mut buffer = READ_BUFFERS.take();
                 buffer.grow(to - from);
                 let bytes = &mut buffer.as_mut_slice()[..to - from];
                 let start = at + (HEADER_BYTES + from) as u64;

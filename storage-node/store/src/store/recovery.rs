@@ -4,9 +4,9 @@
 //! open before any segment is changed.
 
 use super::{
-    Allocator, Hole, IDLE_READ_BUFFERS, Located, Place, Recovered, Room, SegmentState, SegmentVersions,
-    ShardError, ShardId, ShardStore, StoreConfig, decode_located, encode_located, encode_segment, epoch_key,
-    segment_key, shard_key, sync_failed,
+    Allocator, Hole, Located, Place, Recovered, Room, SegmentState, SegmentVersions, ShardError, ShardId,
+    ShardStore, StoreConfig, decode_located, encode_located, encode_segment, epoch_key, segment_key,
+    shard_key, sync_failed,
 };
 use crate::{
     disk::{Disk, SegmentId},
@@ -14,7 +14,6 @@ use crate::{
     store::{SEGMENT_BYTES, record_bytes},
 };
 use holdfast_core::{
-    buffer::BufferPool,
     codec,
     ids::{Epoch, Incarnation, PgId},
     kv::{Batch, Durability, KvError, Store, prefix_end, scan_prefix},
@@ -35,9 +34,7 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
         device: Incarnation,
         config: StoreConfig,
     ) -> Result<(Self, Recovered), ShardError> {
-        let buffers = BufferPool::new(IDLE_READ_BUFFERS);
-        let store =
-            Self { disk, index, device, config, allocator: Mutex::new(Allocator::default()), buffers };
+        let store = Self { disk, index, device, config, allocator: Mutex::new(Allocator::default()) };
         let mut known = store.load_segments()?;
         store.adopt_strays(&mut known)?;
         let reindexed = store.reindex(&known)?;
