@@ -93,7 +93,8 @@ impl Spec {
             Self::Seaweed { bin } => seaweed(bin, dir)?,
         };
         let mut last_error = String::new();
-        let is_ready = || probe(&system.endpoint).map_err(|error| last_error = error.to_string()).is_ok();
+        let is_ready =
+            || probe(&system.endpoint, MIB).map_err(|error| last_error = error.to_string()).is_ok();
         process::wait_until(self.label(), POLL_INTERVAL, &mut system.processes.daemons, is_ready)
             .map_err(|error| io::Error::other(format!("{error} (last request: {last_error})")))?;
         Ok(system)
@@ -102,11 +103,10 @@ impl Spec {
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The object is large enough to need a volume in SeaweedFS, which creates none in its first 15 seconds.
-fn probe(endpoint: &Endpoint) -> io::Result<()> {
+fn probe(endpoint: &Endpoint, size: u64) -> io::Result<()> {
     let mut connection = Connection::open(endpoint)?;
     connection.create_bucket()?;
-    connection.put("ready", Content::unique(MIB))
+    connection.put("ready", Content::unique(size))
 }
 
 impl System {
@@ -282,7 +282,12 @@ fn seaweed(bin: &Path, dir: TempDir) -> io::Result<System> {
     command.args(["-volume.max=200", "-master.volumeSizeLimitMB=4000", "-filer.localSocket=filer.sock"]);
     command.args(["-s3", "-s3.config=s3.json", "-s3.port.iceberg=0", "-s3.localSocket=s3.sock"]);
     let daemon = Daemon::spawn(&mut command, dir.path().join("weed.log"))?;
-    Ok(System::new(vec!["127.0.0.1:7016".to_owned()], vec![daemon], dir))
+    let mut system = System::new(vec!["127.0.0.1:7016".to_owned()], vec![daemon], dir);
+    // Soon after its start, SeaweedFS closes an internal connection, which fails concurrent uploads once.
+    let upload = |_| probe(&system.endpoint, 16 * MIB);
+    let is_ready = || process::parallel(vec![(); 4], upload).is_ok();
+    process::wait_until("SeaweedFS", POLL_INTERVAL, &mut system.processes.daemons, is_ready)?;
+    Ok(system)
 }
 
 #[cfg(test)]
