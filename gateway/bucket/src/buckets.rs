@@ -33,6 +33,17 @@ pub fn is_valid_name(name: &str) -> bool {
         && name.parse::<std::net::Ipv4Addr>().is_err()
 }
 
+/// Whether S3 refuses a valid name for a new bucket: it has a prefix or suffix of AWS's own ("General purpose bucket
+/// naming rules"), or cannot be part of a host name (RFC 1123).
+pub fn is_reserved(name: &str) -> bool {
+    let starts = ["xn--", "sthree-", "amzn-s3-demo-"];
+    let ends = ["-s3alias", "--ol-s3", ".mrap", "--x-s3", "--table-s3"];
+    starts.iter().any(|start| name.starts_with(start))
+        || ends.iter().any(|end| name.ends_with(end))
+        || name.contains("-.")
+        || name.contains(".-")
+}
+
 /// The region of a bucket as clients sign for it.
 pub fn region_of(config: &BucketConfig) -> String {
     match config.documents.get(LOCATION).map(String::as_str) {

@@ -17,6 +17,7 @@ pub mod lifecycle;
 pub mod logging;
 pub mod notification;
 pub mod origin;
+pub mod policy;
 pub mod properties;
 pub mod replication;
 pub mod settings;

@@ -69,7 +69,11 @@ pub(super) fn write<T: serde::Serialize>(
     Ok(())
 }
 
-pub(super) fn check_name(name: &str) -> Result<(), IdentityError> {
+/// Checks the name of a user, a policy, a webhook or a remote.
+///
+/// # Errors
+/// With the rule that it breaks.
+pub fn check_name(name: &str) -> Result<(), IdentityError> {
     let known = |byte: u8| byte.is_ascii_alphanumeric() || b"+=,.@_-".contains(&byte);
     match (1..=64).contains(&name.len()) && name.bytes().all(known) {
         true => Ok(()),
@@ -252,6 +256,23 @@ impl Pair {
         const ALL: &[u8] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
         Self { access: format!("HF{}", random_text(ID_LETTERS, 18)), secret: random_text(ALL, 40) }
     }
+
+    /// Checks a key that was made elsewhere.
+    ///
+    /// # Errors
+    /// With the rule that it breaks.
+    pub fn check(&self) -> Result<(), IdentityError> {
+        let Self { access, secret } = self;
+        if !(3..=128).contains(&access.len())
+            || !access.bytes().all(|b| b.is_ascii_alphanumeric() || b"._-".contains(&b))
+        {
+            return invalid("an access key has 3 to 128 letters, digits or characters of ._-");
+        }
+        if !(8..=128).contains(&secret.len()) || !secret.bytes().all(|byte| byte.is_ascii_graphic()) {
+            return invalid("a secret key has 8 to 128 printable characters");
+        }
+        Ok(())
+    }
 }
 
 /// Makes an access key for a user: the one that is given, or a random one.
@@ -264,17 +285,7 @@ pub async fn create_key(
     given: Option<Pair>,
     created_ms: u64,
 ) -> Result<Pair, IdentityError> {
-    if let Some(Pair { access, secret }) = &given {
-        let plain = |text: &str| text.bytes().all(|byte| byte.is_ascii_graphic());
-        if !(3..=128).contains(&access.len())
-            || !access.bytes().all(|b| b.is_ascii_alphanumeric() || b"._-".contains(&b))
-        {
-            return invalid("an access key has 3 to 128 letters, digits or characters of ._-");
-        }
-        if !(8..=128).contains(&secret.len()) || !plain(secret) {
-            return invalid("a secret key has 8 to 128 printable characters");
-        }
-    }
+    given.as_ref().map_or(Ok(()), Pair::check)?;
     let pair = given.unwrap_or_else(Pair::random);
     add_detail("access_key", &pair.access);
     let owners = meta.ask(AccessKeys {}).await?;

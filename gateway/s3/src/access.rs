@@ -4,14 +4,12 @@
 mod actions;
 mod changes;
 mod facts;
-mod names;
 mod preconditions;
 mod sender;
 mod signature;
 
 pub use actions::Target;
 pub use facts::{Named, Query};
-pub use names::is_condition_key;
 pub use sender::Guard;
 
 use super::{

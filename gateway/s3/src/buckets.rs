@@ -14,7 +14,7 @@ use holdfast_core::{chunker::ChunkerProfile, ids::PoolId};
 use holdfast_gateway_bucket::{
     Action, BucketView,
     acl::{ACL, Acl, Of},
-    buckets::{LOCATION, is_hidden, is_valid_name, region_of, remove},
+    buckets::{LOCATION, is_hidden, is_reserved, is_valid_name, region_of, remove},
     xml::{from_xml, tag_set},
 };
 use holdfast_gateway_common::REGION;
@@ -63,20 +63,6 @@ fn is_region(name: &str) -> bool {
     (1..=64).contains(&name.len()) && name.bytes().all(is_plain)
 }
 
-/// What names of new buckets may not begin or end with: S3 keeps those for itself ("General purpose bucket naming rules").
-const RESERVED: ([&str; 3], [&str; 5]) =
-    (["xn--", "sthree-", "amzn-s3-demo-"], ["-s3alias", "--ol-s3", ".mrap", "--x-s3", "--table-s3"]);
-
-fn is_reserved(name: &str) -> bool {
-    let (starts, ends) = RESERVED;
-    starts.iter().any(|start| name.starts_with(start)) || ends.iter().any(|end| name.ends_with(end))
-}
-
-/// Whether each of a name's labels may stand in a host's name (RFC 1123), and buckets are called by hosts' names.
-fn is_host(name: &str) -> bool {
-    !name.contains("-.") && !name.contains(".-")
-}
-
 /// The tags that a bucket is made with, which s3s does not read.
 struct FirstTags(Vec<Tag>);
 
@@ -111,7 +97,7 @@ pub async fn create_bucket(
     let scene = scene(&request)?;
     let input = request.input;
     let name = input.bucket.clone();
-    if !is_host(&name) || is_reserved(&name) {
+    if is_reserved(&name) {
         return Err(s3_error!(InvalidBucketName, "The specified bucket is not valid."));
     }
     if header(&request.headers, "x-amz-bucket-namespace")?.is_some_and(|space| space != "global") {

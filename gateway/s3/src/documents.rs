@@ -1,13 +1,7 @@
 //! Settings of buckets that are kept as documents: policies, rules for browsers, public access, ownership.
 
-use super::{
-    S3Door, XML_BYTES_MAX,
-    access::{is_condition_key, scene},
-    cors::METHODS,
-    error,
-};
-use holdfast_gateway_bucket::{BucketView, xml::from_xml, xml_input::normalize};
-use holdfast_gateway_policy::Policy;
+use super::{S3Door, XML_BYTES_MAX, access::scene, cors::METHODS, error};
+use holdfast_gateway_bucket::{BucketView, policy, xml::from_xml, xml_input::normalize};
 use holdfast_meta_raft_machine::command::Command;
 use hyper::{StatusCode, header::HeaderName};
 use s3s::{
@@ -112,14 +106,7 @@ pub async fn put_bucket_policy(
     let scene = scene(&request)?;
     let bucket = scene.bucket()?;
     let text = request.input.policy;
-    let own = bucket.resource(None);
-    let parsed = Policy::of_resource(&text, &own).and_then(|policy| {
-        policy.check_bucket_actions(&own)?;
-        policy.check_keys(is_condition_key)?;
-        policy.check_principals()?;
-        Ok(policy)
-    });
-    let parsed = parsed.map_err(|wrong| {
+    let parsed = policy::parse_new(&text, &bucket.bucket.name).map_err(|wrong| {
         let mut refused = S3Error::with_message(S3ErrorCode::MalformedPolicy, wrong.to_string());
         refused.set_status_code(StatusCode::BAD_REQUEST);
         refused
