@@ -21,4 +21,4 @@ pub use client::{Pending, Remote};
 pub use error::NetError;
 pub use frame::PAYLOAD_MAX;
 pub use server::{Answer, Handler, Listener, Stream, accept_anybody, at_once, caller_address, serve};
-pub use tls::{Caller, Secret, Target, Tls, TlsError, join_client};
+pub use tls::{Caller, Secret, Target, Tls, TlsError, join_client, unauthenticated_client};

@@ -250,22 +250,35 @@ impl std::str::FromStr for Secret {
 /// # Errors
 /// Where TLS cannot be set up.
 pub fn join_client(secret: &Secret) -> Result<Tls, TlsError> {
+    client_without_identity(Some(secret.authority))
+}
+
+/// As [`join_client`], but it accepts any authority. The caller must authenticate every answer in another way, and send
+/// no secret.
+///
+/// # Errors
+/// If TLS cannot be set up.
+pub fn unauthenticated_client() -> Result<Tls, TlsError> {
+    client_without_identity(None)
+}
+
+fn client_without_identity(authority: Option<[u8; 32]>) -> Result<Tls, TlsError> {
     // A key pair that is never shown: servers are told nothing about who calls.
     let throwaway = authority::make("nobody")?;
     let mut tls = Tls::new(&throwaway.key, &throwaway.certificate, &throwaway.certificate)?;
     let client = ClientConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&TLS13])?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(Pinned { authority: secret.authority }))
+        .with_custom_certificate_verifier(Arc::new(Pinned { authority }))
         .with_no_client_auth();
     tls.client = Arc::new(client);
     Ok(tls)
 }
 
-/// Trusts an authority by its hash.
+/// Trusts an authority by its hash, or any authority if there is no hash.
 #[derive(Debug)]
 struct Pinned {
-    authority: [u8; 32],
+    authority: Option<[u8; 32]>,
 }
 
 impl ServerCertVerifier for Pinned {
@@ -277,7 +290,9 @@ impl ServerCertVerifier for Pinned {
         ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
-        let pinned = |der: &&CertificateDer<'_>| Sha256::digest(der.as_ref())[..] == self.authority;
+        let pinned = |der: &&CertificateDer<'_>| {
+            self.authority.is_none_or(|hash| Sha256::digest(der.as_ref())[..] == hash)
+        };
         let authority = intermediates.iter().find(pinned).ok_or_else(|| {
             rustls::Error::General("it belongs to another cluster than the token".to_owned())
         })?;

@@ -1,15 +1,19 @@
 //! The command line.
 
+mod apply;
 mod audit;
 mod examples;
 mod health;
+mod tools;
 mod users;
 
+pub use apply::{ApplyArgs, Prune};
 pub use audit::AuditCommand;
 pub use health::{HealthCommand, MaintenanceCommand, ObjectCommand};
+pub use tools::ToolCommand;
 pub use users::{
     At, KeyCommand, KmsCommand, KmsKeyCommand, PolicyCommand, Quota, RemoteCommand, UserCommand,
-    UsersCommand, Way, WebhookCommand,
+    UsersCommand, Way, WebhookCommand, quota,
 };
 
 use clap::{Args as ClapArgs, Parser, Subcommand};
@@ -33,7 +37,7 @@ fn token_life(text: &str) -> Result<Duration, String> {
 
 /// Holdfast: a self-hosted S3 object store and file sync server
 #[derive(Debug, Parser)]
-#[command(name = "holdfast", version, propagate_version = true, arg_required_else_help = true)]
+#[command(name = "holdfast", version = tools::VERSION.as_str(), propagate_version = true, arg_required_else_help = true)]
 #[command(after_help = examples::HOLDFAST)]
 pub struct Args {
     #[command(subcommand)]
@@ -51,7 +55,7 @@ pub enum Command {
     /// standard output when it accepts requests.
     #[command(after_help = examples::DEV)]
     Dev(Box<DevArgs>),
-    /// Run a single-host server or a cluster host from a configuration file
+    /// Run a single-host server or a cluster host from a configuration file or the environment
     ///
     /// A file with the key "roles" configures a cluster host. A file without it configures a complete server
     /// in one process. Invalid values are reported together, with line numbers.
@@ -67,6 +71,11 @@ pub enum Command {
     Operator(OperatorCommand),
     #[command(flatten)]
     Users(UsersCommand),
+    /// Make buckets, users, access keys, policies and quotas match a file
+    ///
+    /// Running it again changes nothing. It deletes nothing without --prune, and never deletes a bucket.
+    #[command(after_help = apply::EXAMPLES)]
+    Apply(ApplyArgs),
     /// Restore lost metadata from the devices or from one surviving member
     ///
     /// --from-devices rebuilds the metadata from its backup in the storage pool. Changes from about the last
@@ -79,6 +88,8 @@ pub enum Command {
     /// Garbage collection stops when the audit finds a wrong reference count. Investigate the cause first.
     /// The audit runs again at the next start. For a cluster, use "holdfast job resume-collection".
     ResumeCollection(ResumeArgs),
+    #[command(flatten)]
+    Tool(ToolCommand),
 }
 
 /// Arguments of `holdfast dev`.
@@ -176,11 +187,14 @@ pub struct RecoverArgs {
     #[arg(long)]
     pub force_survivor: bool,
     /// With --from-devices: restore only this host's certificate, so that it can serve its disks to a recovery
-    #[arg(long, requires_all = ["from_devices", "config"])]
+    #[arg(long, requires = "from_devices", conflicts_with = "data")]
     pub identity_only: bool,
     /// Configuration file of the host that will hold the metadata
     #[arg(long, value_name = "FILE", conflicts_with = "data")]
     pub config: Option<PathBuf>,
+    /// Read that host's configuration from environment variables, as "holdfast server --env" does
+    #[arg(long, conflicts_with = "data")]
+    pub env: bool,
     /// Data directory of a single-host server
     #[arg(long, value_name = "DIR")]
     pub data: Option<PathBuf>,
@@ -206,9 +220,8 @@ pub struct ResumeArgs {
 /// Arguments of `holdfast server`.
 #[derive(Debug, ClapArgs)]
 pub struct ServerArgs {
-    /// TOML configuration file; see docs/reference/configuration.md
-    #[arg(long, value_name = "FILE")]
-    pub config: PathBuf,
+    #[command(flatten)]
+    pub source: crate::config::check::Source,
     /// Join the cluster through this metadata member; ignored if the host has already joined
     #[arg(long, value_name = "HOST:PORT", requires = "token")]
     pub join: Option<String>,

@@ -1,6 +1,7 @@
 //! A host of a cluster: its identity, the roles that it runs.
 
 pub mod disk_map;
+pub mod formation;
 pub mod found;
 pub mod identity;
 mod ports;

@@ -1,12 +1,16 @@
 //! What to run: from the command line or from a file, checked before anything starts.
 
 pub mod check;
+mod environment;
 pub mod file;
+pub mod formation;
 pub mod host;
 mod memory;
 pub mod proxies;
 pub mod resources;
+mod secrets;
 pub mod single;
+pub mod state;
 pub mod values;
 
 use crate::args::{DevArgs, class_pool};
@@ -55,6 +59,10 @@ pub struct Config {
     pub keys: Option<(String, String)>,
     pub cluster: single::ClusterPorts,
     pub resources: resources::Resources,
+    /// The state file that is applied at start.
+    pub apply: Option<PathBuf>,
+    /// Whether the settings may come from the environment, as in a container.
+    pub from_environment: bool,
 }
 
 /// Where a gateway serves the web app and WebDAV.
@@ -243,12 +251,17 @@ fn local() -> Place {
     Place { zone: "local".to_owned(), rack: "local".to_owned(), node: "local".to_owned() }
 }
 
+/// Devices that are directories in the data directory.
+fn devices_in(data: &Path, count: usize) -> Vec<DeviceConfig> {
+    (0..count)
+        .map(|n| DeviceConfig { dir: data.join("devices").join(format!("dev-{n}")), place: local() })
+        .collect()
+}
+
 impl Config {
     /// # Errors
     /// Where the arguments contradict each other.
     pub fn from_dev(dev: DevArgs) -> Result<Self, ConfigError> {
-        let device =
-            |n| DeviceConfig { dir: dev.data.join("devices").join(format!("dev-{n}")), place: local() };
         let domains = Domains::new(&dev.domains).map_err(|wrong| ConfigError(vec![wrong]))?;
         let files = dev.tls_cert.zip(dev.tls_key);
         let tls = files.map(|(certificate, key)| TlsFiles { certificate, key });
@@ -262,7 +275,9 @@ impl Config {
                 idle_timeout: dev.proxy.idle_timeout.unwrap_or(IDLE_TIMEOUT),
                 proxies: dev.proxy.proxies(),
             },
-            devices: (0..dev.devices).map(device).collect(),
+            devices: devices_in(&dev.data, dev.devices as usize),
+            apply: None,
+            from_environment: false,
             s3: dev.s3,
             metrics: dev.metrics,
             sync: dev.sync.unwrap_or_else(|| beside(dev.s3, SYNC_OFFSET)),
@@ -285,14 +300,7 @@ impl Config {
         if mistakes.is_empty() { Ok(config) } else { Err(ConfigError(mistakes)) }
     }
 
-    /// # Errors
-    /// Where the file cannot be read, or with all its mistakes.
-    pub fn from_file(path: &Path) -> Result<Self, ConfigError> {
-        let (name, text) = read(path)?;
-        Self::check(&name, &text).map(Checked::logged)
-    }
-
-    /// Errors in the number of devices and in the root key, each with the key of the file that it concerns.
+    /// Errors in the number of devices, each with the key of the file that it concerns.
     fn conflicts(&self) -> Vec<(&'static str, String)> {
         let mut conflicts = Vec::new();
         let have = self.devices.len();
@@ -304,21 +312,13 @@ impl Config {
                     .push((key, format!("the profile {profile} needs {need} devices, and there are {have}")));
             }
         }
-        if let Some((access, secret)) = &self.keys
-            && (access.len() < 3
-                || secret.len() < 8
-                || access.chars().any(|c| c.is_whitespace() || c == '/' || c == ','))
-        {
-            let text =
-                "an access key needs 3 characters, without spaces, slashes and commas, and a secret key 8";
-            conflicts.push(("access_key", text.to_owned()));
-        }
         conflicts
     }
 
     /// Errors in the flags of `holdfast dev`.
     fn mistakes(&self) -> Vec<String> {
         let mut mistakes: Vec<String> = self.conflicts().into_iter().map(|(_, text)| text).collect();
+        mistakes.extend(self.keys.as_ref().and_then(|pair| secrets::check_root_key(pair).err()));
         if self.s3 == self.metrics && self.s3.port() != 0 {
             mistakes.push(format!("S3 and metrics cannot both listen on {}", self.s3));
         }
@@ -341,23 +341,24 @@ impl Config {
     /// # Errors
     /// With all errors in it.
     pub fn check(name: &str, text: &str) -> Result<Checked<Self>, ConfigError> {
-        let mut file = File::new(name, text);
+        Self::read(File::new(name, text))
+    }
+
+    fn read(mut file: File<'_>) -> Result<Checked<Self>, ConfigError> {
         file.require(&["data"]);
         let s3 = file.parsed("s3", address).unwrap_or(local_port(9000));
-        let secret = |path: &str| match read_text(Path::new(path)) {
-            Ok(text) => Ok(text.trim().to_owned()),
-            Err(error) => Err(format!("cannot read {path}: {error}")),
-        };
-        for (key, other) in [("access_key", "secret_key_file"), ("secret_key_file", "access_key")] {
-            if file.has(key) && !file.has(other) {
-                file.error(key, &format!("{key} needs {other}"));
-            }
-        }
         let mut devices: Vec<DeviceConfig> = Vec::new();
         file.tables("device", |device| {
             let dir = device.device_dir(devices.iter().map(|other| &other.dir));
             devices.push(DeviceConfig { dir, place: device.parsed("place", from_str).unwrap_or_else(local) });
         });
+        let data = file.path("data").unwrap_or_default();
+        let profile = file.parsed("ec", from_str).unwrap_or(Profile::new(4, 2).expect("a profile"));
+        if let Some(dirs) = file.devices_variable() {
+            devices = dirs.into_iter().map(|dir| DeviceConfig { dir, place: local() }).collect();
+        } else if devices.is_empty() && file.reads_environment() {
+            devices = devices_in(&data, profile.total());
+        }
         let listen = file.parsed("listen", address);
         if file.has("advertise") && !file.has("listen") {
             file.error("advertise", "advertise needs listen");
@@ -365,21 +366,23 @@ impl Config {
         let advertise = Some(host::advertise(&mut file, listen)).filter(|_| listen.is_some());
         let config = Self {
             cluster: single::ClusterPorts { listen, advertise, admin: file.parsed("admin", address) },
-            data: file.path("data").unwrap_or_default(),
+            data,
             s3,
             door: file.door(true),
             metrics: file.parsed("metrics", address).unwrap_or(local_port(9001)),
             sync: file.parsed("sync", address).unwrap_or(beside(s3, SYNC_OFFSET)),
             web: file.parsed("web", address).map(WebPort::at),
             devices,
-            profile: file.parsed("ec", from_str).unwrap_or(Profile::new(4, 2).expect("a profile")),
+            profile,
             pools: file.list("pools", class_pool).unwrap_or_default(),
             gc_grace: file.gc_grace(),
             scrub_period: file.scrub_period(),
             lifecycle_day: file.lifecycle_day(),
             accept_lost: false,
             resources: file.resources(),
-            keys: file.string("access_key").zip(file.parsed("secret_key_file", secret)),
+            keys: file.root_key(),
+            apply: file.state_file(),
+            from_environment: file.reads_environment(),
         };
         file.distinct_ports(&[
             ("s3", Some(s3)),
@@ -390,7 +393,16 @@ impl Config {
             ("admin", config.cluster.admin),
         ]);
         config.conflicts().iter().for_each(|(key, text)| file.error(key, text));
-        for key in ["name", "place", "members", "transport", "out_after"] {
+        for key in [
+            "name",
+            "place",
+            "members",
+            "transport",
+            "out_after",
+            "cluster_secret",
+            "cluster_secret_file",
+            "initial_hosts",
+        ] {
             file.reject(key, &format!("`{key}` is a key of cluster hosts, and this file has no `roles`"));
         }
         file.finish(config)

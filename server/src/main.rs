@@ -1,20 +1,22 @@
 //! `holdfast`: the server's binary. Parses, validates, runs, and answers with an exit code.
 
 mod admin;
+mod apply;
 mod cluster;
 mod identity;
+mod logging;
 mod monitor;
 mod operator;
 mod recover;
 mod single;
 mod system;
+mod tools;
 
 use args::{Args, ClusterCommand, Command, FoundCommand, OperatorArgs, OperatorCommand, TokenCommand};
 use clap::Parser;
 use config::{Config, host::HostConfig};
 use holdfast_server::{args, config, credentials, figures, health, model};
-use std::{io::IsTerminal, process::ExitCode, time::Duration};
-use tracing_subscriber::EnvFilter;
+use std::{process::ExitCode, time::Duration};
 
 /// Buffers of a megabyte are filled on one thread and freed on another, by RocksDB too: an allocator that gives them back
 /// keeps the process small.
@@ -24,9 +26,6 @@ static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 /// Threads that wait for disks, of which each device takes only some.
 const BLOCKING_THREADS: usize = 256;
 
-/// What writes down whole requests and frames, with all that is secret in them.
-const QUIET: &str = "s3s=off,tungstenite=info,tokio_tungstenite=info";
-
 fn main() -> ExitCode {
     // What is kept here is nobody else's: keys are in files, and in the metadata too.
     rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o077));
@@ -35,28 +34,19 @@ fn main() -> ExitCode {
     files.current = files.maximum;
     let _as_it_was = rustix::process::setrlimit(rustix::process::Resource::Nofile, files);
     let args = Args::parse();
-    // s3s writes down whole requests, with signatures and with keys that clients bring: who asks for more of everything does not ask for that.
-    let wanted = std::env::var("HOLDFAST_LOG")
-        .ok()
-        .filter(|text| !text.is_empty() && EnvFilter::try_new(text).is_ok());
-    let filter = EnvFilter::new(format!("{},{QUIET}", wanted.as_deref().unwrap_or("info")));
-    let ansi = std::io::stderr().is_terminal();
-    tracing_subscriber::fmt()
-        .with_env_filter(filter)
-        .with_writer(std::io::stderr)
-        .with_ansi(ansi)
-        .with_target(false)
-        .init();
+    logging::init();
     let OperatorArgs { operator, json } = args.operator;
     let writes_identity =
         matches!(args.command, Command::Cluster(FoundCommand::Init { .. }) | Command::Recover(_));
     // User commands fall back to `./data` themselves, unless their options name another system.
-    let finds_default = matches!(args.command, Command::Users(_)) && operator.as_os_str() == args::OPERATOR;
+    let finds_default = matches!(args.command, Command::Users(_))
+        && operator.as_os_str() == args::OPERATOR
+        && single::packaged_data().is_none();
     let operator = if writes_identity || finds_default { operator } else { single::operator_dir(operator) };
     match args.command {
         Command::Dev(dev) => with(Config::from_dev(*dev), async |config| single::run(config, None).await),
         Command::Config(command) => config::check::run(command, json),
-        Command::Server(server) if !config::check::is_host(&server.config) => {
+        Command::Server(server) if !server.source.is_host() => {
             with(config::check::single_host(&server), async |config| {
                 single::run(config, server.join.zip(server.token)).await
             })
@@ -66,6 +56,7 @@ fn main() -> ExitCode {
             if let (Some(seed), Some(token)) = (server.join, server.token) {
                 cluster::found::join(&config, &seed, &token).await?;
             }
+            let Some(config) = cluster::formation::form(config).await? else { return Ok(()) };
             let ports = cluster::Ports::bind(&config)?;
             cluster::run(config, lock, ports, None).await
         }),
@@ -86,6 +77,10 @@ fn main() -> ExitCode {
         Command::Users(command) => {
             with(Ok(()), async |()| operator::users::run(&operator, json, command).await)
         }
+        Command::Apply(args) => with(config::state::State::from_file(&args.file), async |state| {
+            operator::apply::run(&operator, json, &args, &state).await
+        }),
+        Command::Tool(command) => finish(tools::run(command)),
         Command::Recover(recover) => with(Ok(()), async |()| recover::run(recover, &operator).await),
         Command::ResumeCollection(resume) => finish(single::resume_collection(&resume.data)),
     }

@@ -1,5 +1,6 @@
 //! The operator's command line: one connection to the metadata, and tables for people or JSON for programs.
 
+pub mod apply;
 mod audit;
 mod durability;
 mod health;
@@ -60,14 +61,18 @@ pub async fn run(dir: &Path, json: bool, command: OperatorCommand) -> Result<(),
     }
 }
 
-async fn connect_and_run(dir: &Path, json: bool, command: OperatorCommand) -> Result<(), SystemError> {
-    let identity = HostIdentity::read(dir)?.ok_or_else(|| {
+fn identity_in(dir: &Path) -> Result<HostIdentity, SystemError> {
+    HostIdentity::read(dir)?.ok_or_else(|| {
         SystemError::Cluster(format!(
             "{} holds no operator's identity. Pass --operator with the directory from \"holdfast cluster init\", or with \
-             the data directory of a single host",
+             the server's data directory. With the Debian package, run \"sudo -u holdfast holdfast ...\"",
             dir.display()
         ))
-    })?;
+    })
+}
+
+async fn connect_and_run(dir: &Path, json: bool, command: OperatorCommand) -> Result<(), SystemError> {
+    let identity = identity_in(dir)?;
     let meta = RemoteMeta::start(identity.tls()?, &identity.members, BufferPool::new(0));
     if let OperatorCommand::Status { check } = command {
         return health::status(dir, identity, meta, json, check).await;

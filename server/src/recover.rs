@@ -10,7 +10,7 @@ use crate::{
         found::{issue_host, issue_operator},
         identity::HostIdentity,
     },
-    config::{Config, ConfigError, check::is_host, host::HostConfig},
+    config::{ConfigError, check::Source, host::HostConfig},
     credentials,
     identity::Identity,
     system::{SystemError, io_at, lock, refuse},
@@ -59,9 +59,11 @@ fn remove(dir: &Path) -> Result<(), SystemError> {
 /// Where there is not enough to recover from. What is there is not changed then.
 pub async fn run(args: RecoverArgs, operator: &Path) -> Result<(), SystemError> {
     let invalid = |error: ConfigError| SystemError::Cluster(error.to_string());
-    let (config, single) = match (&args.config, &args.data) {
-        (Some(path), _) if is_host(path) => (HostConfig::from_file(path).map_err(invalid)?, false),
-        (Some(path), _) => (Config::from_file(path).map_err(invalid)?.host(), true),
+    let source =
+        (args.config.is_some() || args.env).then(|| Source { config: args.config.clone(), env: args.env });
+    let (config, single) = match (source, &args.data) {
+        (Some(source), _) if source.is_host() => (source.cluster_host().map_err(invalid)?, false),
+        (Some(source), _) => (source.single_host().map_err(invalid)?.host(), true),
         (None, Some(_)) if args.force_survivor => {
             return refuse("--force-survivor needs the host's configuration file: pass --config FILE");
         }

@@ -92,11 +92,24 @@ async fn submit(meta: &Meta, command: Command) -> Result<(), SystemError> {
     outcome.accepted().map(drop).map_err(|rejection| SystemError::Cluster(rejection.to_string()))
 }
 
-/// The directory of the operator's identity. `given` may also be the data directory of a single host, and the
-/// default is `./data` if `./operator` does not exist.
+/// The data directory of the packages, if it is this user's and the working directory has no server of its own.
+pub fn packaged_data() -> Option<&'static Path> {
+    let data = Path::new("/var/lib/holdfast");
+    let has_own = [crate::args::OPERATOR, crate::args::DATA].iter().any(|dir| Path::new(dir).exists());
+    (!has_own && crate::admin::local::is_ours(data)).then_some(data)
+}
+
+/// The directory of the operator's identity. `given` may also be a data directory that has one. If `./operator` does not
+/// exist, the default is `./data` or the data directory of the packages.
 pub fn operator_dir(given: PathBuf) -> PathBuf {
     let default_data = Path::new(crate::args::DATA);
-    if Identity::exists(&given) {
+    let given = match packaged_data() {
+        Some(data) if given == Path::new(crate::args::OPERATOR) => data.to_owned(),
+        Some(_) | None => given,
+    };
+    if Identity::exists(&given)
+        || (HostIdentity::exists(&given) && HostIdentity::exists(&given.join(OPERATOR_DIR)))
+    {
         given.join(OPERATOR_DIR)
     } else if given == Path::new(crate::args::OPERATOR)
         && !given.exists()
@@ -196,11 +209,11 @@ impl SingleHost {
         Ok(())
     }
 
-    /// Prints how to use the server at `url`, and the root key if it is new.
-    pub fn announce(&self, url: &str) {
+    /// Prints how to use the server at `url`, and the root key if it is new and the output is no log.
+    pub fn announce(&self, url: &str, is_logged: bool) {
         let data = &self.config.data;
         let kept = data.join(credentials::FILE);
-        if self.new_keys && !self.rotated.load(Ordering::Relaxed) {
+        if self.new_keys && !is_logged && !self.rotated.load(Ordering::Relaxed) {
             println!(
                 "\nThese keys were just made. They are not shown again, and are kept in {}:",
                 kept.display()
@@ -219,6 +232,9 @@ impl SingleHost {
             println!("  aws --endpoint-url {url} s3 ls s3://first/\n");
         } else if self.config.keys.is_none() {
             println!("The keys are in {}", kept.display());
+        }
+        if is_logged {
+            println!("Keep a copy of {} elsewhere", data.join(credentials::RECOVERY_FILE).display());
         }
         println!("Check its health with: holdfast status --operator {}", data.display());
     }

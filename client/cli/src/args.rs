@@ -12,11 +12,28 @@ const STRATEGIES: [&str; 3] = ["copy", "last-writer", "manual"];
 
 /// Sync, copy, restore and share files on a Holdfast server
 #[derive(Debug, Parser)]
-#[command(name = "hf", version, max_term_width = 100, after_help = examples::HF)]
+#[command(name = "hf", version = VERSION.as_str(), max_term_width = 100, after_help = examples::HF)]
 pub struct Args {
     #[command(subcommand)]
-    pub command: Command,
+    pub command: AnyCommand,
 }
+
+#[derive(Debug, Subcommand)]
+pub enum AnyCommand {
+    #[command(flatten)]
+    Client(Command),
+    #[command(flatten)]
+    Tool(crate::tools::ToolCommand),
+}
+
+/// `make dist` sets the commit.
+static VERSION: std::sync::LazyLock<String> = std::sync::LazyLock::new(|| {
+    format!(
+        "{} ({})",
+        env!("CARGO_PKG_VERSION"),
+        option_env!("HOLDFAST_COMMIT").unwrap_or("built from source")
+    )
+});
 
 #[derive(Debug, Subcommand)]
 pub enum Command {

@@ -16,11 +16,12 @@ mod progress;
 mod receipts;
 mod saying;
 mod syncing;
+mod tools;
 mod trees;
 mod watching;
 
 use api::Api;
-use args::{Args, Command, DevicesCommand, SpacesCommand};
+use args::{AnyCommand, Args, Command, DevicesCommand, SpacesCommand};
 use clap::Parser;
 use files::Place;
 use holdfast_client_engine::error::{Result, at, plain};
@@ -43,14 +44,15 @@ fn main() -> ExitCode {
     tracing_subscriber::fmt().with_env_filter(filter).with_ansi(colours).with_writer(std::io::stderr).init();
     let args = Args::parse();
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
-    let done = match runtime {
-        Ok(runtime) => {
-            let done = runtime.block_on(run(args.command));
+    let done = match (args.command, runtime) {
+        (AnyCommand::Tool(command), _) => tools::run(command),
+        (AnyCommand::Client(command), Ok(runtime)) => {
+            let done = runtime.block_on(run(command));
             // Tasks that still run end with the process. In a runtime that is shut down their clocks panic.
             std::mem::forget(runtime);
             done
         }
-        Err(error) => Err(at("threads")(error)),
+        (_, Err(error)) => Err(at("threads")(error)),
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,

@@ -159,8 +159,6 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::PutPart { .. }
         | Command::CompleteUpload { .. }
         | Command::AbortUpload { .. }
-        | Command::MakeBucket { .. }
-        | Command::ConfigureBucket { .. }
         | Command::PutVersion { .. }
         | Command::DeleteVersion { .. }
         | Command::RemoveBucket { .. }
@@ -174,7 +172,10 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::CountDownload { .. }
         | Command::SwapExpiring { .. }
         | Command::StartUpload { .. } => gateway,
-        Command::ChangeIdentities { .. } | Command::SetQuota { .. } => gateway || operator || meta,
+        Command::ChangeIdentities { .. }
+        | Command::SetQuota { .. }
+        | Command::MakeBucket { .. }
+        | Command::ConfigureBucket { .. } => gateway || operator || meta,
         Command::Audited(audited) => {
             let inner = |command: Option<Command>| command.is_none_or(|command| permitted(&command, caller));
             (gateway || operator || meta) && audited.command().is_ok_and(inner)

@@ -7,7 +7,7 @@ Examples:
   holdfast server --config holdfast.toml      Start a server from a configuration file
   holdfast status --operator ./operator       Show the health of a cluster
 
-The commands from status to durability work only on a cluster and need its operator identity.
+The commands from status to durability, and apply, need the operator identity or the data directory.
 The manual starts at docs/README.md.";
 
 pub const DEV: &str = "\

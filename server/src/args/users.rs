@@ -297,7 +297,9 @@ pub enum WebhookCommand {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Quota(pub Option<u64>);
 
-fn quota(text: &str) -> Result<Quota, String> {
+/// # Errors
+/// If the text is neither a size nor `none`.
+pub fn quota(text: &str) -> Result<Quota, String> {
     if text == "none" {
         return Ok(Quota(None));
     }

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     config::host::HostConfig,
-    credentials,
+    credentials::{self, Keys},
     identity::Identity,
     single::OPERATOR_DIR,
     system::{SystemError, io_at, lock, refuse},
@@ -24,7 +24,7 @@ use holdfast_meta_raft_machine::{
 };
 use holdfast_meta_raft_server::{MemberId, MetaConfig, MetaMetrics, MetaNode, NoPeers};
 use holdfast_net::{NetError, Remote, Secret, Target, authority, join_client, transport};
-use holdfast_proto::{Join, call::Method, failure::Code, reply};
+use holdfast_proto::{Join, Joined, call::Method, failure::Code, reply};
 use holdfast_storage_node_server::Device;
 use prometheus::Registry;
 use std::{path::Path, sync::Arc, time::Duration};
@@ -98,7 +98,7 @@ pub fn update_local_operator(config: &HostConfig) {
 }
 
 /// Refuses a data directory that another cluster has used.
-fn check_unused(config: &HostConfig) -> Result<(), SystemError> {
+pub(super) fn check_unused(config: &HostConfig) -> Result<(), SystemError> {
     let data = config.data.display();
     if Identity::exists(&config.data) {
         return refuse(format!(
@@ -165,10 +165,27 @@ pub async fn init(config: &HostConfig, operator: &Path) -> Result<(), SystemErro
             dir.display()
         ));
     }
+    let keys = credentials::make();
+    let cluster = create(config, operator, &keys).await?;
+    println!("made cluster {cluster}, with {} as its first host", config.name);
+    println!("the operator's identity is in {}: keep it safe", operator.display());
+    println!(
+        "the recovery key is {}: keep copies of it elsewhere. With it, and only with it, the metadata can be brought \
+         back from the devices",
+        operator.join(credentials::RECOVERY_FILE).display()
+    );
+    println!("\nThese S3 keys were just made. They are not shown again:");
+    println!("  export AWS_ACCESS_KEY_ID={}", keys.access_key);
+    println!("  export AWS_SECRET_ACCESS_KEY={}", keys.secret_key);
+    println!("\nStart it with: holdfast server --config FILE");
+    Ok(())
+}
+
+/// Writes the metadata and the identities of a new cluster, and returns its ID. The caller holds the data directory's lock.
+pub(super) async fn create(config: &HostConfig, operator: &Path, keys: &Keys) -> Result<String, SystemError> {
     let cluster = hex::encode(rand::random::<[u8; 16]>());
     let authority = make_authority(&cluster)?;
     let first = issue_host(&authority, config, HostId::LOCAL)?;
-    let keys = credentials::make();
     let host = config.record();
     let key = AccessKey { access: keys.access_key.clone(), secret: keys.secret_key.clone() };
     durable::create_dir(operator).map_err(io_at(operator))?;
@@ -185,24 +202,13 @@ pub async fn init(config: &HostConfig, operator: &Path) -> Result<(), SystemErro
     if let Some(Outcome::Rejected(rejection)) =
         outcomes.iter().find(|outcome| matches!(outcome, Outcome::Rejected(_)))
     {
-        return refuse(&format!("the metadata in {} refuses: {rejection}", config.data.display()));
+        return refuse(format!("the metadata in {} refuses: {rejection}", config.data.display()));
     }
     drop(node);
     // Written last: what has an identity is whole.
     issue_operator(&authority, config, operator)?;
     first.write(&config.data)?;
-    println!("made cluster {cluster}, with {} as its first host", config.name);
-    println!("the operator's identity is in {}: keep it safe", operator.display());
-    println!(
-        "the recovery key is {}: keep copies of it elsewhere. With it, and only with it, the metadata can be brought \
-         back from the devices",
-        operator.join(credentials::RECOVERY_FILE).display()
-    );
-    println!("\nThese S3 keys were just made. They are not shown again:");
-    println!("  export AWS_ACCESS_KEY_ID={}", keys.access_key);
-    println!("  export AWS_SECRET_ACCESS_KEY={}", keys.secret_key);
-    println!("\nStart it with: holdfast server --config FILE");
-    Ok(())
+    Ok(cluster)
 }
 
 /// Lets this host join the cluster that `seed` belongs to.
@@ -239,14 +245,7 @@ async fn join_as_new_host(config: &HostConfig, seed: &str, secret: &Secret) -> R
     let transport = transport::named(&config.transport).map_err(SystemError::Cluster)?;
     let tls = join_client(secret)?.over(transport);
     let (key, request) = authority::request()?;
-    let call = Join {
-        secret: secret.secret.clone(),
-        request,
-        name: config.name.clone(),
-        roles: config.roles.bits(),
-        address: config.advertise.clone(),
-        place: config.place.to_string(),
-    };
+    let call = Join { secret: secret.secret.clone(), ..join_request(config, request) };
     let mut address = seed.to_owned();
     let pool = BufferPool::new(0);
     // The seed may name another member as the leader, and an election may be under way.
@@ -255,29 +254,7 @@ async fn join_as_new_host(config: &HostConfig, seed: &str, secret: &Secret) -> R
         let joined = remote.call(Method::Join(call.clone()), bytes::Bytes::new(), JOIN_PATIENCE).await;
         match joined {
             Ok((reply::Result::Joined(joined), _)) => {
-                let identity = HostIdentity::new(Parts {
-                    cluster: joined.cluster,
-                    host: HostId(joined.host),
-                    roles: config.roles,
-                    transport: config.transport.clone(),
-                    members: vec![address, seed.to_owned()],
-                    authority: joined.authority,
-                    certificate: joined.certificate,
-                    key,
-                });
-                // Without its database, what is left of an earlier member's state would only mislead the new one.
-                let leftovers = config.data.join("meta");
-                if leftovers.exists() && !has_metadata(&config.data) {
-                    let aside = config.data.join(format!("meta.lost-{}", joined.host));
-                    let empty =
-                        std::fs::read_dir(&leftovers).is_ok_and(|mut entries| entries.next().is_none());
-                    if !empty {
-                        std::fs::rename(&leftovers, aside).map_err(io_at(&leftovers))?;
-                    }
-                }
-                identity.write(&config.data)?;
-                println!("joined as host {}", joined.host);
-                return Ok(());
+                return save_joined(config, joined, key, vec![address, seed.to_owned()]);
             }
             Ok(_) => return Err(SystemError::Cluster(format!("{address} answered with something else"))),
             Err(NetError::Failed(failure)) if failure.code() == Code::NotLeader => {
@@ -293,4 +270,47 @@ async fn join_as_new_host(config: &HostConfig, seed: &str, secret: &Secret) -> R
         }
     }
     Err(SystemError::Cluster("the cluster has no leader: try again when it has".to_owned()))
+}
+
+/// The request to join, without its secret.
+pub(super) fn join_request(config: &HostConfig, request: Vec<u8>) -> Join {
+    Join {
+        secret: String::new(),
+        request,
+        name: config.name.clone(),
+        roles: config.roles.bits(),
+        address: config.advertise.clone(),
+        place: config.place.to_string(),
+    }
+}
+
+/// Saves the identity of a host that was admitted.
+pub(super) fn save_joined(
+    config: &HostConfig,
+    joined: Joined,
+    key: Vec<u8>,
+    members: Vec<String>,
+) -> Result<(), SystemError> {
+    let identity = HostIdentity::new(Parts {
+        cluster: joined.cluster,
+        host: HostId(joined.host),
+        roles: config.roles,
+        transport: config.transport.clone(),
+        members,
+        authority: joined.authority,
+        certificate: joined.certificate,
+        key,
+    });
+    // Without its database, what is left of an earlier member's state would only mislead the new one.
+    let leftovers = config.data.join("meta");
+    if leftovers.exists() && !has_metadata(&config.data) {
+        let aside = config.data.join(format!("meta.lost-{}", joined.host));
+        let empty = std::fs::read_dir(&leftovers).is_ok_and(|mut entries| entries.next().is_none());
+        if !empty {
+            std::fs::rename(&leftovers, aside).map_err(io_at(&leftovers))?;
+        }
+    }
+    identity.write(&config.data)?;
+    println!("joined as host {}", joined.host);
+    Ok(())
 }

@@ -1,6 +1,7 @@
 //! Running a host's roles: metadata member, storage node, gateway, in any mixture.
 
 use super::{
+    formation::{self, Admission},
     found,
     identity::HostIdentity,
     ports::{Ports, listening},
@@ -11,6 +12,7 @@ use super::{
 use crate::{
     admin::{http as admin, local},
     config::{host::HostConfig, resources::Budgets},
+    logging::output_is_logged,
     monitor::{Monitor, Phase},
     single::SingleHost,
     system::{SystemError, flatten, io_at, panicked, refuse, told_to_stop},
@@ -60,10 +62,15 @@ struct Services {
     meta: Option<MetaService>,
     shards: Option<ShardService>,
     shelf: Arc<Shelf>,
+    /// Set once a metadata member with a cluster secret runs.
+    admission: Arc<OnceLock<Admission>>,
 }
 
 impl Handler for Services {
     fn call(&self, from: Caller, method: Method, payload: Bytes) -> BoxFuture<'static, Answer> {
+        if let Some(answer) = self.admission.get().and_then(|admission| admission.answer(&method)) {
+            return answer;
+        }
         let for_shards = matches!(
             method,
             Method::PutShard(_)
@@ -169,6 +176,10 @@ pub async fn run(
         let serving = admin::serve(listener, host.watch.tls.clone(), admin::Api { meta, member, cluster });
         running.duties.spawn(async move { serving.await.map_err(io_at("the admin API")) });
     }
+    if let Some(node) = running.node.as_ref().filter(|_| host.config.formation.is_some()) {
+        let (remote, cluster) = (host.remote.clone(), host.cluster.clone());
+        running.duties.spawn(formation::complete(host.config.clone(), node.handle(), remote, cluster));
+    }
     let assembled = tokio::select! {
         () = &mut stopping => return Ok(()),
         result = host.assemble() => result?,
@@ -194,6 +205,9 @@ pub async fn run(
         let journals = Journals::new(node.handle(), vec![Box::new(notifier), Box::new(replicator)], unread);
         running.duties.spawn(async move { journals.run().await.map_err(SystemError::from) });
     }
+    if let Some(path) = host.config.apply.as_ref().filter(|_| gateway.is_some()) {
+        crate::apply::at_start(&Meta::Remote(host.remote.clone()), path, &host.config.name).await;
+    }
     let mut serving = None;
     let mut ready = ready;
     if let (Some(listener), Some(gateway)) = (s3, gateway) {
@@ -202,7 +216,7 @@ pub async fn run(
         match &host.single {
             Some(single) => {
                 println!("Holdfast serves S3 at {url}, metrics at http://{metrics_address}/metrics");
-                single.announce(&url);
+                single.announce(&url, output_is_logged(&host.config));
                 ready = format!("ready s3={url} metrics=http://{metrics_address}");
             }
             None => ready.push_str(&format!(" s3={url}")),
@@ -228,10 +242,7 @@ pub async fn run(
         }
         if let Some(listener) = &web {
             let address = listener.local_addr().map_err(io_at("web"))?;
-            ready.push_str(&format!(
-                " web={}",
-                super::web::announce(&files, host.config.door.scheme(), address).await
-            ));
+            ready.push_str(&format!(" web={}", super::web::announce(&files, &host.config, address).await));
         }
         let web = web.map(|listener| (listener, WebApp::new(files.clone(), endpoints, host.stopped.clone())));
         let (doorway, stop) = (host.config.door.open()?, Box::pin(until(host.stopped.clone())));
@@ -328,7 +339,13 @@ async fn start(
         .roles
         .has(Role::Storage)
         .then(|| ShardService::new(shelf.clone(), revoked.clone(), foreground.clone()));
-    let handler = Arc::new(Services { meta: meta_service.clone(), shards, shelf: shelf.clone() });
+    let admission = Arc::new(OnceLock::new());
+    let handler = Arc::new(Services {
+        meta: meta_service.clone(),
+        shards,
+        shelf: shelf.clone(),
+        admission: admission.clone(),
+    });
     let served = holdfast_net::serve(listener, handler, pool.clone());
     duties.spawn(async move {
         served.await;
@@ -338,8 +355,18 @@ async fn start(
     let mut identity = identity;
     if let Some(service) = meta_service {
         let known = Arc::new(NetPeers::new(tls.clone(), pool.clone()));
-        let member =
-            start_member(&config, &budgets, &identity, known.clone(), service, &registry, &mut duties)?;
+        let member = start_member(
+            &config,
+            &budgets,
+            &identity,
+            known.clone(),
+            service.clone(),
+            &registry,
+            &mut duties,
+        )?;
+        if let Some(formation) = &config.formation {
+            admission.get_or_init(|| Admission { key: formation.key, member: member.handle(), service });
+        }
         let hosts = member.handle().glance(&TopologyNow {})?.hosts;
         let others = hosts.iter().any(|(id, host)| *id != identity.host() && !host.revoked);
         if others && any_port {

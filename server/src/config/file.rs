@@ -1,8 +1,12 @@
 //! Reads a TOML file key by key, and collects every error and warning with its line.
 //!
-//! A key is known because the code asks for it. [`File::finish`] reports all other keys as unknown.
+//! A key is known because the code asks for it. [`File::finish`] reports all other keys as unknown. Environment variables
+//! can override the top-level keys.
 
-use super::ConfigError;
+use super::{
+    ConfigError,
+    environment::{self, Variables},
+};
 use holdfast_core::text::in_one_line;
 use std::path::{Path, PathBuf};
 use toml::{
@@ -24,6 +28,8 @@ struct Table<'a> {
 
 struct Finding {
     line: Option<usize>,
+    /// The variable that it concerns, instead of a line.
+    variable: Option<String>,
     text: String,
     is_error: bool,
 }
@@ -55,6 +61,8 @@ pub struct File<'a> {
     broken: Vec<usize>,
     /// Whether the data directory belongs to a host that was set up already.
     existing: bool,
+    /// `None` if the environment is not read.
+    variables: Option<Variables>,
 }
 
 /// Whether a host was set up in `data`.
@@ -71,10 +79,14 @@ pub fn similar<'k>(key: &str, candidates: &[&'k str]) -> Option<&'k str> {
 
 impl<'a> File<'a> {
     pub fn new(name: &'a str, text: &'a str) -> Self {
+        Self::with_variables(name, text, None)
+    }
+
+    pub fn with_variables(name: &'a str, text: &'a str, variables: Option<Variables>) -> Self {
         let (entries, errors) = DeTable::parse_recoverable(text);
         let table = Table { entries: entries.into_inner(), ..Table::default() };
         let (nested, findings, broken) = Default::default();
-        let mut file = Self { name, text, table, nested, findings, broken, existing: false };
+        let mut file = Self { name, text, table, nested, findings, broken, existing: false, variables };
         for error in errors {
             let at = error.span().map_or(0, |span| span.start);
             file.report(Some(at), true, &format!("invalid TOML: {}", error.message()));
@@ -86,15 +98,33 @@ impl<'a> File<'a> {
 
     /// The keys that the file has, known or not.
     pub fn keys(&self) -> impl Iterator<Item = &str> {
-        self.table.entries.keys().map(|key| &**key.get_ref())
+        let variables =
+            self.variables.iter().filter(|_| self.table.header.is_none()).flat_map(Variables::keys);
+        self.table.entries.keys().map(|key| &**key.get_ref()).chain(variables.map(String::as_str))
     }
 
     pub fn has(&self, key: &str) -> bool {
-        self.table.entries.contains_key(key)
+        self.table.entries.contains_key(key) || self.variable(key).is_some()
+    }
+
+    pub fn reads_environment(&self) -> bool {
+        self.variables.is_some()
+    }
+
+    /// The value of the environment variable for a top-level key.
+    pub fn variable(&self, key: &str) -> Option<&str> {
+        self.variables.as_ref().filter(|_| self.table.header.is_none())?.get(key).map(String::as_str)
+    }
+
+    /// As [`Self::variable`], and makes the key known.
+    pub fn take_variable(&mut self, key: &'static str) -> Option<String> {
+        let text = self.variable(key)?.to_owned();
+        self.table.known.push(key);
+        Some(text)
     }
 
     fn peek(&self, key: &str) -> Option<&str> {
-        self.table.entries.get(key)?.get_ref().as_str()
+        self.variable(key).or_else(|| self.table.entries.get(key)?.get_ref().as_str())
     }
 
     fn line(&self, at: usize) -> usize {
@@ -109,24 +139,34 @@ impl<'a> File<'a> {
     fn report(&mut self, at: Option<usize>, is_error: bool, text: &str) {
         let line = at.map(|at| self.line(at));
         if line.is_none_or(|line| !self.broken.contains(&line)) {
-            self.findings.push(Finding { line, text: in_one_line(text), is_error });
+            self.findings.push(Finding { line, variable: None, text: in_one_line(text), is_error });
+        }
+    }
+
+    fn report_key(&mut self, key: &str, is_error: bool, text: &str) {
+        match self.variable(key) {
+            Some(_) => {
+                let variable = Some(environment::name_of(key));
+                self.findings.push(Finding { line: None, variable, text: in_one_line(text), is_error });
+            }
+            None => self.report(self.position(key), is_error, text),
         }
     }
 
     /// Reports an error at the line of `key`.
     pub fn error(&mut self, key: &str, text: &str) {
-        self.report(self.position(key), true, text);
+        self.report_key(key, true, text);
     }
 
     /// Reports a warning at the line of `key`.
     pub fn warn(&mut self, key: &str, text: &str) {
-        self.report(self.position(key), false, text);
+        self.report_key(key, false, text);
     }
 
     /// Reports a value that earlier versions accepted: an error for a new host, and a warning for an existing one,
     /// which must still start after an upgrade.
     pub fn error_if_new(&mut self, key: &str, text: &str) {
-        self.report(self.position(key), !self.existing, text);
+        self.report_key(key, !self.existing, text);
     }
 
     /// Reports each of `keys` that is missing, unless a misspelling or a syntax error explains that.
@@ -134,7 +174,11 @@ impl<'a> File<'a> {
         for key in keys {
             let misspelled = self.keys().any(|present| similar(present, &[key]).is_some());
             if !misspelled && self.broken.is_empty() {
-                self.error(key, &format!("the key `{key}` is missing"));
+                let fix = match self.reads_environment() && self.table.header.is_none() {
+                    true => format!(": set {}", environment::name_of(key)),
+                    false => String::new(),
+                };
+                self.error(key, &format!("the key `{key}` is missing{fix}"));
             }
         }
     }
@@ -160,14 +204,22 @@ impl<'a> File<'a> {
 
     /// A string. Like the other readers, it returns `None` if the key is absent or its value was reported as wrong.
     pub fn string(&mut self, key: &'static str) -> Option<String> {
-        self.typed(key, "a string in quotes", |value| value.as_str().map(str::to_owned))
+        (self.take_variable(key))
+            .or_else(|| self.typed(key, "a string in quotes", |value| value.as_str().map(str::to_owned)))
     }
 
     pub fn boolean(&mut self, key: &'static str) -> Option<bool> {
+        if self.variable(key).is_some() {
+            return self.parsed(key, environment::boolean);
+        }
         self.typed(key, "true or false, without quotes", DeValue::as_bool)
     }
 
     pub fn number(&mut self, key: &'static str) -> Option<u32> {
+        if self.variable(key).is_some() {
+            return self
+                .parsed(key, |text| text.parse().map_err(|_| format!("{text:?} is not a whole number")));
+        }
         self.typed(key, "a whole number from 0 to 4294967295, without quotes", |value| {
             let number = value.as_integer()?;
             u32::from_str_radix(number.as_str(), number.radix()).ok()
@@ -184,11 +236,10 @@ impl<'a> File<'a> {
     }
 
     /// A size, converted by `parse`. A number of bytes needs no quotes.
-    pub fn size(
-        &mut self,
-        key: &'static str,
-        parse: impl FnOnce(&str) -> Result<u64, String>,
-    ) -> Option<u64> {
+    pub fn size<T>(&mut self, key: &'static str, parse: impl FnOnce(&str) -> Result<T, String>) -> Option<T> {
+        if self.variable(key).is_some() {
+            return self.parsed(key, parse);
+        }
         let text = self.typed(key, "a size, such as \"512MiB\"", |value| {
             let number = value.as_integer().filter(|number| number.radix() == 10);
             value.as_str().or(number.map(|number| number.as_str())).map(str::to_owned)
@@ -202,6 +253,11 @@ impl<'a> File<'a> {
         key: &'static str,
         parse: impl Fn(&str) -> Result<T, String>,
     ) -> Option<Vec<T>> {
+        if let Some(text) = self.take_variable(key) {
+            let item =
+                |item| parse(item).map_err(|error| self.error(key, &format!("{error} (in `{key}`)"))).ok();
+            return Some(environment::items(&text).filter_map(item).collect());
+        }
         let items =
             self.typed(key, "a list of strings, such as [\"a\", \"b\"]", |value| value.as_array().cloned())?;
         let mut parsed = Vec::new();
@@ -250,6 +306,7 @@ impl<'a> File<'a> {
         if !self.table.known.contains(&key) && self.has(key) {
             self.error(key, text);
             self.table.entries.remove(key);
+            self.variables.iter_mut().for_each(|variables| drop(variables.remove(key)));
         }
     }
 
@@ -273,17 +330,32 @@ impl<'a> File<'a> {
         unknown
     }
 
+    /// A misspelled variable is an error. Others only get a warning, because the environment has many owners.
+    fn report_unknown_variables(&mut self) {
+        let keys = self.variables.iter().flat_map(Variables::keys);
+        let unknown: Vec<String> =
+            keys.filter(|key| !self.table.known.contains(&key.as_str())).cloned().collect();
+        for key in unknown {
+            match similar(&key, &self.table.known).map(environment::name_of) {
+                Some(meant) => self.error(&key, &format!("unknown variable: did you mean {meant}?")),
+                None => self.warn(&key, "this variable is not a setting of the server"),
+            }
+        }
+    }
+
     /// # Errors
     /// With all errors and warnings in the order of their lines, if there is an error.
     pub fn finish<T>(mut self, config: T) -> Result<Checked<T>, ConfigError> {
         for (at, text) in self.unknown_keys() {
             self.report(Some(at), true, &text);
         }
+        self.report_unknown_variables();
         self.findings.sort_by_key(|finding| finding.line.unwrap_or(usize::MAX));
         let failed = self.findings.iter().any(|finding| finding.is_error);
-        let lines = self.findings.iter().map(|Finding { line, text, is_error }| {
+        let lines = self.findings.iter().map(|Finding { line, variable, text, is_error }| {
             let line = line.map(|line| format!(":{line}")).unwrap_or_default();
-            format!("{}{line}: {}{text}", self.name, if *is_error { "" } else { "warning: " })
+            let source = variable.as_deref().unwrap_or(self.name);
+            format!("{source}{line}: {}{text}", if *is_error { "" } else { "warning: " })
         });
         let lines = lines.collect();
         if failed { Err(ConfigError(lines)) } else { Ok(Checked { config, warnings: lines }) }

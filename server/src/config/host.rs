@@ -3,6 +3,7 @@
 use super::{
     ConfigError, DoorConfig, WebPort, address,
     file::{Checked, File},
+    formation::{Formation, machine_name, member_named},
     from_str, local_port, read,
     resources::Resources,
     values::reachable,
@@ -59,6 +60,12 @@ pub struct HostConfig {
     /// Metadata members to ask beside those that are known.
     pub members: Vec<String>,
     pub resources: Resources,
+    /// Set if the host has a cluster secret.
+    pub formation: Option<Formation>,
+    /// The state file that is applied at start.
+    pub apply: Option<PathBuf>,
+    /// Whether the settings may come from the environment, as in a container.
+    pub from_environment: bool,
 }
 
 /// Keys that only one role uses.
@@ -121,8 +128,17 @@ impl HostConfig {
     /// # Errors
     /// With all errors in the text.
     pub fn check(name: &str, text: &str) -> Result<Checked<Self>, ConfigError> {
-        let mut file = File::new(name, text);
-        file.require(&["data", "name", "roles", "place", "listen"]);
+        Self::read(File::new(name, text))
+    }
+
+    pub(super) fn read(mut file: File<'_>) -> Result<Checked<Self>, ConfigError> {
+        // With a cluster secret, the defaults let all hosts have the same file.
+        let has_secret = file.has_cluster_secret();
+        file.require(if has_secret {
+            &["data", "roles", "listen"]
+        } else {
+            &["data", "name", "roles", "place", "listen"]
+        });
         let known_roles = roles(&mut file);
         let roles = known_roles.unwrap_or(Roles::NONE);
         let mut devices: Vec<PathBuf> = Vec::new();
@@ -130,16 +146,27 @@ impl HostConfig {
             devices.push(device.device_dir(devices.iter()));
             device.reject("place", "a cluster host has one `place`: write it above the first [[device]]");
         });
+        let devices = file.devices_variable().unwrap_or(devices);
         let listen = file.parsed("listen", address);
-        let nowhere = Place { zone: String::new(), rack: String::new(), node: String::new() };
+        let members: Vec<String> = file.list("members", from_str).unwrap_or_default();
+        let name = file.parsed("name", host_name).unwrap_or_else(machine_name);
+        if has_secret
+            && !file.has("name")
+            && let Err(error) = host_name(&name)
+        {
+            file.error("name", &format!("{error}, and this machine is called {name:?}: set `name`"));
+        }
+        let default_place =
+            Place { zone: "default".to_owned(), rack: "default".to_owned(), node: name.clone() };
+        let as_member = member_named(&members, &name).filter(|_| has_secret && !file.has("advertise"));
         let transport = file.parsed("transport", |text| named(text).map(|_| text.to_owned()));
         let config = Self {
             data: file.path("data").unwrap_or_default(),
-            name: file.parsed("name", host_name).unwrap_or_default(),
+            name,
             roles,
-            place: file.parsed("place", from_str).unwrap_or(nowhere),
+            place: file.parsed("place", from_str).unwrap_or(default_place),
             listen: listen.unwrap_or(local_port(0)),
-            advertise: advertise(&mut file, listen),
+            advertise: as_member.cloned().unwrap_or_else(|| advertise(&mut file, listen)),
             s3: file.parsed("s3", address).unwrap_or(local_port(9000)),
             metrics: file.parsed("metrics", address).unwrap_or(local_port(9001)),
             door: file.door(roles.has(Role::Gateway)),
@@ -152,7 +179,10 @@ impl HostConfig {
             lifecycle_day: file.lifecycle_day(),
             out_after: file.duration("out_after").unwrap_or(OUT_AFTER),
             transport: transport.clone().unwrap_or_else(|| "tcp".to_owned()),
-            members: file.list("members", from_str).unwrap_or_default(),
+            formation: file.formation(&members),
+            members,
+            apply: file.state_file(),
+            from_environment: file.reads_environment(),
             resources: file.resources(),
         };
         for error in config.members.iter().filter_map(|member| reachable(member).err()) {
@@ -166,18 +196,7 @@ impl HostConfig {
         if known_roles.is_some() {
             config.check_roles(&mut file);
         }
-        for key in ["ec", "pools"] {
-            file.reject(
-                key,
-                &format!("`{key}` is for a single host: in a cluster, use \"holdfast pool create\""),
-            );
-        }
-        for key in ["access_key", "secret_key_file"] {
-            file.reject(
-                key,
-                &format!("`{key}` is for a single host: \"holdfast cluster init\" creates the root key"),
-            );
-        }
+        file.reject("pools", "`pools` is for a single host: in a cluster, use \"holdfast pool create\"");
         file.finish(config)
     }
 
@@ -186,9 +205,16 @@ impl HostConfig {
         let [meta, storage, gateway] =
             [Role::Meta, Role::Storage, Role::Gateway].map(|role| self.roles.has(role));
         if storage && self.devices.is_empty() {
-            file.error("roles", "a storage node needs a [[device]]");
+            let or = if file.reads_environment() { ", or directories in HOLDFAST_DEVICES" } else { "" };
+            file.error("roles", &format!("a storage node needs a [[device]]{or}"));
         } else if !storage && !self.devices.is_empty() {
             file.error("device", "only a storage node has devices: add \"storage\" to `roles`");
+        }
+        if self.formation.is_some() && !meta && self.members.contains(&self.advertise) {
+            file.error("roles", "this host is in `members`, so it needs the role \"meta\"");
+        }
+        if self.apply.is_some() && !meta && !gateway {
+            file.warn("apply", "`apply` has no effect without the role \"meta\" or \"gateway\"");
         }
         if meta && self.out_after < OUT_AFTER_MIN {
             let text = "`out_after` below one second would rebuild healthy disks; the default is \"10m\"";

@@ -37,6 +37,9 @@ impl Config {
             transport: "tcp".to_owned(),
             members: Vec::new(),
             resources: self.resources.clone(),
+            formation: None,
+            apply: self.apply.clone(),
+            from_environment: self.from_environment,
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Checks of values that single hosts and cluster hosts share.
 
-use super::{GRACE_MAX, SCRUB_PERIOD, duration, file::File};
+use super::{GRACE_MAX, SCRUB_PERIOD, duration, file::File, state::State};
 use std::{
     net::{IpAddr, SocketAddr},
     path::PathBuf,
@@ -109,6 +109,31 @@ impl File<'_> {
             self.error("dir", &format!("device {} is there twice", dir.display()));
         }
         dir
+    }
+
+    /// The directories in `HOLDFAST_DEVICES`, which replace the `[[device]]` tables.
+    pub fn devices_variable(&mut self) -> Option<Vec<PathBuf>> {
+        if self.variable("device").is_some() {
+            self.error("device", "list the directories in HOLDFAST_DEVICES, separated by commas");
+        }
+        self.variable("devices")?;
+        let dirs = self.list("devices", |dir| match dir.parse::<u32>() {
+            Ok(_) => Err("list directories, such as /disks/1,/disks/2, and not their number".to_owned()),
+            Err(_) => Ok(PathBuf::from(dir)),
+        })?;
+        if let Some((_, twice)) = dirs.iter().enumerate().find(|(at, dir)| dirs[..*at].contains(dir)) {
+            self.error("devices", &format!("device {} is there twice", twice.display()));
+        }
+        Some(dirs)
+    }
+
+    /// The state file that is applied at start. An error in it does not keep an existing host from starting.
+    pub fn state_file(&mut self) -> Option<PathBuf> {
+        let path = self.path("apply")?;
+        for error in State::from_file(&path).err().into_iter().flat_map(|error| error.0) {
+            self.error_if_new("apply", &error);
+        }
+        Some(path)
     }
 
     /// Reports listeners that would need the same port. `None` is a listener that is off.

@@ -1,6 +1,7 @@
 //! End-to-end tests of storage and operations: crashes, repair, recovery, administration and upgrades.
 
 mod admin;
+mod apply;
 mod audit;
 mod chaos;
 mod cluster;
@@ -9,6 +10,7 @@ mod crash;
 mod damage;
 mod disk_errors;
 mod durability;
+mod formation;
 mod growth;
 mod health;
 mod hosts;

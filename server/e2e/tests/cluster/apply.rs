@@ -1,0 +1,114 @@
+//! `holdfast apply`.
+
+use crate::common::{Client, Server, hosts::operate};
+use std::{fs, path::Path};
+
+const STATE: &str = r#"
+[[policy]]
+name = "objects"
+document = '{"Statement": [{"Effect": "Allow", "Action": ["s3:GetObject", "s3:PutObject"], "Resource": "*"}]}'
+
+[[user]]
+name = "app"
+quota = "1 MB"
+policies = ["objects"]
+password_file = "secret"
+administrator = true
+
+[[key]]
+user = "app"
+access_key = "app-key"
+secret_key_file = "secret"
+
+[[bucket]]
+name = "assets"
+owner = "app"
+versioning = true
+policy = '{"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::assets/*"}]}'
+"#;
+
+/// Saves the file as Windows does, and applies it.
+fn apply(server: &Server, dir: &Path, text: &str, flags: &[&str]) -> (bool, String) {
+    let file = dir.join("state.toml");
+    let text = format!("\u{feff}{}", text.replace('\n', "\r\n"));
+    fs::write(&file, text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>()).expect("a file");
+    operate(&server.data, &[&["apply", "-f", file.to_str().expect("UTF-8")], flags].concat())
+}
+
+fn started(dir: &Path) -> Server {
+    fs::write(dir.join("secret"), "the-first-secret\r\n").expect("a file");
+    Server::start(&dir.join("data"), &[])
+}
+
+#[test]
+fn the_cluster_follows_the_file_and_a_second_run_changes_nothing() {
+    let dir = tempfile::tempdir().unwrap();
+    let server = started(dir.path());
+    let run = |text: &str, flags: &[&str]| {
+        let (succeeded, output) = apply(&server, dir.path(), text, flags);
+        assert!(succeeded && !output.contains("-secret"), "{output}");
+        output
+    };
+    let planned = run(STATE, &["--dry-run"]);
+    assert!(planned.contains("create bucket assets (owner app, versioning, public policy)"), "{planned}");
+    assert_eq!(server.client().request("GET", "/assets", &[], b"").status, 404);
+    assert_eq!(run(STATE, &[]), planned.replace("Dry run. Changes to make", "Changes made"));
+    assert_eq!(run(STATE, &[]), "Nothing to change.\n");
+    assert!(server.order(&["audit", "list"]).contains("bucket.create"));
+
+    let app = Client::with_keys(&server.s3, "app-key", "the-first-secret");
+    app.put("/assets/a", b"public");
+    assert_eq!(app.request("PUT", "/other", &[], b"").status, 403, "the policy allows no new bucket");
+    assert_eq!(app.request("PUT", "/assets/large", &[], &[1; 2_000_000]).status, 403, "the quota holds");
+    assert_eq!(crate::common::client::fetch(&server.s3, "/assets/a"), "public");
+
+    fs::write(dir.path().join("secret"), "the-second-secret").unwrap();
+    let changed = "[[user]]\nname = 'app'\nquota = 'none'\npolicies = []\npassword_file = 'secret'\n\
+                   [[key]]\nuser = 'app'\naccess_key = 'app-key'\nsecret_key_file = 'secret'\n\
+                   [[bucket]]\nname = 'assets'\nobject_lock = true\npolicy = ''";
+    let output = run(changed, &[]);
+    assert!(output.ends_with("Changes made: 5\n"), "{output}");
+    assert_eq!(run(changed, &[]), "Nothing to change.\n");
+    assert_eq!(app.request("GET", "/assets/a", &[], b"").status, 403);
+    let app = Client::with_keys(&server.s3, "app-key", "the-second-secret");
+    app.put("/assets/large", &[1; 2_000_000]);
+    assert_eq!(app.request("GET", "/assets", &[("object-lock", "")], b"").status, 200);
+    assert_eq!(app.request("GET", "/assets", &[("policy", "")], b"").status, 404);
+}
+
+#[test]
+fn nothing_is_deleted_unless_asked_and_a_conflict_changes_nothing() {
+    let dir = tempfile::tempdir().unwrap();
+    let server = started(dir.path());
+    let run = |text: &str, flags: &[&str]| apply(&server, dir.path(), text, flags);
+    assert!(run(STATE, &[]).0);
+    assert_eq!(run("", &[]), (true, "Nothing to change.\n".to_owned()));
+
+    let conflicting =
+        "[[user]]\nname = 'new'\npolicies = ['missing']\n[[bucket]]\nname = 'assets'\nowner = 'new'";
+    for (text, flags, expected) in [
+        (
+            conflicting,
+            &[][..],
+            &["the policy \"missing\" is unknown", "bucket assets: it belongs to app"][..],
+        ),
+        ("", &["--prune", "users"], &["would delete all of them"]),
+        ("", &["--prune", "policies"], &["app has it attached"]),
+    ] {
+        let (succeeded, output) = run(text, flags);
+        assert!(!succeeded && expected.iter().all(|part| output.contains(part)), "{output}");
+    }
+    assert!(!server.order(&["user", "list"]).contains("new"));
+
+    let (_, output) = run("[[user]]\nname = 'app'\npolicies = []", &["--prune", "keys,policies"]);
+    assert!(output.contains("delete key app-key") && output.contains("delete policy objects"), "{output}");
+    let (_, output) = run("[[user]]\nname = 'next'", &["--prune", "users"]);
+    assert!(output.contains("delete user app"), "{output}");
+    assert_eq!(
+        Client::with_keys(&server.s3, "app-key", "the-first-secret")
+            .request("GET", "/assets", &[], b"")
+            .status,
+        403
+    );
+    assert_eq!(server.client().request("GET", "/assets", &[], b"").status, 200);
+}
