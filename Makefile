@@ -2,7 +2,7 @@
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help run build everything test test-all quick lint deny bench bench-peers sim torment scale chaos fuzz setup setup-test web lint-web test-web bench-web
+.PHONY: help run build everything test test-all quick lint deny bench bench-peers sim torment scale chaos fuzz setup setup-test web lint-web test-web bench-web dist test-deploy lint-deploy
 
 # RocksDB is built once for a machine and linked by every later build.
 ROCKSDB = ROCKSDB_LIB_DIR="$$(deploy/rocksdb.sh)" && export ROCKSDB_LIB_DIR ROCKSDB_STATIC=1
@@ -12,6 +12,11 @@ NEXTEST = $(CARGO) nextest run --release --locked --workspace
 ONE_SUITE = $(NEXTEST) --profile soak --no-capture -E
 PYTHON_TOOLS = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/holdfast/lint
 TYPED_PYTHON = server/e2e/fixtures
+# The checks in deploy/tests have no file extension, so their first line tells the language.
+DEPLOY_SCRIPTS = $(shell find deploy/tests -maxdepth 1 -type f)
+DEPLOY_PYTHON = $(sort $(wildcard deploy/tests/*.py) $(shell grep -l '^.!/.*python' $(DEPLOY_SCRIPTS)))
+DEPLOY_SHELL = deploy/dist.sh deploy/packages.sh deploy/debian/* \
+	$(sort $(wildcard deploy/tests/*.sh) $(shell grep -l '^.!/.*bash' $(DEPLOY_SCRIPTS)))
 NPM = node_dir="$$(deploy/node.sh)" && export PATH="$$node_dir:$$PATH" && cd web && npm
 # Directories are listed too, so that removing a file rebuilds the app.
 WEB_SOURCES = $(shell find web/src web/public web/build web/service-worker ! -name schema.d.ts ! -path web/src/api) \
@@ -50,6 +55,9 @@ build: setup web ## Build holdfast, hf and holdfast-chaos in target/release
 run: build ## Build and start a whole system in one process
 	@target/release/holdfast dev $(ARGS)
 
+dist: ## Build tarballs, Debian packages and a container image in target/dist
+	@deploy/dist.sh
+
 everything: setup-test web
 	@$(CARGO) build --release --locked --workspace --bins --tests
 
@@ -61,11 +69,23 @@ test-all: lint ## Run the linters and all tests, the long suites too
 	@$(NEXTEST) --profile all
 	@$(NPM) test
 	@$(MAKE) --no-print-directory fuzz SECONDS=5
+	@$(MAKE) --no-print-directory test-deploy
+
+test-deploy: $(if $(HOLDFAST_BIN_DIR),,everything) ## Run the checks in deploy/tests; needs root or sudo
+	@failed=; for check in deploy/tests/*; do \
+		if [ -f "$$check" ] && [ -x "$$check" ]; then echo "== $$check"; "$$check" || failed+=" $$check"; fi; \
+	done; [ -z "$$failed" ] || { echo "failed:$$failed" >&2; exit 1; }
+
+lint-deploy: setup-test
+	@shellcheck --external-sources $(DEPLOY_SHELL)
+	@export PYTHONPATH="$(PYTHON_TOOLS)" && "$(PYTHON_TOOLS)/bin/ruff" check --no-cache --quiet $(DEPLOY_PYTHON) && \
+		python3 -m mypy --strict --no-error-summary --ignore-missing-imports --disable-error-code import-untyped \
+		--scripts-are-modules --cache-dir target/mypy $(DEPLOY_PYTHON)
 
 quick: setup ## Test one crate without optimization: make quick CRATE=gateway-files
 	@$(CARGO) test --locked -p holdfast-$(or $(CRATE),$(error name a crate, as in: make quick CRATE=gateway-files))
 
-lint: everything lint-web ## Run rustfmt, clippy, the layout rules, ruff, mypy, tsc, ESLint and Prettier
+lint: everything lint-web lint-deploy ## Run rustfmt, clippy, the layout rules, ShellCheck, ruff, mypy, tsc, ESLint and Prettier
 	@cargo fmt --all --check
 	@cargo fmt --check --manifest-path chaos-tests/fuzz/Cargo.toml
 	@target/release/xtask tidy

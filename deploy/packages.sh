@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Installs what building ("build"), testing ("test") or fuzzing ("fuzz") needs on Debian 12. Does nothing, and needs no
-# network, when everything is installed. A test client that cannot be installed is a warning, or an error when CI is set.
+# Installs what building ("build"), testing ("test"), fuzzing ("fuzz"), packaging ("dist") or checking the packages
+# ("deploy") needs on Debian 12. Does nothing, and needs no network, when everything is installed.
+# A test client that cannot be installed is a warning, or an error when CI is set.
 set -euo pipefail
 export PIP_ROOT_USER_ACTION=ignore
 
@@ -20,7 +21,7 @@ wished=()
 wish() { # package, and its command where that is called otherwise
     PATH="$PATH:/usr/sbin" command -v "${2:-$1}" >/dev/null || wished+=("$1")
 }
-case "${1:?build, test or fuzz}" in
+case "${1:?build, test, fuzz, dist or deploy}" in
 build)
     want clang "command -v clang"
     want libclang-dev "ls /usr/lib/llvm-*/lib/libclang*.so*"
@@ -41,6 +42,7 @@ test)
     want iproute2 "command -v ip"
     want nftables "command -v nft || test -x /usr/sbin/nft"
     want e2fsprogs "command -v mkfs.ext4 || test -x /usr/sbin/mkfs.ext4"
+    want shellcheck "command -v shellcheck"
     wish bindfs
     wish exfat-fuse mount.exfat-fuse
     wish exfatprogs mkfs.exfat
@@ -56,8 +58,27 @@ test)
 fuzz)
     want g++ "command -v c++"
     ;;
+dist)
+    want binutils "command -v strip"
+    want busybox "test -x /bin/busybox"
+    want ca-certificates "test -d /usr/share/ca-certificates/mozilla"
+    want dpkg-dev "command -v dpkg-shlibdeps"
+    want jq "command -v jq"
+    ;;
+deploy)
+    want curl "command -v curl"
+    want debootstrap "test -x /usr/sbin/debootstrap"
+    want dnsmasq-base "test -x /usr/sbin/dnsmasq"
+    want docker-compose "test -x /usr/bin/docker-compose"
+    want jq "command -v jq"
+    want podman "command -v podman"
+    want python3-yaml "/usr/bin/python3 -c 'import yaml'"
+    want runc "command -v runc || test -x /usr/sbin/runc"
+    want systemd-container "command -v systemd-nspawn"
+    want umoci "command -v umoci"
+    ;;
 *)
-    echo "usage: $0 build|test|fuzz" >&2
+    echo "usage: $0 build|test|fuzz|dist|deploy" >&2
     exit 2
     ;;
 esac
