@@ -1,0 +1,171 @@
+# Prometheus alert rules. Each cluster is one job, whose name starts with "holdfast".
+# The Helm chart narrows the job matcher to its own release, so write the matcher the same way in every rule.
+groups:
+  - name: holdfast
+    rules:
+      - alert: HoldfastNoQuorum
+        expr: max by (job) (holdfast_cluster_quorum{job=~"holdfast.*"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The metadata has no quorum. All requests fail.
+          runbook_url: docs/operations/runbook.md#holdfastnoquorum
+
+      - alert: HoldfastDataLost
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code="data_lost"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Some data has too few intact shards to be read.
+          runbook_url: docs/operations/runbook.md#holdfastdatalost
+
+      - alert: HoldfastDataUnavailable
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"groups_unreadable|packs_unreadable"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Some data cannot be read while devices are down.
+          runbook_url: docs/operations/runbook.md#holdfastdataunavailable
+
+      - alert: HoldfastWritesRefused
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"writes_refused|metadata_full"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The cluster refuses writes.
+          runbook_url: docs/operations/runbook.md#holdfastwritesrefused
+
+      - alert: HoldfastCritical
+        expr: max by (job) (holdfast_health_level{job=~"holdfast.*"}) == 2
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: A host reports critical cluster health.
+          runbook_url: docs/operations/runbook.md#holdfastcritical
+
+      - alert: HoldfastMetricsMissing
+        expr: absent(up{job=~"holdfast.*"} == 1)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus can scrape no Holdfast host.
+          runbook_url: docs/operations/runbook.md#holdfastmetricsmissing
+
+      - alert: HoldfastHostDown
+        expr: max by (job) (holdfast_cluster_hosts{job=~"holdfast.*", state="down"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A host is down.
+          runbook_url: docs/operations/runbook.md#holdfasthostdown
+
+      - alert: HoldfastScrapeFailed
+        expr: up{job=~"holdfast.*"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}."
+          runbook_url: docs/operations/runbook.md#holdfastscrapefailed
+
+      - alert: HoldfastHostNotReady
+        expr: holdfast_ready{job=~"holdfast.*"} == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} runs but is not ready."
+          runbook_url: docs/operations/runbook.md#holdfasthostnotready
+
+      - alert: HoldfastDeviceDown
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code="device_down"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A disk is out of service on a host that is up.
+          runbook_url: docs/operations/runbook.md#holdfastdevicedown
+
+      - alert: HoldfastRedundancyLow
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"groups_at_risk|groups_degraded|packs_degraded|placement_stuck"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: Some data has had reduced redundancy for 30 minutes.
+          runbook_url: docs/operations/runbook.md#holdfastredundancylow
+
+      - alert: HoldfastPoolNearlyFull
+        expr: min by (job, pool) (holdfast_pool_usable_free_bytes{job=~"holdfast.*"} / holdfast_pool_usable_bytes{job=~"holdfast.*"}) < 0.2
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Pool {{ $labels.pool }} has less than 20% free space."
+          runbook_url: docs/operations/runbook.md#holdfastpoolnearlyfull
+
+      - alert: HoldfastBadShards
+        expr: increase(holdfast_bad_shards_total{job=~"holdfast.*"}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} read missing or damaged shards in the last hour."
+          runbook_url: docs/operations/runbook.md#holdfastbadshards
+
+      - alert: HoldfastScrubOverdue
+        expr: max by (job) (holdfast_cluster_scrub_age_seconds{job=~"holdfast.*"}) > 28 * 86400
+        for: 60m
+        labels: {severity: warning}
+        annotations:
+          summary: A device has not been fully scrubbed for 28 days.
+          runbook_url: docs/operations/runbook.md#holdfastscruboverdue
+
+      - alert: HoldfastArchiveBehind
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code="archive_behind"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The metadata archive is behind.
+          runbook_url: docs/operations/runbook.md#holdfastarchivebehind
+
+      - alert: HoldfastCollectionStopped
+        expr: max by (job) (holdfast_collection_stopped{job=~"holdfast.*"}) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: Garbage collection stopped after a failed audit.
+          runbook_url: docs/operations/runbook.md#holdfastcollectionstopped
+
+      - alert: HoldfastCertificateExpiring
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"certificate_expiring|certificate_expired"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A certificate expires soon or has expired.
+          runbook_url: docs/operations/runbook.md#holdfastcertificateexpiring
+
+      - alert: HoldfastRequestErrors
+        expr: |-
+          sum by (job) (rate(holdfast_s3_requests_total{job=~"holdfast.*", status=~"5.."}[5m]))
+            / sum by (job) (rate(holdfast_s3_requests_total{job=~"holdfast.*"}[5m])) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: More than 5% of S3 requests fail with a server error.
+          runbook_url: docs/operations/runbook.md#holdfastrequesterrors
+
+      - alert: HoldfastMetadataSlow
+        expr: histogram_quantile(0.99, sum by (job, le) (rate(holdfast_raft_commit_seconds_bucket{job=~"holdfast.*"}[5m]))) > 0.5
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: More than 1% of metadata commits take over half a second.
+          runbook_url: docs/operations/runbook.md#holdfastmetadataslow
+
+      - alert: HoldfastDeliveryBehind
+        expr: max by (job, bucket, reader) (holdfast_journal_unread_changes{job=~"holdfast.*"}) > 1000
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.reader }} is over 1000 changes behind on bucket {{ $labels.bucket }}."
+          runbook_url: docs/operations/runbook.md#holdfastdeliverybehind
+
+      - alert: HoldfastWarning
+        expr: max by (job) (holdfast_health_level{job=~"holdfast.*"}) >= 1
+        for: 60m
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster's health has not been ok for an hour.
+          runbook_url: docs/operations/runbook.md#holdfastwarning

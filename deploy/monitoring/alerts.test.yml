@@ -1,0 +1,305 @@
+# Run with "promtool test rules". Each fault starts at minute 10. The alert is silent before its `for` has passed, and then fires.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+tests:
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_cluster_quorum{job="holdfast", instance="h1"}'
+        values: 1x9 0x90
+    alert_rule_test:
+      - {alertname: HoldfastNoQuorum, eval_time: 10m}
+      - alertname: HoldfastNoQuorum
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: holdfast}
+            exp_annotations:
+              summary: The metadata has no quorum. All requests fail.
+              runbook_url: docs/operations/runbook.md#holdfastnoquorum
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="data_lost"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastDataLost, eval_time: 9m}
+      - alertname: HoldfastDataLost
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: holdfast}
+            exp_annotations:
+              summary: Some data has too few intact shards to be read.
+              runbook_url: docs/operations/runbook.md#holdfastdatalost
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="groups_unreadable"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastDataUnavailable, eval_time: 10m}
+      - alertname: HoldfastDataUnavailable
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: holdfast}
+            exp_annotations:
+              summary: Some data cannot be read while devices are down.
+              runbook_url: docs/operations/runbook.md#holdfastdataunavailable
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="writes_refused"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastWritesRefused, eval_time: 10m}
+      - alertname: HoldfastWritesRefused
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: holdfast}
+            exp_annotations:
+              summary: The cluster refuses writes.
+              runbook_url: docs/operations/runbook.md#holdfastwritesrefused
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_health_level{job="holdfast", instance="h1"}'
+        values: 1x9 2x90
+    alert_rule_test:
+      - {alertname: HoldfastCritical, eval_time: 14m}
+      - alertname: HoldfastCritical
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: holdfast}
+            exp_annotations:
+              summary: A host reports critical cluster health.
+              runbook_url: docs/operations/runbook.md#holdfastcritical
+
+  - interval: 1m
+    input_series:
+      - series: 'up{job="holdfast", instance="h1"}'
+        values: 1x9 0x90
+    alert_rule_test:
+      - {alertname: HoldfastMetricsMissing, eval_time: 14m}
+      - alertname: HoldfastMetricsMissing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: Prometheus can scrape no Holdfast host.
+              runbook_url: docs/operations/runbook.md#holdfastmetricsmissing
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_cluster_hosts{job="holdfast", instance="h1", state="down"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastHostDown, eval_time: 14m}
+      - alertname: HoldfastHostDown
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: A host is down.
+              runbook_url: docs/operations/runbook.md#holdfasthostdown
+
+  - interval: 1m
+    input_series:
+      - series: 'up{job="holdfast", instance="h1"}'
+        values: 1x9 0x90
+    alert_rule_test:
+      - {alertname: HoldfastScrapeFailed, eval_time: 14m}
+      - alertname: HoldfastScrapeFailed
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, instance: h1}
+            exp_annotations:
+              summary: Prometheus cannot scrape h1.
+              runbook_url: docs/operations/runbook.md#holdfastscrapefailed
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_ready{job="holdfast", instance="h1"}'
+        values: 1x9 0x90
+    alert_rule_test:
+      - {alertname: HoldfastHostNotReady, eval_time: 19m}
+      - alertname: HoldfastHostNotReady
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, instance: h1}
+            exp_annotations:
+              summary: h1 runs but is not ready.
+              runbook_url: docs/operations/runbook.md#holdfasthostnotready
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="device_down"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastDeviceDown, eval_time: 14m}
+      - alertname: HoldfastDeviceDown
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: A disk is out of service on a host that is up.
+              runbook_url: docs/operations/runbook.md#holdfastdevicedown
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="packs_degraded"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastRedundancyLow, eval_time: 39m}
+      - alertname: HoldfastRedundancyLow
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: Some data has had reduced redundancy for 30 minutes.
+              runbook_url: docs/operations/runbook.md#holdfastredundancylow
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_pool_usable_free_bytes{job="holdfast", instance="h1", pool="0"}'
+        values: 21x9 19x90
+      - series: 'holdfast_pool_usable_bytes{job="holdfast", instance="h1", pool="0"}'
+        values: 100x100
+    alert_rule_test:
+      - {alertname: HoldfastPoolNearlyFull, eval_time: 24m}
+      - alertname: HoldfastPoolNearlyFull
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, pool: "0"}
+            exp_annotations:
+              summary: Pool 0 has less than 20% free space.
+              runbook_url: docs/operations/runbook.md#holdfastpoolnearlyfull
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_bad_shards_total{job="holdfast", instance="h1"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastBadShards, eval_time: 9m}
+      - alertname: HoldfastBadShards
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, instance: h1}
+            exp_annotations:
+              summary: h1 read missing or damaged shards in the last hour.
+              runbook_url: docs/operations/runbook.md#holdfastbadshards
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_cluster_scrub_age_seconds{job="holdfast", instance="h1"}'
+        values: 2419200x9 2419201x90
+    alert_rule_test:
+      - {alertname: HoldfastScrubOverdue, eval_time: 69m}
+      - alertname: HoldfastScrubOverdue
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: A device has not been fully scrubbed for 28 days.
+              runbook_url: docs/operations/runbook.md#holdfastscruboverdue
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="archive_behind"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastArchiveBehind, eval_time: 24m}
+      - alertname: HoldfastArchiveBehind
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: The metadata archive is behind.
+              runbook_url: docs/operations/runbook.md#holdfastarchivebehind
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_collection_stopped{job="holdfast", instance="h1"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastCollectionStopped, eval_time: 9m}
+      - alertname: HoldfastCollectionStopped
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: Garbage collection stopped after a failed audit.
+              runbook_url: docs/operations/runbook.md#holdfastcollectionstopped
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="certificate_expiring"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastCertificateExpiring, eval_time: 24m}
+      - alertname: HoldfastCertificateExpiring
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: A certificate expires soon or has expired.
+              runbook_url: docs/operations/runbook.md#holdfastcertificateexpiring
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_s3_requests_total{job="holdfast", instance="h1", status="503"}'
+        values: 0x9 60+60x90
+      - series: 'holdfast_s3_requests_total{job="holdfast", instance="h1", status="200"}'
+        values: 0+60x100
+    alert_rule_test:
+      - {alertname: HoldfastRequestErrors, eval_time: 19m}
+      - alertname: HoldfastRequestErrors
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: More than 5% of S3 requests fail with a server error.
+              runbook_url: docs/operations/runbook.md#holdfastrequesterrors
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_raft_commit_seconds_bucket{job="holdfast", instance="h1", le="0.4096"}'
+        values: 0+60x9 540x90
+      - series: 'holdfast_raft_commit_seconds_bucket{job="holdfast", instance="h1", le="0.8192"}'
+        values: 0+60x100
+      - series: 'holdfast_raft_commit_seconds_bucket{job="holdfast", instance="h1", le="+Inf"}'
+        values: 0+60x100
+    alert_rule_test:
+      - {alertname: HoldfastMetadataSlow, eval_time: 24m}
+      - alertname: HoldfastMetadataSlow
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: More than 1% of metadata commits take over half a second.
+              runbook_url: docs/operations/runbook.md#holdfastmetadataslow
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_journal_unread_changes{job="holdfast", instance="h1", bucket="photos", reader="webhook a"}'
+        values: 1000x9 1001x90
+    alert_rule_test:
+      - {alertname: HoldfastDeliveryBehind, eval_time: 39m}
+      - alertname: HoldfastDeliveryBehind
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, bucket: photos, reader: webhook a}
+            exp_annotations:
+              summary: webhook a is over 1000 changes behind on bucket photos.
+              runbook_url: docs/operations/runbook.md#holdfastdeliverybehind
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_health_level{job="holdfast", instance="h1"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastWarning, eval_time: 69m}
+      - alertname: HoldfastWarning
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: The cluster's health has not been ok for an hour.
+              runbook_url: docs/operations/runbook.md#holdfastwarning

@@ -1,0 +1,1 @@
+../helm/holdfast/files/alerts.yml
