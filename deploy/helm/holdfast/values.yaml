@@ -1,0 +1,117 @@
+# docs/operations/kubernetes.md explains these values.
+
+nameOverride: ""
+fullnameOverride: ""
+
+image:
+  repository: holdfast
+  tag: "" # The default is the chart's appVersion.
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# Values of the node label `zoneLabel`. Each zone gets one StatefulSet. Choose before the first install; later, only append.
+zones: []
+zoneLabel: topology.kubernetes.io/zone
+# Pods in each zone, or in total without zones. The default is 3 without zones, and else 1.
+replicas: null
+# How many pods keep the metadata: 3 or 5. Choose before the first install.
+members: 3
+# Erasure profile K+M of the first pool. The default fits the number of zones, pods and disks.
+erasureProfile: ""
+
+# Kubernetes does not let an upgrade change these. An empty storageClass means the default class.
+persistence:
+  metadata:
+    size: 10Gi
+    storageClass: ""
+  disks:
+    count: 2
+    size: 100Gi
+    storageClass: ""
+
+# A Secret with the keys `access-key`, `secret-key` and `cluster-secret`. Without it, the chart generates one.
+existingSecret: ""
+
+# Further configuration keys, such as `gc_grace: 2h` or `trusted_proxies: [10.0.0.0/8]`.
+config: {}
+log:
+  level: info
+  format: json
+
+# Applied when a pod starts. Removing an entry deletes nothing.
+state:
+  policies: [] # name, document
+  users: [] # name, displayName, administrator, disabled, quota, policies, passwordFrom: {name, key}
+  keys: [] # accessKey, user, secretFrom: {name, key}
+  buckets: [] # name, owner, versioning, objectLock, policy
+
+clusterDomain: cluster.local
+# Use "[::]" if pods have IPv6 addresses.
+listenAddress: 0.0.0.0
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+ingress:
+  enabled: false
+  className: ""
+  annotations: {}
+  s3Host: ""
+  webHost: ""
+  # A TLS Secret that covers both hosts.
+  tlsSecret: ""
+
+# These two need the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  interval: 30s
+  labels: {}
+prometheusRule:
+  enabled: false
+  labels: {}
+  # Where you publish docs/operations/runbook.md.
+  runbookUrl: ""
+
+podDisruptionBudget:
+  enabled: true
+  maxUnavailable: 1
+
+# RollingUpdate or OnDelete. The default is OnDelete with several zones, because their StatefulSets would roll at the same time.
+updateStrategy: ""
+minReadySeconds: 15
+terminationGracePeriodSeconds: 60
+
+# One pod per node: required, preferred or none. Holdfast takes each pod for a separate machine.
+antiAffinity: required
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}
+podLabels: {}
+
+# Holdfast sizes its caches and buffers by the memory limit.
+resources:
+  requests:
+    cpu: 500m
+    memory: 2Gi
+  limits:
+    memory: 2Gi
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
+
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
