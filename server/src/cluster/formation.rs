@@ -126,7 +126,11 @@ async fn answer_as_new_host(config: &HostConfig, formation: &Formation) -> Resul
     let tls = over_transport(Tls::new(&key, &certificate, &signer.certificate)?, config)?;
     let listener =
         Listener::bind(config.listen, tls).await.map_err(io_at(listening("listen", config.listen)))?;
-    let handler = Arc::new(NewHost { key: formation.key, objection: used_disk(config) });
+    let handler = Arc::new(NewHost {
+        key: formation.key,
+        address: config.advertise.clone(),
+        objection: used_disk(config),
+    });
     holdfast_net::serve(listener, handler, BufferPool::new(0)).await;
     Err(io_at("the cluster port")(io::ErrorKind::NotConnected.into()))
 }
@@ -180,14 +184,17 @@ impl Answer {
 async fn ask(tls: &Tls, address: &str, formation: &Formation, request: &Join) -> Answer {
     let request = proof::sign_request(&formation.key, request.clone(), rand::random());
     let remote = Remote::new(tls.clone(), Target::Any(Role::Meta), address.to_owned(), BufferPool::new(0));
-    let is_proved =
-        |joined: Option<&Joined>, given: &[u8]| proof::of_answer(&formation.key, &request, joined) == *given;
+    let key = &formation.key;
     match remote.call(Method::Join(request.clone()), Bytes::new(), CALL_TIMEOUT).await {
-        Ok((reply::Result::Joined(joined), given)) if is_proved(Some(&joined), &given) => {
+        Ok((reply::Result::Joined(joined), given))
+            if proof::of_admission(key, &request, &joined) == *given =>
+        {
             Answer::Admitted(joined)
         }
-        Ok((reply::Result::Done(_), given)) if is_proved(None, &given) => Answer::New,
-        Ok(_) => Answer::Failed("it does not know the cluster secret".to_owned()),
+        Ok((reply::Result::Done(_), given)) if proof::of_new_host(key, &request, address) == *given => {
+            Answer::New
+        }
+        Ok(_) => Answer::Failed("the host that answers has another `advertise` or cluster secret".to_owned()),
         Err(NetError::Failed(failure))
             if failure.code() == Code::NotLeader && !failure.message.is_empty() =>
         {

@@ -203,6 +203,17 @@ fn a_first_member_that_lost_its_data_creates_no_second_cluster() {
 }
 
 #[test]
+fn a_host_cannot_answer_for_another_member() {
+    let root = tempfile::tempdir().unwrap();
+    let mut node = Node::cluster(root.path(), 1, 1).remove(0);
+    let own = node.variables["LISTEN"].clone();
+    node.variables.insert("MEMBERS", format!("{own},{}", own.replace("127.0.0.1", "localhost")));
+    node.start();
+    node.until_logged("the host that answers has another `advertise`");
+    assert!(!node.dir.join("data/meta").exists());
+}
+
+#[test]
 fn a_host_with_another_secret_is_not_admitted() {
     let root = tempfile::tempdir().unwrap();
     let mut nodes = Node::cluster(root.path(), 2, 1);

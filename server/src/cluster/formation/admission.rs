@@ -23,15 +23,14 @@ fn verify(key: &[u8; 32], request: &Join) -> Result<(), Failure> {
     if proof::is_signed(key, request) { Ok(()) } else { Err(denied("it has another cluster secret")) }
 }
 
-fn proved(key: &[u8; 32], request: &Join, result: reply::Result) -> (reply::Result, Bytes) {
-    let joined = if let reply::Result::Joined(joined) = &result { Some(joined) } else { None };
-    let proof = Bytes::copy_from_slice(proof::of_answer(key, request, joined).as_bytes());
-    (result, proof)
+fn payload(proof: blake3::Hash) -> Bytes {
+    Bytes::copy_from_slice(proof.as_bytes())
 }
 
 /// The cluster port of a host that has not joined yet.
 pub struct NewHost {
     pub key: [u8; 32],
+    pub address: String,
     /// Why no new cluster may be created.
     pub objection: Option<String>,
 }
@@ -42,7 +41,10 @@ impl NewHost {
         verify(&self.key, request)?;
         match &self.objection {
             Some(objection) => Err(denied(objection)),
-            None => Ok(proved(&self.key, request, reply::Result::Done(Done {}))),
+            None => Ok((
+                reply::Result::Done(Done {}),
+                payload(proof::of_new_host(&self.key, request, &self.address)),
+            )),
         }
     }
 }
@@ -78,7 +80,9 @@ impl Admission {
         }
         let with_token = Method::Join(Join { secret: hex::encode(token), ..request.clone() });
         let (result, _) = self.service.call(Caller::Stranger, with_token, Bytes::new()).await?;
-        Ok(proved(&self.key, &request, result))
+        let reply::Result::Joined(joined) = &result else { return Err(denied("this host was not admitted")) };
+        let proof = proof::of_admission(&self.key, &request, joined);
+        Ok((result, payload(proof)))
     }
 
     async fn make_token(&self, request: &Join, hash: [u8; 32]) -> Result<(), Failure> {

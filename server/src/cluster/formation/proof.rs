@@ -41,12 +41,13 @@ pub fn is_signed(key: &[u8; 32], request: &Join) -> bool {
     })
 }
 
-/// The proof for an admission, or with `None` for the answer that a host is new.
-pub fn of_answer(key: &[u8; 32], request: &Join, joined: Option<&Joined>) -> Hash {
-    match joined {
-        Some(joined) => mac(key, &[b"admitted", request.secret.as_bytes(), &joined.encode_to_vec()]),
-        None => mac(key, &[b"new", request.secret.as_bytes()]),
-    }
+pub fn of_admission(key: &[u8; 32], request: &Join, joined: &Joined) -> Hash {
+    mac(key, &[b"admitted", request.secret.as_bytes(), &joined.encode_to_vec()])
+}
+
+/// The proof that the host with this address is new. With a stale DNS name, another host may get the request.
+pub fn of_new_host(key: &[u8; 32], request: &Join, address: &str) -> Hash {
+    mac(key, &[b"new", request.secret.as_bytes(), address.as_bytes()])
 }
 
 /// The single-use join token that a member makes for a request. It is the same for each retry.
