@@ -28,5 +28,5 @@ state:
       user: app
       secretFrom: {name: app, key: secret}
   buckets:
-    - {name: photos, versioning: true}
+    - {name: photos, owner: app, versioning: true}
     - {name: private, objectLock: true}

@@ -14,6 +14,9 @@ use std::{path::Path, time::Duration};
 /// Hosts that start together apply the same file, so a change can fail because another host has just made it.
 const TRIES_AT_START: u32 = 5;
 
+/// How long other hosts leave the changes to the leader, to keep such failures out of the audit log.
+const HEAD_START: Duration = Duration::from_secs(1);
+
 /// Makes the changes in order, and calls `done` after each.
 ///
 /// # Errors
@@ -25,8 +28,7 @@ pub async fn carry_out(
     mut done: impl FnMut(&Change),
 ) -> Result<(), SystemError> {
     for change in changes {
-        let action =
-            origin.action(change.action).with("target", &change.target).with("apply", &change.detail);
+        let action = origin.action(change.action).with("target", &change.target).with("apply", change);
         let made = meta.audited(action, change.step.make(meta, &change.target), ToString::to_string).await?;
         made.map_err(|error| SystemError::Cluster(format!("{change}: {error}")))?;
         done(change);
@@ -35,11 +37,15 @@ pub async fn carry_out(
 }
 
 /// Applies the file of the key `apply`. A failure is logged, because the stored data must be served regardless.
-pub async fn at_start(meta: &Meta, path: &Path, host: &str) {
+pub async fn at_start(meta: &Meta, path: &Path, host: &str, is_leader: bool) {
     let origin = Origin { actor: format!("host:{host}"), source: path.display().to_string() };
     let attempt = async || {
         let state = State::from_file(path).map_err(|error| SystemError::Cluster(error.0.join("; ")))?;
-        let changes = plan(meta, &state, &[]).await?;
+        let mut changes = plan(meta, &state, &[]).await?;
+        if !changes.is_empty() && !is_leader {
+            tokio::time::sleep(HEAD_START).await;
+            changes = plan(meta, &state, &[]).await?;
+        }
         carry_out(meta, &origin, &changes, |change| tracing::info!("applied: {change}")).await
     };
     for tried in 1..=TRIES_AT_START {

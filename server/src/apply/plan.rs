@@ -44,6 +44,17 @@ pub async fn plan(meta: &Meta, state: &State, prune: &[Prune]) -> Result<Vec<Cha
     state.keys.iter().for_each(|(access, wanted)| planner.key(access, wanted));
     for (name, wanted) in &state.buckets {
         let look = meta.ask(LookAt { bucket: name.clone(), seen: None, key: None }).await?;
+        let owner = look
+            .bucket
+            .as_ref()
+            .and(look.config.as_ref())
+            .map(|config| &config.owner)
+            .or(wanted.owner.as_ref());
+        let has_policy =
+            look.config.as_ref().is_some_and(|config| config.documents.contains_key(policy::DOCUMENT));
+        if !wanted.policy.as_ref().map_or(has_policy, |text| !text.is_empty()) {
+            warn_about_other_users(state, name, owner.map_or("", String::as_str));
+        }
         match look.bucket {
             Some(bucket) => {
                 planner.existing_bucket(&BucketView::new(bucket, look.config.unwrap_or_default()), wanted)
@@ -60,6 +71,22 @@ pub async fn plan(meta: &Meta, state: &State, prune: &[Prune]) -> Result<Vec<Cha
 
 fn owner_name(owner: &str) -> &str {
     if owner.is_empty() { OWNER } else { owner }
+}
+
+/// In other stores, a user's policy alone opens a bucket. Here each user is an account, so the owner must allow it too.
+fn warn_about_other_users(state: &State, bucket: &str, owner: &str) {
+    let names_bucket = |text: &String| {
+        [format!(":::{bucket}/"), format!(":::{bucket}\"")].iter().any(|arn| text.contains(arn))
+    };
+    for (name, user) in state.users.iter().filter(|(name, _)| *name != owner) {
+        if user.policies.iter().flatten().filter_map(|policy| state.policies.get(policy)).any(names_bucket) {
+            tracing::warn!(
+                "a policy of {name} names the bucket {bucket}, which belongs to {}, so it grants nothing there. Make {name} \
+                 the owner of a new bucket, or allow {name} in the bucket's policy",
+                owner_name(owner)
+            );
+        }
+    }
 }
 
 impl Planner<'_> {

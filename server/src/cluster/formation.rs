@@ -246,7 +246,7 @@ pub async fn complete(
     while let Err(why) = create_pool(&config, &member, &remote, &cluster).await {
         let text = why.to_string();
         if member.leads() && text != logged {
-            tracing::warn!("the first pool is not created yet: {text}");
+            tracing::info!("the first pool is not created yet: {text}");
             logged = text;
         }
         sleep(RETRY).await;
@@ -270,6 +270,10 @@ async fn create_pool(
     let hosts: Vec<_> = cluster.topology.hosts.iter().filter(|(_, host)| !host.revoked).collect();
     if hosts.len() < formation.initial_hosts || !member.leads() {
         return refuse(format!("{} of {} hosts have joined", hosts.len(), formation.initial_hosts));
+    }
+    // Without a pool nothing is stored, so no write is acknowledged while the metadata has too few copies.
+    if let Some((_, host)) = cluster.topology.members().find(|(id, _)| !heartbeats.voters.contains(&id.0)) {
+        return refuse(format!("{} does not vote yet", host.name));
     }
     let is_reported = |id: u32| {
         heartbeats.devices.iter().any(|device| device.beat.as_ref().is_some_and(|beat| beat.device == id))

@@ -206,7 +206,8 @@ pub async fn run(
         running.duties.spawn(async move { journals.run().await.map_err(SystemError::from) });
     }
     if let Some(path) = host.config.apply.as_ref().filter(|_| gateway.is_some()) {
-        crate::apply::at_start(&Meta::Remote(host.remote.clone()), path, &host.config.name).await;
+        let is_leader = running.node.as_ref().is_some_and(|node| node.handle().leads());
+        crate::apply::at_start(&Meta::Remote(host.remote.clone()), path, &host.config.name, is_leader).await;
     }
     let mut serving = None;
     let mut ready = ready;
@@ -578,7 +579,8 @@ impl Host {
     /// Waits until there is a pool.
     async fn until_there_is_a_pool(&self) {
         let mut ticks = interval(Duration::from_millis(250));
-        let mut said = false;
+        // With a cluster secret, the leader creates the pool.
+        let mut said = self.config.formation.is_some();
         loop {
             ticks.tick().await;
             if self.watch.seen.load().pool.is_some() {

@@ -112,3 +112,24 @@ fn nothing_is_deleted_unless_asked_and_a_conflict_changes_nothing() {
     );
     assert_eq!(server.client().request("GET", "/assets", &[], b"").status, 200);
 }
+
+#[test]
+fn a_user_policy_for_a_bucket_of_another_owner_gets_a_warning() {
+    let dir = tempfile::tempdir().unwrap();
+    let server = started(dir.path());
+    let state = "[[policy]]\nname = 'p'\n\
+        document = '{\"Statement\": [{\"Effect\": \"Allow\", \"Action\": \"s3:*\", \"Resource\": \"arn:aws:s3:::photos/*\"}]}'\n\
+        [[user]]\nname = 'app'\npolicies = ['p']\n[[bucket]]\nname = 'photos'\n";
+    for (owner, warns) in [("", true), ("owner = 'app'", false)] {
+        fs::write(dir.path().join("state.toml"), format!("{state}{owner}")).unwrap();
+        let mut command = std::process::Command::new(crate::common::holdfast());
+        command
+            .current_dir(dir.path())
+            .args(["apply", "-f", "state.toml", "--dry-run", "--operator"])
+            .arg(&server.data);
+        let output = command.output().unwrap();
+        let warnings = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "{warnings}");
+        assert_eq!(warnings.contains("so it grants nothing there"), warns, "{warnings}");
+    }
+}

@@ -168,7 +168,7 @@ fn a_first_member_that_lost_its_data_creates_no_second_cluster() {
     let mut nodes = Node::cluster(root.path(), 3, 3);
     start_all(&mut nodes);
     let operator = nodes[1].operator();
-    operator.until("three voters", |status| length(&status["voters"]) == 3);
+    assert_eq!(length(&operator.json(&["status"])["voters"]), 3, "no host is ready before all members vote");
     nodes[0].client().create_bucket("bucket");
     nodes[0].client().put("/bucket/key", &[7; 100_000]);
     nodes.iter_mut().for_each(Node::kill);
