@@ -99,6 +99,11 @@ pub fn packaged_data() -> Option<&'static Path> {
     (!has_own && crate::admin::local::is_ours(data)).then_some(data)
 }
 
+/// Whether `dir` is the data directory of a single host, or of a member that joined with a cluster secret.
+fn has_operator(dir: &Path) -> bool {
+    Identity::exists(dir) || (HostIdentity::exists(dir) && HostIdentity::exists(&dir.join(OPERATOR_DIR)))
+}
+
 /// The directory of the operator's identity. `given` may also be a data directory that has one. If `./operator` does not
 /// exist, the default is `./data` or the data directory of the packages.
 pub fn operator_dir(given: PathBuf) -> PathBuf {
@@ -107,13 +112,11 @@ pub fn operator_dir(given: PathBuf) -> PathBuf {
         Some(data) if given == Path::new(crate::args::OPERATOR) => data.to_owned(),
         Some(_) | None => given,
     };
-    if Identity::exists(&given)
-        || (HostIdentity::exists(&given) && HostIdentity::exists(&given.join(OPERATOR_DIR)))
-    {
+    if has_operator(&given) {
         given.join(OPERATOR_DIR)
     } else if given == Path::new(crate::args::OPERATOR)
         && !given.exists()
-        && Identity::exists(default_data)
+        && has_operator(default_data)
         && crate::admin::local::is_ours(default_data)
     {
         default_data.join(OPERATOR_DIR)

@@ -155,6 +155,7 @@ async fn create_or_join(config: &HostConfig, formation: &Formation) -> Result<()
                 }
                 Answer::New => {}
                 Answer::Redirect(_) => obstacles.push(format!("{member}: the cluster has no leader")),
+                Answer::Failed(why) if why.starts_with(member) => obstacles.push(why),
                 Answer::Failed(why) => obstacles.push(format!("{member}: {why}")),
             }
         }

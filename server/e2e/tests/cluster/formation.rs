@@ -154,6 +154,8 @@ fn hosts_form_a_cluster_and_apply_the_declared_state() {
     nodes[2].operator().until("three voters and eight devices", |status| {
         length(&status["voters"]) == 3 && length(&status["learners"]) == 0 && length(&status["devices"]) == 8
     });
+    let listed = nodes[1].command(&["node", "list"]).current_dir(&nodes[1].dir).output().unwrap();
+    assert!(listed.status.success(), "./data is the default: {listed:?}");
     start_all(&mut nodes);
     assert_eq!(nodes[1].client().get("/declared/key"), b"value");
     for node in &nodes {
