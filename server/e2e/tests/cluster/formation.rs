@@ -98,6 +98,10 @@ impl Node {
         self.until(|node| node.read("log").contains(text));
     }
 
+    fn has_operator(&self) -> bool {
+        self.dir.join("data/operator/identity.toml").exists()
+    }
+
     fn operator(&self) -> Operator {
         Operator { dir: self.dir.join("data"), access_key: ACCESS_KEY.into(), secret_key: SECRET_KEY.into() }
     }
@@ -154,6 +158,7 @@ fn hosts_form_a_cluster_and_apply_the_declared_state() {
     nodes[2].operator().until("three voters and eight devices", |status| {
         length(&status["voters"]) == 3 && length(&status["learners"]) == 0 && length(&status["devices"]) == 8
     });
+    nodes[1].until(Node::has_operator);
     let listed = nodes[1].command(&["node", "list"]).current_dir(&nodes[1].dir).output().unwrap();
     assert!(listed.status.success(), "./data is the default: {listed:?}");
     start_all(&mut nodes);
@@ -169,6 +174,7 @@ fn a_first_member_that_lost_its_data_creates_no_second_cluster() {
     let root = tempfile::tempdir().unwrap();
     let mut nodes = Node::cluster(root.path(), 3, 3);
     start_all(&mut nodes);
+    nodes[1].until(Node::has_operator);
     let operator = nodes[1].operator();
     assert_eq!(length(&operator.json(&["status"])["voters"]), 3, "no host is ready before all members vote");
     nodes[0].client().create_bucket("bucket");
@@ -220,7 +226,9 @@ fn a_host_with_another_secret_is_not_admitted() {
     let root = tempfile::tempdir().unwrap();
     let mut nodes = Node::cluster(root.path(), 2, 1);
     nodes[1].variables.insert("CLUSTER_SECRET", SECRET.replace('0', "x"));
-    nodes.iter_mut().for_each(Node::start);
+    nodes[0].start();
+    nodes[0].until_logged("1 of 2 hosts have joined");
+    nodes[1].start();
     nodes[1].until_logged("it has another cluster secret");
     assert_eq!(length(&nodes[0].operator().json(&["node", "list"])), 1);
 
