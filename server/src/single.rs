@@ -10,13 +10,13 @@ use crate::{
     config::{Config, DeviceConfig},
     credentials::{self, Keys},
     identity::Identity,
-    system::{SystemError, groups_of, io_at, lock, refuse},
+    system::{SystemError, groups_of, io_at, lock, refuse, submit},
 };
 use holdfast_core::ids::HostId;
 use holdfast_gateway_identity::root_key;
 use holdfast_meta_raft_machine::{
     ask::AccessKeys,
-    command::{Command, Request},
+    command::Command,
     records::{AccessKey, ClassPool},
 };
 use holdfast_meta_raft_server::{MemberId, Meta, MetaConfig, MetaMetrics, MetaNode, NoPeers};
@@ -85,11 +85,6 @@ pub async fn run(mut config: Config, join: Option<(String, String)>) -> Result<(
 fn start_member(data: &Path) -> Result<MetaNode, SystemError> {
     let config = MetaConfig::new(data.join("meta"), MemberId(HostId::LOCAL.0), true, rand::random());
     Ok(MetaNode::start(&config, Arc::new(NoPeers), MetaMetrics::new(&Registry::new())?)?)
-}
-
-async fn submit(meta: &Meta, command: Command) -> Result<(), SystemError> {
-    let outcome = meta.request(Request::idempotent(command)).await?;
-    outcome.accepted().map(drop).map_err(|rejection| SystemError::Cluster(rejection.to_string()))
 }
 
 /// The data directory of the packages, if it is this user's and the working directory has no server of its own.

@@ -5,9 +5,12 @@ use holdfast_client_link::LinkError;
 use holdfast_core::ids::{DeviceId, PgId, PoolId};
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_kv::durable::{self, DirLock};
-use holdfast_meta_raft_machine::records::{Device as DeviceRecord, PgSpec, Pool};
+use holdfast_meta_raft_machine::{
+    command::{Command, Request},
+    records::{Device as DeviceRecord, PgSpec, Pool},
+};
 use holdfast_meta_raft_planner::{first_table, lint};
-use holdfast_meta_raft_server::MetaError;
+use holdfast_meta_raft_server::{Meta, MetaError};
 use holdfast_storage_node_server::DeviceError;
 use std::{collections::BTreeMap, io, path::Path};
 use thiserror::Error;
@@ -59,6 +62,15 @@ pub enum SystemError {
 /// Always.
 pub fn refuse<T>(text: impl Into<String>) -> Result<T, SystemError> {
     Err(SystemError::Cluster(text.into()))
+}
+
+/// Submits one command to the metadata.
+///
+/// # Errors
+/// If the metadata service fails or rejects the command.
+pub async fn submit(meta: &Meta, command: Command) -> Result<(), SystemError> {
+    let outcome = meta.request(Request::idempotent(command)).await?;
+    outcome.accepted().map(drop).map_err(|rejection| SystemError::Cluster(rejection.to_string()))
 }
 
 pub fn io_at(path: impl AsRef<std::path::Path>) -> impl FnOnce(io::Error) -> SystemError {

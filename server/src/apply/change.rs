@@ -1,6 +1,9 @@
 //! One change of `holdfast apply`, and how it is made.
 
-use crate::{admin::users::now_ms, system::SystemError};
+use crate::{
+    admin::users::now_ms,
+    system::{SystemError, submit},
+};
 use holdfast_core::{chunker::ChunkerProfile, ids::PoolId, text::in_one_line};
 use holdfast_gateway_identity::{
     IdentityError, administrators,
@@ -8,7 +11,7 @@ use holdfast_gateway_identity::{
 };
 use holdfast_meta_raft_machine::{
     ask::BucketNamed,
-    command::{Command, ConfigChange, Request},
+    command::{Command, ConfigChange},
     records::BucketConfig,
 };
 use holdfast_meta_raft_server::Meta;
@@ -34,7 +37,7 @@ impl fmt::Display for Change {
     }
 }
 
-/// What is done to the change's target.
+/// The operation that a change performs on its target.
 pub(super) enum Step {
     PutPolicy(String),
     DeletePolicy,
@@ -77,11 +80,6 @@ impl From<SystemError> for Failed {
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(super) struct Failed(String);
-
-async fn submit(meta: &Meta, command: Command) -> Result<(), SystemError> {
-    let outcome = meta.request(Request::idempotent(command)).await?;
-    outcome.accepted().map(drop).map_err(|rejection| SystemError::Cluster(rejection.to_string()))
-}
 
 impl Step {
     pub(super) async fn make(&self, meta: &Meta, name: &str) -> Result<(), Failed> {

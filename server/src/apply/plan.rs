@@ -102,10 +102,9 @@ impl Planner<'_> {
     }
 
     fn policies(&mut self) {
-        let json = |text: &str| serde_json::from_str::<serde_json::Value>(text).ok();
         for (name, document) in &self.state.policies {
             let action = match self.records.get(&format!("policy/{name}")) {
-                Some(stored) if json(stored) == json(document) => continue,
+                Some(stored) if is_same_json(stored, document) => continue,
                 Some(_) => "policy.update",
                 None => "policy.create",
             };
@@ -215,9 +214,8 @@ impl Planner<'_> {
         let (name, config) = (view.bucket.name.as_str(), &view.config);
         let is_versioned = config.versioning == Versioning::Enabled;
         let suspends = wanted.versioning == Some(false) && is_versioned;
-        let json = |text: &str| serde_json::from_str::<serde_json::Value>(text).ok();
         let stored = config.documents.get(policy::DOCUMENT).map_or("", String::as_str);
-        let new_policy = wanted.policy.as_deref().filter(|text| json(text) != json(stored));
+        let new_policy = wanted.policy.as_deref().filter(|text| !is_same_json(text, stored));
         let owner = format!("it belongs to {}, and an owner cannot be changed", owner_name(&config.owner));
         let conflicts = [
             (wanted.owner.as_ref().is_some_and(|owner| *owner != config.owner), owner.as_str()),
@@ -287,6 +285,11 @@ impl Planner<'_> {
             }
         }
     }
+}
+
+fn is_same_json(a: &str, b: &str) -> bool {
+    let parse = |text: &str| serde_json::from_str::<serde_json::Value>(text).ok();
+    parse(a) == parse(b)
 }
 
 fn is_public(text: &str, bucket: &str) -> bool {

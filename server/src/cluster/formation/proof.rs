@@ -1,7 +1,7 @@
 //! Proofs that a join request and its answer come from hosts that know the cluster secret.
 //!
 //! A joining host knows no authority yet, so TLS does not authenticate either side. The secret is never sent. A request's
-//! proof covers the host's public key, so whoever copies it gets a certificate that is useless without the private key.
+//! proof covers the host's public key, so a copied request yields a certificate that is useless without the private key.
 
 use blake3::{Hash, Hasher};
 use holdfast_proto::{Join, Joined, Message};
