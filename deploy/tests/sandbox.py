@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import secrets
 import subprocess
 import sys
 import time
@@ -59,6 +60,18 @@ def s3(key: tuple[str, str], url: str, put: str | None = None) -> str:
     signing = ["--aws-sigv4", "aws:amz:us-east-1:s3", "--user", ":".join(key)]
     upload = [] if put is None else ["-X", "PUT", "-H", "Content-Type: text/plain", "--data-binary", "@-"]
     return curl(url, *signing, "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", *upload, stdin=put or "")
+
+
+ROOT_KEY = ("holdfast-root", secrets.token_hex(16))
+
+
+def start_server(work: Path, name: str, port: int) -> subprocess.Popen[bytes]:
+    """A single-host server with ROOT_KEY, whose data directory is work/name."""
+    ports = ["--s3", f"127.0.0.1:{port}", "--metrics", f"127.0.0.1:{port + 1}"]
+    keys = ["--access-key", ROOT_KEY[0], "--secret-key", ROOT_KEY[1]]
+    server = spawn(work / f"{name}.log", BINARY, "dev", "--data", work / name, *ports, *keys)
+    eventually(lambda: s3(ROOT_KEY, f"http://127.0.0.1:{port}/"))
+    return server
 
 
 @contextlib.contextmanager

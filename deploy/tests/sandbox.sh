@@ -4,7 +4,8 @@
 set -euo pipefail
 
 if [ "$(id -u)" -ne 0 ]; then
-    exec sudo env PATH="$PATH" HOLDFAST_BIN_DIR="${HOLDFAST_BIN_DIR:-}" bash "$0" "$@"
+    exec sudo env PATH="$PATH" PYTHONPATH="${PYTHONPATH:-}" HOLDFAST_BIN_DIR="${HOLDFAST_BIN_DIR:-}" \
+        OBJECTS="${OBJECTS:-}" bash "$0" "$@"
 fi
 work=$(mktemp -d -t holdfast-deploy-XXXXXX)
 trap 'rm -rf "$work"' EXIT

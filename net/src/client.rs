@@ -4,6 +4,7 @@ use crate::{
     NetError, Target, Tls,
     dial::{self, Lookup},
     frame::{self, Frame, Kind, Limits},
+    trace::Span,
 };
 use bytes::Bytes;
 use holdfast_core::buffer::BufferPool;
@@ -195,7 +196,8 @@ impl Remote {
             _permit: permit,
         };
         let timeout_ms = pending.patience.as_millis().clamp(1, u128::from(u32::MAX)) as u32;
-        let head = Call { timeout_ms, method: Some(method) }.encode_to_vec().into();
+        let traceparent = Span::current().traceparent();
+        let head = Call { timeout_ms, traceparent, method: Some(method) }.encode_to_vec().into();
         let frame = Frame { kind: Kind::Call, call, head, payload };
         let sent = tokio::time::timeout_at(deadline, connection.frames.send(frame)).await.map_err(late)?;
         if sent.is_err() || connection.broken.load(Ordering::Acquire) {
@@ -211,7 +213,9 @@ impl Remote {
         match slot.open.as_ref().filter(|open| !open.broken.load(Ordering::Acquire)) {
             Some(connection) => {
                 let call = connection.next.fetch_add(1, Ordering::Relaxed);
-                let head = Call { timeout_ms: 0, method: Some(method) }.encode_to_vec().into();
+                let head = Call { timeout_ms: 0, traceparent: String::new(), method: Some(method) }
+                    .encode_to_vec()
+                    .into();
                 // What does not fit is lost, as on a network.
                 let _lost = connection.frames.try_send(Frame { kind: Kind::Call, call, head, payload });
             }

@@ -14,6 +14,7 @@ mod frame;
 pub mod https;
 mod server;
 mod tls;
+pub mod trace;
 pub mod transport;
 
 pub use budget::RetryBudget;

@@ -4,6 +4,7 @@ use crate::{
     Caller, Tls,
     client::write_frames,
     frame::{self, Frame, Kind, Limits, PAYLOAD_MAX},
+    trace::Span,
     transport::{Acceptor, HANDSHAKE, Sink, Source},
 };
 use bytes::Bytes;
@@ -169,6 +170,10 @@ async fn connection(
         let Ok(permit) = calls.clone().acquire_owned().await else { return Ok(()) };
         let call = Call::decode(frame.head).map_err(io::Error::other)?;
         let (id, answers, done) = (frame.call, answers.clone(), running.clone());
+        let span = match &call.method {
+            Some(method) if caller != Caller::Stranger => Span::of_call(span_name(method), &call.traceparent),
+            Some(_) | None => Span::default(),
+        };
         let work = match call.method {
             Some(Method::Join(join)) => handler.call(caller, Method::Join(join), frame.payload),
             // Checked here, so that no handler can forget it.
@@ -199,9 +204,20 @@ async fn connection(
             drop(permit);
         };
         let mut running = running.lock().unwrap_or_else(PoisonError::into_inner);
-        running.insert(id, tasks.spawn(task));
+        running.insert(id, tasks.spawn(span.wrap(task)));
     }
     Ok(())
+}
+
+#[expect(clippy::wildcard_enum_match_arm, reason = "clients' requests make no other calls")]
+fn span_name(method: &Method) -> &'static str {
+    match method {
+        Method::PutShard(_) => "storage PutShard",
+        Method::ReadShard(_) => "storage ReadShard",
+        Method::Submit(_) => "metadata Submit",
+        Method::Ask(_) => "metadata Ask",
+        _ => "cluster call",
+    }
 }
 
 /// Refuses an answer that the caller would take for no frame: its connection would end, with all that others wait for.

@@ -62,7 +62,8 @@ mod tests {
     fn kept_messages_of_version_1_are_read() {
         let put =
             PutShard { device: 7, pack: vec![1; 16], index: 2, epoch: 300, maintenance: true, now_ms: 5 };
-        let call = Call { timeout_ms: 250, method: Some(call::Method::PutShard(put)) };
+        let call =
+            Call { traceparent: String::new(), timeout_ms: 250, method: Some(call::Method::PutShard(put)) };
         let kept = [
             8, 250, 1, 82, 29, 8, 7, 18, 16, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 24, 2, 32, 172,
             2, 40, 1, 48, 5,

@@ -4,12 +4,14 @@ mod apply;
 mod audit;
 mod examples;
 mod health;
+mod migrate;
 mod tools;
 mod users;
 
 pub use apply::{ApplyArgs, Prune};
 pub use audit::AuditCommand;
 pub use health::{HealthCommand, MaintenanceCommand, ObjectCommand};
+pub use migrate::MigrateArgs;
 pub use tools::ToolCommand;
 pub use users::{
     At, KeyCommand, KmsCommand, KmsKeyCommand, PolicyCommand, Quota, RemoteCommand, UserCommand,
@@ -76,6 +78,12 @@ pub enum Command {
     /// Running it again changes nothing. It deletes nothing without --prune, and never deletes a bucket.
     #[command(after_help = apply::EXAMPLES)]
     Apply(ApplyArgs),
+    /// Copy buckets and users from MinIO or another S3 store, while it is in use
+    ///
+    /// Versions keep their order, times, ETags, tags and locks. Run it again to resume or to catch up. It never
+    /// changes the source, or an object that a client has written to Holdfast.
+    #[command(after_help = migrate::EXAMPLES)]
+    Migrate(Box<MigrateArgs>),
     /// Restore lost metadata from the devices or from one surviving member
     ///
     /// --from-devices rebuilds the metadata from its backup in the storage pool. Changes from about the last

@@ -11,6 +11,7 @@ mod recover;
 mod single;
 mod system;
 mod tools;
+mod traces;
 
 use args::{Args, ClusterCommand, Command, FoundCommand, OperatorArgs, OperatorCommand, TokenCommand};
 use clap::Parser;
@@ -35,6 +36,7 @@ fn main() -> ExitCode {
     let _as_it_was = rustix::process::setrlimit(rustix::process::Resource::Nofile, files);
     let args = Args::parse();
     logging::init();
+    let _traces = matches!(args.command, Command::Dev(_) | Command::Server(_)).then(traces::start);
     let OperatorArgs { operator, json } = args.operator;
     let writes_identity =
         matches!(args.command, Command::Cluster(FoundCommand::Init { .. }) | Command::Recover(_));
@@ -80,6 +82,9 @@ fn main() -> ExitCode {
         Command::Apply(args) => with(config::state::State::from_file(&args.file), async |state| {
             operator::apply::run(&operator, json, &args, &state).await
         }),
+        Command::Migrate(args) => {
+            with(Ok(()), async |()| operator::migrate::run(&operator, json, *args).await)
+        }
         Command::Tool(command) => finish(tools::run(command)),
         Command::Recover(recover) => with(Ok(()), async |()| recover::run(recover, &operator).await),
         Command::ResumeCollection(resume) => finish(single::resume_collection(&resume.data)),

@@ -4,6 +4,7 @@ pub mod apply;
 mod audit;
 mod durability;
 mod health;
+pub mod migrate;
 mod show;
 pub mod users;
 
@@ -69,6 +70,14 @@ fn identity_in(dir: &Path) -> Result<HostIdentity, SystemError> {
             dir.display()
         ))
     })
+}
+
+/// The metadata service, reached with the operator identity in `dir`.
+async fn meta_of(dir: &Path) -> Result<Meta, SystemError> {
+    let identity = identity_in(dir)?;
+    let remote = RemoteMeta::start(identity.tls()?, &identity.members, BufferPool::new(0));
+    remote.refresh().await?;
+    Ok(Meta::Remote(remote))
 }
 
 async fn connect_and_run(dir: &Path, json: bool, command: OperatorCommand) -> Result<(), SystemError> {

@@ -5,7 +5,7 @@ use std::path::Path;
 
 /// Each layered crate, and the layered crates that it may depend on. A front end (`dav`, `iam`, `s3`, `sync`, `web`) appears on
 /// the right only for `server`, which routes to them.
-const LAYERS: [(&str, &[&str]); 13] = [
+const LAYERS: [(&str, &[&str]); 14] = [
     ("common", &[]),
     ("pipeline", &["common"]),
     ("identity", &["common"]),
@@ -14,6 +14,7 @@ const LAYERS: [(&str, &[&str]); 13] = [
     ("workers", &["common", "pipeline", "identity", "bucket"]),
     ("files", &["common", "pipeline", "identity", "bucket"]),
     ("iam", &["common", "identity"]),
+    ("migrate", &["common", "identity"]),
     ("s3", &["common", "pipeline", "identity", "bucket", "workers"]),
     ("sync", &["common", "pipeline", "identity", "bucket", "files"]),
     ("web", &["common", "pipeline", "identity", "bucket", "files"]),

@@ -5,6 +5,7 @@ pub mod guesses;
 pub mod outbound;
 pub mod proxy;
 mod request;
+pub mod s3_client;
 pub mod seal;
 pub mod signing;
 pub mod text;
@@ -17,6 +18,10 @@ pub const REGION: &str = "us-east-1";
 
 /// The start of a share link's path. No bucket can have this name. `BUCKET/SECRET` and a path follow.
 pub const LINK_PREFIX: &str = "/-/links/";
+
+/// The header of a write that imports a version, and of the response to `HEAD` on an imported one.
+/// See `docs/formats/import.md`.
+pub const IMPORT_HEADER: &str = "x-holdfast-import";
 
 /// A response body up to this size has its own buffer and holds none of the shared download memory.
 pub const SMALL_BODY: usize = 64 << 10;

@@ -8,10 +8,7 @@ mod pages;
 mod providers;
 
 use super::answer::{Refusal, Xml};
-use holdfast_gateway_identity::{
-    change::{ID_LETTERS, random_text},
-    iam::{Entity, Kind, arn},
-};
+use holdfast_gateway_identity::iam::{Entity, Kind, arn, new_id, record_key};
 use holdfast_gateway_policy::Policy;
 use hyper::StatusCode;
 use std::collections::{BTreeMap, BTreeSet};
@@ -103,7 +100,7 @@ impl<'a> Call<'a> {
 
     /// Where the record of a name is: names are told apart by their letters alone, not by their case.
     fn key(&self, kind: impl std::fmt::Display, name: &str) -> String {
-        format!("iam/{}/{kind}/{}", self.account, name.to_ascii_lowercase())
+        record_key(self.account, kind, name)
     }
 }
 
@@ -144,11 +141,6 @@ pub fn tags_in(params: &Params) -> Result<BTreeMap<String, String>, Refusal> {
             "Duplicate tag keys found. Please note that Tag keys are case insensitive.",
         )),
     }
-}
-
-/// A random id as AWS has them.
-fn new_id(prefix: &str) -> String {
-    format!("{prefix}{}", random_text(ID_LETTERS, 17))
 }
 
 fn damaged(error: impl std::fmt::Display) -> Refusal {

@@ -5,7 +5,7 @@ use crate::{
     administrators,
     logins::{self, LoginKind},
     root_key,
-    targets::{Remote, Webhook},
+    targets::{BrokerAddress, BrokerKind, Remote, Webhook},
 };
 use holdfast_gateway_policy::check_identity_document;
 use holdfast_meta_raft_machine::{
@@ -404,8 +404,22 @@ pub async fn attach_policy(
 pub async fn put_webhook(meta: &Meta, webhook: &Webhook) -> Result<(), IdentityError> {
     check_name(&webhook.name)?;
     let address = reqwest::Url::parse(&webhook.url).ok();
-    if !address.is_some_and(|url| ["http", "https"].contains(&url.scheme()) && url.has_host()) {
-        return invalid("a webhook's address begins with http:// or https:// and names a host");
+    let is_http = address.is_some_and(|url| ["http", "https"].contains(&url.scheme()) && url.has_host());
+    match BrokerAddress::parse(&webhook.url).map_err(IdentityError::Invalid)? {
+        None if !is_http => {
+            return invalid(
+                "a webhook's address begins with http://, https://, nats:// or kafka:// and names a host",
+            );
+        }
+        Some(broker) if broker.user.is_some() && webhook.token.is_none() => {
+            return invalid("the URL names a user: pass the password with --secret");
+        }
+        Some(broker)
+            if broker.kind != BrokerKind::Nats && broker.user.is_none() && webhook.token.is_some() =>
+        {
+            return invalid("Kafka needs a user for the password: write kafka://USER@HOST/TOPIC");
+        }
+        Some(_) | None => {}
     }
     change(meta, |records| write(records, Webhook::path(&webhook.name), webhook)).await
 }

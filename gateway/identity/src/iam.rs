@@ -1,6 +1,9 @@
 //! Users, groups and roles in accounts, as the metadata keeps them and as requests are judged by them.
 
-use super::principal::{OWNER_ACCOUNT, Principal, PrincipalKind, Read, read_policy};
+use super::{
+    change::{ID_LETTERS, random_text},
+    principal::{OWNER_ACCOUNT, Principal, PrincipalKind, Read, read_policy},
+};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -153,6 +156,16 @@ const BUILT_IN: [(&str, &str); 8] = [
 /// Policies that every account has: ARN and document.
 pub fn built_in() -> impl Iterator<Item = (String, &'static str)> {
     BUILT_IN.iter().map(|(name, document)| (format!("arn:aws:iam::aws:policy/{name}"), *document))
+}
+
+/// The key of an entity's record. Names that differ only in case are the same name.
+pub fn record_key(account: &str, kind: impl fmt::Display, name: &str) -> String {
+    format!("iam/{account}/{kind}/{}", name.to_ascii_lowercase())
+}
+
+/// A random id in AWS's form.
+pub fn new_id(prefix: &str) -> String {
+    format!("{prefix}{}", random_text(ID_LETTERS, 17))
 }
 
 pub fn arn(account: &str, kind: impl fmt::Display, path: &str, name: &str) -> String {

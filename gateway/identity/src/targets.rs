@@ -1,5 +1,8 @@
-//! Outside systems that an operator has registered: webhooks for events, and remote clusters for replication.
+//! Outside systems that an operator has registered: webhooks and brokers for events, and remote clusters for replication.
 
+mod broker;
+
+pub use broker::{BrokerAddress, BrokerKind, Sasl};
 use serde::{Deserialize, Serialize};
 
 /// A webhook of operators', as the metadata keeps it.
@@ -7,7 +10,7 @@ use serde::{Deserialize, Serialize};
 pub struct Webhook {
     pub name: String,
     pub url: String,
-    /// Sent as a bearer's, where there is one.
+    /// A webhook's bearer token, or a broker's password or token.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<String>,
 }

@@ -5,6 +5,7 @@
 //! clients that take none use up the turns of a device, and have it taken for slow.
 
 use futures::FutureExt;
+use holdfast_net::trace::Span;
 
 /// The result of the `nth` piece of work, counted from zero, of a stream whose first item is waited for. All but the first
 /// go on by themselves once they are begun, until they are done or dropped.
@@ -13,7 +14,7 @@ pub async fn ahead<T: Send + 'static>(nth: usize, work: impl Future<Output = T> 
         return work.await;
     }
     let (work, result) = work.remote_handle();
-    tokio::spawn(work);
+    tokio::spawn(Span::current().wrap(work));
     result.await
 }
 

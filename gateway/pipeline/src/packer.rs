@@ -19,6 +19,7 @@ use holdfast_core::{
 use holdfast_gateway_object::PackBuilder;
 use holdfast_meta_raft_machine::command::{Command, Outcome, Rejection, Request};
 use holdfast_meta_raft_server::MetaError;
+use holdfast_net::trace::{Span, SpanKind};
 use holdfast_storage_node_store::WriteClass;
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -55,6 +56,7 @@ const WAITING_MAX: usize = 512;
 /// Chunks of one small object, of which none is larger than a pack.
 struct Job {
     chunks: Vec<(ChunkId, Bytes)>,
+    span: Span,
     /// Told when the chunks' registration is queued: what is submitted afterwards may lean on it.
     done: oneshot::Sender<Result<(), Arc<EngineError>>>,
 }
@@ -97,7 +99,8 @@ impl Packer {
     ) -> Result<(), Arc<EngineError>> {
         let (done, outcome) = oneshot::channel();
         let gone = || Arc::new(EngineError::ShuttingDown);
-        self.queue(domain).send(Job { chunks, done }).await.map_err(|_| gone())?;
+        let span = Span::child("shared pack", SpanKind::Internal);
+        self.queue(domain).send(Job { chunks, span: span.handle(), done }).await.map_err(|_| gone())?;
         outcome.await.map_err(|_| gone())?
     }
 }
@@ -167,10 +170,11 @@ fn next_batch(waiting: &mut VecDeque<Job>) -> Vec<Job> {
     batch
 }
 
-async fn write(shared: Arc<Shared>, domain: DomainId, batch: Vec<Job>, unregistered: Arc<Semaphore>) {
+async fn write(shared: Arc<Shared>, domain: DomainId, mut batch: Vec<Job>, unregistered: Arc<Semaphore>) {
+    let span = Span::first_of(batch.iter_mut().map(|job| &mut job.span));
     let store = async |builder| {
         let place = unregistered.clone().acquire_owned().await.ok();
-        shared.store_pack(builder, domain, place).await.map(drop)
+        span.handle().wrap(shared.store_pack(builder, domain, place)).await.map(drop)
     };
     let mut builder = PackBuilder::new(shared.buffers.take());
     let mut result = Ok(());

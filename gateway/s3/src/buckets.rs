@@ -288,12 +288,9 @@ pub async fn list_buckets(
         creation_date: Some(second(bucket.created_ms)),
         name: Some(bucket.name),
     });
-    Ok(S3Response::new(ListBucketsOutput {
-        buckets: Some(buckets.collect()),
-        owner: Some(door.shown_owner(mine)),
-        continuation_token,
-        prefix,
-    }))
+    let owner = Some(door.shown_owner(mine));
+    let output = ListBucketsOutput { buckets: Some(buckets.collect()), owner, continuation_token, prefix };
+    Ok(S3Response::with_headers(output, crate::import::readiness(door, &scene).await?))
 }
 
 pub fn get_bucket_location(

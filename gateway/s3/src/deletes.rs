@@ -85,7 +85,16 @@ pub async fn delete_object(
     let precondition = precondition(input.if_match.as_ref(), input.if_match_size, modified)?;
     check_demand(door, &scene, (&input.key, version), &precondition).await?;
     let bypass = scene.bypasses(input.bypass_governance_retention == Some(true), &input.key);
-    let deleted = door.engine.run(command(&scene, bucket, &input.key, version, precondition, bypass)).await;
+    let command = match crate::import::of_write(&scene)?.filter(|_| version.is_none()) {
+        Some(import) => Command::ImportMarker {
+            bucket: bucket.bucket.id,
+            key: input.key.into_bytes(),
+            owner: scene.writer(),
+            import,
+        },
+        None => command(&scene, bucket, &input.key, version, precondition, bypass),
+    };
+    let deleted = door.engine.run(command).await;
     // Of many who say which object they mean, one deletes it. A version is gone for good, whoever did that.
     let must_be_there = input.if_match.is_some() && version.is_none();
     let outcome = match deleted {

@@ -26,6 +26,7 @@ mod extras;
 mod forms;
 mod grants;
 mod http;
+mod import;
 mod inspect;
 mod lifecycle;
 mod listing;
@@ -61,7 +62,7 @@ use holdfast_gateway_workers::access_log::AccessLog;
 use holdfast_meta_raft_machine::{
     ask::{LookedUp, Question},
     command::{Command, Outcome},
-    records::{Extra, VersionName},
+    records::{Extra, IMPORT, VersionName},
 };
 use s3s::{
     S3, S3Request, S3Response, S3Result,
@@ -137,8 +138,9 @@ impl S3Door {
         key: &str,
         (operation, request_ids): (&str, Option<&RequestIds>),
         encryption: Option<&Encryption>,
-        extra: Extra,
+        mut extra: Extra,
     ) -> S3Result<PreparedVersion> {
+        extra.documents.extend(import::of_write(scene)?.map(|import| (IMPORT.to_owned(), import)));
         let new = NewVersion {
             bucket: scene.bucket()?,
             key: key.as_bytes(),

@@ -501,6 +501,7 @@ pub async fn head_object(
     if let Some(Ok(source)) = source_of(&object.extra).map(HeaderValue::from_str) {
         response.headers.insert(SOURCE_HEADER, source);
     }
+    crate::import::show(&object.extra, &mut response.headers);
     if partial && version.bytes > 0 {
         response.extensions.insert(crate::http::Status(hyper::StatusCode::PARTIAL_CONTENT));
     }

@@ -95,6 +95,9 @@ pub fn marker_error(object: &Object, names_version: bool) -> S3Error {
     } else {
         super::access::no_such_key()
     };
+    if names_version {
+        crate::import::show(&object.extra, &mut headers);
+    }
     error.set_headers(headers);
     if names_version { error.detail("ResourceType", "DeleteMarker") } else { error }
 }

@@ -316,8 +316,9 @@ impl Connections {
             }
         };
         let metrics = self.engine.metrics();
+        let span = crate::traces::start(&request);
         let response = match client {
-            Ok(peer) => self.answer_patiently(peer, request, streams).await?,
+            Ok(peer) => span.handle().wrap(self.answer_patiently(peer, request, streams)).await?,
             Err(error) => {
                 tracing::warn!(proxy = %origin.peer.address, %error, "request refused");
                 metrics.requests.with_label_values(&[method_label(request.method()), "400"]).inc();
@@ -330,7 +331,7 @@ impl Connections {
             .operation_seconds
             .with_label_values(&[operation.name()])
             .observe(start.elapsed().as_secs_f64());
-        Ok(response)
+        Ok(crate::traces::finish(span, &operation, response))
     }
 
     async fn route(

@@ -8,6 +8,7 @@ mod patience;
 mod routes;
 mod streams;
 mod tls;
+mod traces;
 mod web_routes;
 
 pub use connections::{Doorway, serve};

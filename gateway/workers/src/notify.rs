@@ -1,8 +1,13 @@
-//! Events of buckets, told to webhooks as they are read off a bucket's journal: at least once, and in order for each key.
+//! Reads events from a bucket's journal and sends them to webhooks and brokers: at least once, and in order for each key.
+
+mod delivery;
+mod kafka;
+mod nats;
 
 use crate::journal::{
     Ahead, Entry, Follower, Follows, Moved, Page, Part, Renamed, Taken, lanes, leads, parts,
 };
+use delivery::{Failure, Sender, TIMEOUT};
 use futures::future::join_all;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::{
@@ -27,6 +32,7 @@ use serde_json::{Value, json};
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::Ipv4Addr,
+    sync::Arc,
     time::Duration,
 };
 
@@ -35,9 +41,6 @@ pub type ClientError = reqwest::Error;
 
 /// Records that are read at once.
 const BATCH: u32 = 256;
-
-/// How long a webhook may take to answer.
-const PATIENCE: Duration = Duration::from_secs(10);
 
 /// So often an event is told that a webhook refuses for what it is: others wait for it.
 const REFUSALS: u32 = 7;
@@ -77,8 +80,8 @@ struct Teller {
     taken: BTreeSet<u64>,
     /// Names that were changed since then.
     ahead: Ahead,
-    /// The webhook as it was at this change of identities.
-    webhook: Option<(u64, Option<Webhook>)>,
+    /// The target as it was at this change of identities. A broker is dropped after a failure, and so connected anew.
+    webhook: Option<(u64, Option<Arc<Sender>>)>,
     /// How often records were refused for what they are.
     refusals: BTreeMap<u64, u32>,
 }
@@ -231,7 +234,7 @@ impl Notifier {
     /// # Errors
     /// If TLS cannot be set up.
     pub fn new(meta: MetaHandle) -> Result<Self, reqwest::Error> {
-        Ok(Self { meta, client: outbound::client(PATIENCE)? })
+        Ok(Self { meta, client: outbound::client(TIMEOUT)? })
     }
 }
 
@@ -291,18 +294,19 @@ impl Follower for Teller {
         for part in parts(&entries) {
             refused = match part {
                 Part::Renamed(old, line) => {
-                    self.tell_renamed(&mut ahead, (old, line), webhook.as_ref()).await?
+                    self.tell_renamed(&mut ahead, (old, line), webhook.as_deref()).await?
                 }
                 Part::Left(old) => Some(old.number),
                 Part::Others(part) => {
                     let events = events(part, &mut new, &mut gone);
-                    let told = self.tell_all(events, webhook.as_ref()).await;
+                    let told = self.tell_all(events, webhook.as_deref()).await;
                     self.taken.extend(told.taken);
                     told.refusals.iter().for_each(|number| *self.refusals.entry(*number).or_default() += 1);
                     told.refused
                 }
             };
             if refused.is_some() {
+                self.webhook.take_if(|(_, sender)| sender.as_ref().is_some_and(|sender| sender.is_broker()));
                 break;
             }
         }
@@ -321,7 +325,7 @@ impl Follower for Teller {
 
 impl Teller {
     /// Where events go, as operators say it now.
-    async fn webhook(&mut self, identities: u64) -> Result<Option<Webhook>, MetaError> {
+    async fn webhook(&mut self, identities: u64) -> Result<Option<Arc<Sender>>, MetaError> {
         if let Some((number, known)) = &self.webhook
             && *number == identities
         {
@@ -339,12 +343,13 @@ impl Teller {
         if webhook.is_none() {
             tracing::warn!(bucket = self.bucket.name, target, "there is no such webhook: its events wait");
         }
-        self.webhook = Some((number, webhook.clone()));
-        Ok(webhook)
+        let sender = webhook.map(|webhook| Arc::new(Sender::new(webhook, self.client.clone())));
+        self.webhook = Some((number, sender.clone()));
+        Ok(sender)
     }
 
     /// Tells events, in order for each key.
-    async fn tell_all(&self, events: Vec<Event<'_>>, webhook: Option<&Webhook>) -> Told {
+    async fn tell_all(&self, events: Vec<Event<'_>>, webhook: Option<&Sender>) -> Told {
         let lanes = lanes(events.into_iter().map(|event| (event.record.key.as_slice(), event)));
         let mut all = Told::default();
         for told in join_all(lanes.into_iter().map(|lane| self.tell(lane, webhook))).await {
@@ -361,7 +366,7 @@ impl Teller {
         &mut self,
         ahead: &mut Ahead,
         (old, line): (Option<Entry<'_>>, Entry<'_>),
-        webhook: Option<&Webhook>,
+        webhook: Option<&Sender>,
     ) -> Result<Option<u64>, MetaError> {
         let first = old.map_or(line.number, |old| old.number);
         let mut inside = Renamed::find((&self.meta, &self.bucket), ahead, old, line).await?;
@@ -399,7 +404,7 @@ impl Teller {
     }
 
     /// Tells events in order, up to the first that is not taken.
-    async fn tell(&self, lane: Vec<Event<'_>>, webhook: Option<&Webhook>) -> Told {
+    async fn tell(&self, lane: Vec<Event<'_>>, webhook: Option<&Sender>) -> Told {
         let mut told = Told::default();
         for event in lane {
             let key = String::from_utf8_lossy(&event.record.key);
@@ -427,28 +432,17 @@ impl Teller {
         told
     }
 
-    /// Tells the webhook of an event.
-    async fn post(&self, webhook: &Webhook, event: &Event<'_>) -> Posted {
-        let body = message(&self.bucket, &self.config, event, &self.subscription.id);
-        let mut request = self.client.post(&webhook.url).header("content-type", "application/json");
-        if let Some(token) = &webhook.token {
-            request = request.bearer_auth(token);
-        }
-        let bucket = &self.bucket.name;
-        match request.body(body.to_string()).send().await {
-            Ok(answer) if answer.status().is_success() => Posted::Taken,
-            Ok(answer) => {
-                let status = answer.status().as_u16();
-                tracing::warn!(bucket, status, "a webhook refused an event");
-                // What it says of the event, and not of who sends it, of its address, or of the hour.
-                let of_event = [400, 406, 409, 410, 413, 415, 422].contains(&status);
-                if of_event { Posted::Refused } else { Posted::Later }
-            }
-            Err(error) => {
-                tracing::warn!(bucket, error = %outbound::explain(error), "a webhook did not take an event");
-                Posted::Later
-            }
-        }
+    async fn post(&self, sender: &Sender, event: &Event<'_>) -> Posted {
+        let (bucket, subscription) = (&self.bucket.name, &self.subscription.id);
+        let body = message(&self.bucket, &self.config, event, subscription).to_string();
+        let object = format!("{bucket}/{}", String::from_utf8_lossy(&event.record.key));
+        let (posted, error) = match sender.send(&object, body).await {
+            Ok(()) => return Posted::Taken,
+            Err(Failure::Refused(error)) => (Posted::Refused, error),
+            Err(Failure::Unavailable(error)) => (Posted::Later, error),
+        };
+        tracing::warn!(bucket, subscription, %error, "an event was not delivered");
+        posted
     }
 }
 

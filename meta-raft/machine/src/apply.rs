@@ -11,6 +11,7 @@ mod ends;
 mod expiring;
 mod file_shares;
 mod hosts;
+mod imports;
 mod journal;
 mod layout;
 mod links;
@@ -201,7 +202,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             Command::DeleteObject { bucket, key, condition } => {
                 let precondition = Precondition { condition, ..Precondition::default() };
                 let removed =
-                    self.delete_object(bucket, &key, precondition, String::new(), Change::Delete)?;
+                    self.delete_object(bucket, &key, precondition, String::new(), Change::Delete, None)?;
                 Ok(Outcome::Deleted { existed: removed.existed })
             }
             Command::CreateUpload { bucket, key, id, attributes, checksum } => {
@@ -309,7 +310,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
                 let removed = match version {
                     None => {
                         let change = if demand == Demand::Current { Change::Expire } else { Change::Delete };
-                        self.delete_object(bucket, &key, precondition, owner, change)?
+                        self.delete_object(bucket, &key, precondition, owner, change, None)?
                     }
                     Some(name) => self.delete_version(bucket, &key, name, precondition, bypass, demand)?,
                 };
@@ -335,6 +336,9 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             Command::MakeLink { bucket, id, link } => self.make_link(bucket, keys::link(bucket, &id), &link),
             Command::MakeUploadLink { bucket, id, link } => self.make_upload_link(bucket, &id, &link),
             Command::ShareFile { bucket, path, user, writes } => self.share_file(bucket, path, user, writes),
+            Command::ImportMarker { bucket, key, owner, import } => {
+                self.import_marker(bucket, &key, owner, &import)
+            }
             Command::RemoveLink { bucket, id } => self.remove_link(bucket, &id),
             Command::CountDownload { bucket, id } => self.count_download(bucket, &id),
         }

@@ -174,3 +174,6 @@ pub const FILE_SHARES: u32 = 21;
 
 /// `Ask::LookToRead` returns the content records of a small object together with its version.
 pub const READ_PREFETCH: u32 = 21;
+
+/// A version or a delete marker can be an [`Import`](crate::records::Import), which keeps its modification time.
+pub const IMPORTS: u32 = 21;

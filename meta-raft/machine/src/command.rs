@@ -661,4 +661,11 @@ pub enum Command {
         user: String,
         writes: Option<bool>,
     },
+    /// Adds a delete marker from another store. `import` is an [`Import`](crate::records::Import) as text.
+    ImportMarker {
+        bucket: BucketId,
+        key: Vec<u8>,
+        owner: String,
+        import: String,
+    },
 }

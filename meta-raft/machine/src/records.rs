@@ -57,6 +57,7 @@ pub const FILE: &str = "file";
 mod archive;
 mod audit_log;
 mod cluster;
+mod import;
 mod layout;
 mod people;
 mod settings;
@@ -69,6 +70,7 @@ pub use cluster::{
     Previous, Token, UsedToken,
 };
 
+pub use import::{IMPORT, IMPORTED, Import};
 pub use layout::{Layout, Retired};
 pub use people::{Account, FileShare, Link, Share, Shares};
 pub use settings::{AdminToken, Job, Maintenance, Settings};

@@ -7,6 +7,7 @@ use holdfast_meta_raft_machine::{
     command::{Outcome, Request},
     records::{Bucket, BucketConfig},
 };
+use holdfast_net::trace::{Span, SpanKind};
 
 /// The metadata as gateways and devices use it. Cheap to clone.
 #[derive(Clone)]
@@ -25,10 +26,12 @@ impl Meta {
         &self,
         requests: Vec<Request>,
     ) -> impl Future<Output = Result<Vec<Outcome>, MetaError>> + Send + use<> {
-        match self {
+        let span = Span::child("metadata write", SpanKind::Client);
+        let _current = span.enter();
+        span.wrap(match self {
             Self::Local(handle) => Either::Left(handle.submit(requests)),
             Self::Remote(remote) => Either::Right(remote.submit(requests)),
-        }
+        })
     }
 
     /// Submits one request; see [`Meta::submit`].
@@ -91,9 +94,11 @@ impl Meta {
     /// # Errors
     /// Where the state cannot be read or reached.
     pub async fn ask<Q: Question>(&self, question: Q) -> Result<Q::Answer, MetaError> {
+        let span = Span::child("metadata read", SpanKind::Client);
+        span.set("holdfast.query", std::any::type_name::<Q>());
         match self {
-            Self::Local(handle) => handle.ask(question).await,
-            Self::Remote(remote) => remote.ask(question).await,
+            Self::Local(handle) => span.wrap(handle.ask(question)).await,
+            Self::Remote(remote) => span.wrap(remote.ask(question)).await,
         }
     }
 }

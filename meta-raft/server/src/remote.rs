@@ -16,7 +16,7 @@ use holdfast_meta_raft_machine::{
     },
     command::{self, Outcome, Request},
 };
-use holdfast_net::{NetError, Remote, RetryBudget, Target, Tls};
+use holdfast_net::{NetError, Remote, RetryBudget, Target, Tls, trace::Span};
 use holdfast_proto::{self as proto, HealthNow, call::Method, failure::Code, reply};
 use std::{
     collections::BTreeMap,
@@ -58,6 +58,7 @@ const QUEUE: usize = 16_384;
 struct Job {
     requests: Vec<Request>,
     bytes: usize,
+    span: Span,
     answer: oneshot::Sender<Result<Vec<Outcome>, MetaError>>,
 }
 
@@ -159,7 +160,7 @@ impl RemoteMeta {
         let queued = self.queue.try_reserve_many(parts.len()).map(|places| {
             let queue = |(place, (requests, bytes)): (mpsc::Permit<'_, Job>, _)| {
                 let (answer, outcome) = oneshot::channel();
-                place.send(Job { requests, bytes, answer });
+                place.send(Job { requests, bytes, span: Span::current(), answer });
                 outcome
             };
             places.zip(parts).map(queue).collect::<Vec<_>>()
@@ -426,6 +427,7 @@ async fn run(inner: Arc<Inner>, mut jobs: mpsc::Receiver<Job>) {
             bytes += job.bytes;
             batch.push(job);
         }
+        let span = Span::first_of(batch.iter_mut().map(|job| &mut job.span));
         let mut counts = Vec::with_capacity(batch.len());
         let mut requests = Vec::new();
         for job in batch {
@@ -436,7 +438,9 @@ async fn run(inner: Arc<Inner>, mut jobs: mpsc::Receiver<Job>) {
         // The first try is sent from here, so that calls leave in order.
         let method = || Method::Submit(proto::Submit {});
         let first = match inner.pick() {
-            Some(remote) => Some((remote.start(method(), payload.clone(), TRY).await, remote)),
+            Some(remote) => {
+                Some((span.handle().wrap(remote.start(method(), payload.clone(), TRY)).await, remote))
+            }
             None => None,
         };
         let inner = inner.clone();
@@ -452,7 +456,7 @@ async fn run(inner: Arc<Inner>, mut jobs: mpsc::Receiver<Job>) {
             let answer = match tried {
                 Ok(answer) => Ok(answer),
                 Err(Some(refused)) => Err(refused),
-                Err(None) => inner.call(method(), payload, PATIENCE).await,
+                Err(None) => span.wrap(inner.call(method(), payload, PATIENCE)).await,
             };
             let outcomes = answer.and_then(|(_, bytes)| {
                 command::decode_outcomes(&bytes).map_err(|error| MetaError::Store(error.into()))

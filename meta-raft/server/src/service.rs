@@ -166,6 +166,7 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::KeepSegments { .. }
         | Command::Share { .. }
         | Command::ShareFile { .. }
+        | Command::ImportMarker { .. }
         | Command::MakeLink { .. }
         | Command::MakeUploadLink { .. }
         | Command::RemoveLink { .. }

@@ -57,9 +57,9 @@ impl From<Webhook> for WebhookShown {
 #[derive(Serialize, Deserialize, ToSchema)]
 pub struct WebhookOrder {
     pub name: String,
-    /// Where events are posted.
+    /// An `http`, `https`, `nats`, `nats+tls`, `kafka` or `kafka+tls` URL.
     pub url: String,
-    /// Sent with each, as a bearer's.
+    /// A webhook's bearer token, or a broker's password or token.
     pub token: Option<String>,
 }
 
@@ -153,7 +153,7 @@ struct From_ {
     from: u64,
     /// Changes on the page, at most 1000.
     limit: Option<u32>,
-    /// How many seconds to wait for news where there are none, at most 60.
+    /// How many seconds to wait for news where there are none, at most 25.
     #[serde(default)]
     wait: u64,
 }

@@ -263,13 +263,13 @@ pub enum RemoteCommand {
 
 #[derive(Debug, Subcommand)]
 pub enum WebhookCommand {
-    /// Create a webhook for bucket notifications, or update one
+    /// Create or update a target for bucket notifications: a webhook, NATS JetStream or Kafka
     Create {
         /// Name of the webhook; buckets refer to it as arn:aws:sqs:us-east-1:000000000000:NAME
         name: String,
-        /// URL that receives events as POST requests
+        /// http(s)://HOST/PATH, nats[+tls]://[USER@]HOST[:PORT]/SUBJECT or kafka[+tls]://[USER@]HOST[:PORT]/TOPIC
         url: String,
-        /// Bearer token to send with each event
+        /// Bearer token to send with each event, or the broker's password or token
         #[arg(long, value_name = "T", env = "HOLDFAST_WEBHOOK_TOKEN", hide_env_values = true)]
         secret: Option<String>,
     },

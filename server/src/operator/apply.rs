@@ -1,19 +1,14 @@
 //! `holdfast apply`.
 
-use super::{audit, identity_in, show::say};
+use super::{audit, meta_of, show::say};
 use crate::{apply, args::ApplyArgs, config::state::State, system::SystemError};
-use holdfast_core::buffer::BufferPool;
-use holdfast_meta_raft_server::{Meta, RemoteMeta};
 use serde_json::json;
 use std::{io::Write, path::Path};
 
 /// # Errors
 /// If the cluster cannot be reached, or a change cannot be made.
 pub async fn run(dir: &Path, json: bool, args: &ApplyArgs, state: &State) -> Result<(), SystemError> {
-    let identity = identity_in(dir)?;
-    let remote = RemoteMeta::start(identity.tls()?, &identity.members, BufferPool::new(0));
-    remote.refresh().await?;
-    let meta = Meta::Remote(remote);
+    let meta = meta_of(dir).await?;
     let changes = apply::plan(&meta, state, &args.prune).await?;
     // Not `say`, which ends the process if the reader has gone.
     let show = |change: &apply::Change| {

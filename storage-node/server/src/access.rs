@@ -2,6 +2,7 @@
 
 use crate::{Device, RemoteDevice};
 use bytes::Bytes;
+use holdfast_net::trace::{Span, SpanKind};
 use holdfast_storage_node_store::{Inventory, PutShard, ShardError, ShardId};
 use std::sync::Arc;
 
@@ -18,9 +19,11 @@ impl DeviceAccess {
     /// # Errors
     /// As the shard store's, and where the device cannot be reached.
     pub async fn put(&self, shard: PutShard) -> Result<(), ShardError> {
+        let span = Span::child("shard write", SpanKind::Client);
+        span.set("holdfast.bytes", shard.payload.len() as i64);
         match self {
-            Self::Local(device) => device.put(shard).await,
-            Self::Remote(device) => device.put(shard).await,
+            Self::Local(device) => span.wrap(device.put(shard)).await,
+            Self::Remote(device) => span.wrap(device.put(shard)).await,
         }
     }
 
@@ -29,9 +32,13 @@ impl DeviceAccess {
     /// # Errors
     /// As the shard store's, and where the device cannot be reached.
     pub async fn read(&self, id: ShardId, offset: u32, len: u32) -> Result<Bytes, ShardError> {
+        let span = Span::child("shard read", SpanKind::Client);
+        span.set("holdfast.bytes", i64::from(len));
         match self {
-            Self::Local(device) => device.blocking(move |device| device.read(id, offset, len)).await,
-            Self::Remote(device) => device.read(id, offset, len).await,
+            Self::Local(device) => {
+                span.wrap(device.blocking(move |device| device.read(id, offset, len))).await
+            }
+            Self::Remote(device) => span.wrap(device.read(id, offset, len)).await,
         }
     }
 

@@ -22,6 +22,7 @@ use holdfast_meta_raft_machine::{
     command::{NewContent, Outcome},
     records::{ChunkRef, SegmentRef},
 };
+use holdfast_net::trace::Span;
 use std::{
     borrow::Cow,
     collections::{HashSet, VecDeque},
@@ -229,7 +230,8 @@ impl<'a> StreamIngest<'a> {
         }
         let is_short = memory.is_none();
         let memory = memory.or_else(|| self.memory.take());
-        self.writing.push_back(tokio::spawn(async move { shared.store_pack(builder, domain, memory).await }));
+        let store = async move { shared.store_pack(builder, domain, memory).await };
+        self.writing.push_back(tokio::spawn(Span::current().wrap(store)));
         if is_short {
             self.settle().await?;
             // Others have waited in order; this upload now waits behind them.

@@ -1,23 +1,14 @@
 //! Another cluster, spoken to as any client of S3 does.
 
-use aws_credential_types::Credentials;
-use aws_sigv4::{
-    http_request::{
-        PayloadChecksumKind, PercentEncodingMode, SignableBody, SignableRequest, SigningSettings,
-        UriPathNormalizationMode, sign,
-    },
-    sign::v4::SigningParams,
-};
 use bytes::Bytes;
 use holdfast_gateway_bucket::replication::SOURCE_HEADER;
-use holdfast_gateway_common::{outbound, text::PATH};
+use holdfast_gateway_common::{outbound, s3_client::Signer};
 use holdfast_gateway_identity::targets::Remote;
-use percent_encoding::{AsciiSet, utf8_percent_encode};
 use reqwest::{
     Body, Method, Response, Url,
-    header::{HeaderMap, HeaderName, HeaderValue},
+    header::{HeaderMap, HeaderValue},
 };
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 use thiserror::Error;
 
 /// How long a request may take, and how much longer for each of its MiB.
@@ -26,8 +17,6 @@ const PATIENCE_PER_MIB: Duration = Duration::from_secs(8);
 
 /// Bytes of an answer that are read.
 const ANSWER_MAX: usize = 64 << 10;
-
-const VALUE: &AsciiSet = &PATH.add(b'/');
 
 /// Why something could not be done there.
 #[derive(Debug, Error)]
@@ -98,10 +87,8 @@ pub type Pairs = Vec<(String, String)>;
 /// A bucket of another cluster.
 pub struct RemoteBucket {
     client: reqwest::Client,
-    base: Url,
+    signer: Signer,
     bucket: String,
-    region: String,
-    credentials: Credentials,
 }
 
 impl RemoteBucket {
@@ -110,66 +97,12 @@ impl RemoteBucket {
     pub fn new(remote: &Remote, bucket: &str) -> Result<Self, Fault> {
         let client = outbound::client(PATIENCE).map_err(|error| Fault::Setup(error.to_string()))?;
         let base = Url::parse(&remote.url).map_err(|error| Fault::Setup(error.to_string()))?;
-        let credentials =
-            Credentials::new(&remote.access_key, &remote.secret_key, None, None, "a remote of Holdfast");
-        Ok(Self { client, base, bucket: bucket.to_owned(), region: remote.region.clone(), credentials })
+        let signer = Signer::new(base, &remote.region, &remote.access_key, &remote.secret_key);
+        Ok(Self { client, signer, bucket: bucket.to_owned() })
     }
 
     fn url(&self, key: &str, query: &[(&str, &str)]) -> Result<Url, Fault> {
-        let mut url = self.base.clone();
-        let path = match key.is_empty() {
-            true => format!("/{}", self.bucket),
-            false => format!("/{}/{}", self.bucket, utf8_percent_encode(key, PATH)),
-        };
-        url.set_path(&path);
-        if url.path() != path {
-            return Err(Fault::Key);
-        }
-        let pairs: Vec<String> = query
-            .iter()
-            .map(|(name, value)| {
-                format!("{}={}", utf8_percent_encode(name, VALUE), utf8_percent_encode(value, VALUE))
-            })
-            .collect();
-        url.set_query((!pairs.is_empty()).then(|| pairs.join("&")).as_deref());
-        Ok(url)
-    }
-
-    fn signed(&self, method: &Method, url: &Url, pairs: &Pairs) -> Result<HeaderMap, Fault> {
-        let setup = |error: &dyn std::fmt::Display| Fault::Setup(error.to_string());
-        let in_headers = |error: &dyn std::fmt::Display| Fault::Headers(error.to_string());
-        let mut settings = SigningSettings::default();
-        settings.percent_encoding_mode = PercentEncodingMode::Single;
-        settings.payload_checksum_kind = PayloadChecksumKind::XAmzSha256;
-        settings.uri_path_normalization_mode = UriPathNormalizationMode::Disabled;
-        let identity = self.credentials.clone().into();
-        let params = SigningParams::builder()
-            .identity(&identity)
-            .region(&self.region)
-            .name("s3")
-            .time(SystemTime::now())
-            .settings(settings)
-            .build()
-            .map_err(|error| setup(&error))?
-            .into();
-        let headers = pairs.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-        // What is sent has checksums of its own, which are signed.
-        let request =
-            SignableRequest::new(method.as_str(), url.as_str(), headers, SignableBody::UnsignedPayload);
-        let (instructions, _) = sign(request.map_err(|error| in_headers(&error))?, &params)
-            .map_err(|error| in_headers(&error))?
-            .into_parts();
-        let (added, _) = instructions.into_parts();
-        let mut headers = HeaderMap::new();
-        let mut add = |name: &str, value: &str| {
-            let name = HeaderName::from_bytes(name.as_bytes()).map_err(|error| in_headers(&error))?;
-            let value = HeaderValue::from_bytes(value.as_bytes()).map_err(|error| in_headers(&error))?;
-            headers.insert(name, value);
-            Ok::<_, Fault>(())
-        };
-        pairs.iter().try_for_each(|(name, value)| add(name, value))?;
-        added.iter().try_for_each(|header| add(header.name(), header.value()))?;
-        Ok(headers)
+        self.signer.url(&self.bucket, key, query).ok_or(Fault::Key)
     }
 
     /// Sends a request, and waits for its answer's head.
@@ -185,7 +118,9 @@ impl RemoteBucket {
         body: (Body, u64),
     ) -> Result<Response, Fault> {
         let url = self.url(key, query)?;
-        let mut headers = self.signed(&method, &url, &pairs)?;
+        // What is sent has checksums of its own, which are signed.
+        let signed = self.signer.sign(&method, &url, &pairs, None);
+        let mut headers = signed.map_err(|error| Fault::Headers(error.to_string()))?;
         let (body, bytes) = body;
         headers.insert("content-length", HeaderValue::from(bytes));
         let patience = PATIENCE + PATIENCE_PER_MIB * u32::try_from(bytes >> 20).unwrap_or(u32::MAX);

@@ -156,7 +156,14 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 let walk = self.walk(Tree::Live, bucket, &path)?;
                 self.check_on(&walk, on, overtaken)?;
                 self.keep_above(bucket, &path)?;
-                self.delete_object(bucket, &path, Precondition::default(), owner.to_owned(), Change::Delete)?;
+                self.delete_object(
+                    bucket,
+                    &path,
+                    Precondition::default(),
+                    owner.to_owned(),
+                    Change::Delete,
+                    None,
+                )?;
                 Ok(Changed { node: on.0, version: None })
             }
             TreeChange::RemoveDirectory { node, path } => {
@@ -211,7 +218,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         // An S3 client's marker is no file of anybody's: it goes with the directory, which may go with it.
         if walk.file.is_some() {
-            self.delete_object(bucket, path, Precondition::default(), String::new(), Change::Delete)?;
+            self.delete_object(bucket, path, Precondition::default(), String::new(), Change::Delete, None)?;
         }
         let Some((name, _)) = self.entry_in(Tree::Live, bucket, path)? else {
             return if leaves_alone { self.move_readers(bucket, path, None) } else { Ok(()) };

@@ -3,7 +3,7 @@
 //! A key with versions has one node, whose entry is in the tree of what is there, or, where its newest version is a delete
 //! marker, in the tree of what is hidden.
 
-use super::{Step, Tx, namespace::check_key, tree::Walk};
+use super::{Step, Tx, imports, namespace::check_key, tree::Walk};
 use crate::{
     cluster_version,
     command::{
@@ -12,9 +12,9 @@ use crate::{
     },
     keys::{self, Tree},
     records::{
-        ACL, Attributes, BucketUsage, Change, Checksum, Content, DirEntry, EXPIRED, Etag, Extra, LockMode,
-        MADE, Made, NOTIFICATION, PartSummary, REPLICATION, Record, Retention, STORAGE_CLASS, SegmentRef,
-        Summary, UNCOPIED, Version, VersionName, Versioning,
+        ACL, Attributes, BucketUsage, Change, Checksum, Content, DirEntry, EXPIRED, Etag, Extra, IMPORTED,
+        Import, LockMode, MADE, Made, NOTIFICATION, PartSummary, REPLICATION, Record, Retention,
+        STORAGE_CLASS, SegmentRef, Summary, UNCOPIED, Version, VersionName, Versioning,
     },
 };
 use holdfast_core::{
@@ -110,7 +110,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         bucket: BucketId,
         key: &[u8],
         condition: Condition,
-        draft: Draft,
+        mut draft: Draft,
     ) -> Step<Committed> {
         check_key(key)?;
         let mut usage = self.usage(bucket)?;
@@ -120,21 +120,25 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         let place = self.find(config.versioning, bucket, key)?;
         check(condition, place.live.file.as_ref().map(|(_, current)| current))?;
+        let import = imports::take(&mut draft.extra)?;
+        self.check_import(bucket, place.newest(), import.as_ref())?;
+        let versioning = imports::versioning(&config, import.as_ref())?;
         if let Some((node, _)) = &place.hidden.file {
             self.end_links_of_deleted(bucket, key, *node, draft.etag)?;
         }
-        let node = self.make_room(config.versioning, bucket, &place, &mut usage)?;
-        let default = config.default_retention.filter(|_| config.object_lock);
+        let node = self.make_room(versioning, bucket, &place, &mut usage)?;
+        let default = config.default_retention.filter(|_| config.object_lock && import.is_none());
         let default = default.map(|(mode, ms)| Retention { mode, until_ms: self.wall_ms.saturating_add(ms) });
         let extra = Extra {
-            named: config.versioning == Versioning::Enabled,
+            named: versioning == Versioning::Enabled,
             marker: false,
             retention: draft.extra.retention.or(default),
             ..draft.extra.clone()
         };
         let by_upload = draft.upload.is_some();
-        let summary = self.write_version(bucket, node, draft, &extra, &mut usage);
-        let (version, modified_ms) = (summary.version, summary.modified_ms);
+        let modified_ms = import.map_or(self.wall_ms, |import| import.modified_ms);
+        let summary = self.write_version(bucket, node, draft, &extra, modified_ms, &mut usage);
+        let version = summary.version;
         let is_told = self.header.cluster_version >= cluster_version::JOURNAL_OBJECT_DETAILS
             && self.tells_aside(&config, NOTIFICATION);
         let made = is_told.then(|| Made {
@@ -189,13 +193,14 @@ impl<V: View + ?Sized> Tx<'_, V> {
         node: NodeId,
         draft: Draft,
         extra: &Extra,
+        modified_ms: u64,
         usage: &mut BucketUsage,
     ) -> Summary {
         let version = VersionId(self.header.next_version);
         self.header.next_version += 1;
         let summary = Summary {
             version,
-            modified_ms: self.wall_ms,
+            modified_ms,
             bytes: draft.bytes,
             etag: draft.etag,
             checksum: draft.checksum.as_ref().map(|sum| (sum.algorithm, sum.composite_parts.is_some())),
@@ -206,7 +211,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let record = Version {
             id: version,
             node,
-            modified_ms: self.wall_ms,
+            modified_ms,
             bytes: draft.bytes,
             etag: draft.etag,
             content: draft.content,
@@ -251,11 +256,13 @@ impl<V: View + ?Sized> Tx<'_, V> {
         precondition: Precondition,
         owner: String,
         change: Change,
+        import: Option<&Import>,
     ) -> Step<Removed> {
         check_key(key)?;
         let mut usage = self.usage(bucket)?;
-        let versioning = self.config(bucket)?.versioning;
+        let versioning = imports::versioning(&self.config(bucket)?, import)?;
         let place = self.find(versioning, bucket, key)?;
+        self.check_import(bucket, place.newest(), import)?;
         check_delete(precondition, place.live.file.as_ref().map(|(_, current)| current))?;
         if versioning == Versioning::Off {
             let Some((node, current)) = &place.live.file else {
@@ -274,7 +281,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
             named: versioning == Versioning::Enabled,
             marker: true,
             owner,
-            documents: by_rule.into_iter().collect(),
+            documents: by_rule
+                .into_iter()
+                .chain(import.map(|import| (IMPORTED.to_owned(), import.id.clone())))
+                .collect(),
             ..Extra::default()
         };
         let marker = Draft {
@@ -288,7 +298,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
             upload: None,
             extra: Extra::default(),
         };
-        let summary = self.write_version(bucket, node, marker, &extra, &mut usage);
+        let modified_ms = import.map_or(self.wall_ms, |import| import.modified_ms);
+        let summary = self.write_version(bucket, node, marker, &extra, modified_ms, &mut usage);
         let version = summary.version;
         self.end_version(bucket, (node, version), &place.live)?;
         self.write_usage(bucket, &usage)?;

@@ -3,7 +3,7 @@
 use super::{Command, ConfigChange, Demand, Guarded, NewObject, NewPack, TreeChange};
 use crate::{
     cluster_version,
-    records::{ChecksumAlgorithm, ENCRYPTION},
+    records::{ChecksumAlgorithm, ENCRYPTION, IMPORT},
 };
 
 impl Command {
@@ -97,6 +97,12 @@ impl Command {
             | Self::LetHostIn { .. }
             | Self::ChangeRoles { .. } => cluster_version::RECOVERY_AND_ADMIN,
             Self::ChangeDuty { .. } => cluster_version::CONDITIONAL_DEVICE_STATE,
+            Self::PutVersion { extra, .. } | Self::StartUpload { extra, .. }
+                if extra.documents.contains_key(IMPORT) =>
+            {
+                cluster_version::IMPORTS
+            }
+            Self::ImportMarker { .. } => cluster_version::IMPORTS,
             // Whoever does not know of encryption would hand out sealed bytes, or put plain ones beside them.
             Self::PutVersion { extra, .. } | Self::StartUpload { extra, .. }
                 if extra.documents.contains_key(ENCRYPTION) =>

@@ -1,0 +1,96 @@
+//! Addresses and signatures of requests that Holdfast sends to an S3 server.
+
+use crate::text::PATH;
+use aws_credential_types::Credentials;
+use aws_sigv4::{
+    http_request::{
+        PayloadChecksumKind, PercentEncodingMode, SignableBody, SignableRequest, SigningSettings,
+        UriPathNormalizationMode, sign,
+    },
+    sign::v4::SigningParams,
+};
+use percent_encoding::{AsciiSet, utf8_percent_encode};
+use reqwest::{
+    Method, Url,
+    header::{HeaderMap, HeaderName, HeaderValue},
+};
+use std::time::SystemTime;
+use thiserror::Error;
+
+/// The characters that stay as they are in a query's names and values.
+pub const QUERY: &AsciiSet = &PATH.add(b'/');
+
+/// A header that cannot be sent.
+#[derive(Debug, Error)]
+#[error("{0}")]
+pub struct BadHeader(String);
+
+/// An S3 server, addressed in path style, and an access key for it.
+#[derive(Clone)]
+pub struct Signer {
+    base: Url,
+    region: String,
+    credentials: Credentials,
+}
+
+impl Signer {
+    pub fn new(base: Url, region: &str, access_key: &str, secret_key: &str) -> Self {
+        let credentials = Credentials::new(access_key, secret_key, None, None, "holdfast");
+        Self { base, region: region.to_owned(), credentials }
+    }
+
+    /// `None` for a key with `.` or `..` between slashes, which a URL cannot hold.
+    pub fn url(&self, bucket: &str, key: &str, query: &[(&str, &str)]) -> Option<Url> {
+        let path = match key.is_empty() {
+            true => format!("/{bucket}"),
+            false => format!("/{bucket}/{}", utf8_percent_encode(key, PATH)),
+        };
+        let pair = |(name, value): &(&str, &str)| {
+            format!("{}={}", utf8_percent_encode(name, QUERY), utf8_percent_encode(value, QUERY))
+        };
+        let query = query.iter().map(pair).collect::<Vec<_>>().join("&");
+        let mut url = self.base.clone();
+        url.set_path(&path);
+        url.set_query(Some(&*query).filter(|query| !query.is_empty()));
+        (url.path() == path).then_some(url)
+    }
+
+    /// `headers` and the headers of their signature. Without `body`, the signature does not cover the body.
+    ///
+    /// # Errors
+    /// If a name or a value is not allowed in a header.
+    pub fn sign(
+        &self,
+        method: &Method,
+        url: &Url,
+        headers: &[(String, String)],
+        body: Option<&[u8]>,
+    ) -> Result<HeaderMap, BadHeader> {
+        let bad = |error: &dyn std::fmt::Display| BadHeader(error.to_string());
+        let mut settings = SigningSettings::default();
+        settings.percent_encoding_mode = PercentEncodingMode::Single;
+        settings.payload_checksum_kind = PayloadChecksumKind::XAmzSha256;
+        settings.uri_path_normalization_mode = UriPathNormalizationMode::Disabled;
+        let identity = self.credentials.clone().into();
+        let params = SigningParams::builder()
+            .identity(&identity)
+            .region(&self.region)
+            .name("s3")
+            .time(SystemTime::now())
+            .settings(settings)
+            .build()
+            .map_err(|error| bad(&error))?
+            .into();
+        let given = || headers.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+        let body = body.map_or(SignableBody::UnsignedPayload, SignableBody::Bytes);
+        let request = SignableRequest::new(method.as_str(), url.as_str(), given(), body)
+            .map_err(|error| bad(&error))?;
+        let (instructions, _) = sign(request, &params).map_err(|error| bad(&error))?.into_parts();
+        let mut signed = HeaderMap::new();
+        for (name, value) in given().chain(instructions.headers()) {
+            let name = HeaderName::from_bytes(name.as_bytes()).map_err(|error| bad(&error))?;
+            signed.insert(name, HeaderValue::from_bytes(value.as_bytes()).map_err(|error| bad(&error))?);
+        }
+        Ok(signed)
+    }
+}

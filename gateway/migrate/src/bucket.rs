@@ -1,0 +1,98 @@
+//! Migrates one bucket: merges the two listings, and hands each key to a task.
+
+use crate::{
+    Error, Migration,
+    endpoint::Request,
+    key::{self, Histories, Key},
+    listing::Listing,
+    settings::{self, AFTER_OBJECTS, BEFORE_OBJECTS},
+};
+use async_recursion::async_recursion as boxed;
+use reqwest::Method;
+use std::sync::{Arc, atomic::Ordering};
+use tokio::{sync::mpsc, task::JoinSet};
+
+/// Keys that are listed ahead, so that the copies go on while the next page is read.
+const LISTED_AHEAD: usize = 2000;
+
+/// So many failed keys in a row mean that a store is down or full.
+const FAILURES_IN_A_ROW_MAX: u32 = 100;
+
+pub struct Bucket {
+    pub migration: Arc<Migration>,
+    pub name: String,
+    /// Whether the source's bucket has ever kept versions.
+    pub is_versioned: bool,
+}
+
+#[boxed]
+pub async fn migrate(migration: &Arc<Migration>, name: &str, exists: bool) -> Result<(), Error> {
+    let is_versioned = settings::is_versioned(&migration.source, name).await?;
+    if migration.writes() && !exists {
+        let created = migration.target.set(Method::PUT, Request::new(name, ""), Vec::new()).await;
+        created
+            .map(drop)
+            .or_else(|error| if error.code() == "BucketAlreadyOwnedByYou" { Ok(()) } else { Err(error) })?;
+    }
+    let exists = exists || migration.writes();
+    // Without these, objects would lose their history, their locks or their encryption.
+    for setting in BEFORE_OBJECTS {
+        settings::carry(migration, name, exists, setting).await?;
+    }
+    let bucket = Arc::new(Bucket { migration: migration.clone(), name: name.to_owned(), is_versioned });
+    let (keys, listed) = mpsc::channel(LISTED_AHEAD);
+    let (listing, copying) = tokio::join!(list(&bucket, exists, keys), copy(&bucket, listed));
+    copying.and(listing)?;
+    for setting in AFTER_OBJECTS {
+        if let Err(error) = settings::carry(migration, name, exists, setting).await {
+            migration.report.problem(
+                name,
+                None,
+                format!("the {} is not carried over: {error}", setting.title),
+            );
+        }
+    }
+    settings::report_unsupported(migration, name).await;
+    Ok(())
+}
+
+/// If a store lists out of order, a key appears twice with one side empty. That is safe: Holdfast refuses an import that
+/// does not follow its newest version, and nothing is removed before the key is listed again.
+async fn list(bucket: &Bucket, exists: bool, keys: mpsc::Sender<(String, Histories)>) -> Result<(), Error> {
+    let mut sources = Listing::new(&bucket.migration.source, &bucket.name, bucket.is_versioned);
+    let mut targets = Listing::new(&bucket.migration.target, &bucket.name, true);
+    let mut source = sources.next().await?;
+    let mut target = if exists { targets.next().await? } else { None };
+    while let Some(key) = source.iter().chain(&target).map(|history| &history.key).min().cloned() {
+        let mut histories = Histories::default();
+        if let Some(history) = source.take_if(|history| history.key == key) {
+            (histories.source, source) = (history.versions, sources.next().await?);
+        }
+        if let Some(history) = target.take_if(|history| history.key == key) {
+            (histories.target, target) = (history.versions, targets.next().await?);
+        }
+        if keys.send((key, histories)).await.is_err() {
+            break;
+        }
+    }
+    Ok(())
+}
+
+async fn copy(bucket: &Arc<Bucket>, mut listed: mpsc::Receiver<(String, Histories)>) -> Result<(), Error> {
+    let migration = &bucket.migration;
+    let mut tasks = JoinSet::new();
+    let crashed = |error| Error::Setup(format!("a copy crashed: {error}"));
+    while let Some((name, histories)) = listed.recv().await {
+        if tasks.len() >= migration.options.transfers {
+            tasks.join_next().await.transpose().map_err(crashed)?;
+        }
+        if migration.failures_in_a_row.load(Ordering::Relaxed) >= FAILURES_IN_A_ROW_MAX {
+            return Err(Error::Setup(format!(
+                "{FAILURES_IN_A_ROW_MAX} keys in a row have failed. Fix the cause that they name, then run the command again"
+            )));
+        }
+        tasks.spawn(key::migrate(Key::new(bucket.clone(), name), histories));
+    }
+    while tasks.join_next().await.transpose().map_err(crashed)?.is_some() {}
+    Ok(())
+}

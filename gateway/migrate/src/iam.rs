@@ -1,0 +1,98 @@
+//! Imports MinIO's users, groups, policies and access keys as IAM entities of the account that owns the buckets.
+
+mod export;
+pub(crate) mod policy;
+mod records;
+
+pub use export::Export;
+
+use crate::{Migration, Mode};
+use async_recursion::async_recursion as boxed;
+use holdfast_gateway_common::clock::unix_ms;
+use holdfast_gateway_identity::{Identities, IdentityError, OWNER_ACCOUNT, change::change, root_key};
+use holdfast_meta_raft_machine::ask::{AccessKeys, IdentitiesNow};
+use holdfast_meta_raft_server::Meta;
+
+/// Bytes of the records that one commit writes. A change of identities has 256 KiB at most.
+const BATCH_BYTES: usize = 128 << 10;
+
+/// The access keys with which the migration signs its requests.
+pub struct Keys<'a> {
+    pub source: &'a str,
+    pub target: &'a str,
+}
+
+/// # Errors
+/// If `meta` is not the target's metadata service, or refuses the change.
+#[boxed]
+pub async fn import(
+    migration: &Migration,
+    meta: &Meta,
+    export: &Export,
+    keys: &Keys<'_>,
+) -> Result<(), IdentityError> {
+    let (number, stored) = meta.ask(IdentitiesNow {}).await?;
+    let mut root_keys: Vec<String> =
+        meta.ask(AccessKeys {}).await?.into_iter().map(|key| key.access).collect();
+    root_keys.extend(root_key::list(meta).await?.into_iter().map(|key| key.access));
+    let identities = Identities::read(number, &stored);
+    let of_user = identities.holder_of(keys.target).and_then(|holder| identities.principal(&holder));
+    let account = match &of_user {
+        Some(user) => &user.account,
+        None if root_keys.iter().any(|access| access == keys.target) => OWNER_ACCOUNT,
+        None => {
+            return Err(IdentityError::Invalid(
+                "--operator and --to name different Holdfast servers".to_owned(),
+            ));
+        }
+    };
+    let stored = stored.into_iter().collect();
+    let context = records::Context {
+        account,
+        stored: &stored,
+        root_keys: &root_keys,
+        source_key: keys.source,
+        now_ms: unix_ms(),
+    };
+    let mut changes = Vec::new();
+    for (key, text) in records::plan(export, &context, &migration.report) {
+        // Outdated users and policies are replaced, because they may allow what the source now forbids.
+        match (migration.options.mode, &text) {
+            (Mode::Verify, _) => {
+                migration.report.problem(&records::title(&key), None, "it differs from the source".to_owned())
+            }
+            (_, None) if !migration.options.mirror => {
+                let problem = "the source no longer has it: --mirror removes it".to_owned();
+                migration.report.problem(&records::title(&key), None, problem);
+            }
+            _ => changes.push((key, text)),
+        }
+    }
+    let mut rest = &changes[..];
+    while migration.writes() && !rest.is_empty() {
+        let mut bytes = 0;
+        let fits = |(key, text): &&(String, Option<String>)| {
+            bytes += key.len() + text.as_ref().map_or(0, String::len);
+            bytes <= BATCH_BYTES
+        };
+        let (batch, later) = rest.split_at(rest.iter().take_while(fits).count().max(1));
+        change(meta, |records| {
+            for (key, text) in batch {
+                if records.get(key) != stored.get(key) && records.get(key) != text.as_ref() {
+                    return Err(IdentityError::Busy(
+                        "somebody is changing the same users: run the command again",
+                    ));
+                }
+                match text {
+                    Some(text) => records.insert(key.clone(), text.clone()),
+                    None => records.remove(key),
+                };
+            }
+            Ok(())
+        })
+        .await?;
+        rest = later;
+    }
+    migration.report.count().identities += changes.len() as u64;
+    Ok(())
+}

@@ -1,0 +1,120 @@
+//! Translates a MinIO policy, which may name actions that only MinIO has.
+
+use holdfast_gateway_identity::change::check_policy;
+use serde_json::{Value, json};
+
+pub struct Translated {
+    pub document: String,
+    /// Allowed actions that have no meaning in Holdfast, such as `admin:*`.
+    pub dropped: Vec<String>,
+}
+
+/// # Errors
+/// If Holdfast cannot evaluate the policy as MinIO does.
+pub fn translate(policy: &Value) -> Result<Translated, String> {
+    let text = policy.to_string();
+    if ["jwt:", "ldap:"]
+        .iter()
+        .any(|prefix| text.contains(&format!("\"{prefix}")) || text.contains(&format!("${{{prefix}")))
+    {
+        return Err("it uses claims from OpenID Connect or LDAP".to_owned());
+    }
+    let (mut statements, mut dropped) = (Vec::new(), Vec::new());
+    for mut statement in list(&policy["Statement"]) {
+        let is_allow = statement["Effect"] == "Allow";
+        let Some(fields) = statement.as_object_mut() else {
+            return Err("a statement is no object".to_owned());
+        };
+        fields.retain(|_, value| !is_empty(value));
+        if let Some(excluded) = fields.get("NotAction").filter(|_| is_allow) {
+            // In MinIO "all other actions" includes no IAM actions.
+            let excluded = list(excluded)
+                .into_iter()
+                .filter(is_s3_action)
+                .chain(["iam:*", "sts:*", "kms:*"].map(Value::from));
+            fields["NotAction"] = excluded.collect();
+        }
+        if let Some(actions) = fields.get("Action") {
+            let actions =
+                list(actions).into_iter().map(|action| if action == "*" { "s3:*".into() } else { action });
+            let (known, unknown): (Vec<Value>, Vec<Value>) = actions.partition(is_s3_action);
+            dropped.extend(
+                unknown.iter().filter(|_| is_allow).filter_map(|action| Some(action.as_str()?.to_owned())),
+            );
+            if known.is_empty() {
+                continue;
+            }
+            fields["Action"] = known.into();
+        }
+        statements.push(statement);
+    }
+    if statements.is_empty() {
+        // A policy needs a statement. This one changes nothing: imported users have no IAM rights.
+        statements.push(json!({"Effect": "Deny", "Action": "iam:CreateUser", "Resource": "*"}));
+    }
+    let mut document = json!({"Version": "2012-10-17", "Statement": statements});
+    sort_strings(&mut document);
+    let document = document.to_string();
+    dropped.sort_unstable();
+    check_policy(&document).map_err(|error| error.to_string())?;
+    Ok(Translated { document, dropped })
+}
+
+/// MinIO writes a service account without a policy of its own as one without statements.
+pub fn has_statements(policy: &Value) -> bool {
+    !list(&policy["Statement"]).is_empty()
+}
+
+fn is_s3_action(action: &Value) -> bool {
+    let probe = json!({"Statement": {"Effect": "Allow", "Action": action, "Resource": "*"}});
+    action.as_str().is_some_and(|name| name.starts_with("s3:")) && check_policy(&probe.to_string()).is_ok()
+}
+
+/// MinIO writes lists of strings in another order each time.
+pub fn sort_strings(value: &mut Value) {
+    if let Some(values) = value.as_array_mut() {
+        values.sort_by(|one, other| one.as_str().cmp(&other.as_str()));
+        values.iter_mut().for_each(sort_strings);
+    } else if let Some(fields) = value.as_object_mut() {
+        fields.values_mut().for_each(sort_strings);
+    }
+}
+
+fn is_empty(value: &Value) -> bool {
+    [Value::Null, json!(""), json!([]), json!({})].contains(value)
+}
+
+/// A policy field holds one value or a list.
+fn list(value: &Value) -> Vec<Value> {
+    match value.as_array() {
+        Some(values) => values.clone(),
+        None => Vec::from_iter(Some(value.clone()).filter(|value| !value.is_null())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_s3_rights_are_carried_over() {
+        let policy = json!({"Statement": [
+            {"Effect": "Allow", "Action": ["admin:*", "kms:*"]},
+            {"Effect": "Allow", "Action": "*", "Resource": "arn:aws:s3:::*", "Sid": "", "Condition": {}},
+            {"Effect": "Deny", "Action": ["s3:ForceDeleteBucket", "s3:DeleteBucket"], "Resource": "arn:aws:s3:::*"},
+        ]});
+        let Translated { document, dropped } = translate(&policy).expect("it can be translated");
+        let expected = json!({"Version": "2012-10-17", "Statement": [
+            {"Effect": "Allow", "Action": ["s3:*"], "Resource": "arn:aws:s3:::*"},
+            {"Effect": "Deny", "Action": ["s3:DeleteBucket"], "Resource": "arn:aws:s3:::*"},
+        ]});
+        assert_eq!(serde_json::from_str::<Value>(&document).expect("JSON"), expected);
+        assert_eq!(dropped, ["admin:*", "kms:*"]);
+    }
+
+    #[test]
+    fn a_denial_that_could_never_match_is_refused() {
+        let denial = json!({"Effect": "Deny", "Action": "s3:*", "Resource": "arn:aws:s3:::b/${jwt:sub}/*"});
+        assert!(translate(&json!({"Statement": [denial]})).is_err());
+    }
+}

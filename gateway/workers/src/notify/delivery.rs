@@ -1,0 +1,103 @@
+//! Sends one event to its target: a webhook, NATS JetStream or Kafka.
+
+use super::{kafka::Kafka, nats::Nats};
+use holdfast_gateway_common::outbound;
+use holdfast_gateway_identity::targets::{BrokerAddress, BrokerKind, Webhook};
+use rustls::{ClientConfig, RootCertStore, crypto::aws_lc_rs};
+use std::{sync::Arc, time::Duration};
+use tokio::{sync::OnceCell, time::timeout};
+
+/// How long a target may take to accept a connection, and to acknowledge an event.
+pub const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The HTTP statuses that refuse the event itself, and not its sender, its address or the time.
+const REFUSALS: [u16; 7] = [400, 406, 409, 410, 413, 415, 422];
+
+/// Why a target has not taken an event.
+#[derive(Debug, Clone)]
+pub enum Failure {
+    /// It does not want this event.
+    Refused(String),
+    /// It may take the event later.
+    Unavailable(String),
+}
+
+impl Failure {
+    pub(super) fn unavailable(error: impl std::fmt::Display) -> Self {
+        Self::Unavailable(error.to_string())
+    }
+}
+
+enum Broker {
+    Nats(Box<Nats>),
+    Kafka(Box<Kafka>),
+}
+
+/// A target and its connection. A failed connection stays failed: make a new `Sender` to try again.
+pub struct Sender {
+    target: Webhook,
+    http: reqwest::Client,
+    /// `None` inside for a webhook.
+    broker: OnceCell<Result<Option<Broker>, Failure>>,
+}
+
+impl Sender {
+    pub fn new(target: Webhook, http: reqwest::Client) -> Self {
+        Self { target, http, broker: OnceCell::new() }
+    }
+
+    pub fn is_broker(&self) -> bool {
+        !matches!(self.broker.get(), None | Some(Ok(None)))
+    }
+
+    /// Returns when the target has stored the event. `object` is `BUCKET/KEY`.
+    pub async fn send(&self, object: &str, body: String) -> Result<(), Failure> {
+        let late = |_| Failure::unavailable(format!("the broker did not answer within {TIMEOUT:?}"));
+        let connect = || async { timeout(TIMEOUT, self.connect()).await.map_err(late)? };
+        match self.broker.get_or_init(connect).await.as_ref().map_err(Failure::clone)? {
+            Some(Broker::Nats(nats)) => timeout(TIMEOUT, nats.publish(body)).await.map_err(late)?,
+            Some(Broker::Kafka(kafka)) => {
+                timeout(TIMEOUT, kafka.publish(object, body)).await.map_err(late)?
+            }
+            None => self.post(body).await,
+        }
+    }
+
+    async fn connect(&self) -> Result<Option<Broker>, Failure> {
+        let Some(address) = BrokerAddress::parse(&self.target.url).map_err(Failure::Unavailable)? else {
+            return Ok(None);
+        };
+        let secret = self.target.token.clone();
+        let tls = tokio::task::spawn_blocking(tls_config).await.map_err(Failure::unavailable)??;
+        Ok(Some(match address.kind {
+            BrokerKind::Nats => Broker::Nats(Box::new(Nats::connect(address, secret, tls).await?)),
+            BrokerKind::Kafka(sasl) => {
+                Broker::Kafka(Box::new(Kafka::connect(address, sasl, secret, tls).await?))
+            }
+        }))
+    }
+
+    async fn post(&self, body: String) -> Result<(), Failure> {
+        let mut request = self.http.post(&self.target.url).header("content-type", "application/json");
+        if let Some(token) = &self.target.token {
+            request = request.bearer_auth(token);
+        }
+        let response = request.body(body).send().await;
+        let status = response.map_err(|error| Failure::Unavailable(outbound::explain(error)))?.status();
+        let reason = || format!("the webhook answered {status}");
+        match status.as_u16() {
+            200..300 => Ok(()),
+            code if REFUSALS.contains(&code) => Err(Failure::Refused(reason())),
+            _ => Err(Failure::Unavailable(reason())),
+        }
+    }
+}
+
+/// Trusts the host's CAs, or those in `SSL_CERT_FILE`.
+fn tls_config() -> Result<ClientConfig, Failure> {
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+    let builder = ClientConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()));
+    let builder = builder.with_safe_default_protocol_versions().map_err(Failure::unavailable)?;
+    Ok(builder.with_root_certificates(roots).with_no_client_auth())
+}

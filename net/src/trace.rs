@@ -1,0 +1,163 @@
+//! OpenTelemetry spans, and their propagation to tasks and to other processes.
+//!
+//! A span is current while the future that it [wraps](Span::wrap) is polled. Only [`Span::root`] starts a trace, so
+//! background work has no spans. Outside a sampled trace, a [`Span`] is empty and costs one check.
+
+pub use opentelemetry::{Value, trace::SpanKind};
+
+use opentelemetry::{
+    Context, ContextGuard, KeyValue,
+    global::BoxedTracer,
+    trace::{SpanContext, SpanId, Status, TraceContextExt, TraceFlags, TraceId, TraceState, Tracer},
+};
+use std::{
+    borrow::Cow,
+    pin::Pin,
+    sync::OnceLock,
+    task::{self, Poll},
+};
+
+static TRACER: OnceLock<BoxedTracer> = OnceLock::new();
+
+/// Turns tracing on for this process.
+pub fn enable(tracer: BoxedTracer) {
+    TRACER.get_or_init(|| tracer);
+}
+
+/// A span that ends when it is dropped, or a handle to the current one.
+#[derive(Default)]
+pub struct Span(Option<Box<Active>>);
+
+struct Active {
+    context: Context,
+    ends_on_drop: bool,
+}
+
+impl Drop for Active {
+    fn drop(&mut self) {
+        if self.ends_on_drop {
+            self.context.span().end();
+        }
+    }
+}
+
+impl Span {
+    /// The span of a client's request. It continues the client's trace if `traceparent` is valid.
+    pub fn root(name: &'static str, traceparent: &str) -> Self {
+        match TRACER.get() {
+            Some(_) => Self::start(name, SpanKind::Server, &remote(traceparent).unwrap_or_default()),
+            None => Self(None),
+        }
+    }
+
+    /// The span of another process's call, if that call is part of a trace.
+    pub fn of_call(name: &'static str, traceparent: &str) -> Self {
+        remote(traceparent).map_or(Self(None), |parent| Self::start(name, SpanKind::Server, &parent))
+    }
+
+    /// A span below the current one.
+    pub fn child(name: &'static str, kind: SpanKind) -> Self {
+        Self::current().0.map_or(Self(None), |parent| Self::start(name, kind, &parent.context))
+    }
+
+    /// A handle to the current span, for work that another task does on its behalf.
+    pub fn current() -> Self {
+        let context =
+            TRACER.get().and_then(|_| Context::map_current(|now| now.has_active_span().then(|| now.clone())));
+        Self(context.map(|context| Box::new(Active { context, ends_on_drop: false })))
+    }
+
+    /// The first span that is part of a trace. Work that several requests share appears in the trace of one of them.
+    pub fn first_of<'a>(spans: impl IntoIterator<Item = &'a mut Self>) -> Self {
+        Self(spans.into_iter().find_map(|span| span.0.take()))
+    }
+
+    fn start(name: &'static str, kind: SpanKind, parent: &Context) -> Self {
+        let Some(tracer) = TRACER.get() else { return Self(None) };
+        let context =
+            parent.with_span(tracer.span_builder(name).with_kind(kind).start_with_context(tracer, parent));
+        let is_sampled = context.span().span_context().is_sampled();
+        Self(is_sampled.then(|| Box::new(Active { context, ends_on_drop: true })))
+    }
+
+    pub fn is_sampled(&self) -> bool {
+        self.0.is_some()
+    }
+
+    pub fn set(&self, name: &'static str, value: impl Into<Value>) {
+        if let Some(active) = &self.0 {
+            active.context.span().set_attribute(KeyValue::new(name, value));
+        }
+    }
+
+    pub fn rename(&self, name: String) {
+        if let Some(active) = &self.0 {
+            active.context.span().update_name(name);
+        }
+    }
+
+    pub fn fail(&self, reason: impl Into<Cow<'static, str>>) {
+        if let Some(active) = &self.0 {
+            active.context.span().set_status(Status::error(reason));
+        }
+    }
+
+    /// Makes the span current until the guard is dropped.
+    pub fn enter(&self) -> Option<ContextGuard> {
+        self.0.as_ref().map(|active| active.context.clone().attach())
+    }
+
+    /// Another handle to this span, which does not end it.
+    pub fn handle(&self) -> Self {
+        Self(
+            self.0
+                .as_ref()
+                .map(|active| Box::new(Active { context: active.context.clone(), ends_on_drop: false })),
+        )
+    }
+
+    /// Makes the span current while `work` runs, and drops it afterwards.
+    pub fn wrap<F: Future>(self, work: F) -> Traced<F> {
+        Traced { work, span: self }
+    }
+
+    /// The span as a W3C `traceparent` value; empty outside a trace.
+    pub fn traceparent(&self) -> String {
+        self.0.as_ref().map_or_else(String::new, |active| {
+            let span = active.context.span();
+            format!("00-{}-{}-01", span.span_context().trace_id(), span.span_context().span_id())
+        })
+    }
+}
+
+fn remote(traceparent: &str) -> Option<Context> {
+    let mut fields = traceparent.strip_prefix("00-")?.split('-');
+    let trace = TraceId::from_hex(fields.next().filter(|id| id.len() == 32)?).ok()?;
+    let span = SpanId::from_hex(fields.next().filter(|id| id.len() == 16)?).ok()?;
+    let flags = TraceFlags::new(u8::from_str_radix(fields.next()?, 16).ok()?) & TraceFlags::SAMPLED;
+    let parent = SpanContext::new(trace, span, flags, true, TraceState::default());
+    parent.is_valid().then(|| Context::new().with_remote_span_context(parent))
+}
+
+pin_project_lite::pin_project! {
+    /// See [`Span::wrap`].
+    pub struct Traced<F> {
+        #[pin]
+        work: F,
+        span: Span,
+    }
+}
+
+impl<F: Future> Future for Traced<F> {
+    type Output = F::Output;
+
+    fn poll(self: Pin<&mut Self>, context: &mut task::Context<'_>) -> Poll<F::Output> {
+        let this = self.project();
+        let _current = this.span.enter();
+        let polled = this.work.poll(context);
+        if polled.is_ready() {
+            this.span.0 = None;
+        }
+        polled
+    }
+}

@@ -1,0 +1,57 @@
+//! Arguments of `holdfast migrate`.
+
+use std::path::PathBuf;
+
+pub const EXAMPLES: &str = "Examples:
+  export HOLDFAST_SOURCE_ACCESS_KEY=... HOLDFAST_SOURCE_SECRET_KEY=... HOLDFAST_ACCESS_KEY=... HOLDFAST_SECRET_KEY=...
+  holdfast migrate --from http://minio:9000 --to http://127.0.0.1:9000 --users
+  holdfast migrate --from http://minio:9000 --to http://127.0.0.1:9000 --users --mirror
+  holdfast migrate --from http://minio:9000 --to http://127.0.0.1:9000 --bucket photos --verify
+
+Exit codes: 0 if everything is carried over, 3 if problems are listed, 1 if the run stopped.";
+
+#[derive(Debug, clap::Args)]
+pub struct MigrateArgs {
+    /// S3 address of the source, such as http://minio:9000
+    #[arg(long, value_name = "URL")]
+    pub from: String,
+    /// S3 address of Holdfast
+    #[arg(long, value_name = "URL")]
+    pub to: String,
+    /// Access key for the source
+    #[arg(long, value_name = "A", env = "HOLDFAST_SOURCE_ACCESS_KEY")]
+    pub source_access_key: String,
+    /// Secret key for the source
+    #[arg(long, value_name = "S", env = "HOLDFAST_SOURCE_SECRET_KEY", hide_env_values = true)]
+    pub source_secret_key: String,
+    /// Region of the source
+    #[arg(long, default_value = "us-east-1")]
+    pub region: String,
+    /// Holdfast's root access key, or a key of the user who will own the buckets
+    #[arg(long, value_name = "A", env = "HOLDFAST_ACCESS_KEY")]
+    pub access_key: String,
+    /// Secret key for --access-key
+    #[arg(long, value_name = "S", env = "HOLDFAST_SECRET_KEY", hide_env_values = true)]
+    pub secret_key: String,
+    /// Migrate only this bucket; can be repeated [default: all]
+    #[arg(long = "bucket", value_name = "NAME", value_delimiter = ',')]
+    pub buckets: Vec<String>,
+    /// Also import MinIO's users, groups, policies and keys, from the source or from an IAM export; needs --operator
+    #[arg(long, value_name = "FILE")]
+    pub users: Option<Option<PathBuf>>,
+    /// Remove what the source no longer has, and replace bucket settings that differ
+    #[arg(long)]
+    pub mirror: bool,
+    /// Skip the comparison of tags and locks for versions that are already copied
+    #[arg(long, conflicts_with = "verify")]
+    pub quick: bool,
+    /// Count what would change, and change nothing
+    #[arg(long, conflicts_with = "verify")]
+    pub dry_run: bool,
+    /// Read every version on both sides, list each difference, and change nothing
+    #[arg(long)]
+    pub verify: bool,
+    /// Number of keys to copy at once
+    #[arg(long, value_name = "N", default_value_t = 32, value_parser = clap::value_parser!(u16).range(1..=512))]
+    pub transfers: u16,
+}
