@@ -182,8 +182,9 @@ def main() -> None:
         summary, problems = migrate("--users", "--bucket", "history,locked")
         items = {problem["item"] for problem in problems}
         expect({"user leaver", f"history/{removed['Key']}"} <= items, f"removals are listed, not {items}")
-        expect(summary["updated"] == 2 and summary["removed"] == 0, f"two updates and no removal: {summary}")
+        expect(summary["updated"] == 1 and summary["removed"] == 0, f"a new hold, and no removal: {summary}")
         migrate_cleanly("--users", "--mirror", "--quick")
+        expect(migrate_cleanly("--mirror", "--bucket", "history")["updated"] == 1, "the tags are replaced")
         passed(f"{compare(source, target)} versions and delete markers match, and so do the bucket settings")
         summary = migrate_cleanly("--users", "--verify")
         passed(f"--verify reads {summary['present']} versions and finds no difference")

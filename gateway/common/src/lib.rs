@@ -20,8 +20,8 @@ pub const REGION: &str = "us-east-1";
 pub const LINK_PREFIX: &str = "/-/links/";
 
 /// The header of a write that imports a version, and of the response to `HEAD` on an imported one.
-/// See `docs/formats/import.md`.
-pub const IMPORT_HEADER: &str = "x-holdfast-import";
+/// The prefix `x-amz-` makes signatures cover it. See `docs/formats/import.md`.
+pub const IMPORT_HEADER: &str = "x-amz-holdfast-import";
 
 /// A response body up to this size has its own buffer and holds none of the shared download memory.
 pub const SMALL_BODY: usize = 64 << 10;

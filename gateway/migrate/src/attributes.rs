@@ -93,9 +93,10 @@ impl Attributes {
         ]
     }
 
-    /// Whether `self` keeps the version at least as long as `other` does.
-    fn protects_like(&self, other: &Self, attribute: &str) -> bool {
+    /// Whether `self` takes nothing away from `other`, which a client may have set in Holdfast.
+    fn extends(&self, other: &Self, attribute: &str) -> bool {
         match (attribute, &self.retention, &other.retention) {
+            ("tagging", ..) => other.tags.iter().all(|(name, value)| self.tags.get(name) == Some(value)),
             ("legal-hold", ..) => self.is_held,
             ("retention", Some((_, own)), Some((_, others))) => own >= others,
             ("retention", None, Some(_)) => false,
@@ -129,8 +130,8 @@ pub async fn compare(
     {
         let outcome = match migration.options.mode {
             Mode::Verify => Err(String::new()),
-            _ if !migration.options.mirror && !wanted.protects_like(&stored, name) => {
-                Err(": --mirror lifts locks".to_owned())
+            _ if !migration.options.mirror && !wanted.extends(&stored, name) => {
+                Err(": --mirror makes it the source's".to_owned())
             }
             Mode::DryRun => Ok(()),
             Mode::Copy => {

@@ -40,6 +40,9 @@ pub async fn migrate(migration: &Arc<Migration>, name: &str, exists: bool) -> Re
         settings::carry(migration, name, exists, setting).await?;
     }
     let bucket = Arc::new(Bucket { migration: migration.clone(), name: name.to_owned(), is_versioned });
+    if settings::has_object_lock(&migration.source, name).await? {
+        check_locks_are_readable(&bucket).await?;
+    }
     let (keys, listed) = mpsc::channel(LISTED_AHEAD);
     let (listing, copying) = tokio::join!(list(&bucket, exists, keys), copy(&bucket, listed));
     copying.and(listing)?;
@@ -53,6 +56,26 @@ pub async fn migrate(migration: &Arc<Migration>, name: &str, exists: bool) -> Re
         }
     }
     settings::report_unsupported(migration, name).await;
+    Ok(())
+}
+
+/// Stores leave the locks out of a response, without an error, if the key may not read them.
+async fn check_locks_are_readable(bucket: &Bucket) -> Result<(), Error> {
+    let source = &bucket.migration.source;
+    let mut listing = Listing::new(source, &bucket.name, true);
+    while let Some(history) = listing.next().await? {
+        let Some(version) = history.versions.iter().find(|version| version.etag.is_some()) else { continue };
+        for lock in ["retention", "legal-hold"] {
+            let request =
+                Request::new(&bucket.name, &history.key).query("versionId", &version.id).query(lock, "");
+            if source.get(&request).await.is_err_and(|error| error.status() == Some(403)) {
+                return Err(Error::Unsupported(
+                    "the source's key needs s3:GetObjectRetention and s3:GetObjectLegalHold".to_owned(),
+                ));
+            }
+        }
+        break;
+    }
     Ok(())
 }
 

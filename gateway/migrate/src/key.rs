@@ -5,7 +5,7 @@ use crate::{
     bucket::Bucket,
     copy,
     endpoint::{ATTEMPTS, Request, back_off, header},
-    listing::{Listing, Version, id_prefix},
+    listing::{Listing, Version, id_prefix, source_id},
     plan::{Stored, plan},
 };
 use async_recursion::async_recursion as boxed;
@@ -143,14 +143,14 @@ async fn attempt(
     for at in plan.gaps {
         key.problem(Some(&source[at]), "the version is missing, and cannot be added below newer ones");
     }
-    let mut after = stored.pop().and_then(|newest| newest.import_id);
+    let mut after = stored.last().and_then(|newest| newest.import_id.clone());
     for version in plan.missing.into_iter().map(|at| &source[at]) {
         if add(key, version, after.clone()).await? {
             after = Some(version.import_id(&key.name));
         }
     }
     for at in plan.stale {
-        remove(key, &target[at]).await?;
+        remove(key, &stored[at]).await?;
     }
     migration.report.count().present += plan.copied.len() as u64;
     Ok(())
@@ -193,11 +193,22 @@ fn is_permanent(error: &Error) -> bool {
     matches!(error, Error::Unsupported(_)) || CODES.contains(&error.code())
 }
 
-async fn remove(key: &Key, version: &Version) -> Result<(), Error> {
+async fn remove(key: &Key, Stored { version, import_id }: &Stored<'_>) -> Result<(), Error> {
     let migration = key.migration();
     if !migration.options.mirror || migration.options.mode == Mode::Verify {
         key.problem(Some(version), "the source no longer has this version: --mirror removes it");
         return Ok(());
+    }
+    // A listing can be incomplete, so the source must confirm that the version is gone.
+    let original =
+        Version { id: source_id(import_id.as_deref().unwrap_or_default()), ..Version::clone(version) };
+    match migration.source.head(&key.in_source(&original)).await {
+        Err(error) if error.status() == Some(404) => {}
+        Err(error) => return Err(error),
+        Ok(_) => {
+            key.problem(Some(version), "the source has this version, but does not list it as it was copied");
+            return Ok(());
+        }
     }
     if migration.writes() {
         let request = key.in_target(version).header("x-amz-bypass-governance-retention", "true");

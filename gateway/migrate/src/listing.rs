@@ -6,7 +6,10 @@ use crate::endpoint::{Endpoint, Error, Request, children, text_of};
 use async_recursion::async_recursion as boxed;
 use holdfast_gateway_common::s3_client::QUERY;
 use percent_encoding::{percent_decode_str, utf8_percent_encode};
-use std::collections::{HashSet, VecDeque};
+use std::{
+    cmp::Reverse,
+    collections::{HashSet, VecDeque},
+};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use xmltree::Element;
 
@@ -43,6 +46,11 @@ impl Version {
 /// The start of the ids of a key's versions. A version that a user has moved to another key is no longer the import's.
 pub fn id_prefix(key: &str) -> String {
     format!("{}-", &blake3::hash(key.as_bytes()).to_hex()[..8])
+}
+
+/// The source's version id in an import id.
+pub fn source_id(import_id: &str) -> String {
+    percent_decode_str(import_id.splitn(3, '-').nth(2).unwrap_or_default()).decode_utf8_lossy().into_owned()
 }
 
 pub struct History {
@@ -137,6 +145,7 @@ impl<'a> Listing<'a> {
             true => percent_decode_str(&text.replace('+', " ")).decode_utf8_lossy().into_owned(),
             false => text,
         };
+        let mut entries = Vec::new();
         for element in children(&page)
             .filter(|element| ["Version", "DeleteMarker", "Contents"].contains(&&*element.name))
         {

@@ -42,11 +42,9 @@ pub fn plan(key: &str, source: &[Version], target: &[Stored<'_>]) -> Plan {
         }
     }
     if let Some(newest) = target.last().filter(|_| imported.len() < target.len()) {
-        // Both sides may have made the same change: a lifecycle rule's delete marker, or a copy by another tool.
-        let is_same = |at: &usize| {
-            (&source[*at].etag, source[*at].bytes) == (&newest.version.etag, newest.version.bytes)
-        };
-        let conflict = plan.missing.len() > 1 || !plan.missing.iter().all(is_same);
+        // A lifecycle rule may have added a delete marker on each side.
+        let is_same = |at: &usize| source[*at].etag.is_none() && newest.version.etag.is_none();
+        let conflict = !plan.missing.iter().all(is_same);
         return Plan { conflict, gaps: plan.gaps, copied: plan.copied, ..Plan::default() };
     }
     let kept: HashSet<usize> = plan.copied.iter().map(|(_, copy)| *copy).collect();
@@ -100,7 +98,7 @@ mod tests {
     #[test]
     fn a_key_that_a_client_wrote_is_left_alone() {
         assert_eq!(check("", "aX"), Plan::default());
-        assert_eq!(check("x", "X"), Plan::default());
+        assert_eq!(check("x", "X"), Plan { conflict: true, ..Plan::default() });
         assert_eq!(check("ab", "aX"), Plan { copied: vec![(0, 0)], conflict: true, ..Plan::default() });
     }
 }

@@ -41,8 +41,17 @@ const UNSUPPORTED: [Setting; 2] = [
 const SSE_S3: &str = "<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault>\
     <SSEAlgorithm>AES256</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>";
 
+/// MinIO ignores ACLs, so programs may send `public-read` without meaning it.
+const IGNORE_PUBLIC_ACLS: &str = "<PublicAccessBlockConfiguration><BlockPublicAcls>false</BlockPublicAcls>\
+    <IgnorePublicAcls>true</IgnorePublicAcls><BlockPublicPolicy>false</BlockPublicPolicy>\
+    <RestrictPublicBuckets>false</RestrictPublicBuckets></PublicAccessBlockConfiguration>";
+
 pub async fn is_versioned(source: &Endpoint, bucket: &str) -> Result<bool, Error> {
     Ok(read(source, bucket, &VERSIONING).await?.is_some())
+}
+
+pub async fn has_object_lock(source: &Endpoint, bucket: &str) -> Result<bool, Error> {
+    Ok(read(source, bucket, &OBJECT_LOCK).await?.is_some())
 }
 
 /// Adds a setting that Holdfast lacks. One that differs may be the work of a user, so only `--mirror` replaces it.
@@ -93,6 +102,9 @@ pub async fn report_unsupported(migration: &Migration, bucket: &str) {
 /// `None` if the bucket has no such setting, or the store has no such feature.
 async fn read(endpoint: &Endpoint, bucket: &str, setting: &Setting) -> Result<Option<Vec<u8>>, Error> {
     let document = match endpoint.document(&Request::new(bucket, "").query(setting.subresource, "")).await {
+        Err(error) if error.status() == Some(501) && setting.subresource == "publicAccessBlock" => {
+            IGNORE_PUBLIC_ACLS.into()
+        }
         Err(error) if matches!(error.status(), Some(404 | 405 | 501)) && error.code() != "NoSuchBucket" => {
             return Ok(None);
         }

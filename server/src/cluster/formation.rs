@@ -21,6 +21,7 @@ use admission::NewHost;
 use bytes::Bytes;
 use holdfast_core::{
     buffer::BufferPool,
+    codec,
     ids::HostId,
     roles::{Role, Roles},
     text::in_one_line,
@@ -42,6 +43,9 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Exists in the data directory while the cluster is created, so that an interrupted attempt can start over.
 const CREATING: &str = "creating-cluster";
+
+/// Holds the key with which the host asks to join, until it has joined.
+const JOIN_KEY: &str = "join-key";
 
 /// What a member answered.
 enum Answer {
@@ -95,10 +99,8 @@ pub async fn form(mut config: HostConfig) -> Result<Option<HostConfig>, SystemEr
         // A QUIC endpoint releases its port in the background.
         sleep(Duration::from_millis(100)).await;
     }
-    if marker.exists() {
-        std::fs::remove_file(&marker)
-            .and_then(|()| durable::sync_dir(&config.data))
-            .map_err(io_at(&marker))?;
+    for file in [marker, config.data.join(JOIN_KEY)].iter().filter(|file| file.exists()) {
+        std::fs::remove_file(file).and_then(|()| durable::sync_dir(&config.data)).map_err(io_at(file))?;
     }
     Ok(Some(config))
 }
@@ -129,6 +131,7 @@ async fn answer_as_new_host(config: &HostConfig, formation: &Formation) -> Resul
     let handler = Arc::new(NewHost {
         key: formation.key,
         address: config.advertise.clone(),
+        first_member: config.members.first().cloned().unwrap_or_default(),
         objection: used_disk(config),
     });
     holdfast_net::serve(listener, handler, BufferPool::new(0)).await;
@@ -138,15 +141,18 @@ async fn answer_as_new_host(config: &HostConfig, formation: &Formation) -> Resul
 async fn create_or_join(config: &HostConfig, formation: &Formation) -> Result<(), SystemError> {
     let tls = over_transport(unauthenticated_client()?, config)?;
     // The same request every time, so that a member recognizes it if its answer was lost.
-    let (key, request) = authority::request()?;
+    let (key, request) = join_key(config)?;
     let request = found::join_request(config, request);
-    let is_first = config.members.first() == Some(&config.advertise);
+    let first = config.members.first().map_or("", String::as_str);
+    let is_first = first == config.advertise;
     let mut logged = String::new();
     loop {
         let mut obstacles = Vec::new();
         for member in config.members.iter().filter(|member| **member != config.advertise) {
-            let answer = match ask(&tls, member, formation, &request).await {
-                Answer::Redirect(leader) => ask(&tls, &leader, formation, &request).await.unless_new(),
+            let answer = match ask(&tls, member, (formation, first), &request).await {
+                Answer::Redirect(leader) => {
+                    ask(&tls, &leader, (formation, first), &request).await.unless_new()
+                }
                 answer @ (Answer::Admitted(_) | Answer::New | Answer::Failed(_)) => answer,
             };
             match answer {
@@ -175,6 +181,17 @@ async fn create_or_join(config: &HostConfig, formation: &Formation) -> Result<()
     }
 }
 
+/// The host's key and certificate request, which outlast a restart between admission and its answer.
+fn join_key(config: &HostConfig) -> Result<(Vec<u8>, Vec<u8>), SystemError> {
+    let file = config.data.join(JOIN_KEY);
+    if let Some(kept) = std::fs::read(&file).ok().and_then(|bytes| codec::decode("a join key", &bytes).ok()) {
+        return Ok(kept);
+    }
+    let new = authority::request()?;
+    durable::replace(&file, &codec::encode(&new), 0o600).map_err(io_at(&file))?;
+    Ok(new)
+}
+
 impl Answer {
     /// For the answer of a supposed leader: the member that named it belongs to a cluster.
     fn unless_new(self) -> Self {
@@ -182,7 +199,7 @@ impl Answer {
     }
 }
 
-async fn ask(tls: &Tls, address: &str, formation: &Formation, request: &Join) -> Answer {
+async fn ask(tls: &Tls, address: &str, (formation, first): (&Formation, &str), request: &Join) -> Answer {
     let request = proof::sign_request(&formation.key, request.clone(), rand::random());
     let remote = Remote::new(tls.clone(), Target::Any(Role::Meta), address.to_owned(), BufferPool::new(0));
     let key = &formation.key;
@@ -192,10 +209,10 @@ async fn ask(tls: &Tls, address: &str, formation: &Formation, request: &Join) ->
         {
             Answer::Admitted(joined)
         }
-        Ok((reply::Result::Done(_), given)) if proof::of_new_host(key, &request, address) == *given => {
+        Ok((reply::Result::Done(_), given)) if proof::of_new_host(key, &request, address, first) == *given => {
             Answer::New
         }
-        Ok(_) => Answer::Failed("the host that answers has another `advertise` or cluster secret".to_owned()),
+        Ok(_) => Answer::Failed("the host that answers has another first entry in `members`, another `advertise` or cluster secret".to_owned()),
         Err(NetError::Failed(failure))
             if failure.code() == Code::NotLeader && !failure.message.is_empty() =>
         {

@@ -101,18 +101,23 @@ holdfast/{{ .Release.Namespace }}/{{ include "holdfast.fullname" . }}
 {{- toJson $config }}
 {{- end }}
 
+{{/* Running pods get a new state file but keep their old mounts, so a file's name must always mean the same secret. */}}
+{{- define "holdfast.secretFile" -}}
+state-{{ printf "%s/%s" .name .key | sha256sum | trunc 16 }}
+{{- end }}
+
 {{/* The state file. JSON strings, booleans and lists are valid TOML. */}}
 {{- define "holdfast.state" -}}
 # Generated from the chart's `state` values.
 {{- range $table, $entries := dict "policy" .policies "user" .users "key" .keys "bucket" .buckets }}
-{{- range $index, $entry := $entries }}
+{{- range $entry := $entries }}
 
 [[{{ $table }}]]
 {{- range $key, $value := $entry }}
 {{- if eq $key "passwordFrom" }}
-password_file = "/etc/holdfast/secrets/user-{{ $index }}"
+password_file = "/etc/holdfast/secrets/{{ include "holdfast.secretFile" $value }}"
 {{- else if eq $key "secretFrom" }}
-secret_key_file = "/etc/holdfast/secrets/key-{{ $index }}"
+secret_key_file = "/etc/holdfast/secrets/{{ include "holdfast.secretFile" $value }}"
 {{- else }}
 {{ snakecase $key }} = {{ kindIs "map" $value | ternary (toJson $value) $value | toJson }}
 {{- end }}

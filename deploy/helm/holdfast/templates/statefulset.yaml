@@ -140,15 +140,17 @@ spec:
                   items:
                     - {key: secret-key, path: secret-key}
                     - {key: cluster-secret, path: cluster-secret}
-              {{- range $table, $entries := dict "user" .Values.state.users "key" .Values.state.keys }}
-              {{- range $index, $entry := $entries }}
-              {{- with $entry.passwordFrom | default $entry.secretFrom }}
+              {{- $files := dict }}
+              {{- range concat $.Values.state.users $.Values.state.keys }}
+              {{- with .passwordFrom | default .secretFrom }}
+              {{- $_ := set $files (include "holdfast.secretFile" .) . }}
+              {{- end }}
+              {{- end }}
+              {{- range $file, $from := $files }}
               - secret:
-                  name: {{ quote .name }}
+                  name: {{ quote $from.name }}
                   items:
-                    - {key: {{ quote .key }}, path: {{ $table }}-{{ $index }}}
-              {{- end }}
-              {{- end }}
+                    - {key: {{ quote $from.key }}, path: {{ $file }}}
               {{- end }}
         - name: state
           configMap:

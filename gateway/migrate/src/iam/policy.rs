@@ -2,6 +2,7 @@
 
 use holdfast_gateway_identity::change::check_policy;
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 
 pub struct Translated {
     pub document: String,
@@ -18,6 +19,9 @@ pub fn translate(policy: &Value) -> Result<Translated, String> {
         .any(|prefix| text.contains(&format!("\"{prefix}")) || text.contains(&format!("${{{prefix}")))
     {
         return Err("it uses claims from OpenID Connect or LDAP".to_owned());
+    }
+    if ["aws:groups", "aws:userid"].iter().any(|key| text.to_ascii_lowercase().contains(key)) {
+        return Err("it uses aws:groups or aws:userid, which have other values in Holdfast".to_owned());
     }
     let (mut statements, mut dropped) = (Vec::new(), Vec::new());
     for mut statement in list(&policy["Statement"]) {
@@ -46,6 +50,13 @@ pub fn translate(policy: &Value) -> Result<Translated, String> {
             }
             fields["Action"] = known.into();
         }
+        for (name, value) in fields {
+            match &**name {
+                "Action" | "NotAction" => *value = with_implied(value, version_actions),
+                "Resource" | "NotResource" => *value = with_implied(value, bucket_of),
+                _ => {}
+            }
+        }
         statements.push(statement);
     }
     if statements.is_empty() {
@@ -58,6 +69,54 @@ pub fn translate(policy: &Value) -> Result<Translated, String> {
     dropped.sort_unstable();
     check_policy(&document).map_err(|error| error.to_string())?;
     Ok(Translated { document, dropped })
+}
+
+fn with_implied(patterns: &Value, implied: fn(&str) -> Vec<String>) -> Value {
+    let given: Vec<String> =
+        list(patterns).iter().filter_map(|pattern| Some(pattern.as_str()?.to_owned())).collect();
+    let all: BTreeSet<String> =
+        given.iter().flat_map(|pattern| implied(pattern)).chain(given.clone()).collect();
+    all.into_iter().collect()
+}
+
+/// In MinIO, an action on an object also covers the object's versions.
+fn version_actions(pattern: &str) -> Vec<String> {
+    let actions = [
+        "GetObject",
+        "GetObjectAttributes",
+        "GetObjectTagging",
+        "PutObjectTagging",
+        "DeleteObject",
+        "DeleteObjectTagging",
+    ];
+    let covers = |action: &str| matches(pattern.as_bytes(), action.as_bytes());
+    let pairs = actions
+        .map(|action| (format!("s3:{action}"), format!("s3:{}", action.replace("Object", "ObjectVersion"))));
+    pairs
+        .into_iter()
+        .filter(|(plain, versioned)| covers(plain) && !covers(versioned))
+        .map(|(_, versioned)| versioned)
+        .collect()
+}
+
+/// In MinIO, `BUCKET/*` also covers the bucket.
+fn bucket_of(resource: &str) -> Vec<String> {
+    let bucket = resource.split_once('/').filter(|(_, key)| key.bytes().all(|byte| byte == b'*'));
+    Vec::from_iter(bucket.map(|(bucket, _)| bucket.to_owned()))
+}
+
+/// Matches an action against a pattern with `*` and `?`. The order of the parts between two `*` is not checked.
+fn matches(pattern: &[u8], action: &[u8]) -> bool {
+    let same = |(wanted, given): (&u8, &u8)| *wanted == b'?' || wanted.eq_ignore_ascii_case(given);
+    let mut parts = pattern.split(|byte| *byte == b'*');
+    let (start, end) = (parts.next().unwrap_or_default(), parts.next_back());
+    let fits = end.map_or(start.len() == action.len(), |end| start.len() + end.len() <= action.len());
+    let middle_occurs = |part: &[u8]| {
+        part.is_empty() || action.windows(part.len()).any(|window| part.iter().zip(window).all(same))
+    };
+    fits && start.iter().zip(action).all(same)
+        && end.unwrap_or_default().iter().rev().zip(action.iter().rev()).all(same)
+        && parts.all(middle_occurs)
 }
 
 /// MinIO writes a service account without a policy of its own as one without statements.
@@ -105,11 +164,24 @@ mod tests {
         ]});
         let Translated { document, dropped } = translate(&policy).expect("it can be translated");
         let expected = json!({"Version": "2012-10-17", "Statement": [
-            {"Effect": "Allow", "Action": ["s3:*"], "Resource": "arn:aws:s3:::*"},
-            {"Effect": "Deny", "Action": ["s3:DeleteBucket"], "Resource": "arn:aws:s3:::*"},
+            {"Effect": "Allow", "Action": ["s3:*"], "Resource": ["arn:aws:s3:::*"]},
+            {"Effect": "Deny", "Action": ["s3:DeleteBucket"], "Resource": ["arn:aws:s3:::*"]},
         ]});
         assert_eq!(serde_json::from_str::<Value>(&document).expect("JSON"), expected);
         assert_eq!(dropped, ["admin:*", "kms:*"]);
+    }
+
+    #[test]
+    fn a_statement_covers_versions_and_the_bucket_as_in_minio() {
+        let denial = json!({"Effect": "Deny", "Action": ["s3:Del*Object"], "Resource": ["arn:aws:s3:::b/*", "arn:aws:s3:::c/d/*"]});
+        let translated = translate(&json!({"Statement": [denial]})).expect("it can be translated");
+        let statement =
+            serde_json::from_str::<Value>(&translated.document).expect("JSON")["Statement"][0].take();
+        assert_eq!(statement["Action"], json!(["s3:Del*Object", "s3:DeleteObjectVersion"]));
+        assert_eq!(
+            statement["Resource"],
+            json!(["arn:aws:s3:::b", "arn:aws:s3:::b/*", "arn:aws:s3:::c/d/*"])
+        );
     }
 
     #[test]

@@ -88,13 +88,14 @@ impl<'a> Planner<'a> {
 
     fn is_imported(&self, key: &str) -> bool {
         let account = self.context.account;
-        if key.starts_with("key/") {
-            let user = self.stored::<Key>(key).map(|key| key.user).unwrap_or_default();
-            let name = user.split_once(':').filter(|(holder, _)| *holder == account);
-            return name.is_some_and(|(_, name)| self.is_imported(&record_key(account, Kind::User, name)));
-        }
-        key.starts_with(&format!("iam/{account}/"))
-            && self.stored::<Value>(key).is_some_and(|record| record["tags"][TAG.0] == TAG.1)
+        let is_in_account = |record: &Value| {
+            key.starts_with(&format!("iam/{account}/"))
+                || record["user"].as_str().is_some_and(|user| user.starts_with(&format!("{account}:")))
+        };
+        ["iam/", "key/"].iter().any(|kind| key.starts_with(kind))
+            && self
+                .stored::<Value>(key)
+                .is_some_and(|record| record["tags"][TAG.0] == TAG.1 && is_in_account(&record))
     }
 
     /// Reserves the record of an entity or a key, or reports why its name cannot be used.
@@ -172,11 +173,14 @@ impl<'a> Planner<'a> {
 
     fn entity(&self, kind: Kind, name: &str, mapping: Option<&'a Mapping>) -> Entity {
         let old = self.stored::<Entity>(&record_key(self.context.account, kind, name));
-        let (id, created_ms) = old
-            .map_or_else(|| (new_id(kind.id_prefix()), self.context.now_ms), |old| (old.id, old.created_ms));
+        let id = old.as_ref().map_or_else(|| new_id(kind.id_prefix()), |old| old.id.clone());
+        let created_ms = old.as_ref().map_or(self.context.now_ms, |old| old.created_ms);
         let (carried, lost): (Vec<&str>, Vec<&str>) =
             self.attached(mapping).into_iter().partition(|name| self.policies.contains_key(name));
-        let mut policies = BTreeMap::new();
+        // Inline policies and a boundary that were added in Holdfast stay, because they may restrict the user.
+        let (mut policies, mut boundary) = old.map(|old| (old.policies, old.boundary)).unwrap_or_default();
+        policies.retain(|name, _| !["expiration", "incomplete-migration"].contains(&&**name));
+        boundary.take_if(|arn| *arn == self.policy_arn(&format!("limit-{name}")));
         if !lost.is_empty() {
             self.problem(
                 &kind.to_string(),
@@ -197,7 +201,7 @@ impl<'a> Planner<'a> {
             trust: None,
             description: String::new(),
             session_max_s: 0,
-            boundary: None,
+            boundary,
         }
     }
 
@@ -320,7 +324,10 @@ impl<'a> Planner<'a> {
         }
         if self.claim("key", access, &record) {
             key.created_ms = self.stored::<Key>(&record).map_or(key.created_ms, |old| old.created_ms);
-            self.push(record, &key);
+            // The IAM API drops this mark when it changes the key, which then is no longer the import's.
+            let mut marked = json!(key);
+            marked["tags"] = json!({ TAG.0: TAG.1 });
+            self.push(record, &marked);
         }
     }
 }

@@ -171,7 +171,7 @@ fn only_the_owner_of_a_bucket_can_backdate_a_version() {
     let policy = r#"{"Statement":{"Effect":"Allow","Principal":"*","Action":"s3:*","Resource":"arn:aws:s3:::open/*"}}"#;
     assert!(owner.request("PUT", "/open", &[("policy", "")], policy.as_bytes()).status < 300);
     let import = |client: &Client, method, value| {
-        client.with_headers(method, "/open/k", &[("x-holdfast-import", value)], b"").status
+        client.with_headers(method, "/open/k", &[("x-amz-holdfast-import", value)], b"").status
     };
     assert_eq!([import(&guest, "PUT", "1000 null a"), import(&guest, "DELETE", "1000 null a")], [403, 403]);
     assert_eq!([import(&owner, "PUT", "yesterday"), import(&owner, "PUT", "1000 null a")], [400, 200]);

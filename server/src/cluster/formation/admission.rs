@@ -31,6 +31,7 @@ fn payload(proof: blake3::Hash) -> Bytes {
 pub struct NewHost {
     pub key: [u8; 32],
     pub address: String,
+    pub first_member: String,
     /// Why no new cluster may be created.
     pub objection: Option<String>,
 }
@@ -43,7 +44,7 @@ impl NewHost {
             Some(objection) => Err(denied(objection)),
             None => Ok((
                 reply::Result::Done(Done {}),
-                payload(proof::of_new_host(&self.key, request, &self.address)),
+                payload(proof::of_new_host(&self.key, request, &self.address, &self.first_member)),
             )),
         }
     }

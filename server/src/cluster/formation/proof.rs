@@ -46,8 +46,9 @@ pub fn of_admission(key: &[u8; 32], request: &Join, joined: &Joined) -> Hash {
 }
 
 /// The proof that the host with this address is new. With a stale DNS name, another host may get the request.
-pub fn of_new_host(key: &[u8; 32], request: &Join, address: &str) -> Hash {
-    mac(key, &[b"new", request.secret.as_bytes(), address.as_bytes()])
+/// It covers the first of `members`, so that two hosts cannot both take themselves for the first.
+pub fn of_new_host(key: &[u8; 32], request: &Join, address: &str, first_member: &str) -> Hash {
+    mac(key, &[b"new", request.secret.as_bytes(), address.as_bytes(), first_member.as_bytes()])
 }
 
 /// The single-use join token that a member makes for a request. It is the same for each retry.
