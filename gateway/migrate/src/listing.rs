@@ -150,9 +150,18 @@ impl<'a> Listing<'a> {
             .filter(|element| ["Version", "DeleteMarker", "Contents"].contains(&&*element.name))
         {
             let entry = text_of(element, "Key").map(decode).zip(version_of(element));
-            self.entries
-                .push_back(entry.ok_or_else(|| malformed("has an entry without key, time, size or ETag"))?);
+            let (key, version) =
+                entry.ok_or_else(|| malformed("has an entry without key, time, size or ETag"))?;
+            entries.push((key, text_of(element, "IsLatest").as_deref() == Some("true"), version));
         }
+        // Some stores list all versions first, and then all delete markers.
+        if !entries.is_sorted_by(|(key, ..), (next, is_latest, _)| key < next || (key == next && !is_latest))
+        {
+            entries.sort_by_cached_key(|(key, is_latest, version)| {
+                (key.clone(), !is_latest, Reverse(version.modified_ms))
+            });
+        }
+        self.entries.extend(entries.into_iter().map(|(key, _, version)| (key, version)));
         if text_of(&page, "IsTruncated").as_deref() != Some("true") {
             return Ok(());
         }
