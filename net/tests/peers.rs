@@ -65,6 +65,7 @@ impl Handler for Echo {
                 | Method::WriteRoot(_)
                 | Method::ReadRoot(_)
                 | Method::AddDisk(_)
+                | Method::Admin(_)
                 | Method::ReadShard(_)
                 | Method::Submit(_)
                 | Method::Raft(_)

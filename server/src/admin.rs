@@ -1,15 +1,25 @@
 //! The cluster as operators see and order it: one model, for the command line and for the HTTP API.
 
 pub mod audit;
+mod audit_export;
+mod buckets;
+pub mod console;
 mod durability;
 pub mod events;
+mod groups;
 mod health;
+pub mod history;
 pub mod http;
 pub mod kms;
+mod links;
 pub mod local;
+mod objects;
+mod operations;
 mod orders;
+pub mod people;
 mod pools;
 pub mod remotes;
+mod sign_on;
 pub mod users;
 mod view;
 

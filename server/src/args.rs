@@ -14,7 +14,7 @@ pub use health::{HealthCommand, MaintenanceCommand, ObjectCommand};
 pub use migrate::MigrateArgs;
 pub use tools::ToolCommand;
 pub use users::{
-    At, KeyCommand, KmsCommand, KmsKeyCommand, PolicyCommand, Quota, RemoteCommand, UserCommand,
+    At, ConsoleRole, KeyCommand, KmsCommand, KmsKeyCommand, PolicyCommand, Quota, RemoteCommand, UserCommand,
     UsersCommand, Way, WebhookCommand, quota,
 };
 

@@ -7,6 +7,7 @@ mod identity;
 mod logging;
 mod monitor;
 mod operator;
+mod recorder;
 mod recover;
 mod single;
 mod system;

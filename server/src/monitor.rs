@@ -102,6 +102,21 @@ impl Monitor {
         HostFacts::clone(&self.own.load())
     }
 
+    /// The last assessment.
+    pub fn health(&self) -> Health {
+        let starting = || Health::of(vec![Outage::other(&"this host has just started").reason]);
+        self.snapshot.load().as_ref().map_or_else(starting, |snapshot| snapshot.health.clone())
+    }
+
+    /// The bytes of all shards, if every disk that should report them does.
+    pub fn raw_stored(&self) -> Option<u64> {
+        let snapshot = self.snapshot.load_full()?;
+        let facts = snapshot.facts.as_ref().filter(|_| {
+            snapshot.health.find(Code::DeviceDown).or(snapshot.health.find(Code::HostDown)).is_none()
+        })?;
+        Some(crate::health::capacity::Capacity::of(facts, &facts.liveness()).raw_stored)
+    }
+
     /// Why this host cannot serve: a code and a message. Damaged data and lost disks are no such reason,
     /// because another host would do no better.
     fn why_unready(&self, snapshot: Option<&Snapshot>) -> Option<(&'static str, String)> {

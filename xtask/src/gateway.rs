@@ -5,21 +5,22 @@ use std::path::Path;
 
 /// Each layered crate, and the layered crates that it may depend on. A front end (`dav`, `iam`, `s3`, `sync`, `web`) appears on
 /// the right only for `server`, which routes to them.
-const LAYERS: [(&str, &[&str]); 14] = [
+const LAYERS: [(&str, &[&str]); 15] = [
     ("common", &[]),
     ("pipeline", &["common"]),
     ("identity", &["common"]),
     ("maintenance", &["common", "pipeline"]),
     ("bucket", &["common", "pipeline", "identity"]),
     ("workers", &["common", "pipeline", "identity", "bucket"]),
-    ("files", &["common", "pipeline", "identity", "bucket"]),
-    ("iam", &["common", "identity"]),
+    ("signon", &["common", "identity"]),
+    ("files", &["common", "pipeline", "identity", "bucket", "signon"]),
+    ("iam", &["common", "identity", "signon"]),
     ("migrate", &["common", "identity"]),
     ("s3", &["common", "pipeline", "identity", "bucket", "workers"]),
     ("sync", &["common", "pipeline", "identity", "bucket", "files"]),
     ("web", &["common", "pipeline", "identity", "bucket", "files"]),
     ("dav", &["common", "pipeline", "identity", "bucket", "files"]),
-    ("server", &["common", "pipeline", "files", "dav", "iam", "s3", "web"]),
+    ("server", &["common", "pipeline", "bucket", "files", "dav", "iam", "s3", "web"]),
 ];
 
 /// The binary, which wires all layers together.

@@ -40,12 +40,12 @@ pub enum Command {
     /// Log in to a server and register this computer as one of your devices
     #[command(after_help = examples::LOGIN)]
     Login {
-        /// Sync address of the server, which it prints at startup (not the S3 address)
-        #[arg(value_name = "HOST:PORT")]
+        /// URL of the web app, to sign in with a browser; or the server's sync address as HOST:PORT
+        #[arg(value_name = "SERVER")]
         server: String,
-        /// Your user name on the server
+        /// Your user name on the server; needed with a sync address
         #[arg(long, value_name = "NAME")]
-        user: String,
+        user: Option<String>,
         /// Read the password from standard input instead of asking for it
         #[arg(long)]
         password_stdin: bool,

@@ -3,6 +3,7 @@
 mod api;
 mod args;
 mod asking;
+mod browser;
 mod conflicts;
 mod daemon;
 mod database;
@@ -72,6 +73,20 @@ async fn run(command: Command) -> Result<()> {
     };
     match command {
         Command::Login { server, user, password_stdin, code_stdin, device, fingerprint } => {
+            if browser::is_web_address(&server) {
+                if password_stdin || code_stdin {
+                    return plain(
+                        "a password or a code goes to the sync address, HOST:PORT, which the Account page shows",
+                    );
+                }
+                let grant = browser::sign_in(&server, &device.clone().unwrap_or_else(host_name)).await?;
+                let (secret, fingerprint) =
+                    (api::Secret::Code(grant.code), fingerprint.or(Some(grant.fingerprint)));
+                return login(&home, &grant.server, &grant.user, secret, device, fingerprint).await;
+            }
+            let Some(user) = user else {
+                return plain("add --user NAME, or give the URL of the web app to sign in with a browser");
+            };
             let secret = secret(&user, password_stdin, code_stdin)?;
             login(&home, &server, &user, secret, device, fingerprint).await
         }
@@ -186,6 +201,10 @@ fn secret(user: &str, password_stdin: bool, code_stdin: bool) -> Result<api::Sec
     }
 }
 
+fn host_name() -> String {
+    rustix::system::uname().nodename().to_string_lossy().into_owned()
+}
+
 async fn login(
     home: &Home,
     server: &str,
@@ -200,8 +219,7 @@ async fn login(
         Some(given) => Some(given.parse()?),
         None => before.as_ref().map(|old| old.fingerprint()).transpose()?,
     };
-    let host = || rustix::system::uname().nodename().to_string_lossy().into_owned();
-    let name = device.unwrap_or_else(host);
+    let name = device.unwrap_or_else(host_name);
     let account = match api::pair(server, user, secret, &name, known).await {
         Err(error) if error.is_broken_link() => {
             return plain(format!(

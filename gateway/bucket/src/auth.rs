@@ -95,6 +95,12 @@ impl AuthContext {
         self.bucket.as_ref().is_some_and(|bucket| self.who.canonical() != Some(&bucket.config.owner))
     }
 
+    /// Whether the bucket belongs to a group that the caller is in.
+    pub fn is_team_member(&self) -> bool {
+        let (Who::User(principal), Some(bucket)) = (&self.who, &self.bucket) else { return false };
+        principal.groups.contains(&bucket.config.owner)
+    }
+
     /// Whether the caller may perform `action` on the bucket, or on `key` in it. `grant` is the permission by which an
     /// access control list can allow it, and `object` is the existing version, if there is one.
     pub fn is_allowed(
@@ -171,6 +177,7 @@ impl AuthContext {
     ) -> bool {
         let Some(bucket) = &self.bucket else { return false };
         let resource = bucket.resource(key);
+        let shared = shared || (self.is_team_member() && action.is_for_team_members());
         allowed(&PolicyRequest::new(self, action, &resource, object), bucket, grant, object, shared)
     }
 }

@@ -5,6 +5,11 @@ use reqwest::{
     dns::{Addrs, Name, Resolve, Resolving},
     redirect::Policy,
 };
+use rustls::{
+    ClientConfig, RootCertStore,
+    crypto::aws_lc_rs,
+    pki_types::{CertificateDer, pem::PemObject},
+};
 use std::{
     error::Error,
     io,
@@ -66,6 +71,29 @@ pub fn client(patience: Duration) -> Result<Client, reqwest::Error> {
 /// See [`client`].
 pub fn public_client(patience: Duration) -> Result<Client, reqwest::Error> {
     build(|| builder(patience).https_only(true).dns_resolver(Arc::new(Public)))
+}
+
+/// TLS for protocols other than HTTP. It trusts the certificates in `ca`, or the host's CAs if that is empty.
+///
+/// # Errors
+/// If `ca` holds no PEM certificate.
+pub async fn tls_config(ca: &str) -> Result<ClientConfig, String> {
+    let certificates = match ca.is_empty() {
+        true => {
+            tokio::task::spawn_blocking(rustls_native_certs::load_native_certs)
+                .await
+                .map_err(|error| error.to_string())?
+                .certs
+        }
+        false => CertificateDer::pem_slice_iter(ca.as_bytes()).flatten().collect(),
+    };
+    let mut roots = RootCertStore::empty();
+    if roots.add_parsable_certificates(certificates).0 == 0 && !ca.is_empty() {
+        return Err("it holds no PEM certificate".to_owned());
+    }
+    let builder = ClientConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()));
+    let builder = builder.with_safe_default_protocol_versions().map_err(|error| error.to_string())?;
+    Ok(builder.with_root_certificates(roots).with_no_client_auth())
 }
 
 /// Whether a URL is one for [`public_client`]: its resolver is not asked about addresses.

@@ -4,8 +4,8 @@ use crate::text::PATH;
 use aws_credential_types::Credentials;
 use aws_sigv4::{
     http_request::{
-        PayloadChecksumKind, PercentEncodingMode, SignableBody, SignableRequest, SigningSettings,
-        UriPathNormalizationMode, sign,
+        PayloadChecksumKind, PercentEncodingMode, SignableBody, SignableRequest, SignatureLocation,
+        SigningInstructions, SigningSettings, UriPathNormalizationMode, sign,
     },
     sign::v4::SigningParams,
 };
@@ -14,7 +14,7 @@ use reqwest::{
     Method, Url,
     header::{HeaderMap, HeaderName, HeaderValue},
 };
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 use thiserror::Error;
 
 /// The characters that stay as they are in a query's names and values.
@@ -66,26 +66,11 @@ impl Signer {
         headers: &[(String, String)],
         body: Option<&[u8]>,
     ) -> Result<HeaderMap, BadHeader> {
-        let bad = |error: &dyn std::fmt::Display| BadHeader(error.to_string());
-        let mut settings = SigningSettings::default();
-        settings.percent_encoding_mode = PercentEncodingMode::Single;
-        settings.payload_checksum_kind = PayloadChecksumKind::XAmzSha256;
-        settings.uri_path_normalization_mode = UriPathNormalizationMode::Disabled;
-        let identity = self.credentials.clone().into();
-        let params = SigningParams::builder()
-            .identity(&identity)
-            .region(&self.region)
-            .name("s3")
-            .time(SystemTime::now())
-            .settings(settings)
-            .build()
-            .map_err(|error| bad(&error))?
-            .into();
-        let given = || headers.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let body = body.map_or(SignableBody::UnsignedPayload, SignableBody::Bytes);
-        let request = SignableRequest::new(method.as_str(), url.as_str(), given(), body)
-            .map_err(|error| bad(&error))?;
-        let (instructions, _) = sign(request, &params).map_err(|error| bad(&error))?.into_parts();
+        let mut settings = SigningSettings::default();
+        settings.payload_checksum_kind = PayloadChecksumKind::XAmzSha256;
+        let instructions = self.instructions(settings, method, url, headers, body)?;
+        let given = || headers.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let mut signed = HeaderMap::new();
         for (name, value) in given().chain(instructions.headers()) {
             let name = HeaderName::from_bytes(name.as_bytes()).map_err(|error| bad(&error))?;
@@ -93,4 +78,49 @@ impl Signer {
         }
         Ok(signed)
     }
+
+    /// A URL with which anybody can GET `url` for a while.
+    ///
+    /// # Errors
+    /// If the URL cannot be signed.
+    pub fn presign(&self, url: &Url, lifetime: Duration) -> Result<String, BadHeader> {
+        let mut settings = SigningSettings::default();
+        settings.signature_location = SignatureLocation::QueryParams;
+        settings.expires_in = Some(lifetime);
+        let instructions =
+            self.instructions(settings, &Method::GET, url, &[], SignableBody::UnsignedPayload)?;
+        let added = instructions
+            .params()
+            .iter()
+            .map(|(name, value)| format!("{name}={}", utf8_percent_encode(value, QUERY)));
+        Ok(format!(
+            "{url}{}{}",
+            if url.query().is_some() { '&' } else { '?' },
+            added.collect::<Vec<_>>().join("&")
+        ))
+    }
+
+    fn instructions(
+        &self,
+        mut settings: SigningSettings,
+        method: &Method,
+        url: &Url,
+        headers: &[(String, String)],
+        body: SignableBody<'_>,
+    ) -> Result<SigningInstructions, BadHeader> {
+        settings.percent_encoding_mode = PercentEncodingMode::Single;
+        settings.uri_path_normalization_mode = UriPathNormalizationMode::Disabled;
+        let identity = self.credentials.clone().into();
+        let params = SigningParams::builder().identity(&identity).region(&self.region).name("s3");
+        let params =
+            params.time(SystemTime::now()).settings(settings).build().map_err(|error| bad(&error))?.into();
+        let headers = headers.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+        let request = SignableRequest::new(method.as_str(), url.as_str(), headers, body)
+            .map_err(|error| bad(&error))?;
+        Ok(sign(request, &params).map_err(|error| bad(&error))?.into_parts().0)
+    }
+}
+
+fn bad(error: &dyn std::fmt::Display) -> BadHeader {
+    BadHeader(error.to_string())
 }

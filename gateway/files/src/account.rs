@@ -38,6 +38,29 @@ pub struct AccessKeyInfo {
     pub disabled: bool,
 }
 
+/// A user's sync devices, browser sessions and app passwords, newest first.
+pub fn credentials_of(identities: &Identities, user: &str) -> Vec<Credential> {
+    let devices = identities.devices_of(user).map(|device| Credential {
+        id: device.id.clone(),
+        kind: CredentialKind::SyncDevice,
+        name: device.name.clone(),
+        created_ms: device.paired_ms,
+    });
+    let logins =
+        identities.logins_of(user).filter(|login| login.is_valid(unix_ms())).map(|login| Credential {
+            id: login.id.clone(),
+            kind: match login.kind {
+                LoginKind::Browser => CredentialKind::Browser,
+                LoginKind::AppPassword => CredentialKind::AppPassword,
+            },
+            name: login.name.clone(),
+            created_ms: login.created_ms,
+        });
+    let mut all: Vec<Credential> = devices.chain(logins).collect();
+    all.sort_by_key(|credential| std::cmp::Reverse(credential.created_ms));
+    all
+}
+
 impl Files {
     /// The current identities and the caller's record. Only a browser session can manage an account.
     pub(crate) async fn account(&self, caller: &Caller) -> Result<(Arc<Identities>, User)> {
@@ -81,8 +104,7 @@ impl Files {
         current: &str,
         new: String,
     ) -> Result<(), LoginError> {
-        self.account(caller).await?;
-        self.check_password(&caller.user, current, caller.peer, "web.password").await?;
+        self.confirm_password(caller, current, "web.password").await?;
         let hash = self.hash_password(new).await?;
         let set = logins::set_password(self.gateway().meta(), &caller.user, &hash, caller.device.as_deref());
         Ok(self.audited(caller, "web.password", &[], set).await?)
@@ -94,27 +116,7 @@ impl Files {
     /// Here and below: `Denied` unless the caller has a browser session.
     pub async fn list_credentials(&self, caller: &Caller) -> Result<Vec<Credential>> {
         let (identities, user) = self.account(caller).await?;
-        let devices = identities.devices.values().filter(|(owner, _)| *owner == user.name);
-        let devices = devices.map(|(_, device)| Credential {
-            id: device.id.clone(),
-            kind: CredentialKind::SyncDevice,
-            name: device.name.clone(),
-            created_ms: device.paired_ms,
-        });
-        let logins =
-            identities.logins.values().filter(|login| login.user == user.name && login.is_valid(unix_ms()));
-        let logins = logins.map(|login| Credential {
-            id: login.id.clone(),
-            kind: match login.kind {
-                LoginKind::Browser => CredentialKind::Browser,
-                LoginKind::AppPassword => CredentialKind::AppPassword,
-            },
-            name: login.name.clone(),
-            created_ms: login.created_ms,
-        });
-        let mut all: Vec<Credential> = devices.chain(logins).collect();
-        all.sort_by_key(|credential| std::cmp::Reverse(credential.created_ms));
-        Ok(all)
+        Ok(credentials_of(&identities, &user.name))
     }
 
     /// # Errors

@@ -66,8 +66,9 @@ impl Files {
         if self.gateway().is_before(FILE_SHARES).await? {
             return Ok(None);
         }
+        let subjects = self.gateway().identities.directory.now().subjects_of(user);
         let share = self.gateway().meta().ask(FileShareOf { bucket, number }).await?;
-        let Some(share) = share.filter(|share| share.user == user) else { return Ok(None) };
+        let Some(share) = share.filter(|share| subjects.contains(&share.user)) else { return Ok(None) };
         Ok(self.shared_file_size(name, &share).await?.map(|_| share))
     }
 

@@ -14,6 +14,7 @@ mod content;
 mod custom_properties;
 mod delete;
 mod expiring;
+mod external_login;
 mod file_share;
 mod heads;
 mod history;
@@ -38,26 +39,29 @@ mod spaces;
 mod transfer;
 mod trash;
 mod trash_collision;
+mod two_step;
 mod uploads;
 mod versions;
 mod walk;
 mod write;
 
-pub use account::{AccessKeyInfo, Credential, CredentialKind};
+pub use account::{AccessKeyInfo, Credential, CredentialKind, credentials_of};
 pub use activity::{Activity, ActivityPage, EventKind};
 pub use archive::{ARCHIVE_ENTRIES_MAX, ArchiveItem};
 pub use change::{Change, NewFile, VersionRef};
 pub use content::no_such_file;
 pub use custom_properties::CustomProperties;
 pub use delete::Deleted;
+pub use external_login::{Callback, SsoError};
 pub use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, author::Author, properties::Properties};
+pub use holdfast_gateway_identity::administrators::AdminRole;
 pub use link::{CreatedLink, LinkInfo, LinkKind, NewLink};
 pub use link_visit::LinkVisit;
 pub use listing::{ChangePage, Entry, EntryChange, FileInfo, Listing};
 pub use locks::{Lock, Locks, NewLock};
-pub use login::{LoginError, SESSION_SECONDS};
+pub use login::{LoginError, SESSION_SECONDS, SignIn};
 pub use paths::{OnConflict, Placed, Placement, check_path};
-pub use people::{NewPerson, Person, PersonChange};
+pub use people::{NewPerson, Person};
 pub use read::{ByteStream, OpenFile};
 pub use restore::RestoreReport;
 pub use rewind::NameRestore;
@@ -65,8 +69,9 @@ pub use search::SearchResults;
 pub use share::{Role, ShareInfo, parse_pinned};
 pub use space::Space;
 pub use space_overview::SpaceOverview;
-pub use spaces::{NewSpace, SpaceInfo, SpaceList};
+pub use spaces::{NewSpace, OWNERSHIP, SpaceInfo, SpaceList, create_first_space};
 pub use trash::{DeletedFile, EmptyTrashReport, TrashPage};
+pub use two_step::TwoStep;
 pub use uploads::{NewUpload, Upload};
 pub use versions::VersionInfo;
 pub use write::WriteOptions;
@@ -106,6 +111,8 @@ struct Inner {
     name_restores: Seats<String>,
     /// Login attempts in progress, by client address.
     logins: Seats<std::net::IpAddr>,
+    directory_logins: Arc<Semaphore>,
+    providers: holdfast_gateway_signon::tokens::Providers,
 }
 
 impl Files {
@@ -118,6 +125,8 @@ impl Files {
             password_hashes: Arc::new(Semaphore::new(PASSWORD_HASHES_AT_ONCE)),
             name_restores: Seats::new(NAME_RESTORES_PER_USER),
             logins: Seats::new(login::ATTEMPTS_PER_ADDRESS),
+            directory_logins: Arc::new(Semaphore::new(external_login::DIRECTORY_LOGINS_AT_ONCE)),
+            providers: Default::default(),
         }))
     }
 

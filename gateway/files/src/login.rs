@@ -8,6 +8,7 @@ pub use holdfast_gateway_identity::logins::SESSION_SECONDS;
 use holdfast_gateway_identity::{
     User, devices,
     logins::{self, LoginKind},
+    totp,
 };
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::records::AuditClass;
@@ -22,6 +23,8 @@ pub(crate) const ATTEMPTS_PER_ADDRESS: usize = 8;
 pub enum LoginError {
     /// The user or the password is wrong, or the user is disabled.
     Wrong,
+    /// The password is right, and the one-time code is not.
+    WrongCode,
     /// The password was not checked. Try again after this time.
     TooManyAttempts(Duration),
     Other(GatewayError),
@@ -33,20 +36,61 @@ impl From<GatewayError> for LoginError {
     }
 }
 
+/// The result of a sign-in with the right password.
+pub enum SignIn {
+    Session {
+        user: String,
+        secret: String,
+        /// Shown once, if this sign-in has turned one-time codes on.
+        recovery_codes: Option<Vec<String>>,
+    },
+    /// Sign in again, with a one-time code.
+    NeedsCode,
+    /// The user must add this secret to an app, and sign in again with its code.
+    NeedsEnrollment(String),
+}
+
+/// What is checked besides the password.
+pub(crate) enum SecondFactor {
+    /// The caller is signed in already.
+    Skip,
+    Code(Option<String>),
+}
+
+pub(crate) struct Checked {
+    user: User,
+    /// The user needs a one-time code, and has given none.
+    lacks_code: bool,
+    recovery_codes: Option<Vec<String>>,
+}
+
 impl Files {
-    /// Checks a password, and starts a session for the browser called `browser`. Returns the session's secret.
+    /// Checks a password and, if the user needs one, a one-time code. Then starts a session for the browser called `browser`.
     ///
     /// # Errors
     /// See [`LoginError`].
+    #[async_recursion::async_recursion]
     pub async fn sign_in(
         &self,
         user: &str,
         password: &str,
+        code: Option<String>,
         browser: &str,
         peer: Peer,
-    ) -> Result<String, LoginError> {
-        let user = self.check_password(user, password, peer, "web.login").await?;
-        Ok(self.start_session(&user, browser, peer).await?)
+    ) -> Result<SignIn, LoginError> {
+        let checked =
+            self.check_password(user, password, SecondFactor::Code(code), peer, "web.login").await?;
+        let Checked { user, lacks_code, recovery_codes } = checked;
+        if !lacks_code {
+            let secret = self.start_session(&user, browser, peer).await?;
+            return Ok(SignIn::Session { user: user.name, secret, recovery_codes });
+        }
+        if self.gateway().identities.directory.now().has_totp(&user.name) {
+            return Ok(SignIn::NeedsCode);
+        }
+        Ok(SignIn::NeedsEnrollment(
+            totp::begin(self.gateway().meta(), &user.name).await.map_err(GatewayError::from)?,
+        ))
     }
 
     pub(crate) async fn start_session(&self, user: &User, browser: &str, peer: Peer) -> Result<String> {
@@ -84,12 +128,16 @@ impl Files {
 
     async fn find_login(&self, kind: LoginKind, secret: &str, peer: Peer) -> Result<Option<Caller>> {
         self.gateway().refresh_identities().await?;
+        Ok(self.cached_login(kind, secret, peer))
+    }
+
+    pub(crate) fn cached_login(&self, kind: LoginKind, secret: &str, peer: Peer) -> Option<Caller> {
         let identities = self.gateway().identities.directory.now();
         let login = identities.logins.get(&logins::id_of(secret));
         let login = login.filter(|login| login.kind == kind && login.has(secret));
         let caller =
             login.map(|login| Caller { user: login.user.clone(), device: Some(login.id.clone()), peer });
-        Ok(caller.filter(|caller| self.cached_identity(caller).is_ok()))
+        caller.filter(|caller| self.cached_identity(caller).is_ok())
     }
 
     /// The user's record, if the password is right. Failures count towards the limits, and are audited as `action`.
@@ -97,9 +145,10 @@ impl Files {
         &self,
         name: &str,
         password: &str,
+        factor: SecondFactor,
         peer: Peer,
         action: &'static str,
-    ) -> Result<User, LoginError> {
+    ) -> Result<Checked, LoginError> {
         let Some(seat) = self.0.logins.take(address_of(peer.address)) else {
             return Err(LoginError::TooManyAttempts(Duration::from_secs(1)));
         };
@@ -107,9 +156,10 @@ impl Files {
         // In a task of its own, so that a client cannot avoid the count by disconnecting.
         let attempt = tokio::spawn(async move {
             let _seat = seat;
-            let result = files.attempt(&name, password, peer).await;
+            let result = files.attempt(&name, password, factor, peer).await;
             let error = match &result {
                 Err(LoginError::Wrong) => "wrong user name or password",
+                Err(LoginError::WrongCode) => "wrong one-time code",
                 Err(LoginError::TooManyAttempts(_)) => "too many attempts",
                 Ok(_) | Err(LoginError::Other(_)) => return result,
             };
@@ -119,23 +169,67 @@ impl Files {
         attempt.await.map_err(|_| GatewayError::from(EngineError::ShuttingDown))?
     }
 
-    async fn attempt(&self, name: &str, password: String, peer: Peer) -> Result<User, LoginError> {
+    async fn attempt(
+        &self,
+        name: &str,
+        password: String,
+        factor: SecondFactor,
+        peer: Peer,
+    ) -> Result<Checked, LoginError> {
+        self.gateway().refresh_identities().await?;
+        let identities = self.gateway().identities.directory.now();
+        // Local users never wait for the directory.
+        let is_local = identities.users.get(name).is_some_and(|known| known.user.external.is_none());
+        let directory = identities.sign_on.ldap.as_ref().filter(|_| !is_local);
         // The permit is held until a failure is counted, so that parallel attempts see each other's.
-        let _permit = self.password_hashes().acquire().await;
-        let limits = self.login_limits(name, address_of(peer.address));
+        let permits = if directory.is_some() { &self.0.directory_logins } else { self.password_hashes() };
+        let _permit = permits.acquire().await;
+        // Directories ignore case and repeated spaces.
+        let counted = name.to_lowercase().split_whitespace().collect::<String>();
+        let limits = self.login_limits(&counted, address_of(peer.address));
         if let Some(wait) = limits.wait().await? {
             return Err(LoginError::TooManyAttempts(wait));
         }
-        self.gateway().refresh_identities().await?;
-        let user = self.gateway().identities.directory.now().users.get(name).map(|known| known.user.clone());
-        let check = move || devices::verify(user.as_ref(), &password).then_some(user).flatten();
-        match tokio::task::spawn_blocking(check).await {
-            Ok(Some(user)) => Ok(user),
-            Ok(None) | Err(_) => {
-                limits.count_failure().await?;
-                Err(LoginError::Wrong)
+        let result = match directory {
+            Some(directory) => {
+                let user = self.check_with_directory(directory, name, &password, peer).await;
+                user.map(|user| Checked { user, lacks_code: false, recovery_codes: None })
             }
+            None => self.check_locally(name, password, factor).await,
+        };
+        if matches!(result, Err(LoginError::Wrong | LoginError::WrongCode)) {
+            limits.count_failure().await?;
         }
+        result
+    }
+
+    async fn check_locally(
+        &self,
+        name: &str,
+        password: String,
+        factor: SecondFactor,
+    ) -> Result<Checked, LoginError> {
+        self.gateway().refresh_identities().await?;
+        let (identities, meta) = (self.gateway().identities.directory.now(), self.gateway().meta());
+        let user = identities.users.get(name).map(|known| known.user.clone());
+        let check = move || devices::verify(user.as_ref(), &password).then_some(user).flatten();
+        let user = tokio::task::spawn_blocking(check).await.ok().flatten().ok_or(LoginError::Wrong)?;
+        let mut checked = Checked { user, lacks_code: false, recovery_codes: None };
+        match factor {
+            SecondFactor::Code(Some(code)) if identities.has_totp(name) => {
+                if !totp::use_code(meta, name, &code, unix_ms()).await.map_err(GatewayError::from)? {
+                    return Err(LoginError::WrongCode);
+                }
+            }
+            SecondFactor::Code(Some(code)) if identities.needs_second_factor(name) => {
+                let codes =
+                    totp::confirm(meta, name, &code, None, unix_ms()).await.map_err(GatewayError::from)?;
+                checked.recovery_codes = Some(codes.ok_or(LoginError::WrongCode)?);
+            }
+            SecondFactor::Code(_) => checked.lacks_code = identities.needs_second_factor(name),
+            SecondFactor::Skip => {}
+        }
+        Ok(checked)
     }
 
     /// An unknown name is left out of the audit log, because it may be a mistyped password.

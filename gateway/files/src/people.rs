@@ -1,33 +1,41 @@
-//! The first administrator, and the users that administrators manage.
+//! Who is signed in, the first administrator, and links that set a password.
 
-use crate::{Caller, Files, NewSpace, fail};
+use crate::{Caller, Files, create_first_space, fail};
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_gateway_common::{Peer, clock::unix_ms};
 use holdfast_gateway_identity::{
-    Identities, User, administrators,
-    change::{self, NewUser},
+    Identities,
+    administrators::{self, AdminRole},
+    change::NewUser,
+    invitations,
+    logins::LoginKind,
 };
-use std::sync::Arc;
+use std::time::Duration;
 
 /// Bytes of a display name.
 const DISPLAY_NAME_MAX: usize = 128;
+
+/// After this time without an answer from the metadata, the console shows the outage.
+const OUTAGE_AFTER: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Person {
     pub name: String,
     pub display_name: String,
-    pub administrator: bool,
-    pub disabled: bool,
+    pub role: Option<AdminRole>,
+    /// The user signs in through a provider, and has no password here.
+    pub is_external: bool,
 }
 
 impl Person {
-    fn of(user: &User, identities: &Identities) -> Self {
-        Self {
+    fn of(identities: &Identities, name: &str) -> Option<Self> {
+        let user = &identities.users.get(name)?.user;
+        Some(Self {
             name: user.name.clone(),
             display_name: user.display_name.clone(),
-            administrator: identities.administrators.contains(&user.name),
-            disabled: user.disabled,
-        }
+            role: identities.role_of(name),
+            is_external: user.external.is_some(),
+        })
     }
 }
 
@@ -35,13 +43,6 @@ pub struct NewPerson {
     pub name: String,
     pub display_name: Option<String>,
     pub password: String,
-}
-
-/// What to change about a user. `None` keeps a value.
-pub struct PersonChange {
-    pub disabled: Option<bool>,
-    pub administrator: Option<bool>,
-    pub password: Option<String>,
 }
 
 impl Files {
@@ -82,8 +83,29 @@ impl Files {
         let caller = Caller { user: new.name.clone(), device: None, peer };
         let create = administrators::create_first(self.gateway().meta(), token, &new);
         let user = self.audited(&caller, "web.setup", &[], create).await?;
-        self.create_first_space(&caller).await;
+        create_first_space(self.gateway().meta(), &user.name).await;
         self.start_session(&user, browser, peer).await
+    }
+
+    /// Sets a password with the token of an invitation or a reset link. Returns the user's name.
+    ///
+    /// # Errors
+    /// If the token is not valid, or the password is not acceptable.
+    pub async fn accept_invitation(&self, token: &str, password: String, peer: Peer) -> Result<String> {
+        self.gateway().refresh_identities().await?;
+        let identities = self.gateway().identities.directory.now();
+        let Some(user) = invitations::user_of(&identities.records, token, unix_ms()) else {
+            self.audit_failure("", peer, "web.invitation", "the link is not valid").await;
+            return fail(
+                ErrorKind::Denied,
+                "this link has been used or has expired: ask your administrator for a new one",
+            );
+        };
+        let (hash, caller) =
+            (self.hash_password(password).await?, Caller { user: user.to_owned(), device: None, peer });
+        let accept = invitations::accept(self.gateway().meta(), token, &hash, unix_ms());
+        self.audited(&caller, "web.invitation", &[], accept).await?;
+        Ok(caller.user)
     }
 
     /// The user with this name, as of now.
@@ -92,84 +114,21 @@ impl Files {
     /// If there is none.
     pub async fn person(&self, name: &str) -> Result<Person> {
         self.gateway().refresh_identities().await?;
-        let identities = self.gateway().identities.directory.now();
-        match identities.users.get(name) {
-            Some(known) => Ok(Person::of(&known.user, &identities)),
+        match Person::of(&self.gateway().identities.directory.now(), name) {
+            Some(person) => Ok(person),
             None => fail(ErrorKind::NotFound, "there is no user of this name"),
         }
     }
 
-    async fn require_administrator(&self, caller: &Caller) -> Result<Arc<Identities>> {
-        let (identities, user) = self.account(caller).await?;
-        if !identities.administrators.contains(&user.name) {
-            return fail(ErrorKind::Denied, "only an administrator can manage users");
-        }
-        Ok(identities)
+    /// The user of a browser session, as this gateway last knew it.
+    pub fn last_known_person(&self, secret: &str, peer: Peer) -> Option<Person> {
+        let caller = self.cached_login(LoginKind::Browser, secret, peer)?;
+        Person::of(&self.gateway().identities.directory.now(), &caller.user)
     }
 
-    /// # Errors
-    /// Here and below: `Denied` unless the caller is an administrator.
-    pub async fn list_people(&self, caller: &Caller) -> Result<Vec<Person>> {
-        let identities = self.require_administrator(caller).await?;
-        Ok(identities.users.values().map(|known| Person::of(&known.user, &identities)).collect())
-    }
-
-    /// Creates a user with a first space.
-    ///
-    /// # Errors
-    /// If the name is taken, or the name or the password is not acceptable.
-    pub async fn create_person(
-        &self,
-        caller: &Caller,
-        new: NewPerson,
-        administrator: bool,
-    ) -> Result<Person> {
-        self.require_administrator(caller).await?;
-        let new = self.new_user(new).await?;
-        let create = change::create_user(self.gateway().meta(), &new);
-        self.audited(caller, "user.create", &[("user", &new.name)], create).await?;
-        self.create_first_space(&Caller { user: new.name.clone(), device: None, peer: caller.peer }).await;
-        let change =
-            PersonChange { disabled: None, administrator: administrator.then_some(true), password: None };
-        self.change_person(caller, &new.name, change).await
-    }
-
-    /// # Errors
-    /// If the user does not exist, or the caller would lock themselves out.
-    pub async fn change_person(&self, caller: &Caller, name: &str, change: PersonChange) -> Result<Person> {
-        self.require_administrator(caller).await?;
-        self.person(name).await?;
-        let PersonChange { disabled, administrator, password } = change;
-        if name == caller.user && (disabled == Some(true) || administrator == Some(false)) {
-            let text = "you cannot disable yourself or give up your role: ask another administrator";
-            return fail(ErrorKind::Invalid, text);
-        }
-        if name == caller.user && password.is_some() {
-            return fail(ErrorKind::Invalid, "change your own password on the Account page");
-        }
-        let hash = match password {
-            Some(password) => Some(self.hash_password(password).await?),
-            None => None,
-        };
-        let meta = self.gateway().meta();
-        if disabled.is_some() || hash.is_some() {
-            let flag = disabled.map(|disabled| disabled.to_string());
-            let mut details = vec![("user", name)];
-            details.extend(flag.as_deref().map(|flag| ("disabled", flag)));
-            details.extend(hash.as_ref().map(|_| ("password", "changed")));
-            let edit = change::change_user(meta, name, |user| {
-                user.disabled = disabled.unwrap_or(user.disabled);
-                user.password = hash.clone().or(user.password.take());
-                Ok(())
-            });
-            self.audited(caller, "user.update", &details, edit).await?;
-        }
-        if let Some(administrator) = administrator {
-            let details = [("user", name), ("administrator", &administrator.to_string())];
-            self.audited(caller, "user.update", &details, administrators::set(meta, name, administrator))
-                .await?;
-        }
-        self.person(name).await
+    /// Whether the identities could be brought up to date within seconds.
+    pub async fn is_metadata_up(&self) -> bool {
+        matches!(tokio::time::timeout(OUTAGE_AFTER, self.gateway().refresh_identities()).await, Ok(Ok(())))
     }
 
     async fn new_user(&self, new: NewPerson) -> Result<NewUser> {
@@ -184,17 +143,5 @@ impl Files {
         }
         let password = Some(self.hash_password(new.password).await?);
         Ok(NewUser { name: new.name, display_name, email: None, created_ms: unix_ms(), password })
-    }
-
-    /// Gives a new user a space with their name. If that fails, the web app asks the user to create one.
-    async fn create_first_space(&self, user: &Caller) {
-        let stem = user.user.split('@').next().unwrap_or_default().to_ascii_lowercase();
-        let stem = stem.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
-        for name in [stem.clone(), format!("{stem}-files")] {
-            match self.create_space(user, NewSpace::named(name)).await {
-                Ok(()) => return,
-                Err(error) => tracing::debug!(%error, user = user.user, "no first space was created"),
-            }
-        }
     }
 }

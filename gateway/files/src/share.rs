@@ -9,7 +9,7 @@ use holdfast_core::{
     limits::KEY_BYTES_MAX,
 };
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, settings::Ownership};
-use holdfast_gateway_identity::shown;
+use holdfast_gateway_identity::{groups, shown};
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
     ask::SharesOf,
@@ -19,8 +19,8 @@ use holdfast_meta_raft_machine::{
 };
 use std::collections::BTreeMap;
 
-/// Bytes of a user's name.
-const NAME_MAX: usize = 64;
+/// Bytes of a user's name, or of `group:NAME`.
+const NAME_MAX: usize = 70;
 
 /// Shares that a user's list of spaces shows. The list must fit in one response.
 pub(crate) const SHOWN_MAX: usize = 1000;
@@ -108,8 +108,13 @@ impl Space {
         if role == Role::Owner {
             return fail(ErrorKind::Invalid, "a role is viewer or editor");
         }
-        if !self.gateway().identities.directory.now().users.contains_key(user) {
-            return fail(ErrorKind::NotFound, format!("there is no user {user}"));
+        if !self.gateway().identities.directory.now().is_subject(user) {
+            let missing = groups::name_of(user)
+                .map_or_else(|| format!("user {user}"), |group| format!("group {group}"));
+            return fail(ErrorKind::NotFound, format!("there is no {missing}"));
+        }
+        if self.auth.is_team_member() && user == self.caller.user {
+            return fail(ErrorKind::Invalid, "you have this space through your group: name another user");
         }
         if self.bucket.ownership != Ownership::BucketOwnerEnforced {
             // Files that guests write would belong to them, and the owner could not read them.
@@ -232,6 +237,18 @@ impl Space {
 }
 
 impl Files {
+    /// Groups whose names contain `search`, to share with.
+    ///
+    /// # Errors
+    /// If the caller is no longer valid.
+    pub async fn find_groups(&self, caller: &crate::Caller, search: &str) -> Result<Vec<String>> {
+        const FOUND_MAX: usize = 50;
+        self.identify(caller).await?;
+        let (identities, search) = (self.gateway().identities.directory.now(), search.to_lowercase());
+        let names = identities.records.below("group/").map(|(name, _)| name.to_owned());
+        Ok(names.filter(|name| name.to_lowercase().contains(&search)).take(FOUND_MAX).collect())
+    }
+
     /// Refuses a feature until a rolling upgrade has reached its cluster version.
     pub(crate) async fn require_cluster_version(&self, version: u32) -> Result<()> {
         if self.gateway().is_before(version).await? {
@@ -262,11 +279,17 @@ impl Files {
         user: &str,
         names: &BTreeMap<BucketId, (String, String)>,
     ) -> Result<Vec<SpaceInfo>> {
-        let query = SharesOf { bucket: None, user: Some(user.to_owned()) };
-        let mut spaces = Vec::new();
-        for (bucket, _, Shares(shares)) in self.gateway().meta().ask(query).await? {
+        let (identities, mut found) = (self.gateway().identities.directory.now(), Vec::new());
+        let subjects = identities.subjects_of(user);
+        for subject in &subjects {
+            found.extend(
+                self.gateway().meta().ask(SharesOf { bucket: None, user: Some(subject.clone()) }).await?,
+            );
+        }
+        let mut spaces: Vec<SpaceInfo> = Vec::new();
+        for (bucket, subject, Shares(shares)) in found {
             let Some((name, owner)) = names.get(&bucket) else { continue };
-            if !self.gateway().identities.directory.now().is_enabled(owner) {
+            if !identities.is_enabled(owner) || (subject != user && subjects.contains(owner)) {
                 continue;
             }
             for share in shares {
@@ -282,7 +305,11 @@ impl Files {
                     return Ok(spaces);
                 }
                 let (owner, role) = (shown(owner).to_owned(), Role::of_guest(share.writes));
-                spaces.push(SpaceInfo { name, id, owner, role, bytes: 0, files: 0 });
+                match spaces.iter_mut().find(|space| space.name == name) {
+                    Some(space) if share.writes => space.role = role,
+                    Some(_) => {}
+                    None => spaces.push(SpaceInfo { name, id, owner, role, bytes: 0, files: 0 }),
+                }
             }
         }
         Ok(spaces)

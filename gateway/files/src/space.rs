@@ -77,8 +77,11 @@ impl Files {
             let share = self.file_share((bucket.bucket.id, name), number, &caller.user).await?;
             file = Some(share.filter(|_| has_shares).ok_or_else(missing)?);
         } else if has_shares {
-            let query = SharesFor { bucket: bucket.bucket.id, user: caller.user.clone() };
-            shares = self.gateway().meta().ask(query).await?.0;
+            let of = |user| self.gateway().meta().ask(SharesFor { bucket: bucket.bucket.id, user });
+            let found =
+                futures::future::try_join_all(identities.subjects_of(&caller.user).into_iter().map(of))
+                    .await?;
+            shares = found.into_iter().flat_map(|shares| shares.0).collect();
         }
         let base = match directory {
             _ if file.is_some() => NO_DIRECTORY.to_vec(),
@@ -260,10 +263,11 @@ impl Space {
         }
     }
 
-    /// Only the owner's account can share a space, even if a policy allows another account everything.
+    /// Only the owner's account or team can share a space, even if a policy allows another account everything.
     pub(crate) fn require_owner(&self) -> Result<()> {
-        if self.auth.is_cross_account()
-            || !self.auth.is_allowed_on_file(Action::PutBucketPolicy, None, None, false)
+        let is_team_member = self.auth.is_team_member();
+        if (self.auth.is_cross_account() && !is_team_member)
+            || !self.auth.is_allowed_on_file(Action::PutBucketPolicy, None, None, is_team_member)
         {
             return fail(ErrorKind::Denied, "a space is shared by whoever owns it");
         }

@@ -45,7 +45,10 @@ impl Files {
                 spaces.push(space);
             }
         }
-        let shares = self.file_shares(None, Some(&caller.user)).await?;
+        let mut shares = Vec::new();
+        for subject in self.gateway().identities.directory.now().subjects_of(&caller.user) {
+            shares.extend(self.file_shares(None, Some(&subject)).await?);
+        }
         if shares.is_empty() {
             return Ok(spaces);
         }
@@ -54,7 +57,7 @@ impl Files {
             buckets.into_iter().map(|(bucket, config)| (bucket.id, (bucket.name, config.owner))).collect();
         for (bucket, number, share) in shares.into_iter().take(SHOWN_MAX) {
             let Some((bucket, owner)) = buckets.get(&bucket) else { continue };
-            if !self.gateway().identities.directory.now().is_enabled(owner) {
+            if !self.gateway().identities.directory.now().is_enabled(owner) || *owner == caller.user {
                 continue;
             }
             let Some(bytes) = self.shared_file_size(bucket, &share).await? else { continue };

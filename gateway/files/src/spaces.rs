@@ -11,9 +11,10 @@ use holdfast_gateway_identity::shown;
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, UsageOf},
-    command::{Command, Rejection},
+    command::{Command, Rejection, Request},
     records::{BucketConfig, ENCRYPTION, Versioning},
 };
+use holdfast_meta_raft_server::Meta;
 use std::{collections::BTreeMap, sync::Arc};
 
 /// Versions that a space keeps of each file, at most.
@@ -23,7 +24,7 @@ const VERSIONS_MAX: u32 = KEPT_MAX as u32;
 const SPACING_MAX: u32 = 3600;
 
 /// A space's ownership controls, as S3 writes them.
-const OWNERSHIP: &str = "<OwnershipControls><Rule><ObjectOwnership>BucketOwnerEnforced</ObjectOwnership></Rule>\
+pub const OWNERSHIP: &str = "<OwnershipControls><Rule><ObjectOwnership>BucketOwnerEnforced</ObjectOwnership></Rule>\
     </OwnershipControls>";
 
 /// The document of a space that says what becomes of files that two devices change at once.
@@ -96,6 +97,16 @@ impl NewSpace {
         fail(ErrorKind::Invalid, problem)
     }
 
+    /// The configuration of the space's bucket.
+    pub fn config(&self, owner: String) -> BucketConfig {
+        BucketConfig {
+            owner,
+            versioning: Versioning::Enabled,
+            documents: self.documents(),
+            ..BucketConfig::default()
+        }
+    }
+
     /// The settings documents of the space's bucket.
     fn documents(&self) -> BTreeMap<String, String> {
         let documents = [
@@ -107,6 +118,22 @@ impl NewSpace {
             (CONFLICTS, (!self.conflicts.is_empty()).then(|| self.conflicts.clone())),
         ];
         documents.into_iter().filter_map(|(name, text)| Some((name.to_owned(), text?))).collect()
+    }
+}
+
+/// Gives a new user a space with their name. If that fails, the web app asks the user to create one.
+pub async fn create_first_space(meta: &Meta, user: &str) {
+    let stem = user.split('@').next().unwrap_or_default().to_ascii_lowercase();
+    let stem = stem.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
+    for name in
+        [stem.clone(), format!("{stem}-files")].into_iter().filter(|name| buckets::is_valid_name(name))
+    {
+        let config = NewSpace::named(name.clone()).config(user.to_owned());
+        let make =
+            Command::MakeBucket { name, domain: PoolId::FIRST.domain(), chunker: ChunkerProfile::V1, config };
+        if meta.request(Request::idempotent(make)).await.is_ok_and(|outcome| outcome.accepted().is_ok()) {
+            return;
+        }
     }
 }
 
@@ -130,7 +157,7 @@ impl Files {
                 continue;
             }
             let usage = meta.ask(UsageOf { bucket: id }).await?.unwrap_or_default();
-            let role = if auth.is_cross_account() {
+            let role = if auth.is_cross_account() && !auth.is_team_member() {
                 Role::of_guest(auth.is_allowed_on_file(Action::PutObject, Some("*"), None, false))
             } else {
                 Role::Owner
@@ -139,7 +166,7 @@ impl Files {
         }
         spaces.extend(self.shared_with(&caller.user, &names).await?);
         let account = meta.ask(AccountOf { owner: who.canonical().unwrap_or_default().to_owned() }).await?;
-        let stored = spaces.iter().filter(|space| space.role == Role::Owner).map(|space| space.bytes).sum();
+        let stored = spaces.iter().filter(|space| space.owner == caller.user).map(|space| space.bytes).sum();
         let (used, quota) = account.map(|account| (account.used, account.quota)).unzip();
         Ok(SpaceList { spaces, used: used.unwrap_or(stored), quota })
     }
@@ -156,12 +183,7 @@ impl Files {
         if !AuthContext::for_peer(who, None, caller.peer).is_allowed_on(Action::CreateBucket, &resource) {
             return fail(ErrorKind::Denied, "you may not make spaces");
         }
-        let config = BucketConfig {
-            owner,
-            versioning: Versioning::Enabled,
-            documents: new.documents(),
-            ..BucketConfig::default()
-        };
+        let config = new.config(owner);
         let (domain, chunker) = (PoolId::FIRST.domain(), ChunkerProfile::V1);
         match self
             .gateway()

@@ -14,7 +14,7 @@ use hyper::StatusCode;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// All identities, as the metadata keeps them.
-pub type Records = BTreeMap<String, String>;
+pub use holdfast_gateway_identity::Records;
 
 /// The form of a request.
 pub type Params = BTreeMap<String, String>;
@@ -158,7 +158,7 @@ fn write<T: serde::Serialize>(records: &mut Records, key: String, value: &T) -> 
 
 /// All records whose keys begin with `prefix`.
 fn all<T: serde::de::DeserializeOwned>(records: &Records, prefix: &str) -> Vec<T> {
-    let from = records.range(prefix.to_owned()..).take_while(|(key, _)| key.starts_with(prefix));
+    let from = records.below(prefix);
     from.filter_map(|(_, text)| serde_json::from_str(text).ok()).collect()
 }
 
@@ -177,7 +177,7 @@ fn add<T: serde::Serialize>(
         let kind = first.to_uppercase() + rest;
         return Err(Refusal::exists(format!("{kind} with name {name} already exists.")));
     }
-    let count = records.range(prefix.clone()..).take_while(|(key, _)| key.starts_with(&prefix)).count();
+    let count = records.below(&prefix).count();
     if count >= OF_A_KIND_MAX {
         return Err(Refusal::limit(format!("Cannot exceed quota of {OF_A_KIND_MAX} for {kind}.")));
     }
@@ -288,8 +288,8 @@ const ACCOUNTS_BYTES_MAX: usize = 6 << 20;
 /// Where the account, or all of them, would have more than there is room for.
 pub fn check_room(call: &Call<'_>, records: &Records) -> Result<(), Refusal> {
     let below = |prefix: &str| -> usize {
-        let from = records.range(prefix.to_owned()..).take_while(|(key, _)| key.starts_with(prefix));
-        from.map(|(key, text)| key.len() + text.len()).sum()
+        let from = records.below(prefix);
+        from.map(|(key, text)| prefix.len() + key.len() + text.len()).sum()
     };
     let own = below(&format!("iam/{}/", call.account));
     match own <= ACCOUNT_BYTES_MAX && below("iam/") <= ACCOUNTS_BYTES_MAX {

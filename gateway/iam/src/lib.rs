@@ -3,7 +3,6 @@
 mod actions;
 mod answer;
 mod audit;
-mod oidc;
 mod signature;
 mod sts;
 
@@ -18,7 +17,7 @@ use holdfast_gateway_identity::{
     iam::Provider,
 };
 use holdfast_gateway_policy::{Caller, Effect, Request};
-use holdfast_meta_raft_machine::ask::IdentitiesNow;
+use holdfast_gateway_signon::tokens as oidc;
 use holdfast_meta_raft_server::{Meta, audit_log::Action};
 use hyper::{HeaderMap, Response, StatusCode, header};
 use signature::Signed;
@@ -293,8 +292,8 @@ impl Iam {
             Ok(())
         };
         if ["Get", "List"].iter().any(|verb| action.starts_with(verb)) {
-            let (_, records) = meta.ask(IdentitiesNow {}).await.map_err(IdentityError::from)?;
-            let mut records: Records = records.into_iter().collect();
+            let mut records =
+                holdfast_gateway_identity::current(meta).await.map_err(IdentityError::from)?.records.clone();
             may(&records)?;
             return actions::run(&call, &mut records);
         }

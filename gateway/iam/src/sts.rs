@@ -13,6 +13,7 @@ use holdfast_gateway_identity::{
     session::{self, Holder, Limit, Temporary},
 };
 use holdfast_gateway_policy::{Caller, Effect, Policy, Request};
+use holdfast_gateway_signon::ProviderError;
 use holdfast_meta_raft_machine::records::AuditClass;
 use hyper::StatusCode;
 use std::{collections::BTreeMap, net::IpAddr};
@@ -340,7 +341,23 @@ impl Iam {
             return Err(bad("The provider is not asked: its URL does not begin with https://".to_owned()));
         }
         let trusted = account == OWNER_ACCOUNT;
-        let claims = self.providers.check(&provider, token, trusted).await.map_err(|wrong| bad(wrong.0))?;
+        let audiences: Vec<&String> = provider.client_ids.iter().collect();
+        let checked = self.providers.check(&provider.url, &audiences, token, trusted).await;
+        let claims: Claims = checked.map_err(|error| match error {
+            ProviderError::Rejected(text) => bad(text),
+            ProviderError::Expired => {
+                Refusal::new(StatusCode::BAD_REQUEST, "ExpiredTokenException", "The token has expired")
+            }
+            ProviderError::Unavailable(error) => {
+                // An account's owner chose the address, so only operators learn what it answers.
+                tracing::warn!(%error, "an identity provider cannot be asked");
+                Refusal::new(
+                    StatusCode::BAD_REQUEST,
+                    "IDPCommunicationError",
+                    "The identity provider's keys cannot be read",
+                )
+            }
+        })?;
         let arn = super::actions::provider_arn(&account, &provider.url);
         let asked = Assumption {
             action: "sts:AssumeRoleWithWebIdentity",
@@ -353,13 +370,13 @@ impl Iam {
         let granted = granted(&self.identities.directory.now(), &asked, &claims.sub, |_, _| true)?;
         let actor = format!("oidc:{}:{}", super::actions::provider_name(&provider.url), claims.sub);
         let action = super::audit::describe_as(AuditClass::User, &actor, peer, "sts", params);
-        self.audited(action, self.assumed(granted, Some((&claims, &arn)), now_ms)).await
+        self.audited(action, self.assumed(granted, Some(&claims), now_ms)).await
     }
 
     async fn assumed(
         &self,
         granted: Granted,
-        federated: Option<(&Claims, &str)>,
+        federated: Option<&Claims>,
         now_ms: u64,
     ) -> Result<Xml, Refusal> {
         let Granted { holder, principal, limit, life_s } = granted;
@@ -369,11 +386,11 @@ impl Iam {
         answer.node("AssumedRoleUser", |xml| {
             xml.text("Arn", &principal.arn).text("AssumedRoleId", &principal.id);
         });
-        if let Some((claims, provider)) = federated {
+        if let Some(claims) = federated {
             answer
                 .text("SubjectFromWebIdentityToken", &claims.sub)
                 .maybe("Audience", claims.aud.first())
-                .text("Provider", provider);
+                .text("Provider", &claims.iss);
         }
         Ok(answer)
     }

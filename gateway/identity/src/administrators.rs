@@ -1,14 +1,16 @@
-//! Administrators, who manage users in the web app, and the one-time token that creates the first.
+//! The roles that open the admin console, and the one-time token that creates the first administrator.
 
 use super::{
-    IdentityError, User,
-    change::{NewUser, Records, change, insert_user, invalid, read, write},
+    IdentityError, Records, User,
+    change::{NewUser, change, change_indexed, insert_user, invalid, read, write},
     logins::new_secret,
 };
 use holdfast_meta_raft_server::Meta;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
-/// The record `administrator/NAME` marks a user.
-pub(super) const PREFIX: &str = "administrator/";
+/// The record `administrator/NAME` gives a user a role. It is empty for a full administrator.
+const PREFIX: &str = "administrator/";
 
 /// The record with the hashes of the valid setup tokens, oldest first.
 const SETUP_TOKENS: &str = "setup/tokens";
@@ -16,10 +18,23 @@ const SETUP_TOKENS: &str = "setup/tokens";
 /// Each start of a gateway makes a token, and the latest ones stay valid.
 const SETUP_TOKENS_MAX: usize = 16;
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum AdminRole {
+    /// Sees the console, but changes nothing and opens no files.
+    ReadOnly,
+    Administrator,
+}
+
+pub(super) fn role_of(records: &Records, user: &str) -> Option<AdminRole> {
+    let text = records.get(&format!("{PREFIX}{user}"))?;
+    Some(if text.is_empty() { AdminRole::Administrator } else { AdminRole::ReadOnly })
+}
+
 /// Whether any enabled user is an administrator.
-fn exists(records: &Records) -> bool {
-    let mut names = records.keys().filter_map(|key| key.strip_prefix(PREFIX));
-    names.any(|name| read::<User>(records, &format!("user/{name}"), "user").is_ok_and(|user| !user.disabled))
+pub(super) fn exists(records: &Records) -> bool {
+    let is_enabled = |name| records.parse::<User>(&format!("user/{name}")).is_some_and(|user| !user.disabled);
+    records.below(PREFIX).any(|(name, text)| text.is_empty() && is_enabled(name))
 }
 
 fn hash_of(token: &str) -> String {
@@ -36,7 +51,7 @@ pub async fn new_setup_token(meta: &Meta) -> Result<Option<String>, IdentityErro
         if exists(records) {
             return Ok(None);
         }
-        let mut hashes: Vec<String> = read(records, SETUP_TOKENS, "setup token").unwrap_or_default();
+        let mut hashes: Vec<String> = records.parse(SETUP_TOKENS).unwrap_or_default();
         hashes.push(hash_of(&token));
         hashes.drain(..hashes.len().saturating_sub(SETUP_TOKENS_MAX));
         write(records, SETUP_TOKENS.to_owned(), &hashes)?;
@@ -45,15 +60,10 @@ pub async fn new_setup_token(meta: &Meta) -> Result<Option<String>, IdentityErro
     .await
 }
 
-/// The hashes of the setup tokens among the identity records.
-pub(super) fn setup_tokens(records: &[(String, String)]) -> Vec<String> {
-    let text = records.iter().find(|(key, _)| key == SETUP_TOKENS);
-    text.and_then(|(_, text)| serde_json::from_str(text).ok()).unwrap_or_default()
-}
-
-/// Whether `token` has one of these hashes. Comparing hashes reveals nothing about a token.
-pub(super) fn is_setup_token(hashes: &[String], token: &str) -> bool {
-    hashes.contains(&hash_of(token))
+/// Whether `token` can create the first administrator. Comparing hashes reveals nothing about a token.
+pub(super) fn is_setup_token(records: &Records, token: &str) -> bool {
+    !exists(records)
+        && records.parse::<Vec<String>>(SETUP_TOKENS).is_some_and(|hashes| hashes.contains(&hash_of(token)))
 }
 
 /// Creates the first administrator, and ends all setup tokens.
@@ -61,36 +71,37 @@ pub(super) fn is_setup_token(hashes: &[String], token: &str) -> bool {
 /// # Errors
 /// If the token is not valid, or the user cannot be created.
 pub async fn create_first(meta: &Meta, token: &str, new: &NewUser) -> Result<User, IdentityError> {
-    change(meta, |records| {
-        let hashes: Vec<String> = read(records, SETUP_TOKENS, "setup token").unwrap_or_default();
-        if exists(records) || !is_setup_token(&hashes, token) {
+    change_indexed(meta, |records, before| {
+        if !is_setup_token(records, token) {
             return invalid("this setup link has been used: sign in instead");
         }
-        let user = insert_user(records, new)?;
-        mark(records, &new.name, true);
+        let user = insert_user(records, before, new)?;
+        mark(records, &new.name, Some(AdminRole::Administrator));
         Ok(user)
     })
     .await
 }
 
-fn mark(records: &mut Records, user: &str, is_administrator: bool) {
+pub(super) fn mark(records: &mut Records, user: &str, role: Option<AdminRole>) {
     let key = format!("{PREFIX}{user}");
-    if is_administrator {
-        records.insert(key, String::new());
-        records.remove(SETUP_TOKENS);
-    } else {
-        records.remove(&key);
+    match role {
+        Some(AdminRole::Administrator) => {
+            records.insert(key, String::new());
+            records.remove(SETUP_TOKENS);
+        }
+        Some(AdminRole::ReadOnly) => records.insert(key, "read-only".to_owned()),
+        None => drop(records.remove(&key)),
     }
 }
 
-/// Makes a user an administrator, or an ordinary user.
+/// Gives a user a role, or with `None` makes the user an ordinary one.
 ///
 /// # Errors
 /// If the user does not exist.
-pub async fn set(meta: &Meta, user: &str, is_administrator: bool) -> Result<(), IdentityError> {
+pub async fn set(meta: &Meta, user: &str, role: Option<AdminRole>) -> Result<(), IdentityError> {
     change(meta, |records| {
         let _exists: User = read(records, &format!("user/{user}"), "user")?;
-        mark(records, user, is_administrator);
+        mark(records, user, role);
         Ok(())
     })
     .await

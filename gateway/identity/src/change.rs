@@ -1,15 +1,16 @@
 //! Changing identities: each change reads them, and counts only if nobody changed them meanwhile.
 
-use super::{Key, OWNER, OWNER_ACCOUNT, User};
+pub(super) use super::Records;
+use super::{Identities, Key, OWNER, User, cache::Cache};
 use crate::{
-    administrators,
     logins::{self, LoginKind},
     root_key,
     targets::{BrokerAddress, BrokerKind, Remote, Webhook},
 };
 use holdfast_gateway_policy::check_identity_document;
 use holdfast_meta_raft_machine::{
-    ask::{AccessKeys, IdentitiesNow},
+    ask::AccessKeys,
+    cluster_version::{IDENTITY_LOG, ORGANIZATIONS},
     command::{Command, Rejection, Request},
 };
 use holdfast_meta_raft_server::{Meta, MetaError, audit_log::add_detail};
@@ -19,11 +20,11 @@ use thiserror::Error;
 /// Times that a change is tried which raced with others.
 const TRIES: usize = 20;
 
-/// Identities that there may be, all kinds together.
-const IDENTITIES_MAX: usize = 100_000;
+/// Records of all kinds together, from which on no user is created. Each gateway keeps them in memory.
+const IDENTITIES_MAX: usize = 5_000_000;
 
-/// Bytes of all identities: gateways keep and read them as one.
-const ALL_BYTES_MAX: usize = 8 << 20;
+/// Bytes of all identities before [`IDENTITY_LOG`], when gateways read them as one answer.
+const OLD_BYTES_MAX: usize = 8 << 20;
 
 /// Bytes of one change, which is one commit.
 const CHANGE_BYTES_MAX: usize = 256 << 10;
@@ -42,8 +43,6 @@ pub enum IdentityError {
     #[error(transparent)]
     Meta(#[from] MetaError),
 }
-
-pub(super) type Records = BTreeMap<String, String>;
 
 pub(super) fn invalid<T>(text: impl Into<String>) -> Result<T, IdentityError> {
     Err(IdentityError::Invalid(text.into()))
@@ -86,33 +85,58 @@ pub async fn change<T, E: From<IdentityError>>(
     meta: &Meta,
     mut edit: impl FnMut(&mut Records) -> Result<T, E>,
 ) -> Result<T, E> {
+    change_indexed(meta, |records, _| edit(records)).await
+}
+
+/// [`change`] for an edit that needs the indexes of the state before it.
+pub(super) async fn change_indexed<T, E: From<IdentityError>>(
+    meta: &Meta,
+    mut edit: impl FnMut(&mut Records, &Identities) -> Result<T, E>,
+) -> Result<T, E> {
+    let cache = meta.shared::<Cache>();
+    let _turn = cache.changing.lock().await;
     for _ in 0..TRIES {
-        let (number, records) = meta.ask(IdentitiesNow {}).await.map_err(IdentityError::from)?;
-        let before: Records = records.into_iter().collect();
-        let mut after = before.clone();
-        let result = edit(&mut after)?;
-        let removed = before.keys().filter(|key| !after.contains_key(*key)).map(|key| (key.clone(), None));
-        let changed = after.iter().filter(|(key, text)| before.get(*key) != Some(*text));
-        let changes: Vec<_> =
-            removed.chain(changed.map(|(key, text)| (key.clone(), Some(text.clone())))).collect();
-        if changes.is_empty() {
+        let before = cache.at_least(meta, u64::MAX).await.map_err(IdentityError::from)?;
+        let mut after = before.records.clone();
+        let result = edit(&mut after, &before)?;
+        if commit(meta, &before, after).await? {
             return Ok(result);
-        }
-        let size = |(key, text): &(String, Option<String>)| key.len() + text.as_ref().map_or(0, String::len);
-        let whole: usize = after.iter().map(|(key, text)| key.len() + text.len()).sum();
-        if changes.iter().map(size).sum::<usize>() > CHANGE_BYTES_MAX || whole > ALL_BYTES_MAX {
-            let text = "identities and their policies would be larger than they may be";
-            return Err(IdentityError::Invalid(text.to_owned()).into());
-        }
-        let command = Command::ChangeIdentities { number, changes };
-        let outcome = meta.request(Request::idempotent(command)).await.map_err(IdentityError::from)?;
-        match outcome.accepted() {
-            Ok(_) => return Ok(result),
-            Err(Rejection::IdentitiesChanged) => {}
-            Err(rejection) => return Err(IdentityError::Invalid(rejection.to_string()).into()),
         }
     }
     Err(IdentityError::Busy("others change identities all the time: try again").into())
+}
+
+/// Returns false, after a pause, if another process has changed identities since `before`.
+#[async_recursion::async_recursion]
+async fn commit(meta: &Meta, before: &Identities, mut after: Records) -> Result<bool, IdentityError> {
+    let changed = after.take_touched().into_iter().filter(|name| before.records.get(name) != after.get(name));
+    let changes: Vec<_> = changed.map(|name| (name.clone(), after.get(&name).cloned())).collect();
+    if changes.is_empty() {
+        return Ok(true);
+    }
+    let size = |(key, text): &(String, Option<String>)| key.len() + text.as_ref().map_or(0, String::len);
+    if changes.iter().map(size).sum::<usize>() > CHANGE_BYTES_MAX
+        || (after.bytes() > OLD_BYTES_MAX && !meta.has_version(IDENTITY_LOG).await?)
+    {
+        return invalid("identities and their policies would be larger than they may be");
+    }
+    let command = Command::ChangeIdentities { number: before.number, changes };
+    match meta.request(Request::idempotent(command)).await?.accepted() {
+        Ok(_) => Ok(true),
+        Err(Rejection::IdentitiesChanged) => {
+            tokio::time::sleep(std::time::Duration::from_millis(rand::random_range(0..20))).await;
+            Ok(false)
+        }
+        Err(rejection) => invalid(rejection.to_string()),
+    }
+}
+
+/// Refuses groups, one-time codes and single sign-on while a gateway that would ignore them is running.
+pub(super) async fn require_upgrade(meta: &Meta) -> Result<(), IdentityError> {
+    match meta.has_version(ORGANIZATIONS).await? {
+        true => Ok(()),
+        false => Err(IdentityError::Busy("the cluster is being upgraded: try again when all hosts are done")),
+    }
 }
 
 /// A new user's particulars.
@@ -131,10 +155,14 @@ pub struct NewUser {
 /// # Errors
 /// As all here: where it is refused, or the metadata does not answer.
 pub async fn create_user(meta: &Meta, new: &NewUser) -> Result<User, IdentityError> {
-    change(meta, |records| insert_user(records, new)).await
+    change_indexed(meta, |records, before| insert_user(records, before, new)).await
 }
 
-pub(super) fn insert_user(records: &mut Records, new: &NewUser) -> Result<User, IdentityError> {
+pub(super) fn insert_user(
+    records: &mut Records,
+    before: &Identities,
+    new: &NewUser,
+) -> Result<User, IdentityError> {
     check_name(&new.name)?;
     if new.name == OWNER {
         return Err(IdentityError::Exists("user"));
@@ -147,22 +175,15 @@ pub(super) fn insert_user(records: &mut Records, new: &NewUser) -> Result<User, 
     if records.contains_key(&format!("gone/{}", new.name)) {
         return invalid("a user of this name was deleted: take another name");
     }
-    if let Some(email) = &new.email {
-        let mark = format!("\"email\":{}", serde_json::Value::from(email.as_str()));
-        if records.iter().any(|(key, text)| key.starts_with("user/") && text.contains(&mark)) {
-            return invalid("another user has this e-mail address");
-        }
+    if new.email.as_ref().is_some_and(|email| before.by_email(email).is_some()) {
+        return invalid("another user has this e-mail address");
     }
-    if records.len() >= IDENTITIES_MAX {
+    if records.count() >= IDENTITIES_MAX {
         return invalid(format!("there are {IDENTITIES_MAX} identities, which is the most"));
     }
-    let taken = |account: &str| {
-        let mark = format!("\"account\":\"{account}\"");
-        account == OWNER_ACCOUNT || records.values().any(|text| text.contains(&mark))
-    };
     let account = loop {
         let account = format!("{:012}", rand::random_range(0..1_000_000_000_000u64));
-        if !taken(&account) {
+        if !before.has_account(&account) {
             break account;
         }
     };
@@ -176,19 +197,10 @@ pub(super) fn insert_user(records: &mut Records, new: &NewUser) -> Result<User, 
         policies: BTreeMap::new(),
         attached: Default::default(),
         password: new.password.clone(),
+        external: None,
     };
     write(records, key, &user)?;
     Ok(user)
-}
-
-/// All users.
-///
-/// # Errors
-/// See [`create_user`].
-pub async fn users(meta: &Meta) -> Result<Vec<User>, IdentityError> {
-    let (_, records) = meta.ask(IdentitiesNow {}).await?;
-    let users = records.iter().filter(|(name, _)| name.starts_with("user/"));
-    Ok(users.filter_map(|(_, text)| serde_json::from_str(text).ok()).collect())
 }
 
 /// Changes a user.
@@ -205,6 +217,12 @@ pub async fn change_user(
         let mut user: User = read(records, &key, "user")?;
         let password = user.password.clone();
         edit(&mut user)?;
+        if user.password != password && user.external.is_some() {
+            return invalid("this user signs in through a provider, and has no password here");
+        }
+        if user.password != password || user.disabled {
+            records.remove(&crate::invitations::key_of(name));
+        }
         if user.password != password {
             // Whoever knew the old one may have made a code with it.
             records.remove(&format!("code/{name}"));
@@ -223,14 +241,18 @@ pub async fn change_user(
 /// # Errors
 /// See [`create_user`].
 pub async fn delete_user(meta: &Meta, name: &str) -> Result<(), IdentityError> {
-    change(meta, |records| {
+    change_indexed(meta, |records, before| {
         records.remove(&format!("user/{name}")).ok_or(IdentityError::Unknown("user"))?;
         records.insert(format!("gone/{name}"), String::new());
-        let theirs = |text: &str| serde_json::from_str::<Key>(text).is_ok_and(|key| key.user == name);
-        records.remove(&format!("{}{name}", administrators::PREFIX));
-        logins::remove_where(records, name, |_| true);
-        let devices = format!("device/{name}/");
-        records.retain(|key, text| (!key.starts_with("key/") || !theirs(text)) && !key.starts_with(&devices));
+        for kind in ["administrator", "code", "invitation", "totp"] {
+            records.remove(&format!("{kind}/{name}"));
+        }
+        for kind in ["device", "login", "member"] {
+            records.remove_below(&format!("{kind}/{name}/"));
+        }
+        for (access, _) in before.keys_of(name) {
+            records.remove(&format!("key/{access}"));
+        }
         Ok(())
     })
     .await
@@ -342,27 +364,13 @@ pub fn check_policy(text: &str) -> Result<(), IdentityError> {
     check_identity_document(text).map_err(IdentityError::Invalid)
 }
 
-/// Policies that users can share, by name.
-///
-/// # Errors
-/// See [`create_user`].
-pub async fn policies(meta: &Meta) -> Result<BTreeMap<String, String>, IdentityError> {
-    let (_, records) = meta.ask(IdentitiesNow {}).await?;
-    let named = |(name, text): (String, String)| Some((name.strip_prefix("policy/")?.to_owned(), text));
-    Ok(records.into_iter().filter_map(named).collect())
-}
-
 /// Removes a policy that nobody has attached.
 ///
 /// # Errors
 /// See [`create_user`].
 pub async fn delete_policy(meta: &Meta, name: &str) -> Result<(), IdentityError> {
-    change(meta, |records| {
-        let attached = |(key, text): (&String, &String)| {
-            key.starts_with("user/")
-                && serde_json::from_str::<User>(text).is_ok_and(|user| user.attached.contains(name))
-        };
-        if records.iter().any(attached) {
+    change_indexed(meta, |records, before| {
+        if before.users.values().any(|known| known.user.attached.contains(name)) {
             return invalid("users have the policy attached: detach it first");
         }
         records.remove(&format!("policy/{name}")).map(drop).ok_or(IdentityError::Unknown("policy"))

@@ -159,8 +159,7 @@ pub async fn pair(
             }
             records.remove(&key);
         }
-        let prefix = key_of(user, "");
-        if records.keys().filter(|key| key.starts_with(&prefix)).count() >= DEVICES_MAX {
+        if records.below(&key_of(user, "")).count() >= DEVICES_MAX {
             return invalid(format!("a user has at most {DEVICES_MAX} devices: revoke one"));
         }
         write(records, key_of(user, &device.id), &device)

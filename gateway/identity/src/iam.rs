@@ -205,6 +205,7 @@ impl Role {
             session_ms: None,
             policies: self.policies.clone(),
             limits: self.limits.iter().cloned().chain(limit).collect(),
+            groups: BTreeSet::new(),
         }
     }
 }
@@ -297,6 +298,7 @@ pub fn read(
                     session_ms: None,
                     policies: policies_of(entity).into_iter().chain(shared.flat_map(policies_of)).collect(),
                     limits: limits_of(entity, owner),
+                    groups: BTreeSet::new(),
                 };
                 into.users.insert(entity.name.clone(), Arc::new(principal));
             } else if *kind == Kind::Role.to_string() {

@@ -3,7 +3,6 @@
 
 use super::change::{IdentityError, change, check_name, invalid, read, write};
 use crate::keyring::{KeyService, KeyringError};
-use holdfast_meta_raft_machine::ask::IdentitiesNow;
 use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
 
@@ -168,7 +167,5 @@ pub async fn disable(meta: &Meta, id: &str, disabled: bool) -> Result<KmsKey, Id
 /// # Errors
 /// See [`create`].
 pub async fn keys(meta: &Meta) -> Result<Vec<KmsKey>, IdentityError> {
-    let (_, records) = meta.ask(IdentitiesNow {}).await?;
-    let keys = records.iter().filter(|(name, _)| name.starts_with("kms/"));
-    Ok(keys.filter_map(|(_, text)| serde_json::from_str(text).ok()).collect())
+    Ok(crate::current(meta).await?.kms.values().map(|key| KmsKey::clone(key)).collect())
 }

@@ -10,6 +10,9 @@ use serde::{Deserialize, Serialize};
 /// How long a browser stays signed in.
 pub const SESSION_SECONDS: u64 = 30 * 24 * 60 * 60;
 
+/// The same for a user from a provider, which is asked about the user only at sign-in.
+const EXTERNAL_SESSION_SECONDS: u64 = 12 * 60 * 60;
+
 /// Logins of one kind that a user can have. A further browser session ends the oldest.
 const LOGINS_MAX: usize = 50;
 
@@ -39,11 +42,14 @@ pub struct Login {
     pub name: String,
     secret_hash: String,
     pub created_ms: u64,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    external: bool,
 }
 
 impl Login {
     pub fn is_valid(&self, now_ms: u64) -> bool {
-        self.kind == LoginKind::AppPassword || now_ms < self.created_ms.saturating_add(SESSION_SECONDS * 1000)
+        let seconds = if self.external { EXTERNAL_SESSION_SECONDS } else { SESSION_SECONDS };
+        self.kind == LoginKind::AppPassword || now_ms < self.created_ms.saturating_add(seconds * 1000)
     }
 
     /// Compares in constant time.
@@ -66,9 +72,7 @@ fn key_of(user: &str, id: &str) -> String {
 }
 
 fn logins_of(records: &Records, user: &str) -> Vec<Login> {
-    let prefix = key_of(user, "");
-    let own = records.range(prefix.clone()..).take_while(|(key, _)| key.starts_with(&prefix));
-    own.filter_map(|(_, text)| serde_json::from_str(text).ok()).collect()
+    records.below(&key_of(user, "")).filter_map(|(_, text)| serde_json::from_str(text).ok()).collect()
 }
 
 /// Removes the logins of a user that `selected` accepts.
@@ -100,6 +104,7 @@ pub async fn create(
         name: name.to_owned(),
         secret_hash: blake3::hash(secret.as_bytes()).to_hex().to_string(),
         created_ms: now_ms,
+        external: user.external.is_some(),
     };
     add_detail("login", &login.id);
     change(meta, |records| {
@@ -147,12 +152,19 @@ pub async fn set_password(
     hash: &str,
     keep: Option<&str>,
 ) -> Result<(), IdentityError> {
-    change(meta, |records| {
-        let key = format!("user/{user}");
-        let record = User { password: Some(hash.to_owned()), ..read(records, &key, "user")? };
-        records.remove(&format!("code/{user}"));
-        remove_where(records, user, |login| login.kind == LoginKind::Browser && Some(&*login.id) != keep);
-        write(records, key, &record)
-    })
-    .await
+    change(meta, |records| replace_password(records, user, hash, keep)).await
+}
+
+pub(super) fn replace_password(
+    records: &mut Records,
+    user: &str,
+    hash: &str,
+    keep: Option<&str>,
+) -> Result<(), IdentityError> {
+    let key = format!("user/{user}");
+    let record = User { password: Some(hash.to_owned()), ..read(records, &key, "user")? };
+    records.remove(&format!("code/{user}"));
+    records.remove(&crate::invitations::key_of(user));
+    remove_where(records, user, |login| login.kind == LoginKind::Browser && Some(&*login.id) != keep);
+    write(records, key, &record)
 }

@@ -1,7 +1,10 @@
 //! Whoever sends requests: accounts, users and roles in them, and who has assumed a role.
 
 use holdfast_gateway_policy::{Caller, Effect, Policy, Request};
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 /// The account of the system's owner.
 pub const OWNER_ACCOUNT: &str = "000000000000";
@@ -59,6 +62,8 @@ pub struct Principal {
     pub policies: Vec<Read>,
     /// Policies that must allow what is done, too: one at least of each of these.
     pub limits: Vec<Vec<Read>>,
+    /// The groups of an account, each as `group:NAME`.
+    pub groups: BTreeSet<String>,
 }
 
 impl Principal {
@@ -76,6 +81,7 @@ impl Principal {
             session_ms: None,
             policies,
             limits: Vec::new(),
+            groups: BTreeSet::new(),
         }
     }
 

@@ -10,15 +10,12 @@ use crate::{
     session::Holder,
 };
 use holdfast_gateway_common::clock::unix_ms;
-use holdfast_meta_raft_machine::{
-    ask::{AccessKeys, IdentitiesNow},
-    cluster_version::ROOT_KEY_ROTATION,
-};
+use holdfast_meta_raft_machine::{ask::AccessKeys, cluster_version::ROOT_KEY_ROTATION};
 use holdfast_meta_raft_server::{Meta, audit_log::add_detail};
 use s3s::auth::SecretKey;
 use serde::{Deserialize, Serialize};
 
-const RECORD: &str = "root/keys";
+pub(crate) const RECORD: &str = "root/keys";
 
 /// The longest time in which a replaced key still works.
 const OVERLAP_MAX_MS: u64 = 90 * 24 * 60 * 60 * 1000;
@@ -44,8 +41,8 @@ impl RootKey {
 }
 
 /// The keys in the record; `None` before the first rotation. A damaged record allows no key.
-pub(crate) fn parse(records: &[(String, String)]) -> Option<Vec<RootKey>> {
-    let (_, text) = records.iter().find(|(name, _)| name == RECORD)?;
+pub(crate) fn parse(records: &Records) -> Option<Vec<RootKey>> {
+    let text = records.get(RECORD)?;
     Some(serde_json::from_str(text).unwrap_or_else(|_| {
         tracing::error!("the record of the root keys is damaged: run \"holdfast key rotate-root\"");
         Vec::new()
@@ -64,8 +61,9 @@ async fn founding_keys(meta: &Meta) -> Result<Vec<RootKey>, IdentityError> {
 /// # Errors
 /// If the metadata service does not answer.
 pub async fn list(meta: &Meta) -> Result<Vec<RootKey>, IdentityError> {
-    let (_, records) = meta.ask(IdentitiesNow {}).await?;
-    let Some(mut keys) = parse(&records) else { return founding_keys(meta).await };
+    let Some(mut keys) = crate::current(meta).await?.root_keys.clone() else {
+        return founding_keys(meta).await;
+    };
     keys.retain(|key| key.is_valid(unix_ms()));
     Ok(keys)
 }
@@ -134,7 +132,7 @@ impl Directory {
 
     /// The secret of `access`, if that is a root key that works now.
     pub(crate) fn root_secret(&self, access: &str) -> Option<SecretKey> {
-        let known = self.known.load();
+        let known = self.cache.known.load();
         match self.rotated_keys(&known) {
             Some(mut keys) => keys.find(|key| key.access == access).map(|key| key.secret.clone().into()),
             None => (access == self.owner.access_key).then(|| self.owner.secret_key.clone()),
@@ -143,7 +141,7 @@ impl Directory {
 
     /// The holder of a session that the root key `access` asks for.
     pub fn root_session_holder(&self, access: &str) -> Holder {
-        let known = self.known.load();
+        let known = self.cache.known.load();
         let is_founding = |key: &RootKey| key.access == access && key.is_founding();
         match self.rotated_keys(&known).is_none_or(|mut keys| keys.any(is_founding)) {
             true => Holder::Owner,
@@ -153,7 +151,7 @@ impl Directory {
 
     /// Whether the key that the cluster was founded with still works.
     pub(crate) fn founding_key_works(&self) -> bool {
-        let known = self.known.load();
+        let known = self.cache.known.load();
         self.rotated_keys(&known).is_none_or(|mut keys| keys.any(RootKey::is_founding))
     }
 }

@@ -42,13 +42,6 @@ impl Remote {
         format!("remote/{name}")
     }
 
-    /// The remote of that name.
-    pub fn among(records: &[(String, String)], name: &str) -> Option<Self> {
-        let path = Self::path(name);
-        let (_, text) = records.iter().find(|(kept, _)| *kept == path)?;
-        serde_json::from_str(text).ok()
-    }
-
     /// Whether buckets of this owner may be copied there; the system's owner has no name.
     pub fn serves(&self, owner: &str) -> bool {
         owner.is_empty() || self.users.iter().any(|user| user == owner)

@@ -9,8 +9,8 @@ pub use export::Export;
 use crate::{Migration, Mode};
 use async_recursion::async_recursion as boxed;
 use holdfast_gateway_common::clock::unix_ms;
-use holdfast_gateway_identity::{Identities, IdentityError, OWNER_ACCOUNT, change::change, root_key};
-use holdfast_meta_raft_machine::ask::{AccessKeys, IdentitiesNow};
+use holdfast_gateway_identity::{IdentityError, OWNER_ACCOUNT, change::change, current, root_key};
+use holdfast_meta_raft_machine::ask::AccessKeys;
 use holdfast_meta_raft_server::Meta;
 
 /// Bytes of the records that one commit writes. A change of identities has 256 KiB at most.
@@ -31,11 +31,10 @@ pub async fn import(
     export: &Export,
     keys: &Keys<'_>,
 ) -> Result<(), IdentityError> {
-    let (number, stored) = meta.ask(IdentitiesNow {}).await?;
+    let identities = current(meta).await?;
     let mut root_keys: Vec<String> =
         meta.ask(AccessKeys {}).await?.into_iter().map(|key| key.access).collect();
     root_keys.extend(root_key::list(meta).await?.into_iter().map(|key| key.access));
-    let identities = Identities::read(number, &stored);
     let of_user = identities.holder_of(keys.target).and_then(|holder| identities.principal(&holder));
     let account = match &of_user {
         Some(user) => &user.account,
@@ -46,10 +45,10 @@ pub async fn import(
             ));
         }
     };
-    let stored = stored.into_iter().collect();
+    let stored = &identities.records;
     let context = records::Context {
         account,
-        stored: &stored,
+        stored,
         root_keys: &root_keys,
         source_key: keys.source,
         now_ms: unix_ms(),
@@ -85,8 +84,8 @@ pub async fn import(
                 }
                 match text {
                     Some(text) => records.insert(key.clone(), text.clone()),
-                    None => records.remove(key),
-                };
+                    None => drop(records.remove(key)),
+                }
             }
             Ok(())
         })

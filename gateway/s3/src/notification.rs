@@ -11,7 +11,7 @@ use holdfast_gateway_bucket::{
 };
 use holdfast_gateway_identity::{Who, targets::Webhook};
 use holdfast_meta_raft_machine::{
-    ask::{HeaderNow, IdentitiesNow, UsageOf},
+    ask::{HeaderNow, UsageOf},
     command::{Command, FORGETS_SINCE, FORGOTTEN},
     records::NOTIFICATION,
 };
@@ -59,7 +59,7 @@ fn overlap(wanted: &[Subscription]) -> bool {
 
 /// # Errors
 /// Where somebody is to be told of what there is not, or cannot be told.
-async fn check(door: &S3Door, scene: &Scene, wanted: &[Subscription], targets: bool) -> S3Result<()> {
+fn check(door: &S3Door, scene: &Scene, wanted: &[Subscription], targets: bool) -> S3Result<()> {
     let known = |event: &String| {
         let (kind, name) = event.split_once(':').unwrap_or((event, ""));
         EVENTS.iter().any(|(known, names)| {
@@ -91,8 +91,8 @@ async fn check(door: &S3Door, scene: &Scene, wanted: &[Subscription], targets: b
     // Addresses of their own choice are for whoever's host this is.
     let is_owner = matches!(scene.who, Who::Owner);
     let is_address = |wanted: &Subscription| wanted.target.contains("://");
-    let (_, records) = door.ask(IdentitiesNow {}).await?;
-    let by_name = |name: &str| records.iter().any(|(key, _)| *key == Webhook::path(name));
+    let identities = door.gateway.identities.directory.now();
+    let by_name = |name: &str| identities.records.contains_key(&Webhook::path(name));
     let known = |wanted: &Subscription| match is_address(wanted) {
         true => is_owner,
         false => !targets || by_name(&wanted.target),
@@ -139,7 +139,7 @@ pub async fn put_bucket_notification_configuration(
         wanted.id = wanted.own_id();
         *id = Some(wanted.id.clone());
     }
-    check(door, &scene, &wanted, request.input.skip_destination_validation != Some(true)).await?;
+    check(door, &scene, &wanted, request.input.skip_destination_validation != Some(true))?;
     let id = bucket.bucket.id;
     // What happened before is nobody's news.
     let known = subscriptions(&bucket.config);

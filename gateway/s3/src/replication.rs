@@ -21,7 +21,7 @@ use holdfast_gateway_bucket::{
 use holdfast_gateway_identity::targets::Remote;
 use holdfast_gateway_workers::replicate::{Fault, RemoteBucket};
 use holdfast_meta_raft_machine::{
-    ask::{CursorOf, IdentitiesNow, LookedUp, UsageOf},
+    ask::{CursorOf, LookedUp, UsageOf},
     command::{Command, Condition},
     records::{Extra, Versioning},
 };
@@ -173,13 +173,14 @@ fn check_rules(wanted: &[ReplicationRule]) -> S3Result<()> {
 /// # Errors
 /// Where a destination is none of the bucket's owner, cannot be reached, is not Holdfast, or keeps no versions.
 async fn check_targets(door: &S3Door, owner: &str, rules: &[Rule]) -> S3Result<()> {
-    let (_, records) = door.ask(IdentitiesNow {}).await?;
+    let identities = door.gateway.identities.directory.now();
     let targets: BTreeSet<&Destination> = rules.iter().map(|rule| &rule.to).collect();
     if targets.len() > DESTINATIONS_MAX {
         return Err(invalid(&format!("A bucket can have {DESTINATIONS_MAX} destinations at most")));
     }
     for Destination { remote, bucket } in targets {
-        let found = Remote::among(&records, remote).filter(|remote| remote.serves(owner));
+        let found =
+            identities.records.parse::<Remote>(&Remote::path(remote)).filter(|remote| remote.serves(owner));
         let Some(remote) = found else {
             return Err(s3_error!(
                 InvalidArgument,

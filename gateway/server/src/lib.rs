@@ -3,6 +3,7 @@
 mod connections;
 mod idle;
 mod listener;
+mod local_s3;
 mod metrics_page;
 mod patience;
 mod routes;
@@ -13,8 +14,9 @@ mod web_routes;
 
 pub use connections::{Doorway, serve};
 pub use holdfast_gateway_common::proxy::{AddressRange, Proxies, ProxyHeaders};
-pub use holdfast_gateway_web::{Endpoints, WebApp};
+pub use holdfast_gateway_web::{AdminApi, AdminCall, Endpoints, WebApp};
 pub use idle::IDLE_TIMEOUT;
 pub use listener::listen;
+pub use local_s3::LocalS3;
 pub use metrics_page::{Probe, Probes, serve_metrics};
 pub use tls::{DoorTls, TlsError, TlsFiles};

@@ -1,9 +1,12 @@
 //! Tokens of OpenID Connect providers, checked against the keys that the providers publish (OpenID Connect Core 1.0, section 3.1.3.7).
 
-use holdfast_gateway_identity::iam::Provider;
-use jsonwebtoken::{Algorithm, DecodingKey, Validation, decode, decode_header, jwk::JwkSet};
+use crate::ProviderError;
+use holdfast_gateway_common::outbound;
+use jsonwebtoken::{
+    Algorithm, DecodingKey, Validation, decode, decode_header, errors::ErrorKind, jwk::JwkSet,
+};
 use lru::LruCache;
-use serde::Deserialize;
+use serde::{Deserialize, de::DeserializeOwned};
 use std::{
     num::NonZeroUsize,
     sync::{Arc, Mutex, PoisonError},
@@ -40,6 +43,7 @@ const ALGORITHMS: [Algorithm; 8] = [
 /// What a token says of its bearer.
 #[derive(Debug, Clone, Deserialize)]
 pub struct Claims {
+    pub iss: String,
     pub sub: String,
     #[serde(deserialize_with = "one_or_more")]
     pub aud: Vec<String>,
@@ -64,13 +68,18 @@ fn one_or_more<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<
     })
 }
 
-/// Why a token is not believed, in words.
-pub struct Disbelieved(pub String);
-
+/// What a provider publishes about itself.
 #[derive(Deserialize)]
-struct Discovery {
+pub(crate) struct Discovery {
     issuer: String,
-    jwks_uri: String,
+    pub jwks_uri: String,
+    #[serde(default)]
+    pub authorization_endpoint: String,
+    #[serde(default)]
+    pub token_endpoint: String,
+    pub userinfo_endpoint: Option<String>,
+    #[serde(default)]
+    pub token_endpoint_auth_methods_supported: Vec<String>,
 }
 
 /// The issuer that a token names, which is not believed yet.
@@ -88,8 +97,13 @@ pub struct Providers {
     known: Mutex<LruCache<(String, bool), Known>>,
 }
 
-/// When a provider was asked, and its keys or why there are none.
-type Known = (Instant, Result<Arc<JwkSet>, String>);
+#[derive(Clone)]
+struct Known {
+    /// The last attempt to read the keys, and its error.
+    asked: (Instant, Option<ProviderError>),
+    /// The last keys that were read. A failed attempt does not replace them.
+    keys: Option<(Instant, Arc<JwkSet>)>,
+}
 
 impl Default for Providers {
     fn default() -> Self {
@@ -98,22 +112,24 @@ impl Default for Providers {
 }
 
 impl Providers {
-    /// What a token of `provider` says. One that is not `trusted` is asked at public addresses only, and encrypted.
+    /// The claims of a token that `issuer` has made for one of `audiences`. An issuer that is not `trusted` is asked at
+    /// public HTTPS addresses only.
     ///
     /// # Errors
-    /// Where it is not to be believed, or the provider does not answer.
-    pub async fn check(
+    /// If the token is not valid, or the provider's keys cannot be read.
+    pub async fn check<T: DeserializeOwned>(
         &self,
-        provider: &Provider,
+        issuer: &str,
+        audiences: &[&String],
         token: &str,
         trusted: bool,
-    ) -> Result<Claims, Disbelieved> {
-        let wrong = |what: &dyn std::fmt::Display| Disbelieved(format!("the token: {what}"));
+    ) -> Result<T, ProviderError> {
+        let wrong = |what: &dyn std::fmt::Display| ProviderError::Rejected(format!("the token: {what}"));
         let header = decode_header(token).map_err(|error| wrong(&error))?;
         if !ALGORITHMS.contains(&header.alg) {
-            return Err(wrong(&"its algorithm is none of those that are believed"));
+            return Err(wrong(&"its algorithm is not supported"));
         }
-        let keys = self.keys(provider, header.kid.as_deref(), trusted).await?;
+        let keys = self.keys(issuer, header.kid.as_deref(), trusted).await?;
         let key = match &header.kid {
             Some(kid) => keys.find(kid),
             None => keys.keys.first().filter(|_| keys.keys.len() == 1),
@@ -122,75 +138,91 @@ impl Providers {
         let key = DecodingKey::from_jwk(key).map_err(|error| wrong(&error))?;
         let mut validation = Validation::new(header.alg);
         // Some end with a slash.
-        validation.set_issuer(&[provider.url.clone(), format!("{}/", provider.url)]);
-        let audiences: Vec<&String> = provider.client_ids.iter().collect();
-        validation.set_audience(&audiences);
+        validation.set_issuer(&[issuer.to_owned(), format!("{issuer}/")]);
+        validation.set_audience(audiences);
         validation.set_required_spec_claims(&["exp", "iss", "aud", "sub"]);
         validation.validate_nbf = true;
-        decode(token, &key, &validation).map(|data| data.claims).map_err(|error| wrong(&error))
+        decode(token, &key, &validation).map(|data| data.claims).map_err(|error| {
+            if *error.kind() == ErrorKind::ExpiredSignature { ProviderError::Expired } else { wrong(&error) }
+        })
     }
 
     async fn keys(
         &self,
-        provider: &Provider,
+        issuer: &str,
         kid: Option<&str>,
         trusted: bool,
-    ) -> Result<Arc<JwkSet>, Disbelieved> {
-        let name = (provider.url.clone(), trusted);
-        if let Some((at, known)) = self.lock().get(&name) {
-            let has = known.as_ref().is_ok_and(|keys| kid.is_none_or(|kid| keys.find(kid).is_some()));
-            if at.elapsed() < REMEMBERED_AT_LEAST || (has && at.elapsed() < REMEMBERED) {
-                return known.clone().map_err(Disbelieved);
-            }
+    ) -> Result<Arc<JwkSet>, ProviderError> {
+        let name = (issuer.to_owned(), trusted);
+        let known = self.lock().get(&name).cloned();
+        let old = known.as_ref().and_then(|known| known.keys.clone());
+        if let Some((at, keys)) = &old
+            && at.elapsed() < REMEMBERED
+            && kid.is_none_or(|kid| keys.find(kid).is_some())
+        {
+            return Ok(keys.clone());
         }
-        let read = self.read(provider, trusted).await.map(Arc::new);
-        let known = read.as_ref().map(Arc::clone).map_err(|wrong| wrong.0.clone());
-        self.lock().put(name, (Instant::now(), known));
+        match (known.map(|known| known.asked).filter(|(at, _)| at.elapsed() < REMEMBERED_AT_LEAST), &old) {
+            (Some((_, Some(error))), _) => return Err(error),
+            (Some((_, None)), Some((_, keys))) => return Ok(keys.clone()),
+            _ => {}
+        }
+        let read =
+            async { fetch(&discover(issuer, trusted).await?.jwks_uri, trusted).await.map(Arc::new) }.await;
+        let keys = read.as_ref().ok().map(|keys: &Arc<JwkSet>| (Instant::now(), keys.clone())).or(old);
+        self.lock().put(name, Known { asked: (Instant::now(), read.as_ref().err().cloned()), keys });
         read
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, LruCache<(String, bool), Known>> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
-
-    async fn read(&self, provider: &Provider, trusted: bool) -> Result<JwkSet, Disbelieved> {
-        let discovery: Discovery =
-            fetch(&format!("{}/.well-known/openid-configuration", provider.url), trusted).await?;
-        if discovery.issuer.trim_end_matches('/') != provider.url {
-            return Err(Disbelieved("the provider calls itself otherwise".to_owned()));
-        }
-        fetch(&discovery.jwks_uri, trusted).await
-    }
 }
 
-async fn fetch<T: serde::de::DeserializeOwned>(url: &str, trusted: bool) -> Result<T, Disbelieved> {
-    // What an address answers that an account's owner chose is told to operators only.
-    let failed = |error: &dyn std::fmt::Display| {
-        tracing::warn!(url, %error, "an identity provider cannot be asked");
-        Disbelieved("the identity provider's keys cannot be read".to_owned())
-    };
-    let client = match trusted {
-        true => holdfast_gateway_common::outbound::client(PATIENCE),
-        false if holdfast_gateway_common::outbound::may_be_public(url) => {
-            holdfast_gateway_common::outbound::public_client(PATIENCE)
-        }
-        false => return Err(failed(&"it is no public https address")),
-    };
-    let client = client.map_err(|error| failed(&error))?;
-    let mut answer = client
-        .get(url)
-        .send()
-        .await
-        .map_err(|error| failed(&holdfast_gateway_common::outbound::explain(error)))?;
-    if !answer.status().is_success() {
-        return Err(failed(&answer.status()));
+pub(crate) async fn discover(issuer: &str, trusted: bool) -> Result<Discovery, ProviderError> {
+    let discovery: Discovery = fetch(&format!("{issuer}/.well-known/openid-configuration"), trusted).await?;
+    if discovery.issuer.trim_end_matches('/') != issuer {
+        return Err(ProviderError::Unavailable(format!(
+            "the provider's issuer is {:?}, not {issuer}",
+            discovery.issuer
+        )));
     }
+    Ok(discovery)
+}
+
+pub(crate) async fn fetch<T: DeserializeOwned>(url: &str, trusted: bool) -> Result<T, ProviderError> {
+    if !trusted && !outbound::may_be_public(url) {
+        return Err(ProviderError::Unavailable(format!("{url} is no public https address")));
+    }
+    send(url, client(trusted)?.get(url)).await
+}
+
+pub(crate) fn client(trusted: bool) -> Result<reqwest::Client, ProviderError> {
+    let client = if trusted { outbound::client(PATIENCE) } else { outbound::public_client(PATIENCE) };
+    client.map_err(|error| ProviderError::Unavailable(error.to_string()))
+}
+
+pub(crate) async fn send<T: DeserializeOwned>(
+    url: &str,
+    request: reqwest::RequestBuilder,
+) -> Result<T, ProviderError> {
+    let failed = |error: &dyn std::fmt::Display| ProviderError::Unavailable(format!("{url}: {error}"));
+    let mut response = request.send().await.map_err(|error| failed(&outbound::explain(error)))?;
     let mut bytes = Vec::new();
-    while let Some(piece) = answer.chunk().await.map_err(|error| failed(&error))? {
+    while let Some(piece) = response.chunk().await.map_err(|error| failed(&outbound::explain(error)))? {
         bytes.extend_from_slice(&piece);
         if bytes.len() > ANSWER_BYTES_MAX {
-            return Err(failed(&"its answer is too long"));
+            return Err(failed(&"the response is too long"));
         }
     }
-    serde_json::from_slice(&bytes).map_err(|error| failed(&error))
+    if !response.status().is_success() {
+        let problem: serde_json::Value = serde_json::from_slice(&bytes).unwrap_or_default();
+        return Err(failed(&format_args!(
+            "{} {}",
+            response.status(),
+            problem["error"].as_str().unwrap_or_default()
+        )));
+    }
+    serde_json::from_slice(&bytes)
+        .map_err(|_| failed(&"the response is not the JSON that OpenID Connect defines"))
 }

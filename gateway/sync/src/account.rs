@@ -74,10 +74,10 @@ pub async fn found(meta: &Meta) -> Result<Known, IdentityError> {
 pub async fn renew_epoch(meta: &Meta) -> Result<(), IdentityError> {
     let fresh = hex::encode(rand::random::<[u8; 16]>());
     change(meta, |records| {
-        let Some(text) = records.get_mut(SYNC_RECORD) else { return Ok(()) };
+        let Some(text) = records.get(SYNC_RECORD) else { return Ok(()) };
         let damaged = |error: serde_json::Error| IdentityError::Invalid(error.to_string());
         let kept = Kept { epoch: fresh.clone(), ..serde_json::from_str(text).map_err(damaged)? };
-        *text = serde_json::to_string(&kept).map_err(damaged)?;
+        records.insert(SYNC_RECORD.to_owned(), serde_json::to_string(&kept).map_err(damaged)?);
         Ok(())
     })
     .await
@@ -127,13 +127,28 @@ impl Session {
         let method = if asked.code.is_empty() { "password" } else { "code" };
         let action =
             self.login_action(&name, "sync.login").with("name", &asked.device).with("method", method);
+        if checked == Ok(true) && by.is_none() && identities.needs_second_factor(&name) {
+            door.meta()
+                .audit_failed_login(action.clone(), self.address, "a password alone is not enough")
+                .await;
+            refuse(
+                Code::NotSignedIn,
+                "this account uses two-step verification: run \"hf login\" with the address of the web app",
+            )?;
+        }
         if checked != Ok(true) {
             let error =
                 if checked.is_ok() { "wrong user name, password or code" } else { "too many attempts" };
             door.meta().audit_failed_login(action.clone(), self.address, error).await;
         }
         if !checked.or_else(wait)? {
-            refuse(Code::NotSignedIn, "the user's name is wrong, or the password or code")?;
+            let has_provider = identities.sign_on.oidc.is_some() || identities.sign_on.ldap.is_some();
+            let hint = if has_provider {
+                ". With single sign-on, run \"hf login\" with the address of the web app"
+            } else {
+                ""
+            };
+            refuse(Code::NotSignedIn, format!("the user's name is wrong, or the password or code{hint}"))?;
         }
         let paired = devices::pair(door.meta(), &name, &asked.device, by.as_ref(), unix_ms());
         let (device, secret) = door.meta().audited(action, paired, ToString::to_string).await??;
@@ -180,9 +195,9 @@ impl Session {
     pub(super) async fn list_devices(&self, stream: &mut Stream) -> Answer {
         let signed = self.verified().await?;
         let identities = self.door.gateway().identities.directory.now();
-        let mine = identities.devices.values().filter(|(user, _)| *user == signed.user);
+        let mine = identities.devices_of(&signed.user);
         let mut devices: Vec<Device> = mine
-            .map(|(_, device)| Device {
+            .map(|device| Device {
                 id: device.id.clone(),
                 name: device.name.clone(),
                 paired_ms: device.paired_ms,

@@ -2,10 +2,12 @@
 
 use crate::{api, assets};
 use axum::Router;
+use bytes::Bytes;
+use futures::future::BoxFuture;
 use holdfast_core::seats::Seats;
 use holdfast_gateway_common::Peer;
 use holdfast_gateway_files::Files;
-use hyper::{Request, Response, header::HeaderValue};
+use hyper::{Method, Request, Response, StatusCode, header::HeaderValue};
 use std::{net::SocketAddr, sync::Arc};
 use tokio::sync::watch;
 use tower::ServiceExt;
@@ -34,11 +36,26 @@ pub struct Endpoints {
     pub sync: Option<(SocketAddr, String)>,
 }
 
+/// A request to the admin API from a signed-in administrator.
+pub struct AdminCall {
+    pub method: Method,
+    /// With its query.
+    pub path: String,
+    pub body: Bytes,
+    pub user: String,
+    pub client: SocketAddr,
+    pub read_only: bool,
+}
+
+/// Answers with a status and a JSON body.
+pub type AdminApi = Arc<dyn Fn(AdminCall) -> BoxFuture<'static, (StatusCode, Bytes)> + Send + Sync>;
+
 /// The state of the API's handlers.
 #[derive(Clone)]
 pub(crate) struct App {
     pub files: Files,
     pub endpoints: Arc<Endpoints>,
+    pub admin: AdminApi,
     /// Open event streams and running restores, by user.
     pub streams: Seats<String>,
     pub restores: Seats<String>,
@@ -53,10 +70,11 @@ pub(crate) struct App {
 pub struct WebApp(Router);
 
 impl WebApp {
-    pub fn new(files: Files, endpoints: Endpoints, stopped: watch::Receiver<bool>) -> Self {
+    pub fn new(files: Files, endpoints: Endpoints, admin: AdminApi, stopped: watch::Receiver<bool>) -> Self {
         let app = App {
             files,
             endpoints: Arc::new(endpoints),
+            admin,
             streams: Seats::new(STREAMS_PER_USER),
             restores: Seats::new(1),
             archives: Seats::new(ARCHIVES_PER_USER),

@@ -8,5 +8,5 @@ mod links;
 mod thumbnail;
 mod zip;
 
-pub use app::{Endpoints, WebApp};
+pub use app::{AdminApi, AdminCall, Endpoints, WebApp};
 pub use links::{Links, Overloaded};

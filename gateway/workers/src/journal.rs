@@ -418,3 +418,15 @@ impl Reader {
         Ok(if taken.refused.is_some() && position == from { Look::Refused } else { Look::Taken })
     }
 }
+
+/// One identity record, such as a webhook, and the number of the last change of identities.
+pub(crate) async fn identity_record<T: serde::de::DeserializeOwned>(
+    meta: &MetaHandle,
+    name: String,
+) -> Result<(u64, Option<T>), MetaError> {
+    let page = meta
+        .ask(holdfast_meta_raft_machine::ask::IdentitiesAfter { prefix: name.clone(), after: String::new() })
+        .await?;
+    let text = page.records.into_iter().find(|(found, _)| *found == name).and_then(|(_, text)| text);
+    Ok((page.number, text.and_then(|text| serde_json::from_str(&text).ok())))
+}

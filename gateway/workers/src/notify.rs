@@ -5,7 +5,7 @@ mod kafka;
 mod nats;
 
 use crate::journal::{
-    Ahead, Entry, Follower, Follows, Moved, Page, Part, Renamed, Taken, lanes, leads, parts,
+    Ahead, Entry, Follower, Follows, Moved, Page, Part, Renamed, Taken, identity_record, lanes, leads, parts,
 };
 use delivery::{Failure, Sender, TIMEOUT};
 use futures::future::join_all;
@@ -21,7 +21,7 @@ use holdfast_gateway_common::{
 };
 use holdfast_gateway_identity::targets::Webhook;
 use holdfast_meta_raft_machine::{
-    ask::{CursorOf, IdentitiesNow},
+    ask::CursorOf,
     command::{Command, Request},
     records::{Bucket, BucketConfig, Change, Extra, JournalRecord, Made, Version},
 };
@@ -332,10 +332,7 @@ impl Teller {
             return Ok(known.clone());
         }
         let target = &self.subscription.target;
-        let (number, records) = self.meta.ask(IdentitiesNow {}).await?;
-        let path = Webhook::path(target);
-        let kept = records.iter().find(|(name, _)| *name == path);
-        let webhook = kept.and_then(|(_, text)| serde_json::from_str::<Webhook>(text).ok());
+        let (number, webhook) = identity_record::<Webhook>(&self.meta, Webhook::path(target)).await?;
         // Addresses of their own choice are for those whose host this is.
         let by_address = target.contains("://") && self.config.owner.is_empty();
         let address = || Webhook { name: String::new(), url: target.clone(), token: None };

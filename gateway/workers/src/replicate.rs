@@ -26,7 +26,7 @@ use holdfast_gateway_bucket::{
 };
 use holdfast_gateway_identity::targets::Remote;
 use holdfast_meta_raft_machine::{
-    ask::{CursorOf, IdentitiesNow},
+    ask::CursorOf,
     command::{Command, Request, VersionChange},
     records::{Bucket, BucketConfig, Change, EXPIRED, Extra, JournalRecord, Version},
 };
@@ -254,9 +254,10 @@ impl Copier {
         if self.target.0 == identities {
             return Ok(());
         }
-        let (number, records) = self.meta.ask(IdentitiesNow {}).await?;
         let Destination { remote: name, bucket } = &self.to;
-        let remote = Remote::among(&records, name).filter(|remote| remote.serves(&self.bucket.config.owner));
+        let (number, remote) =
+            crate::journal::identity_record::<Remote>(&self.meta, Remote::path(name)).await?;
+        let remote = remote.filter(|remote| remote.serves(&self.bucket.config.owner));
         let target = remote.map(|remote| RemoteBucket::new(&remote, bucket));
         let warn = |fault: &Fault| tracing::warn!(remote = name, %fault, "a remote is no use");
         self.target = (number, target.and_then(|target| target.inspect_err(warn).ok()).map(Arc::new));

@@ -11,6 +11,7 @@ mod ends;
 mod expiring;
 mod file_shares;
 mod hosts;
+mod identities;
 mod imports;
 mod journal;
 mod layout;
@@ -30,7 +31,7 @@ mod tests;
 use crate::{
     cluster_version::{self, CLUSTER_VERSION},
     command::{Command, Demand, LogEntry, Outcome, Precondition, Rejection, Request},
-    keys, query,
+    keys,
     records::{AdminToken, AuditEntry, Change, Extra, Header, Record, Remembered, Settings, Token},
 };
 use holdfast_core::{
@@ -342,22 +343,6 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             Command::RemoveLink { bucket, id } => self.remove_link(bucket, &id),
             Command::CountDownload { bucket, id } => self.count_download(bucket, &id),
         }
-    }
-
-    fn change_identities(&mut self, number: u64, changes: Vec<(String, Option<String>)>) -> Step<Outcome> {
-        if query::identity_number(&self.kv)? != number {
-            return Err(Rejection::IdentitiesChanged.into());
-        }
-        for (name, text) in changes {
-            match text {
-                Some(text) => self.kv.put(keys::identity(&name), text.into_bytes()),
-                None => self.kv.delete(keys::identity(&name)),
-            }
-        }
-        // Two changes in one entry are two.
-        let next = self.index.max(number + 1);
-        self.kv.put(keys::identity_number(), next.to_be_bytes().to_vec());
-        Ok(Outcome::Done)
     }
 
     fn set_settings(&mut self, was: &Settings, settings: &Settings) -> Step<Outcome> {

@@ -8,6 +8,7 @@ use crate::{
     audit_log::{self, AuditFilter, AuditPage},
     expiring,
     health::{self, DamageCursor, DamagePage, PackDamage},
+    identities::{self, IdentityPage},
     layout::{self, Rewrite},
     list::{self, ListRequest, Page, VersionPage},
     names::{self, ChangesPage, Named, NamesPage},
@@ -581,6 +582,13 @@ questions! {
         let prefetched = prefetch(view, bucket.id, &object.version)?;
         Ok((look, prefetched))
     };
+    /// See [`identities::page`].
+    false IdentitiesAfter { prefix: String, after: String } => IdentityPage:
+        |question, view| identities::page(view, &question.prefix, &question.after);
+    /// See [`identities::changes`].
+    false IdentityChanges { after: u64 } => Option<IdentityPage>: |question, view| identities::changes(view, question.after);
+    /// See [`people::all_links`].
+    false LinksAfter { after: Vec<u8> } => (Vec<people::PublicLink>, bool): |question, view| people::all_links(view, &question.after);
 }
 
 #[cfg(test)]

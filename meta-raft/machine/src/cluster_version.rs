@@ -177,3 +177,9 @@ pub const READ_PREFETCH: u32 = 21;
 
 /// A version or a delete marker can be an [`Import`](crate::records::Import), which keeps its modification time.
 pub const IMPORTS: u32 = 21;
+
+/// Changes of identities are logged, so gateways follow them instead of reading all. Identities may exceed 8 MiB.
+pub const IDENTITY_LOG: u32 = 21;
+
+/// Gateways know groups, one-time codes and single sign-on, and `ConfigChange::Owner` hands a bucket over.
+pub const ORGANIZATIONS: u32 = 21;

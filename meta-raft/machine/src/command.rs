@@ -189,6 +189,8 @@ pub enum ConfigChange {
     DefaultRetention(Option<(LockMode, u64)>),
     /// A door's own; `None` removes it.
     Document(String, Option<String>),
+    /// Hands the bucket to another owner, whose quota it counts towards from now on.
+    Owner(String),
 }
 
 /// An object to be committed.

@@ -97,6 +97,8 @@ pub enum Table {
     Expiring = b'2',
     /// The keys of expiring records, by the time at which they expire.
     Expiry = b'3',
+    /// Changes of identities, by the number that each one follows.
+    IdentityLog = b'4',
 }
 
 /// A tree of names. Each has directories of its own; a name with versions is in one of them.
@@ -265,6 +267,10 @@ pub fn upload_extra(id: UploadId) -> Vec<u8> {
 
 pub fn identity(name: &str) -> Vec<u8> {
     key(Table::Identity, &[name.as_bytes()])
+}
+
+pub fn identity_change(after: u64) -> Vec<u8> {
+    key(Table::IdentityLog, &[&after.to_be_bytes()])
 }
 
 pub fn identity_number() -> Vec<u8> {

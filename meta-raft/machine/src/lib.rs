@@ -16,6 +16,7 @@ pub mod cluster_version;
 pub mod command;
 pub mod expiring;
 pub mod health;
+pub mod identities;
 mod keys;
 pub mod layout;
 pub mod list;

@@ -3,13 +3,14 @@
 use crate::{
     keys::{self, LinkKey, Table},
     query,
-    records::{Account, BucketUsage, FileShare, Link, Record, Shares},
+    records::{Account, Bucket, BucketUsage, FileShare, Link, Record, Shares},
 };
 use holdfast_core::{
     ids::BucketId,
-    kv::{KvError, View, scan_prefix},
+    kv::{KvError, View, prefix_end, scan_prefix},
 };
-use std::collections::BTreeMap;
+use serde::{Deserialize, Serialize};
+use std::{collections::BTreeMap, ops::ControlFlow};
 
 /// What an owner of buckets stores; `None` where that is not limited.
 ///
@@ -110,6 +111,44 @@ fn links_where<V: View + ?Sized>(
     let found = scan_prefix(view, &keys::links_of(bucket), usize::MAX)?;
     let links = found.into_iter().filter_map(|(key, value)| Some((id_of(keys::parse_link(&key)?.1)?, value)));
     links.map(|(id, value)| Ok((id, Link::from_bytes(&value)?))).collect()
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PublicLink {
+    /// Where the next page begins.
+    pub position: Vec<u8>,
+    pub bucket: String,
+    pub id: [u8; 32],
+    pub is_upload: bool,
+    pub link: Link,
+}
+
+/// One page of the links of all buckets, after a [`PublicLink::position`], and whether more follow.
+///
+/// # Errors
+/// If the state cannot be read.
+pub fn all_links<V: View + ?Sized>(view: &V, after: &[u8]) -> Result<(Vec<PublicLink>, bool), KvError> {
+    const PAGE: usize = 500;
+    let (table, mut found) = (keys::table(Table::Link), Vec::new());
+    view.scan(&[&table, after, &[0]].concat(), &prefix_end(&table), &mut |key, value| {
+        match keys::parse_link(key) {
+            Some((bucket, LinkKey::Download(id))) => {
+                found.push((key[table.len()..].to_vec(), bucket, id, false, value.to_vec()))
+            }
+            Some((bucket, LinkKey::Upload(id))) => {
+                found.push((key[table.len()..].to_vec(), bucket, id, true, value.to_vec()))
+            }
+            Some((_, LinkKey::FileShare(_))) | None => {}
+        }
+        if found.len() == PAGE { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    })?;
+    let (more, mut links) = (found.len() == PAGE, Vec::new());
+    for (position, bucket, id, is_upload, value) in found {
+        let bucket = view.get(&keys::bucket(bucket))?.map(|bytes| Bucket::from_bytes(&bytes)).transpose()?;
+        let bucket = bucket.map(|bucket| bucket.name).unwrap_or_default();
+        links.push(PublicLink { position, bucket, id, is_upload, link: Link::from_bytes(&value)? });
+    }
+    Ok((links, more))
 }
 
 /// A file share, by its number.

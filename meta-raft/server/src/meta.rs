@@ -42,6 +42,14 @@ impl Meta {
         self.submit(vec![request]).await?.pop().ok_or(MetaError::Stopped)
     }
 
+    /// The one value that all clones of a remote handle share, which is the identity cache. A local handle gets a new value.
+    pub fn shared<T: std::any::Any + Default + Send + Sync>(&self) -> std::sync::Arc<T> {
+        match self {
+            Self::Local(_) => std::sync::Arc::default(),
+            Self::Remote(remote) => remote.shared(),
+        }
+    }
+
     /// Whether the cluster version has reached `version`.
     ///
     /// # Errors

@@ -19,9 +19,10 @@ use holdfast_meta_raft_machine::{
 use holdfast_net::{NetError, Remote, RetryBudget, Target, Tls, trace::Span};
 use holdfast_proto::{self as proto, HealthNow, call::Method, failure::Code, reply};
 use std::{
+    any::Any,
     collections::BTreeMap,
     sync::{
-        Arc,
+        Arc, OnceLock,
         atomic::{AtomicU32, AtomicU64, AtomicUsize, Ordering},
     },
     time::Duration,
@@ -92,6 +93,8 @@ struct Inner {
     version: AtomicU32,
     retries: RetryBudget,
     started: Instant,
+    /// See [`crate::Meta::shared`].
+    shared: OnceLock<Arc<dyn Any + Send + Sync>>,
 }
 
 /// The metadata behind the network. Cheap to clone.
@@ -120,6 +123,7 @@ impl RemoteMeta {
             version: AtomicU32::new(0),
             retries: RetryBudget::default(),
             started: Instant::now(),
+            shared: OnceLock::new(),
         });
         let (queue, jobs) = mpsc::channel(QUEUE);
         tokio::spawn(run(inner.clone(), jobs));
@@ -130,6 +134,19 @@ impl RemoteMeta {
     #[must_use]
     pub fn with_member(self, member: Option<MetaHandle>) -> Self {
         Self { member: member.map(Arc::new), ..self }
+    }
+
+    pub(crate) fn shared<T: Any + Default + Send + Sync>(&self) -> Arc<T> {
+        self.inner.shared.get_or_init(|| Arc::new(T::default())).clone().downcast().unwrap_or_default()
+    }
+
+    /// The connections to the members, the leader first and those that failed last.
+    pub fn members(&self) -> Vec<Remote> {
+        let leader = HostId(self.inner.leader.load(Ordering::Relaxed));
+        let mut members: Vec<_> =
+            self.inner.members.load().iter().map(|(id, member)| (*id, member.clone())).collect();
+        members.sort_by_key(|(id, member)| (member.is_down(), *id != leader));
+        members.into_iter().map(|(_, member)| member).collect()
     }
 
     fn only_voter(&self) -> Option<&MetaHandle> {

@@ -161,7 +161,6 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::AbortUpload { .. }
         | Command::PutVersion { .. }
         | Command::DeleteVersion { .. }
-        | Command::RemoveBucket { .. }
         | Command::ChangeTree { .. }
         | Command::KeepSegments { .. }
         | Command::Share { .. }
@@ -169,7 +168,6 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::ImportMarker { .. }
         | Command::MakeLink { .. }
         | Command::MakeUploadLink { .. }
-        | Command::RemoveLink { .. }
         | Command::CountDownload { .. }
         | Command::SwapExpiring { .. }
         | Command::StartUpload { .. } => gateway,
@@ -177,6 +175,8 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::SetQuota { .. }
         | Command::MakeBucket { .. }
         | Command::ConfigureBucket { .. } => gateway || operator || meta,
+        // Members serve the admin API.
+        Command::RemoveBucket { .. } | Command::RemoveLink { .. } => gateway || meta,
         Command::Audited(audited) => {
             let inner = |command: Option<Command>| command.is_none_or(|command| permitted(&command, caller));
             (gateway || operator || meta) && audited.command().is_ok_and(inner)
@@ -242,12 +242,12 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
     match ask {
         Ask::AuthorityNow(_) | Ask::TokenOf(_) | Ask::IsToken(_) | Ask::KeyringNow(_) => false,
         Ask::AdminTokenOf(_) => false,
-        Ask::DamagedObjects(_) | Ask::BucketUsageAfter(_) => {
+        Ask::DamagedObjects(_) | Ask::BucketUsageAfter(_) | Ask::LinksAfter(_) => {
             caller.has(Role::Operator) || caller.has(Role::Meta)
         }
         Ask::AdminTokens(_) => caller.has(Role::Operator),
         Ask::AuditStateNow(_) | Ask::AuditEntries(_) => caller.has(Role::Operator) || caller.has(Role::Meta),
-        Ask::AccessKeys(_) | Ask::IdentitiesNow(_) => {
+        Ask::AccessKeys(_) | Ask::IdentitiesNow(_) | Ask::IdentitiesAfter(_) | Ask::IdentityChanges(_) => {
             [Role::Gateway, Role::Operator, Role::Meta].iter().any(|role| caller.has(*role))
         }
         Ask::HeaderNow(_)
@@ -387,6 +387,7 @@ impl Handler for MetaService {
             | Method::ListShards(_)
             | Method::WriteRoot(_)
             | Method::AddDisk(_)
+            | Method::Admin(_)
             | Method::ReadRoot(_) => {
                 let nothing = Failure::new(Code::Unimplemented, "this process keeps no shards");
                 at_once(Err(nothing))

@@ -45,14 +45,21 @@ const PUBLIC_FIELDS: &[&str] = &[
     "email",
     "host",
     "id",
+    "key",
     "name",
     "node",
     "on",
+    "owner",
+    "prefix",
     "profile",
     "reason",
     "region",
+    "role",
+    "roles",
+    "to",
     "user",
     "users",
+    "version_id",
 ];
 const HIDDEN: &str = "(hidden)";
 
@@ -76,6 +83,11 @@ pub async fn layer(State(meta): State<Meta>, request: Request, next: Next) -> Re
     record(&meta, &origin, request, |request| next.run(request)).await
 }
 
+/// Whether a request changes nothing and opens nobody's files.
+pub fn is_read(request: &Request) -> bool {
+    request.method().is_safe() || request.uri().path() == "/v1/policy-check"
+}
+
 /// Has `serve` answer a request, and records it unless it is a read.
 pub async fn record<F: Future<Output = Response>>(
     meta: &Meta,
@@ -83,7 +95,7 @@ pub async fn record<F: Future<Output = Response>>(
     request: Request,
     serve: impl FnOnce(Request) -> F,
 ) -> Response {
-    if request.method().is_safe() {
+    if is_read(&request) {
         return serve(request).await;
     }
     let (head, body) = request.into_parts();
@@ -149,7 +161,11 @@ fn detail(name: &str, value: &Value, hidden: &mut Vec<String>) -> Option<String>
     match value {
         Value::Null => None,
         // These flags are sent with every request of their kind.
-        Value::Bool(false) if ["no_quota", "force", "replaceable", "rotate"].contains(&name) => None,
+        Value::Bool(false)
+            if ["no_quota", "force", "replaceable", "rotate", "no_role", "space"].contains(&name) =>
+        {
+            None
+        }
         Value::Bool(_) | Value::Number(_) if !is_secret => Some(value.to_string()),
         Value::String(text) if text.is_empty() || PUBLIC_FIELDS.contains(&name) => Some(text.clone()),
         Value::String(text) => {
@@ -219,7 +235,7 @@ pub struct AuditPageShown {
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 #[serde(deny_unknown_fields)]
-struct AuditQuery {
+pub(super) struct AuditQuery {
     /// Only entries from this time on, in milliseconds since 1970.
     since_ms: Option<u64>,
     /// Only entries before this time.
@@ -263,7 +279,10 @@ async fn require_audit_log(meta: &Meta) -> Result<(), Refused> {
 /// Lists audit log entries, newest first.
 #[utoipa::path(get, path = "/v1/audit", params(AuditQuery),
     responses((status = 200, body = AuditPageShown), (status = 409, body = Problem)))]
-async fn audit_entries(State(meta): State<Meta>, Query(query): Query<AuditQuery>) -> Answer<AuditPageShown> {
+pub(super) async fn audit_entries(
+    State(meta): State<Meta>,
+    Query(query): Query<AuditQuery>,
+) -> Answer<AuditPageShown> {
     require_audit_log(&meta).await?;
     let AuditQuery { since_ms, until_ms, actor, action, before, limit } = query;
     let filter = AuditFilter { since_ms, until_ms, actor, action };

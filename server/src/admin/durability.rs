@@ -51,6 +51,7 @@ impl Cluster {
 }
 
 #[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
 struct WhatIf {
     /// Inputs to override: NAME=VALUE, separated by commas.
     what_if: Option<String>,

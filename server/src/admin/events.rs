@@ -12,7 +12,7 @@ use holdfast_gateway_identity::{
     targets::Webhook,
 };
 use holdfast_meta_raft_machine::{
-    ask::{BucketNamed, IdentitiesNow, JournalFrom},
+    ask::{BucketNamed, JournalFrom},
     records::{Change, JournalRecord},
 };
 use holdfast_meta_raft_server::Meta;
@@ -123,10 +123,12 @@ pub fn routes() -> OpenApiRouter<Meta> {
 /// Webhooks.
 #[utoipa::path(get, path = "/v1/webhooks", responses((status = 200, body = Vec<WebhookShown>)))]
 async fn webhooks(State(meta): State<Meta>) -> Answer<Vec<WebhookShown>> {
-    let (_, records) = meta.ask(IdentitiesNow {}).await.map_err(IdentityError::from)?;
-    let kept = records.iter().filter(|(name, _)| name.starts_with("webhook/"));
-    let read = |(_, text): &(String, String)| serde_json::from_str::<Webhook>(text).ok();
-    Ok(Json(kept.filter_map(read).map(WebhookShown::from).collect()))
+    let identities = holdfast_gateway_identity::current(&meta).await?;
+    let stored = identities
+        .records
+        .below("webhook/")
+        .filter_map(|(_, text)| serde_json::from_str::<Webhook>(text).ok());
+    Ok(Json(stored.map(WebhookShown::from).collect()))
 }
 
 /// Makes a webhook, or gives one another address.
@@ -147,6 +149,7 @@ async fn delete_webhook(State(meta): State<Meta>, Path(name): Path<String>) -> A
 }
 
 #[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
 struct From_ {
     /// The number of the first change that is wanted; 0 for the oldest that is kept.
     #[serde(default)]

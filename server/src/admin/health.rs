@@ -265,6 +265,7 @@ async fn ok_to_stop(State(api): State<Api>, Path(node): Path<String>) -> Answer<
 }
 
 #[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
 struct Lose {
     /// Hosts, device IDs, racks or zones, separated by commas.
     lose: String,
@@ -316,6 +317,7 @@ async fn stop_maintenance(State(api): State<Api>, Path(node): Path<String>) -> A
 }
 
 #[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
 struct Paging {
     /// The `next` of the previous page.
     after: Option<String>,
@@ -324,6 +326,7 @@ struct Paging {
 }
 
 #[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
 struct InBucket {
     /// Search only this bucket.
     bucket: Option<String>,

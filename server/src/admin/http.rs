@@ -10,16 +10,18 @@ use crate::{
         Device, DeviceOrder, Group, GroupDetail, JobStatus, Member, Node, Plan, Pool, PoolOrder,
         PoolSetOrder, Said, Status,
     },
+    monitor::Monitor,
     system::SystemError,
 };
 use axum::{
     Extension, Json, Router,
-    extract::{Path, Query, Request, State},
+    extract::{FromRef, Path, Query, Request, State},
     http::{StatusCode, header},
     middleware::{self, Next},
     response::{IntoResponse, Response},
 };
 use holdfast_core::seats::{Seats, address_of};
+use holdfast_gateway_server::LocalS3;
 use holdfast_meta_raft_machine::{
     ask::{AdminTokenOf, HeaderNow},
     records::{AdminToken, AuditClass, Job},
@@ -32,7 +34,12 @@ use hyper_util::{
     service::TowerToHyperService,
 };
 use serde::{Deserialize, Serialize};
-use std::{io, net::SocketAddr, sync::Arc, time::Duration};
+use std::{
+    io,
+    net::SocketAddr,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 use tokio::{net::TcpListener, sync::Semaphore};
 use utoipa::{
     IntoParams, Modify, OpenApi, ToSchema,
@@ -46,6 +53,24 @@ pub struct Api {
     pub meta: RemoteMeta,
     pub member: MetaHandle,
     pub cluster: String,
+    pub monitor: Arc<Monitor>,
+    /// The certificate of the cluster's authority, which join tokens name.
+    pub authority: Arc<[u8]>,
+    /// Set once the cluster has a pool.
+    pub s3: Arc<OnceLock<LocalS3>>,
+}
+
+impl FromRef<Api> for Meta {
+    fn from_ref(api: &Api) -> Self {
+        Self::Remote(api.meta.clone())
+    }
+}
+
+/// An administrator whom a gateway has authenticated. Only code in this process can add it to a request.
+#[derive(Clone)]
+pub struct SignedIn {
+    pub user: String,
+    pub read_only: bool,
 }
 
 #[derive(OpenApi)]
@@ -92,6 +117,18 @@ impl From<SystemError> for Refused {
     }
 }
 
+impl From<holdfast_meta_raft_server::MetaError> for Refused {
+    fn from(error: holdfast_meta_raft_server::MetaError) -> Self {
+        SystemError::from(error).into()
+    }
+}
+
+impl Refused {
+    pub fn invalid(text: impl Into<String>) -> Self {
+        Self(StatusCode::BAD_REQUEST, text.into())
+    }
+}
+
 pub type Answer<T> = Result<Json<T>, Refused>;
 
 impl Api {
@@ -127,19 +164,23 @@ async fn in_time(request: Request, next: Next) -> Response {
     tokio::time::timeout(PATIENCE, next.run(request)).await.unwrap_or_else(|_| late())
 }
 
-/// Checks the token, and records every request except reads in the audit log.
+/// Checks the token or the session, and records every request except reads in the audit log.
 async fn authenticate(
     State(api): State<Api>,
     Extension(client): Extension<SocketAddr>,
-    request: Request,
+    mut request: Request,
     next: Next,
 ) -> Response {
     let given = request.headers().get(header::AUTHORIZATION);
     let given = given.and_then(|value| value.to_str().ok()).map(str::to_owned);
     let (meta, source) = (Meta::Remote(api.meta.clone()), client.ip().to_canonical().to_string());
     let has_token = given.is_some();
-    let token = match api.token_of(given).await {
-        Ok(token) => token,
+    let caller = match request.extensions().get::<SignedIn>().cloned() {
+        Some(SignedIn { user, read_only }) => Ok((format!("user:{user}"), read_only)),
+        None => api.token_of(given).await.map(|token| (format!("token:{}", token.name), token.read_only)),
+    };
+    let (actor, read_only) = match caller {
+        Ok(caller) => caller,
         Err(refused) => {
             if has_token && refused.0 == StatusCode::UNAUTHORIZED {
                 let action = Action::new(AuditClass::Anonymous, "anonymous", source, "admin.login");
@@ -148,14 +189,18 @@ async fn authenticate(
             return refused.into_response();
         }
     };
-    let origin = audit::Origin { actor: format!("token:{}", token.name), source };
-    if token.read_only && request.method() != axum::http::Method::GET {
+    let origin = audit::Origin { actor, source };
+    if read_only && !audit::is_read(&request) {
         // Limited like a failed login, so that such a token cannot push administrators' entries out of the log.
         let action = origin.action(&audit::action_name(request.method(), request.uri().path()).0);
         meta.audit_failed_login(action, client, "the token is read-only").await;
-        return Refused(StatusCode::FORBIDDEN, "this token may look and not touch".to_owned())
-            .into_response();
+        return Refused(
+            StatusCode::FORBIDDEN,
+            "a read-only administrator or token cannot do this".to_owned(),
+        )
+        .into_response();
     }
+    request.extensions_mut().insert(origin.clone());
     audit::record(&meta, &origin, request, |request| next.run(request)).await
 }
 
@@ -169,7 +214,7 @@ const CONNECTIONS_OF_ONE: usize = CONNECTIONS_MAX / 4 * 3;
 const LIFE: Duration = Duration::from_secs(60);
 
 /// How long a request may take.
-const PATIENCE: Duration = Duration::from_secs(30);
+pub(super) const PATIENCE: Duration = Duration::from_secs(30);
 
 /// How long a client may take over a request's head.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -178,8 +223,7 @@ const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 ///
 /// # Errors
 /// Where the listener fails.
-pub async fn serve(listener: TcpListener, tls: Tls, api: Api) -> io::Result<()> {
-    let router = router(api);
+pub async fn serve(listener: TcpListener, tls: Tls, router: Router) -> io::Result<()> {
     let (connections, of_address) =
         (Arc::new(Semaphore::new(CONNECTIONS_MAX)), Seats::new(CONNECTIONS_OF_ONE));
     loop {
@@ -211,16 +255,16 @@ pub async fn serve(listener: TcpListener, tls: Tls, api: Api) -> io::Result<()> 
 }
 
 /// The API's routes. Its description is for everybody, the rest is for who has a token.
-fn router(api: Api) -> Router {
-    let users = super::users::routes()
-        .merge(super::kms::routes())
-        .merge(super::events::routes())
-        .merge(super::remotes::routes())
-        .merge(audit::routes())
-        .with_state(Meta::Remote(api.meta.clone()));
+pub fn router(api: Api) -> Router {
+    let users = super::local::routes().with_state(Meta::Remote(api.meta.clone()));
     let (router, description) = OpenApiRouter::with_openapi(Description::openapi())
         .merge(users)
+        .merge(super::buckets::routes())
         .merge(super::durability::routes())
+        .merge(super::history::routes())
+        .merge(super::links::routes())
+        .merge(super::objects::routes())
+        .merge(super::operations::routes())
         .merge(super::health::routes())
         .routes(routes!(status))
         .routes(routes!(devices))
@@ -286,6 +330,7 @@ async fn drain_node(State(api): State<Api>, Path(node): Path<String>) -> Answer<
 }
 
 #[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
 struct Force {
     /// Though shards are on its devices.
     #[serde(default)]

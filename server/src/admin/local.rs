@@ -1,6 +1,6 @@
 //! The admin API of a system in one process, or of a member of the metadata: a socket in its data directory, which is for whoever may read that.
 
-use super::{audit, events, kms, remotes, users};
+use super::{audit, audit_export, events, groups, kms, people, remotes, sign_on, users};
 use axum::{Extension, Router, middleware};
 use holdfast_meta_raft_server::Meta;
 use hyper::server::conn::http1;
@@ -16,16 +16,25 @@ use std::{
     time::Duration,
 };
 use tokio::net::{UnixListener, UnixStream};
+use utoipa_axum::router::OpenApiRouter;
 
 const NAME: &str = "admin.sock";
 
-/// The routes over a system's metadata.
-pub fn router(meta: Meta) -> Router {
+/// The routes that need only the metadata.
+pub(super) fn routes() -> OpenApiRouter<Meta> {
     users::routes()
+        .merge(people::routes())
+        .merge(groups::routes())
+        .merge(sign_on::routes())
         .merge(kms::routes())
         .merge(events::routes())
         .merge(remotes::routes())
         .merge(audit::routes())
+        .merge(audit_export::routes())
+}
+
+pub fn router(meta: Meta) -> Router {
+    routes()
         .split_for_parts()
         .0
         .layer(middleware::from_fn_with_state(meta.clone(), audit::layer))

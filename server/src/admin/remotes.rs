@@ -5,11 +5,7 @@ use axum::{
     Json,
     extract::{Path, State},
 };
-use holdfast_gateway_identity::{
-    change::{self, IdentityError},
-    targets::Remote,
-};
-use holdfast_meta_raft_machine::ask::IdentitiesNow;
+use holdfast_gateway_identity::{change, targets::Remote};
 use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -59,10 +55,10 @@ pub fn routes() -> OpenApiRouter<Meta> {
 /// Other clusters.
 #[utoipa::path(get, path = "/v1/remotes", responses((status = 200, body = Vec<RemoteShown>)))]
 async fn remotes(State(meta): State<Meta>) -> Answer<Vec<RemoteShown>> {
-    let (_, records) = meta.ask(IdentitiesNow {}).await.map_err(IdentityError::from)?;
-    let kept = records.iter().filter(|(name, _)| name.starts_with("remote/"));
-    let read = |(_, text): &(String, String)| serde_json::from_str::<Remote>(text).ok();
-    Ok(Json(kept.filter_map(read).map(RemoteShown::from).collect()))
+    let identities = holdfast_gateway_identity::current(&meta).await?;
+    let stored =
+        identities.records.below("remote/").filter_map(|(_, text)| serde_json::from_str::<Remote>(text).ok());
+    Ok(Json(stored.map(RemoteShown::from).collect()))
 }
 
 /// Makes another cluster known, or changes how it is reached.

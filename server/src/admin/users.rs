@@ -1,19 +1,24 @@
 //! Users, keys and policies over HTTP: one set of routes behind the admin API, a local socket and the command line.
 
-use super::http::{Answer, Problem, Refused};
+use super::{
+    audit::Origin,
+    http::{Answer, Problem, Refused},
+    people::refuse_lockout,
+};
 use axum::{
-    Json,
+    Extension, Json,
     extract::{Path, Query, State},
     http::StatusCode,
 };
 use holdfast_gateway_identity::{
-    OWNER, User,
+    Identities, OWNER, User,
+    administrators::{self, AdminRole},
     change::{self, IdentityError, NewUser, Pair},
-    devices,
+    current, devices,
     root_key::{self, RootKey},
 };
 use holdfast_meta_raft_machine::{
-    ask::{AccountOf, IdentitiesNow, UsedByOwners},
+    ask::{AccountOf, UsedByOwners},
     command::{Command, Request},
 };
 use holdfast_meta_raft_server::{Meta, MetaError};
@@ -24,6 +29,8 @@ use std::{
 };
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
+
+const QUOTAS_AT_ONCE: usize = 100;
 
 pub fn now_ms() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64)
@@ -61,19 +68,37 @@ pub struct UserShown {
     pub created_ms: u64,
     /// Bytes that all versions in its buckets may have, where that is limited, and have.
     pub quota: Option<u64>,
+    /// In a page of users, it is 0 for those without a quota.
     pub used: u64,
+    pub role: Option<AdminRole>,
+    pub groups: Vec<String>,
+    /// The issuer of the provider that the user signs in through, or `ldap`.
+    pub issuer: Option<String>,
+    pub has_password: bool,
+    /// The user has two-step verification.
+    pub totp: bool,
 }
 
 impl UserShown {
-    async fn of(meta: &Meta, user: User) -> Result<Self, IdentityError> {
-        Self::with(meta, user, &used(meta).await?).await
+    pub(super) async fn of(meta: &Meta, user: User) -> Result<Self, IdentityError> {
+        Self::with(meta, &*current(meta).await?, user, &used(meta).await?).await
     }
 
     /// The same of one of many, with what all of them use.
-    async fn with(meta: &Meta, user: User, used: &BTreeMap<String, u64>) -> Result<Self, IdentityError> {
+    async fn with(
+        meta: &Meta,
+        identities: &Identities,
+        user: User,
+        used: &BTreeMap<String, u64>,
+    ) -> Result<Self, IdentityError> {
         let stored = used.get(&user.name).copied().unwrap_or_default();
         let account = meta.ask(AccountOf { owner: user.name.clone() }).await?;
         Ok(Self {
+            role: identities.role_of(&user.name),
+            groups: identities.groups_of(&user.name).map(str::to_owned).collect(),
+            issuer: user.external.map(|external| external.issuer),
+            has_password: user.password.is_some(),
+            totp: identities.has_totp(&user.name),
             arn: format!("arn:aws:iam::{}:root", user.account),
             id: user.name.clone(),
             policies: user.policies.into_keys().collect(),
@@ -91,7 +116,7 @@ impl UserShown {
 }
 
 /// What users store, by name.
-async fn used(meta: &Meta) -> Result<BTreeMap<String, u64>, IdentityError> {
+pub(super) async fn used(meta: &Meta) -> Result<BTreeMap<String, u64>, IdentityError> {
     match meta.ask(UsedByOwners {}).await {
         // A member of the version before does not say it.
         Err(MetaError::Refused(_)) => Ok(BTreeMap::new()),
@@ -108,6 +133,9 @@ pub struct UserOrder {
     /// With which its devices are paired.
     #[serde(default)]
     pub password: Option<String>,
+    /// Also creates a first space, named after the user.
+    #[serde(default)]
+    pub space: bool,
 }
 
 /// What of a user is changed.
@@ -128,6 +156,12 @@ pub struct UserChange {
     /// It may store as much as there is room for.
     #[serde(default)]
     pub no_quota: bool,
+    /// Opens the console to the user.
+    #[serde(default)]
+    pub role: Option<AdminRole>,
+    /// Takes the role away.
+    #[serde(default)]
+    pub no_role: bool,
 }
 
 /// An access key. Its secret is shown when it is made, and never again.
@@ -179,9 +213,21 @@ pub struct KeyOrder {
 impl UserChange {
     /// Whether it changes nothing but how much there may be.
     fn is_of_quota(&self) -> bool {
-        let Self { disabled, put_policy, delete_policy, attach, detach, password, quota: _, no_quota: _ } =
-            self;
+        let Self {
+            disabled,
+            put_policy,
+            delete_policy,
+            attach,
+            detach,
+            password,
+            role,
+            no_role,
+            quota: _,
+            no_quota: _,
+        } = self;
         disabled.is_none()
+            && role.is_none()
+            && !no_role
             && password.is_none()
             && [attach, detach, delete_policy].into_iter().all(Option::is_none)
             && put_policy.is_none()
@@ -209,23 +255,62 @@ pub fn routes() -> OpenApiRouter<Meta> {
         .routes(routes!(delete_policy))
 }
 
-/// Users.
-#[utoipa::path(get, path = "/v1/users", responses((status = 200, body = Vec<UserShown>)))]
-async fn users(State(meta): State<Meta>) -> Answer<Vec<UserShown>> {
-    let used = used(&meta).await?;
-    let users = change::users(&meta).await?.into_iter().map(|user| UserShown::with(&meta, user, &used));
-    Ok(Json(futures::future::try_join_all(users).await?))
+/// A page of a list that is sorted by name.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct Search {
+    /// The last name of the previous page.
+    pub after: Option<String>,
+    /// Entries in the page, 1000 at most. A shorter page is the last.
+    pub limit: Option<usize>,
+    /// Only entries that contain this text, in any case.
+    pub search: Option<String>,
+}
+
+impl Search {
+    pub fn limit(&self) -> usize {
+        self.limit.unwrap_or(100).clamp(1, 1000)
+    }
+
+    pub fn matcher(&self) -> impl Fn(&str) -> bool + use<> {
+        let wanted = self.search.as_deref().unwrap_or_default().trim().to_lowercase();
+        move |text| wanted.is_empty() || text.to_lowercase().contains(&wanted)
+    }
+}
+
+/// Users, by name. Without `limit`, all of them.
+#[utoipa::path(get, path = "/v1/users", params(Search), responses((status = 200, body = Vec<UserShown>)))]
+async fn users(State(meta): State<Meta>, Query(page): Query<Search>) -> Answer<Vec<UserShown>> {
+    let (identities, matches) = (current(&meta).await?, page.matcher());
+    // Adding up every bucket would make a page as slow as the whole list.
+    let (used, limit) =
+        if page.limit.is_some() { (BTreeMap::new(), page.limit()) } else { (used(&meta).await?, usize::MAX) };
+    let is_wanted = |user: &&User| {
+        matches(&user.name) || matches(&user.display_name) || user.email.as_deref().is_some_and(&matches)
+    };
+    let found: Vec<User> =
+        identities.users_after(page.after.as_deref()).filter(is_wanted).take(limit).cloned().collect();
+    let mut shown = Vec::new();
+    for batch in found.chunks(QUOTAS_AT_ONCE) {
+        let reads: Vec<_> =
+            batch.iter().map(|user| UserShown::with(&meta, &identities, user.clone(), &used)).collect();
+        shown.extend(futures::future::try_join_all(reads).await?);
+    }
+    Ok(Json(shown))
 }
 
 /// Makes a user.
 #[utoipa::path(post, path = "/v1/users", request_body = UserOrder,
     responses((status = 200, body = UserShown), (status = 409, body = Problem)))]
 async fn create_user(State(meta): State<Meta>, Json(order): Json<UserOrder>) -> Answer<UserShown> {
-    let UserOrder { name, display_name, email, password } = order;
+    let UserOrder { name, display_name, email, password, space } = order;
     let password = hashed(password).await?;
     let new = NewUser { name, display_name, email, created_ms: now_ms(), password };
     let user = change::create_user(&meta, &new).await?;
-    Ok(Json(UserShown::of(&meta, user).await?))
+    if space {
+        holdfast_gateway_files::create_first_space(&meta, &user.name).await;
+    }
+    Ok(Json(UserShown::with(&meta, &*current(&meta).await?, user, &BTreeMap::new()).await?))
 }
 
 /// The hash of a password, which takes a while.
@@ -237,8 +322,7 @@ async fn hashed(password: Option<String>) -> Result<Option<String>, IdentityErro
 
 /// Whether there was such a user. What it owns is still there, and others may write to it.
 async fn is_gone(meta: &Meta, name: &str) -> Result<bool, IdentityError> {
-    let (_, records) = meta.ask(IdentitiesNow {}).await?;
-    Ok(records.iter().any(|(key, _)| key.strip_prefix("gone/") == Some(name)))
+    Ok(current(meta).await?.records.contains_key(&format!("gone/{name}")))
 }
 
 /// Changes a user.
@@ -246,9 +330,17 @@ async fn is_gone(meta: &Meta, name: &str) -> Result<bool, IdentityError> {
     responses((status = 200, body = UserShown), (status = 404, body = Problem)))]
 async fn change_user(
     State(meta): State<Meta>,
+    Extension(origin): Extension<Origin>,
     Path(name): Path<String>,
     Json(wanted): Json<UserChange>,
 ) -> Answer<UserShown> {
+    if wanted.disabled == Some(true)
+        || wanted.no_role
+        || wanted.role == Some(AdminRole::ReadOnly)
+        || wanted.password.is_some()
+    {
+        refuse_lockout(&origin, &name)?;
+    }
     if let Some((_, document)) = &wanted.put_policy {
         change::check_policy(document)?;
     }
@@ -276,6 +368,9 @@ async fn change_user(
         let outcome = meta.request(Request::idempotent(order)).await.map_err(IdentityError::from)?;
         outcome.accepted().map_err(|rejection| IdentityError::Invalid(rejection.to_string()))?;
     }
+    if wanted.role.is_some() || wanted.no_role {
+        administrators::set(&meta, &name, wanted.role).await?;
+    }
     for (policy, attach) in [(&wanted.attach, true), (&wanted.detach, false)] {
         if let Some(policy) = policy {
             user = change::attach_policy(&meta, &name, policy, attach).await?;
@@ -295,7 +390,12 @@ async fn make_code(State(meta): State<Meta>, Path(name): Path<String>) -> Answer
 /// Removes a user with its keys.
 #[utoipa::path(delete, path = "/v1/users/{user}", params(("user" = String, Path)),
     responses((status = 200), (status = 404, body = Problem)))]
-async fn delete_user(State(meta): State<Meta>, Path(name): Path<String>) -> Answer<()> {
+async fn delete_user(
+    State(meta): State<Meta>,
+    Extension(origin): Extension<Origin>,
+    Path(name): Path<String>,
+) -> Answer<()> {
+    refuse_lockout(&origin, &name)?;
     Ok(Json(change::delete_user(&meta, &name).await?))
 }
 
@@ -308,6 +408,7 @@ pub struct CodeShown {
 }
 
 #[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
 struct Of {
     /// Only this user's.
     user: Option<String>,
@@ -316,8 +417,7 @@ struct Of {
 /// Access keys, without their secrets.
 #[utoipa::path(get, path = "/v1/keys", params(Of), responses((status = 200, body = Vec<KeyShown>)))]
 async fn keys(State(meta): State<Meta>, Query(of): Query<Of>) -> Answer<Vec<KeyShown>> {
-    let (number, records) = meta.ask(IdentitiesNow {}).await.map_err(IdentityError::from)?;
-    let identities = holdfast_gateway_identity::Identities::read(number, &records);
+    let identities = current(&meta).await?;
     let wanted = |name: &&String| of.user.as_ref().is_none_or(|user| user == *name);
     let shown = |name: &String| {
         let user = name.clone();
@@ -334,7 +434,11 @@ async fn keys(State(meta): State<Meta>, Query(of): Query<Of>) -> Answer<Vec<KeyS
     };
     let root = root_key::list(&meta).await?;
     let root = root.iter().map(KeyShown::of_root).filter(|key| wanted(&&key.user));
-    Ok(Json(identities.users.keys().filter(wanted).flat_map(shown).chain(root).collect()))
+    let own: Vec<KeyShown> = match &of.user {
+        Some(user) => shown(user),
+        None => identities.users.keys().flat_map(shown).collect(),
+    };
+    Ok(Json(own.into_iter().chain(root).collect()))
 }
 
 /// Replaces the root key, and returns the new one with its secret.
@@ -374,10 +478,16 @@ async fn delete_key(State(meta): State<Meta>, Path(access): Path<String>) -> Ans
 }
 
 /// Policies that users can share.
-#[utoipa::path(get, path = "/v1/policies", responses((status = 200, body = Vec<PolicyShown>)))]
-async fn policies(State(meta): State<Meta>) -> Answer<Vec<PolicyShown>> {
-    let all = change::policies(&meta).await?;
-    Ok(Json(all.into_iter().map(|(name, document)| PolicyShown { name, document }).collect()))
+#[utoipa::path(get, path = "/v1/policies", params(Search), responses((status = 200, body = Vec<PolicyShown>)))]
+async fn policies(State(meta): State<Meta>, Query(page): Query<Search>) -> Answer<Vec<PolicyShown>> {
+    let (identities, matches) = (current(&meta).await?, page.matcher());
+    let found = identities.records.page("policy/", page.after.as_deref()).filter(|(name, _)| matches(name));
+    let found = found.take(if page.limit.is_some() { page.limit() } else { usize::MAX });
+    Ok(Json(
+        found
+            .map(|(name, document)| PolicyShown { name: name.to_owned(), document: document.clone() })
+            .collect(),
+    ))
 }
 
 /// Keeps a policy that users can share.

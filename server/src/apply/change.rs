@@ -100,7 +100,10 @@ impl Step {
                 })
                 .await?;
             }
-            Self::SetAdministrator(is_one) => administrators::set(meta, name, *is_one).await?,
+            Self::SetAdministrator(is_one) => {
+                administrators::set(meta, name, is_one.then_some(administrators::AdminRole::Administrator))
+                    .await?
+            }
             Self::SetQuota(bytes) => {
                 submit(meta, Command::SetQuota { owner: name.to_owned(), bytes: *bytes }).await?
             }

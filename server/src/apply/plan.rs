@@ -8,20 +8,22 @@ use crate::{
 };
 use bytesize::ByteSize;
 use holdfast_gateway_bucket::{BucketView, policy};
-use holdfast_gateway_identity::{Identities, Key, OWNER, User, devices};
+use holdfast_gateway_identity::{
+    Identities, Key, OWNER, Records, User, administrators::AdminRole, current, devices,
+};
 use holdfast_meta_raft_machine::{
-    ask::{AccountOf, IdentitiesNow, LookAt},
+    ask::{AccountOf, LookAt},
     command::ConfigChange,
     records::{BucketConfig, Versioning},
 };
 use holdfast_meta_raft_server::Meta;
-use std::collections::BTreeMap;
+use std::sync::Arc;
 
 struct Planner<'a> {
     state: &'a State,
     prune: &'a [Prune],
-    records: BTreeMap<String, String>,
-    identities: Identities,
+    records: Records,
+    identities: Arc<Identities>,
     changes: Vec<Change>,
     conflicts: Vec<String>,
 }
@@ -31,11 +33,10 @@ struct Planner<'a> {
 /// # Errors
 /// With every part of the file that cannot be applied.
 pub async fn plan(meta: &Meta, state: &State, prune: &[Prune]) -> Result<Vec<Change>, SystemError> {
-    let (number, records) = meta.ask(IdentitiesNow {}).await?;
-    let identities = Identities::read(number, &records);
+    let identities = current(meta).await?;
     let (changes, conflicts) = Default::default();
     let mut planner =
-        Planner { state, prune, records: records.into_iter().collect(), identities, changes, conflicts };
+        Planner { state, prune, records: identities.records.clone(), identities, changes, conflicts };
     planner.policies();
     for (name, wanted) in &state.users {
         let quota = meta.ask(AccountOf { owner: name.clone() }).await?.map(|account| account.quota);
@@ -160,8 +161,9 @@ impl Planner<'_> {
             let shown = bytes.map_or_else(|| "none".to_owned(), |bytes| ByteSize(bytes).to_string());
             self.push("user.update", name, format!("quota {shown}"), Step::SetQuota(*bytes));
         }
-        if let Some(is_one) =
-            wanted.administrator.filter(|is_one| *is_one != self.identities.administrators.contains(name))
+        if let Some(is_one) = wanted
+            .administrator
+            .filter(|is_one| *is_one != (self.identities.role_of(name) == Some(AdminRole::Administrator)))
         {
             self.push("user.update", name, format!("administrator {is_one}"), Step::SetAdministrator(is_one));
         }
@@ -268,7 +270,7 @@ impl Planner<'_> {
         deleted
             .iter()
             .for_each(|(name, _)| self.push("user.delete", name, "its buckets stay", Step::DeleteUser));
-        let policies = self.records.keys().filter_map(|key| key.strip_prefix("policy/"));
+        let policies = self.records.below("policy/").map(|(name, _)| name);
         let unlisted = policies
             .filter(|name| self.prune.contains(&Prune::Policies) && !state.policies.contains_key(*name));
         for policy in unlisted.map(str::to_owned).collect::<Vec<_>>() {

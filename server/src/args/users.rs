@@ -72,6 +72,18 @@ pub enum UserCommand {
         #[arg(long)]
         password_stdin: bool,
     },
+    /// Give a user a role in the admin console, or take it away
+    Role {
+        /// User name
+        name: String,
+        /// The new role
+        role: ConsoleRole,
+    },
+    /// Turn a user's two-step verification off, as after the loss of a phone
+    ResetTotp {
+        /// User name
+        name: String,
+    },
     /// Set a user's password; computers that are logged in stay logged in
     Password {
         /// User name
@@ -291,6 +303,13 @@ pub enum WebhookCommand {
         #[arg(long, value_name = "SECONDS", default_value_t = 0)]
         wait: u64,
     },
+}
+
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+pub enum ConsoleRole {
+    Administrator,
+    ReadOnly,
+    None,
 }
 
 /// A storage quota in bytes; `None` is unlimited.

@@ -10,7 +10,7 @@ use super::{
     watch::Watch,
 };
 use crate::{
-    admin::{http as admin, local},
+    admin::{console, http as admin, local},
     config::{host::HostConfig, resources::Budgets},
     logging::output_is_logged,
     monitor::{Monitor, Phase},
@@ -25,7 +25,7 @@ use holdfast_gateway_bucket::Gateway;
 use holdfast_gateway_files::Files;
 use holdfast_gateway_identity::Credentials;
 use holdfast_gateway_pipeline::{DeviceSlots, Engine, EngineConfig, GatewayMetrics, ReadCacheConfig};
-use holdfast_gateway_server::{Endpoints, WebApp, serve, serve_metrics};
+use holdfast_gateway_server::{Endpoints, LocalS3, WebApp, serve, serve_metrics};
 use holdfast_gateway_sync::SyncDoor;
 use holdfast_gateway_workers::{Lifecycle, journal::Journals, notify::Notifier, replicate::Replicator};
 use holdfast_kv::durable::DirLock;
@@ -64,12 +64,17 @@ struct Services {
     shelf: Arc<Shelf>,
     /// Set once a metadata member with a cluster secret runs.
     admission: Arc<OnceLock<Admission>>,
+    /// Set once a metadata member runs.
+    admin: Arc<OnceLock<axum::Router>>,
 }
 
 impl Handler for Services {
     fn call(&self, from: Caller, method: Method, payload: Bytes) -> BoxFuture<'static, Answer> {
         if let Some(answer) = self.admission.get().and_then(|admission| admission.answer(&method)) {
             return answer;
+        }
+        if let Method::Admin(request) = method {
+            return Box::pin(console::answer(self.admin.get().cloned(), from, request, payload));
         }
         let for_shards = matches!(
             method,
@@ -133,6 +138,9 @@ struct Host {
     /// What this node does for clients.
     foreground: Foreground,
     watch: Arc<Watch>,
+    /// The admin API, on a metadata member.
+    admin: Arc<OnceLock<axum::Router>>,
+    local_s3: Arc<OnceLock<LocalS3>>,
     stopped: watch::Receiver<bool>,
 }
 
@@ -170,10 +178,9 @@ pub async fn run(
         println!("{ready}");
     }
     let admin_address = admin.as_ref().and_then(|listener| listener.local_addr().ok());
-    if let (Some(listener), Some(node)) = (admin, &running.node) {
+    if let Some((listener, router)) = admin.zip(host.admin.get()) {
         // Before there is a pool: it is how one is made.
-        let (meta, member, cluster) = (host.remote.clone(), node.handle(), host.cluster.clone());
-        let serving = admin::serve(listener, host.watch.tls.clone(), admin::Api { meta, member, cluster });
+        let serving = admin::serve(listener, host.watch.tls.clone(), router.clone());
         running.duties.spawn(async move { serving.await.map_err(io_at("the admin API")) });
     }
     if let Some(node) = running.node.as_ref().filter(|_| host.config.formation.is_some()) {
@@ -195,6 +202,7 @@ pub async fn run(
         false => None,
     };
     if let (Some(node), Some(gateway)) = (&running.node, &gateway) {
+        host.local_s3.get_or_init(|| LocalS3::new(gateway.clone()));
         let archivist = Archivist::new(node.handle(), engine.clone(), host.cluster.clone());
         running.duties.spawn(async move { archivist.run().await.map_err(SystemError::from) });
         let lifecycle = Lifecycle::new(node.handle(), engine.clone(), host.config.lifecycle_day);
@@ -222,6 +230,9 @@ pub async fn run(
             }
             None => ready.push_str(&format!(" s3={url}")),
         }
+        let (meta, monitor) = (gateway.meta().clone(), host.watch.monitor.clone());
+        running.duties.spawn(crate::recorder::run(meta, host.id, engine.metrics().clone(), monitor.clone()));
+        let console = console::admin_api(host.admin.get().cloned(), host.remote.clone(), monitor);
         let files = Files::new(gateway, host.config.door.url(address));
         let mut endpoints = Endpoints { s3_url: host.config.door.url(address), sync: None };
         if let Some(bound) = sync {
@@ -245,7 +256,8 @@ pub async fn run(
             let address = listener.local_addr().map_err(io_at("web"))?;
             ready.push_str(&format!(" web={}", super::web::announce(&files, &host.config, address).await));
         }
-        let web = web.map(|listener| (listener, WebApp::new(files.clone(), endpoints, host.stopped.clone())));
+        let web = web
+            .map(|listener| (listener, WebApp::new(files.clone(), endpoints, console, host.stopped.clone())));
         let (doorway, stop) = (host.config.door.open()?, Box::pin(until(host.stopped.clone())));
         serving = Some(tokio::spawn(serve(listener, web, files, doorway, stop)));
     }
@@ -340,12 +352,14 @@ async fn start(
         .roles
         .has(Role::Storage)
         .then(|| ShardService::new(shelf.clone(), revoked.clone(), foreground.clone()));
-    let admission = Arc::new(OnceLock::new());
+    let (admission, admin, local_s3) =
+        (Arc::new(OnceLock::new()), Arc::new(OnceLock::new()), Arc::new(OnceLock::new()));
     let handler = Arc::new(Services {
         meta: meta_service.clone(),
         shards,
         shelf: shelf.clone(),
         admission: admission.clone(),
+        admin: admin.clone(),
     });
     let served = holdfast_net::serve(listener, handler, pool.clone());
     duties.spawn(async move {
@@ -392,6 +406,17 @@ async fn start(
     }
     let remote = RemoteMeta::start(tls.clone(), &members, pool.clone())
         .with_member(node.as_ref().map(MetaNode::handle));
+    if let Some(node) = &node {
+        let api = admin::Api {
+            meta: remote.clone(),
+            member: node.handle(),
+            cluster: identity.cluster.clone(),
+            monitor: monitor.clone(),
+            authority: identity.authority()?.into(),
+            s3: local_s3.clone(),
+        };
+        admin.get_or_init(|| admin::router(api));
+    }
     let seen = Seen::default();
     let watch = Arc::new(Watch {
         host: identity.host(),
@@ -421,6 +446,8 @@ async fn start(
         shelf,
         foreground,
         watch,
+        admin,
+        local_s3,
         stopped,
     };
     let asked = remote.clone();

@@ -19,6 +19,7 @@ use crate::{
 };
 use axum::body::Body;
 use holdfast_core::buffer::BufferPool;
+use holdfast_gateway_identity::administrators::AdminRole;
 use holdfast_meta_raft_server::{Meta, RemoteMeta};
 use holdfast_net::https;
 use http_body_util::{BodyExt, Limited};
@@ -152,8 +153,8 @@ async fn over(
 }
 
 /// What a command's answer looks like to people.
-const USER_COLUMNS: [&str; 9] =
-    ["name", "account", "display_name", "email", "disabled", "policies", "attached", "used", "quota"];
+const USER_COLUMNS: [&str; 10] =
+    ["name", "account", "display_name", "email", "disabled", "policies", "attached", "used", "quota", "role"];
 
 /// Carries out a command about users.
 ///
@@ -197,7 +198,7 @@ async fn user(reach: &Reach, json: bool, command: UserCommand) -> Result<(), Sys
     let answer = match command {
         UserCommand::Create { name, display_name, email, password_stdin } => {
             let password = if password_stdin { Some(password()?) } else { None };
-            let order = UserOrder { name, display_name, email, password };
+            let order = UserOrder { name, display_name, email, password, space: false };
             reach.send(Method::POST, "/v1/users", &order).await?
         }
         UserCommand::Password { name, password_stdin: _ } => {
@@ -206,6 +207,17 @@ async fn user(reach: &Reach, json: bool, command: UserCommand) -> Result<(), Sys
         UserCommand::Quota { name, bytes: crate::args::Quota(quota) } => {
             let wanted = UserChange { quota, no_quota: quota.is_none(), ..UserChange::default() };
             change(&name, wanted).await?
+        }
+        UserCommand::Role { name, role } => {
+            let role = match role {
+                args::ConsoleRole::Administrator => Some(AdminRole::Administrator),
+                args::ConsoleRole::ReadOnly => Some(AdminRole::ReadOnly),
+                args::ConsoleRole::None => None,
+            };
+            change(&name, UserChange { role, no_role: role.is_none(), ..UserChange::default() }).await?
+        }
+        UserCommand::ResetTotp { name } => {
+            reach.send(Method::POST, &format!("/v1/users/{}/reset-totp", encoded(&name)), &()).await?
         }
         UserCommand::Code { name } => {
             let path = format!("/v1/users/{}/code", encoded(&name));

@@ -62,6 +62,7 @@ impl ShardService {
             // A root says nothing without the recovery key.
             Method::ReadRoot(_) | Method::ListDevices(_) => from.has(Role::Meta) || from.has(Role::Operator),
             Method::AddDisk(_)
+            | Method::Admin(_)
             | Method::Submit(_)
             | Method::Ask(_)
             | Method::Raft(_)
@@ -151,6 +152,7 @@ impl ShardService {
                 }))
             }
             Method::AddDisk(_)
+            | Method::Admin(_)
             | Method::Submit(_)
             | Method::Ask(_)
             | Method::Raft(_)

@@ -18,6 +18,9 @@ Environment:
 
 pub const LOGIN: &str = "\
 Examples:
+  # Sign in with a browser, also with single sign-on or two-step verification
+  hf login https://files.example.org
+
   # Ask for the password
   hf login files.example.org:9002 --user ada --device laptop
 

@@ -121,4 +121,21 @@ impl Action {
     pub fn writes_files(self) -> bool {
         matches!(self, Self::PutObject | Self::DeleteObject)
     }
+
+    /// Whether members of the group that owns a bucket may perform the action. They cannot change the bucket's settings,
+    /// so they cannot give themselves access that outlasts the membership.
+    pub fn is_for_team_members(self) -> bool {
+        let more = [
+            Self::AbortMultipartUpload,
+            Self::DeleteObjectTagging,
+            Self::DeleteObjectVersion,
+            Self::GetBucketLocation,
+            Self::GetObjectTagging,
+            Self::ListBucketMultipartUploads,
+            Self::ListBucketVersions,
+            Self::ListMultipartUploadParts,
+            Self::PutObjectTagging,
+        ];
+        self.reads_files() || self.writes_files() || more.contains(&self)
+    }
 }

@@ -187,7 +187,7 @@ fn rename(call: &Call<'_>, kind: Kind, records: &mut Records, mut known: Entity)
     }
     let before = records.remove(&call.key(kind, &old));
     if let Err(refused) = add(records, call, kind, new, &known) {
-        records.extend(before.map(|text| (call.key(kind, &old), text)));
+        before.into_iter().for_each(|text| records.insert(call.key(kind, &old), text));
         return Err(refused);
     }
     if kind == Kind::User && old != new {
@@ -196,7 +196,7 @@ fn rename(call: &Call<'_>, kind: Kind, records: &mut Records, mut known: Entity)
             group.members.insert(new.to_owned());
             write(records, call.key(Kind::Group, &group.name), &group)?;
         }
-        let keys: Vec<String> = records.keys().filter(|key| key.starts_with("key/")).cloned().collect();
+        let keys: Vec<String> = records.below("key/").map(|(access, _)| format!("key/{access}")).collect();
         for path in keys {
             let Some(mut key) = super::read::<Key>(records, &path)? else { continue };
             if key.user == holder(call, &old) {

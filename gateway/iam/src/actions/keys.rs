@@ -23,10 +23,10 @@ fn whose(call: &Call<'_>, records: &Records) -> Result<(String, String), Refusal
 }
 
 fn keys_of(records: &Records, holder: &str) -> Vec<(String, Key)> {
-    let keys = records.range("key/".to_owned()..).take_while(|(key, _)| key.starts_with("key/"));
-    let read = |(key, text): (&String, &String)| {
+    let keys = records.below("key/");
+    let read = |(key, text): (&str, &String)| {
         let found: Key = serde_json::from_str(text).ok()?;
-        (found.user == holder).then(|| (key["key/".len()..].to_owned(), found))
+        (found.user == holder).then(|| (key.to_owned(), found))
     };
     keys.filter_map(read).collect()
 }

@@ -17,7 +17,7 @@ fn done(records: &mut Records, action: &str, fields: &[(&str, &str)]) -> Outcome
 }
 
 fn account() -> Records {
-    let mut records = Records::new();
+    let mut records = Records::default();
     for (action, fields) in [
         ("CreateUser", vec![("UserName", "Boss"), ("Path", "/board/")]),
         ("CreateUser", vec![("UserName", "me")]),
@@ -138,7 +138,7 @@ proptest! {
         prop_assert!(!resources(&call, &records).is_empty());
         let _answered = run(&call, &mut records);
         // Whatever was done, all of it can be read.
-        for (key, text) in &records {
+        for (key, text) in records.below("") {
             let read = serde_json::from_str::<serde_json::Value>(text);
             prop_assert!(read.is_ok(), "{key}");
         }

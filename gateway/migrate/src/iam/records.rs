@@ -10,7 +10,7 @@ use super::{
 use crate::{Report, listing::parse_time};
 use holdfast_gateway_common::clock::rfc3339_s;
 use holdfast_gateway_identity::{
-    Key,
+    Key, Records,
     change::check_name,
     iam::{Entity, Kind, Managed, arn, new_id, record_key},
 };
@@ -25,7 +25,7 @@ const FULL_ACCESS: &str = "arn:aws:iam::aws:policy/AmazonS3FullAccess";
 
 pub struct Context<'a> {
     pub account: &'a str,
-    pub stored: &'a BTreeMap<String, String>,
+    pub stored: &'a Records,
     pub root_keys: &'a [String],
     /// Taken for MinIO's root user, unless the export lists it as a user.
     pub source_key: &'a str,
@@ -63,9 +63,20 @@ pub fn plan(export: &Export, context: &Context<'_>, report: &Report) -> Vec<(Str
     for name in external.filter(|name| !export.users.contains_key(*name)) {
         planner.problem("user", name, "it is not carried over: it signs in through LDAP or OpenID Connect");
     }
-    let is_left = |key: &&String| !planner.taken.contains(*key) && planner.is_imported(key);
-    let removed: Vec<_> =
-        context.stored.keys().rev().filter(is_left).map(|key| (key.clone(), None)).collect();
+    // Keys are removed before their users, and users before their policies.
+    let stored = [
+        "key/".to_owned(),
+        format!("iam/{}/user/", context.account),
+        format!("iam/{}/group/", context.account),
+        format!("iam/{}/policy/", context.account),
+    ];
+    let stored = stored
+        .iter()
+        .flat_map(|prefix| context.stored.below(prefix).map(move |(name, _)| format!("{prefix}{name}")));
+    let removed: Vec<_> = stored
+        .filter(|key| !planner.taken.contains(key) && planner.is_imported(key))
+        .map(|key| (key, None))
+        .collect();
     let changed = planner.records.into_iter().filter(|(key, text)| context.stored.get(key) != Some(text));
     removed.into_iter().chain(changed.map(|(key, text)| (key, Some(text)))).collect()
 }
@@ -83,7 +94,7 @@ impl<'a> Planner<'a> {
     }
 
     fn stored<T: DeserializeOwned>(&self, key: &str) -> Option<T> {
-        serde_json::from_str(self.context.stored.get(key)?).ok()
+        self.context.stored.parse(key)
     }
 
     fn is_imported(&self, key: &str) -> bool {

@@ -9,7 +9,7 @@ use axum::{
     extract::State,
     http::{HeaderMap, StatusCode, Uri, header, uri::Authority},
 };
-use holdfast_gateway_files::{self as files, LoginError};
+use holdfast_gateway_files as files;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -78,12 +78,11 @@ struct PasswordChange {
 /// Change the password, and end the other browser sessions
 #[utoipa::path(put, path = "/account/password", request_body = PasswordChange, responses((status = 204)))]
 async fn change_password(user: User, Json(change): Json<PasswordChange>) -> ApiResult<StatusCode> {
-    match user.files.change_password(&user.caller, &change.current, change.new).await {
-        Ok(()) => Ok(StatusCode::NO_CONTENT),
-        // Not 401, because the session is still valid.
-        Err(LoginError::Wrong) => Err(ApiError::denied("the current password is wrong")),
-        Err(error @ (LoginError::TooManyAttempts(_) | LoginError::Other(_))) => Err(error.into()),
-    }
+    user.files
+        .change_password(&user.caller, &change.current, change.new)
+        .await
+        .map_err(ApiError::of_confirmation)?;
+    Ok(StatusCode::NO_CONTENT)
 }
 
 #[derive(Serialize, ToSchema)]

@@ -25,12 +25,15 @@ pub(super) fn session_cookie(secret: Option<&str>, peer: Peer) -> String {
     format!("{COOKIE}={value}; Path=/api/; Max-Age={seconds}; HttpOnly; SameSite=Strict{secure}")
 }
 
-fn session_secret(headers: &HeaderMap) -> ApiResult<&str> {
-    let mut secrets = headers
-        .get_all(header::COOKIE)
-        .iter()
-        .flat_map(|value| value.as_bytes().split(|byte| *byte == b';'))
-        .filter_map(|pair| str::from_utf8(pair).ok()?.trim().strip_prefix(COOKIE)?.strip_prefix('='));
+/// The values of all cookies with this name.
+pub(super) fn cookies<'a>(headers: &'a HeaderMap, name: &'a str) -> impl Iterator<Item = &'a str> {
+    let pairs =
+        headers.get_all(header::COOKIE).iter().flat_map(|value| value.as_bytes().split(|byte| *byte == b';'));
+    pairs.filter_map(move |pair| str::from_utf8(pair).ok()?.trim().strip_prefix(name)?.strip_prefix('='))
+}
+
+pub(super) fn session_secret(headers: &HeaderMap) -> ApiResult<&str> {
+    let mut secrets = cookies(headers, COOKIE);
     let secret = secrets.next().ok_or_else(|| ApiError::unauthenticated("sign in first"))?;
     // A page on another port or subdomain can add a cookie of the same name.
     if secrets.any(|other| other != secret) {

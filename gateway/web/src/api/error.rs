@@ -47,6 +47,15 @@ impl ApiError {
         Self::new(StatusCode::UNAUTHORIZED, "unauthenticated", message)
     }
 
+    /// For a signed-in user who is asked for the password again. Not 401, because the session is still valid.
+    pub fn of_confirmation(error: LoginError) -> Self {
+        if matches!(error, LoginError::Wrong) {
+            Self::denied("the current password is wrong")
+        } else {
+            error.into()
+        }
+    }
+
     pub fn is_unauthenticated(&self) -> bool {
         self.status == StatusCode::UNAUTHORIZED
     }
@@ -105,6 +114,9 @@ impl From<LoginError> for ApiError {
     fn from(error: LoginError) -> Self {
         match error {
             LoginError::Wrong => Self::unauthenticated("wrong user name or password"),
+            LoginError::WrongCode => {
+                Self::unauthenticated("the code is wrong or was used already: enter the next one")
+            }
             LoginError::TooManyAttempts(wait) => Self {
                 retry_after_seconds: Some(wait.as_secs() + 1),
                 ..Self::new(StatusCode::TOO_MANY_REQUESTS, "too_many_attempts", too_many(wait))

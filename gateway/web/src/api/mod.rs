@@ -2,6 +2,7 @@
 
 mod account;
 mod auth;
+mod console;
 mod content;
 pub(crate) mod error;
 mod events;
@@ -11,12 +12,13 @@ mod history;
 mod listing;
 mod model;
 mod openapi;
-mod people;
 mod session;
 mod sharing;
 mod spaces;
+mod sso;
 mod thumbnails;
 mod trash;
+mod two_step;
 mod uploads;
 
 use crate::app::App;
@@ -41,12 +43,12 @@ fn protected_routes() -> OpenApiRouter<App> {
         .merge(files::routes())
         .merge(history::routes())
         .merge(listing::routes())
-        .merge(people::routes())
         .merge(session::routes())
         .merge(sharing::routes())
         .merge(spaces::routes())
         .merge(thumbnails::routes())
         .merge(trash::routes())
+        .merge(two_step::routes())
         .merge(uploads::routes())
 }
 
@@ -69,5 +71,11 @@ pub(crate) fn router(app: &App) -> Router<App> {
         .route("/openapi.json", get(document))
         .method_not_allowed_fallback(wrong_method)
         .route_layer(middleware::from_fn(auth::refuse_cross_site));
-    Router::new().nest(PREFIX, routes).route("/api/{*rest}", any(unknown))
+    // The provider's redirect is a request from another site.
+    let routes = routes.route("/sso/start", get(sso::start)).route("/sso/callback", get(sso::callback));
+    let console = any(console::forward).route_layer(middleware::from_fn(auth::refuse_cross_site));
+    Router::new()
+        .nest(PREFIX, routes)
+        .route("/api/admin/{*rest}", console)
+        .route("/api/{*rest}", any(unknown))
 }

@@ -1,7 +1,7 @@
-//! Signing in and out, and creating the first administrator.
+//! Signing in and out, creating the first administrator, and setting a password from a link.
 
 use super::{
-    auth::{authenticate, session_cookie},
+    auth::{authenticate, session_cookie, session_secret},
     error::ApiResult,
     extract::{Json, User},
 };
@@ -13,40 +13,82 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use holdfast_gateway_common::Peer;
-use holdfast_gateway_files::{Files, NewPerson};
+use holdfast_gateway_files::{AdminRole, Files, NewPerson, Person, SignIn};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 /// The only routes that need no signed-in user.
 pub(super) fn public_routes() -> OpenApiRouter<App> {
-    OpenApiRouter::new().routes(routes!(get_session, sign_in)).routes(routes!(set_up))
+    OpenApiRouter::new()
+        .routes(routes!(get_session, sign_in))
+        .routes(routes!(set_up))
+        .routes(routes!(accept_invitation))
 }
 
 pub(super) fn routes() -> OpenApiRouter<App> {
     OpenApiRouter::new().routes(routes!(sign_out))
 }
 
-#[derive(Serialize, ToSchema)]
+#[derive(Default, Serialize, ToSchema)]
 struct Session {
     /// Missing if nobody is signed in.
     #[serde(skip_serializing_if = "Option::is_none")]
     user: Option<Profile>,
     /// The system has no administrator yet.
     setup_needed: bool,
+    /// The name of the OpenID Connect provider. Browsers sign in with it at /api/v1/sso/start.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    sso_label: Option<String>,
+    /// The password was right. Sign in again with `code`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    code_needed: Option<bool>,
+    /// With `code_needed`: the user must first add this base 32 secret to an authenticator app.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    two_step_secret: Option<String>,
+    /// This sign-in has turned two-step verification on. The codes are shown only now.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    recovery_codes: Option<Vec<String>>,
+    /// The metadata service does not answer. Only the console's health page works.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    outage: Option<bool>,
 }
 
 #[derive(Serialize, ToSchema)]
 struct Profile {
     name: String,
     display_name: String,
-    administrator: bool,
+    /// Present for those who can open the console.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    role: Option<AdminRole>,
+    /// The user signs in through a provider, and has no password here.
+    external: bool,
+}
+
+impl From<Person> for Profile {
+    fn from(Person { name, display_name, role, is_external }: Person) -> Self {
+        Self { name, display_name, role, external: is_external }
+    }
 }
 
 #[derive(Deserialize, ToSchema)]
 struct Login {
     user: String,
     password: String,
+    /// A one-time code or a recovery code.
+    code: Option<String>,
+}
+
+#[derive(Deserialize, ToSchema)]
+struct Invitation {
+    /// The part of the link after `#`.
+    token: String,
+    password: String,
+}
+
+#[derive(Serialize, ToSchema)]
+struct Invited {
+    user: String,
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -58,21 +100,21 @@ struct Setup {
     password: String,
 }
 
-async fn session_of(files: &Files, user: Option<&str>) -> ApiResult<Json<Session>> {
-    let person = match user {
-        Some(user) => Some(files.person(user).await?),
+async fn session_of(files: &Files, user: Option<&str>) -> ApiResult<Session> {
+    let user = match user {
+        Some(user) => Some(files.person(user).await?.into()),
         None => None,
     };
-    let user = person.map(|person| Profile {
-        name: person.name,
-        display_name: person.display_name,
-        administrator: person.administrator,
-    });
-    Ok(Json(Session { user, setup_needed: files.needs_setup().await? }))
+    Ok(Session {
+        user,
+        setup_needed: files.needs_setup().await?,
+        sso_label: files.sso_label(),
+        ..Session::default()
+    })
 }
 
 /// A name for a session in the list of devices, such as "Firefox on Linux".
-fn browser_name(headers: &HeaderMap) -> String {
+pub(super) fn browser_name(headers: &HeaderMap) -> String {
     // Each browser also names those that it imitates, so the order matters.
     const BROWSERS: [(&str, &str); 7] = [
         ("Edg", "Edge"),
@@ -105,9 +147,19 @@ async fn get_session(
     Extension(peer): Extension<Peer>,
     headers: HeaderMap,
 ) -> ApiResult<Json<Session>> {
+    let known = session_secret(&headers).ok().and_then(|secret| app.files.last_known_person(secret, peer));
+    if let Some(administrator) = known.filter(|person| person.role.is_some())
+        && !app.files.is_metadata_up().await
+    {
+        return Ok(Json(Session {
+            user: Some(administrator.into()),
+            outage: Some(true),
+            ..Session::default()
+        }));
+    }
     match authenticate(&app.files, &headers, peer).await {
-        Ok(caller) => session_of(&app.files, Some(&caller.user)).await,
-        Err(error) if error.is_unauthenticated() => session_of(&app.files, None).await,
+        Ok(caller) => session_of(&app.files, Some(&caller.user)).await.map(Json),
+        Err(error) if error.is_unauthenticated() => session_of(&app.files, None).await.map(Json),
         Err(error) => Err(error),
     }
 }
@@ -121,10 +173,31 @@ async fn sign_in(
     headers: HeaderMap,
     Json(login): Json<Login>,
 ) -> ApiResult<Response> {
-    let user = login.user.trim();
-    let secret = app.files.sign_in(user, &login.password, &browser_name(&headers), peer).await?;
-    let cookie = [(header::SET_COOKIE, session_cookie(Some(&secret), peer))];
-    Ok((cookie, session_of(&app.files, Some(user)).await?).into_response())
+    let code = login.code.filter(|code| !code.trim().is_empty());
+    let needs_code = async |two_step_secret| {
+        let session =
+            Session { code_needed: Some(true), two_step_secret, ..session_of(&app.files, None).await? };
+        Ok(Json(session).into_response())
+    };
+    match app.files.sign_in(login.user.trim(), &login.password, code, &browser_name(&headers), peer).await? {
+        SignIn::Session { user, secret, recovery_codes } => {
+            let session = Session { recovery_codes, ..session_of(&app.files, Some(&user)).await? };
+            Ok(([(header::SET_COOKIE, session_cookie(Some(&secret), peer))], Json(session)).into_response())
+        }
+        SignIn::NeedsCode => needs_code(None).await,
+        SignIn::NeedsEnrollment(secret) => needs_code(Some(secret)).await,
+    }
+}
+
+/// Set a password with an invitation or a reset link
+#[utoipa::path(post, path = "/invitation", security(()), request_body = Invitation,
+    responses((status = 200, body = Invited)))]
+async fn accept_invitation(
+    State(app): State<App>,
+    Extension(peer): Extension<Peer>,
+    Json(given): Json<Invitation>,
+) -> ApiResult<Json<Invited>> {
+    Ok(Json(Invited { user: app.files.accept_invitation(given.token.trim(), given.password, peer).await? }))
 }
 
 /// Create the first administrator, and sign in
@@ -140,7 +213,7 @@ async fn set_up(
     let new = NewPerson { name: user.to_owned(), display_name: setup.display_name, password: setup.password };
     let secret = app.files.set_up(setup.token.trim(), new, &browser_name(&headers), peer).await?;
     let cookie = [(header::SET_COOKIE, session_cookie(Some(&secret), peer))];
-    Ok((cookie, session_of(&app.files, Some(user)).await?).into_response())
+    Ok((cookie, Json(session_of(&app.files, Some(user)).await?)).into_response())
 }
 
 /// Sign out

@@ -14,6 +14,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 pub(super) fn routes() -> OpenApiRouter<App> {
     OpenApiRouter::new()
+        .routes(routes!(find_groups))
         .routes(routes!(list_shares, share, unshare))
         .routes(routes!(list_links, create_link))
         .routes(routes!(remove_link))
@@ -177,4 +178,17 @@ async fn create_link(user: User, Json(new): Json<NewLink>) -> ApiResult<Json<Cre
 async fn remove_link(user: User, Path(id): Path<String>, Query(at): Query<InSpace>) -> ApiResult<StatusCode> {
     user.open(&at.space).await?.remove_link(&id).await?;
     Ok(StatusCode::NO_CONTENT)
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct GroupSearch {
+    /// A part of the name.
+    search: Option<String>,
+}
+
+/// List up to 50 groups. To share with one, give `group:NAME` as the user
+#[utoipa::path(get, path = "/groups", params(GroupSearch), responses((status = 200, body = [String])))]
+async fn find_groups(user: User, Query(wanted): Query<GroupSearch>) -> ApiResult<Json<Vec<String>>> {
+    Ok(Json(user.files.find_groups(&user.caller, &wanted.search.unwrap_or_default()).await?))
 }

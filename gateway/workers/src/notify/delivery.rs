@@ -3,8 +3,7 @@
 use super::{kafka::Kafka, nats::Nats};
 use holdfast_gateway_common::outbound;
 use holdfast_gateway_identity::targets::{BrokerAddress, BrokerKind, Webhook};
-use rustls::{ClientConfig, RootCertStore, crypto::aws_lc_rs};
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 use tokio::{sync::OnceCell, time::timeout};
 
 /// How long a target may take to accept a connection, and to acknowledge an event.
@@ -68,7 +67,7 @@ impl Sender {
             return Ok(None);
         };
         let secret = self.target.token.clone();
-        let tls = tokio::task::spawn_blocking(tls_config).await.map_err(Failure::unavailable)??;
+        let tls = outbound::tls_config("").await.map_err(Failure::Unavailable)?;
         Ok(Some(match address.kind {
             BrokerKind::Nats => Broker::Nats(Box::new(Nats::connect(address, secret, tls).await?)),
             BrokerKind::Kafka(sasl) => {
@@ -91,13 +90,4 @@ impl Sender {
             _ => Err(Failure::Unavailable(reason())),
         }
     }
-}
-
-/// Trusts the host's CAs, or those in `SSL_CERT_FILE`.
-fn tls_config() -> Result<ClientConfig, Failure> {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    let builder = ClientConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()));
-    let builder = builder.with_safe_default_protocol_versions().map_err(Failure::unavailable)?;
-    Ok(builder.with_root_certificates(roots).with_no_client_auth())
 }

@@ -101,6 +101,13 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 return Err(Rejection::BucketState.into());
             }
             ConfigChange::DefaultRetention(retention) => config.default_retention = retention,
+            ConfigChange::Owner(owner) => {
+                let bytes = self.usage(bucket)?.bytes + self.uploaded(bucket)?;
+                self.charge(bucket, bytes, 0)?;
+                config.owner = owner;
+                self.write(keys::bucket_config(bucket), &config);
+                self.charge(bucket, 0, bytes)?;
+            }
             ConfigChange::Document(name, text) => {
                 if name == READERS {
                     self.trim_journal_later(bucket);

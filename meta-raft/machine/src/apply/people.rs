@@ -46,7 +46,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
     }
 
     /// Bytes of parts of uploads that are not completed.
-    fn uploaded(&self, bucket: BucketId) -> Step<u64> {
+    pub(super) fn uploaded(&self, bucket: BucketId) -> Step<u64> {
         let mut bytes = 0;
         for (key, _) in scan_prefix(&self.kv, &keys::uploads_of(bucket), usize::MAX)? {
             let Some((_, id)) = keys::parse_upload(&key) else { continue };

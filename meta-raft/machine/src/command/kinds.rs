@@ -102,6 +102,7 @@ impl Command {
             {
                 cluster_version::IMPORTS
             }
+            Self::ConfigureBucket { change: ConfigChange::Owner(_), .. } => cluster_version::ORGANIZATIONS,
             Self::ImportMarker { .. } => cluster_version::IMPORTS,
             // Whoever does not know of encryption would hand out sealed bytes, or put plain ones beside them.
             Self::PutVersion { extra, .. } | Self::StartUpload { extra, .. }

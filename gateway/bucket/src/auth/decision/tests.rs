@@ -86,6 +86,7 @@ impl Case {
             PrincipalKind::AssumedRole => format!("arn:aws:sts::{}:assumed-role/r/s", account.account),
         };
         Who::User(Arc::new(Principal {
+            groups: Default::default(),
             kind,
             arn,
             role: (kind == PrincipalKind::AssumedRole).then_some(role),

@@ -1,0 +1,356 @@
+//! All identities at one moment, with the indexes that requests need. Applying a change updates only what it touches.
+
+use crate::{
+    Key, Known, OWNER, OWNER_ACCOUNT, Principal, Read, Records, SYNC_RECORD, User,
+    administrators::{self, AdminRole},
+    devices::{Code, Device},
+    groups, iam,
+    kms::KmsKey,
+    logins::{Login, LoginKind},
+    read_policy,
+    records::{Map, entries},
+    root_key::{self, RootKey},
+    sign_on::{self, SignOn},
+    totp,
+};
+use serde::{Deserialize, de::DeserializeOwned};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+#[derive(Clone, Default)]
+pub struct Identities {
+    /// Of the last change; 0 before the first.
+    pub number: u64,
+    pub records: Records,
+    pub users: Map<Arc<Known>>,
+    /// User names by account number, and by e-mail address.
+    by_account: Map<String>,
+    by_email: Map<String>,
+    pub(crate) keys: Map<Key>,
+    /// `HOLDER/ACCESS_KEY`.
+    keys_by_holder: Map<()>,
+    /// Devices by their ids, with their users.
+    pub devices: Map<(String, Device)>,
+    /// Browser sessions and app passwords, by id.
+    pub logins: Map<Login>,
+    /// Pairing codes, by user.
+    pub codes: Map<Code>,
+    /// `GROUP/USER`.
+    members: Map<()>,
+    shared_policies: Map<Read>,
+    /// Identity providers for STS, with the accounts that trust them.
+    pub providers: Arc<Vec<(String, iam::Provider)>>,
+    /// Managed policies, by their ARNs.
+    managed: Arc<BTreeMap<String, Read>>,
+    /// IAM users and roles, by account number.
+    pub accounts: Arc<BTreeMap<String, iam::Account>>,
+    /// Keys that objects are encrypted with.
+    pub kms: Map<Arc<KmsKey>>,
+    /// The ids of the latest starts of sync listeners. A device that knows an id which is missing here has seen state
+    /// that the cluster has lost.
+    pub lives: Vec<String>,
+    /// `None` until the root key is first rotated.
+    pub(crate) root_keys: Option<Vec<RootKey>>,
+    pub sign_on: Arc<SignOn>,
+}
+
+#[derive(Deserialize)]
+struct SyncRecord {
+    #[serde(default)]
+    lives: Vec<String>,
+}
+
+fn set<V>(map: &mut Map<V>, name: &str, value: Option<V>) {
+    match value {
+        Some(value) => map.insert_mut(name.to_owned(), value),
+        None => drop(map.remove_mut(name)),
+    }
+}
+
+impl Identities {
+    /// Writes and removes records. A damaged record is logged, and grants nothing.
+    pub(crate) fn apply(&mut self, changes: Vec<(String, Option<String>)>) {
+        for (name, text) in changes {
+            match text {
+                Some(text) => self.records.insert(name, text),
+                None => drop(self.records.remove(&name)),
+            }
+        }
+        let mut outdated_users = BTreeSet::new();
+        // The managed policies of AWS exist without a record.
+        let mut is_iam_outdated = self.managed.is_empty();
+        for name in self.records.take_touched() {
+            is_iam_outdated |= name.starts_with("iam/");
+            self.index(&name, &mut outdated_users);
+        }
+        for name in outdated_users {
+            let accounts = self.index_user(&name);
+            is_iam_outdated |= accounts
+                .iter()
+                .any(|account| self.records.below(&format!("iam/{account}/")).next().is_some());
+        }
+        if is_iam_outdated {
+            self.index_iam();
+        }
+    }
+
+    fn parsed<T: DeserializeOwned>(&self, name: &str) -> Option<T> {
+        let parsed = self.records.parse(name);
+        if parsed.is_none() && self.records.contains_key(name) {
+            tracing::error!(name, "an identity record is damaged, and grants nothing");
+        }
+        parsed
+    }
+
+    fn index(&mut self, name: &str, outdated_users: &mut BTreeSet<String>) {
+        let (kind, rest) = name.split_once('/').unwrap_or_default();
+        let (user, id) = rest.split_once('/').unwrap_or_default();
+        match kind {
+            "user" => drop(outdated_users.insert(rest.to_owned())),
+            "member" => {
+                set(&mut self.members, &format!("{id}/{user}"), self.records.get(name).map(drop));
+                outdated_users.insert(user.to_owned());
+            }
+            "policy" => {
+                set(&mut self.shared_policies, rest, self.records.get(name).map(|text| read_policy(text)));
+                let attached = self.users.iter().filter(|(_, known)| known.user.attached.contains(rest));
+                outdated_users.extend(attached.map(|(name, _)| name.clone()));
+            }
+            "key" => {
+                let key = self.parsed::<Key>(name);
+                for (key, value) in [(self.keys.get(rest), None), (key.as_ref(), Some(()))] {
+                    key.iter().for_each(|key| {
+                        set(&mut self.keys_by_holder, &format!("{}/{rest}", key.user), value)
+                    });
+                }
+                set(&mut self.keys, rest, key);
+            }
+            "device" => {
+                let device = self.parsed(name).map(|device| (user.to_owned(), device));
+                set(&mut self.devices, id, device);
+            }
+            "login" => {
+                let login = self.parsed(name);
+                set(&mut self.logins, id, login);
+            }
+            "code" => {
+                let code = self.parsed(name);
+                set(&mut self.codes, rest, code);
+            }
+            "kms" => {
+                let key = self.parsed(name).map(Arc::new);
+                set(&mut self.kms, rest, key);
+            }
+            _ if name == SYNC_RECORD => {
+                self.lives = self.parsed::<SyncRecord>(name).map(|record| record.lives).unwrap_or_default()
+            }
+            _ if name == root_key::RECORD => self.root_keys = root_key::parse(&self.records),
+            _ if name == sign_on::RECORD => self.sign_on = Arc::new(self.parsed(name).unwrap_or_default()),
+            _ => {}
+        }
+    }
+
+    /// Returns the user's account numbers before and after.
+    fn index_user(&mut self, name: &str) -> Vec<String> {
+        let (old, new) = (
+            self.users.get(name).map(|known| known.user.clone()),
+            self.parsed::<User>(&format!("user/{name}")),
+        );
+        for (user, value) in [(&old, None), (&new, Some(name.to_owned()))] {
+            let Some(user) = user else { continue };
+            set(&mut self.by_account, &user.account, value.clone());
+            user.email.iter().for_each(|email| set(&mut self.by_email, email, value.clone()));
+        }
+        let accounts = old.iter().chain(&new).map(|user| user.account.clone()).collect();
+        let known = new.map(|user| {
+            let own = user.policies.values().map(|text| read_policy(text));
+            let attached = user.attached.iter().map(|name| self.shared_policies.get(name).cloned().flatten());
+            let mut principal = Principal::account(name, &user.account, own.chain(attached).collect());
+            principal.groups = self.groups_of(name).map(groups::subject).collect();
+            Arc::new(Known { user, principal: Arc::new(principal) })
+        });
+        set(&mut self.users, name, known);
+        accounts
+    }
+
+    fn index_iam(&mut self) {
+        let records: Vec<_> =
+            self.records.below("iam/").map(|(rest, text)| (format!("iam/{rest}"), text.clone())).collect();
+        let accounts: BTreeSet<&str> =
+            records.iter().filter_map(|(name, _)| name.split('/').nth(1)).collect();
+        let owner = |account: &str| {
+            Some((account.to_owned(), self.users.get(self.by_account.get(account)?)?.principal.clone()))
+        };
+        let (owners, managed) = (accounts.into_iter().filter_map(owner).collect(), iam::managed(&records));
+        self.accounts = Arc::new(iam::read(&records, &owners, &managed));
+        self.managed = Arc::new(managed);
+        self.providers = Arc::new(iam::providers(&records));
+    }
+
+    /// A managed policy that an account has; `None` where there is none of that name.
+    pub fn managed(&self, account: &str, arn: &str) -> Option<Read> {
+        let owner = arn.strip_prefix("arn:aws:iam::")?.split(':').next()?;
+        self.managed.get(arn).filter(|_| [account, "aws"].contains(&owner)).cloned()
+    }
+
+    /// A principal by the name that keys have of it: an account's, or `ACCOUNT:NAME` of a user in one.
+    pub fn principal(&self, holder: &str) -> Option<Arc<Principal>> {
+        let Some((account, name)) = holder.split_once(':') else {
+            return self
+                .users
+                .get(holder)
+                .filter(|known| !known.user.disabled)
+                .map(|known| known.principal.clone());
+        };
+        let account = self.accounts.get(account).filter(|account| self.is_enabled(&account.canonical))?;
+        account.users.get(name).cloned()
+    }
+
+    /// Users in the order of their names.
+    pub fn users_after(&self, after: Option<&str>) -> impl Iterator<Item = &User> + use<'_> {
+        entries(&self.users, "", after).map(|(_, known)| &known.user)
+    }
+
+    pub fn role_of(&self, user: &str) -> Option<AdminRole> {
+        administrators::role_of(&self.records, user)
+    }
+
+    /// Whether any enabled user is an administrator.
+    pub fn has_administrator(&self) -> bool {
+        administrators::exists(&self.records)
+    }
+
+    /// Whether `token` can create the first administrator.
+    pub fn is_setup_token(&self, token: &str) -> bool {
+        administrators::is_setup_token(&self.records, token)
+    }
+
+    pub fn groups_of(&self, user: &str) -> impl Iterator<Item = &str> + use<'_> {
+        self.records.below(&format!("member/{user}/")).map(|(group, _)| group)
+    }
+
+    pub fn members_of(&self, group: &str, after: Option<&str>) -> impl Iterator<Item = &str> + use<'_> {
+        entries(&self.members, &format!("{group}/"), after).map(|(user, ())| user)
+    }
+
+    /// The names under which something can be shared with a user: the user's own, and those of the user's groups.
+    pub fn subjects_of(&self, user: &str) -> Vec<String> {
+        std::iter::once(user.to_owned()).chain(self.groups_of(user).map(groups::subject)).collect()
+    }
+
+    /// Whether a user or a `group:NAME` of this name exists.
+    pub fn is_subject(&self, subject: &str) -> bool {
+        self.users.contains_key(subject)
+            || groups::name_of(subject).is_some_and(|name| groups::exists(&self.records, name))
+    }
+
+    pub fn has_totp(&self, user: &str) -> bool {
+        totp::is_enabled(&self.records, user)
+    }
+
+    /// Whether a local user's password is not enough to sign in.
+    pub fn needs_second_factor(&self, user: &str) -> bool {
+        self.has_totp(user)
+            || (self.sign_on.require_totp
+                && self.users.get(user).is_some_and(|known| known.user.external.is_none()))
+    }
+
+    /// The name of a user's sync device, browser session or app password, if it is still valid.
+    pub fn device_name(&self, user: &str, id: &str, now_ms: u64) -> Option<&str> {
+        let device = self.devices.get(id).filter(|(owner, _)| owner == user).map(|(_, device)| &*device.name);
+        let lacks_totp =
+            || self.sign_on.require_totp && self.needs_second_factor(user) && !self.has_totp(user);
+        let is_valid = |login: &&Login| {
+            login.user == user
+                && login.is_valid(now_ms)
+                && !(login.kind == LoginKind::Browser && lacks_totp())
+        };
+        device.or_else(|| self.logins.get(id).filter(is_valid).map(|login| &*login.name))
+    }
+
+    pub fn devices_of(&self, user: &str) -> impl Iterator<Item = &Device> + use<'_> {
+        self.records.below(&format!("device/{user}/")).filter_map(|(id, _)| Some(&self.devices.get(id)?.1))
+    }
+
+    pub fn logins_of(&self, user: &str) -> impl Iterator<Item = &Login> + use<'_> {
+        self.records.below(&format!("login/{user}/")).filter_map(|(id, _)| self.logins.get(id))
+    }
+
+    /// Whether the owner with this canonical id is the system's owner, an enabled user, or a group.
+    pub fn is_enabled(&self, canonical: &str) -> bool {
+        match self.users.get(canonical) {
+            Some(known) => !known.user.disabled,
+            None => canonical.is_empty() || self.is_subject(canonical),
+        }
+    }
+
+    /// Under which name a key has whoever holds it.
+    pub fn holder_of(&self, access: &str) -> Option<String> {
+        self.keys.get(access).map(|key| key.user.clone())
+    }
+
+    /// The access keys of a user, oldest first.
+    pub fn keys_of(&self, user: &str) -> Vec<(&str, &Key)> {
+        let own = entries(&self.keys_by_holder, &format!("{user}/"), None);
+        let mut keys: Vec<_> =
+            own.filter_map(|(access, ())| Some((access, self.keys.get(access)?))).collect();
+        keys.sort_unstable_by_key(|(access, key)| (key.created_ms, *access));
+        keys
+    }
+
+    /// Whether a canonical id is anybody's.
+    pub fn is_user(&self, canonical: &str) -> bool {
+        canonical == OWNER || self.users.contains_key(canonical)
+    }
+
+    pub fn by_email(&self, email: &str) -> Option<&Arc<Known>> {
+        self.users.get(self.by_email.get(email)?)
+    }
+
+    pub(crate) fn has_account(&self, account: &str) -> bool {
+        account == OWNER_ACCOUNT || self.by_account.contains_key(account)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    fn change(name: &str, text: impl ToString) -> (String, Option<String>) {
+        (name.to_owned(), Some(text.to_string()))
+    }
+
+    #[test]
+    fn a_change_reaches_everything_that_depends_on_it() {
+        let user = json!({"name": "ada", "account": "1", "display_name": "", "created_ms": 0, "attached": ["p"], "email": "a@b"});
+        let iam_user = json!({"name": "bot", "path": "/", "id": "A", "created_ms": 0});
+        let key = json!({"user": "ada", "secret": "s", "created_ms": 0});
+        let mut identities = Identities::default();
+        identities.apply(vec![
+            change("iam/1/user/bot", iam_user),
+            change("key/K", key),
+            change("member/ada/g", ""),
+        ]);
+        assert!(identities.principal("1:bot").is_none());
+        identities.apply(vec![change("user/ada", user)]);
+        let before = identities.clone();
+        identities.apply(vec![change(
+            "policy/p",
+            r#"{"Statement":{"Effect":"Allow","Action":"*","Resource":"*"}}"#,
+        )]);
+        let limit = |identities: &Identities| {
+            identities.principal("1:bot").expect("it exists").limits[0][0].is_some()
+        };
+        assert_eq!([limit(&before), limit(&identities)], [false, true]);
+        assert_eq!(identities.principal("ada").expect("it exists").groups, ["group:g".to_owned()].into());
+        assert_eq!(identities.keys_of("ada").len(), 1);
+
+        identities.apply(["user/ada", "key/K", "member/ada/g"].map(|name| (name.to_owned(), None)).into());
+        assert!(identities.principal("1:bot").is_none() && identities.by_email("a@b").is_none());
+        assert!(identities.keys_of("ada").is_empty() && identities.members_of("g", None).next().is_none());
+        assert!(before.by_email("a@b").is_some(), "an earlier state does not change");
+    }
+}

@@ -1,0 +1,60 @@
+//! Links with which a user sets a password: the first one, or a new one. A user has one such link at a time.
+
+use crate::{
+    IdentityError, Records, User,
+    change::{change, invalid, read, write},
+    logins::{new_secret, replace_password},
+};
+use holdfast_meta_raft_server::Meta;
+use serde::{Deserialize, Serialize};
+
+pub const LIFETIME_MS: u64 = 7 * 24 * 60 * 60 * 1000;
+
+#[derive(Serialize, Deserialize)]
+struct Invitation {
+    hash: String,
+    until_ms: u64,
+}
+
+pub(crate) fn key_of(user: &str) -> String {
+    format!("invitation/{user}")
+}
+
+/// Returns the token, `USER.SECRET`.
+///
+/// # Errors
+/// If the user does not exist, is disabled, or signs in through a provider.
+pub async fn create(meta: &Meta, name: &str, now_ms: u64) -> Result<String, IdentityError> {
+    let token = format!("{name}.{}", new_secret());
+    let invitation =
+        Invitation { hash: blake3::hash(token.as_bytes()).to_string(), until_ms: now_ms + LIFETIME_MS };
+    change(meta, |records| match read(records, &format!("user/{name}"), "user")? {
+        User { external: Some(_), .. } => {
+            invalid("this user signs in through a provider, and has no password here")
+        }
+        User { disabled: true, .. } => invalid("this user is disabled: enable the user first"),
+        _ => write(records, key_of(name), &invitation),
+    })
+    .await?;
+    Ok(token)
+}
+
+/// The user whose valid token this is.
+pub fn user_of<'a>(records: &Records, token: &'a str, now_ms: u64) -> Option<&'a str> {
+    let (user, _) = token.rsplit_once('.')?;
+    let invitation: Invitation = records.parse(&key_of(user))?;
+    (now_ms < invitation.until_ms && invitation.hash == blake3::hash(token.as_bytes()).to_string())
+        .then_some(user)
+}
+
+/// Sets the password, which ends the link and the user's browser sessions.
+///
+/// # Errors
+/// If the token is not valid.
+pub async fn accept(meta: &Meta, token: &str, password_hash: &str, now_ms: u64) -> Result<(), IdentityError> {
+    change(meta, |records| match user_of(records, token, now_ms) {
+        Some(user) => replace_password(records, user, password_hash, None),
+        None => invalid("this link has been used: sign in instead"),
+    })
+    .await
+}

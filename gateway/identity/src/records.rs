@@ -1,0 +1,93 @@
+//! Identity records by name. A copy shares its memory with the original, so a change costs the same at any size.
+
+use rpds::RedBlackTreeMapSync;
+use std::{collections::BTreeSet, ops::Bound};
+
+/// A sorted map that is cheap to clone.
+pub type Map<V> = RedBlackTreeMapSync<String, V>;
+
+/// The entries of a map whose names begin with `prefix` and sort after `prefix + after`, with the rest of their names.
+pub fn entries<'a, V>(
+    map: &'a Map<V>,
+    prefix: &str,
+    after: Option<&str>,
+) -> impl Iterator<Item = (&'a str, &'a V)> + use<'a, V> {
+    let start = after.map_or_else(
+        || Bound::Included(prefix.to_owned()),
+        |after| Bound::Excluded(format!("{prefix}{after}")),
+    );
+    let prefix = prefix.to_owned();
+    map.range((start, Bound::Unbounded))
+        .map_while(move |(name, value)| Some((name.strip_prefix(&prefix)?, value)))
+}
+
+#[derive(Clone, Default)]
+pub struct Records {
+    map: Map<String>,
+    /// The names that were written or removed.
+    touched: BTreeSet<String>,
+    bytes: usize,
+}
+
+impl Records {
+    pub fn get(&self, name: &str) -> Option<&String> {
+        self.map.get(name)
+    }
+
+    pub fn contains_key(&self, name: &str) -> bool {
+        self.map.contains_key(name)
+    }
+
+    /// A JSON record; `None` if it is missing or damaged.
+    pub fn parse<T: serde::de::DeserializeOwned>(&self, name: &str) -> Option<T> {
+        serde_json::from_str(self.get(name)?).ok()
+    }
+
+    /// The records whose names begin with `prefix`, with the rest of their names.
+    pub fn below<'a>(&'a self, prefix: &str) -> impl Iterator<Item = (&'a str, &'a String)> + use<'a> {
+        entries(&self.map, prefix, None)
+    }
+
+    /// [`Self::below`], after a name.
+    pub fn page<'a>(
+        &'a self,
+        prefix: &str,
+        after: Option<&str>,
+    ) -> impl Iterator<Item = (&'a str, &'a String)> + use<'a> {
+        entries(&self.map, prefix, after)
+    }
+
+    pub fn insert(&mut self, name: String, text: String) {
+        self.remove(&name);
+        self.bytes += name.len() + text.len();
+        self.touched.insert(name.clone());
+        self.map.insert_mut(name, text);
+    }
+
+    pub fn remove(&mut self, name: &str) -> Option<String> {
+        let text = self.map.get(name)?.clone();
+        self.map.remove_mut(name);
+        self.bytes -= name.len() + text.len();
+        self.touched.insert(name.to_owned());
+        Some(text)
+    }
+
+    pub(crate) fn remove_below(&mut self, prefix: &str) {
+        for name in self.below(prefix).map(|(rest, _)| format!("{prefix}{rest}")).collect::<Vec<_>>() {
+            self.remove(&name);
+        }
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.map.size()
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// The names that were written or removed since the last call.
+    pub(crate) fn take_touched(&mut self) -> BTreeSet<String> {
+        std::mem::take(&mut self.touched)
+    }
+}

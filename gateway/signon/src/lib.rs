@@ -1,0 +1,20 @@
+//! Clients of identity providers: OpenID Connect and LDAP.
+
+pub mod code_flow;
+pub mod ldap;
+pub mod tokens;
+
+use thiserror::Error;
+
+/// Why a provider has not vouched for somebody. The texts are for administrators, and hold no secret.
+#[derive(Debug, Clone, Error)]
+pub enum ProviderError {
+    /// It cannot be reached, or the settings are wrong.
+    #[error("{0}")]
+    Unavailable(String),
+    #[error("the token has expired")]
+    Expired,
+    /// The token or the password is not valid.
+    #[error("{0}")]
+    Rejected(String),
+}

@@ -1,0 +1,64 @@
+//! Passes `/api/admin/PATH` on to the admin API, for a browser session with an administrator's role.
+
+use super::{
+    auth::session_secret,
+    error::{ApiError, ApiResult},
+};
+use crate::app::{AdminCall, App};
+use axum::{
+    Extension,
+    body::to_bytes,
+    extract::{Request, State},
+    http::{Method, StatusCode, header},
+    response::{IntoResponse, Response},
+};
+use holdfast_gateway_common::Peer;
+use holdfast_gateway_files::AdminRole;
+
+/// As for the admin API's own listener.
+const BODY_MAX: usize = 2 << 20;
+
+/// The only route that answers while the metadata service does not.
+const HEALTH: &str = "/v1/health";
+
+pub(super) async fn forward(
+    State(app): State<App>,
+    Extension(peer): Extension<Peer>,
+    request: Request,
+) -> ApiResult<Response> {
+    let (head, body) = request.into_parts();
+    let secret = session_secret(&head.headers)?;
+    let path = head
+        .uri
+        .path_and_query()
+        .and_then(|path| path.as_str().strip_prefix("/api/admin"))
+        .unwrap_or_default();
+    let is_up = app.files.is_metadata_up().await;
+    let person = app.files.last_known_person(secret, peer);
+    if !is_up && (person.is_none() || head.method != Method::GET || path != HEALTH) {
+        return Err(ApiError::new(
+            StatusCode::SERVICE_UNAVAILABLE,
+            "busy",
+            "the metadata service does not answer",
+        ));
+    }
+    let person = person.ok_or_else(|| ApiError::unauthenticated("your session has ended: sign in again"))?;
+    let role = person.role.ok_or_else(|| ApiError::denied("only administrators can use the console"))?;
+    let too_large = |_| {
+        ApiError::new(
+            StatusCode::PAYLOAD_TOO_LARGE,
+            "too_large",
+            "the request is incomplete or larger than 2 MiB",
+        )
+    };
+    let call = AdminCall {
+        method: head.method,
+        path: path.to_owned(),
+        body: to_bytes(body, BODY_MAX).await.map_err(too_large)?,
+        user: person.name,
+        client: peer.address,
+        read_only: role == AdminRole::ReadOnly,
+    };
+    let (status, body) = (app.admin)(call).await;
+    Ok((status, [(header::CONTENT_TYPE, "application/json")], body).into_response())
+}
