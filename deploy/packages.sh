@@ -43,6 +43,8 @@ test)
     want nftables "command -v nft || test -x /usr/sbin/nft"
     want e2fsprogs "command -v mkfs.ext4 || test -x /usr/sbin/mkfs.ext4"
     want shellcheck "command -v shellcheck"
+    want oathtool "command -v oathtool"
+    want slapd "test -x /usr/sbin/slapd"
     wish bindfs
     wish exfat-fuse mount.exfat-fuse
     wish exfatprogs mkfs.exfat
@@ -89,6 +91,8 @@ install() {
     DEBIAN_FRONTEND=noninteractive $sudo apt-get install -y -qq --no-install-recommends "$@" >&2
 }
 if [ "${#missing[@]}" -gt 0 ]; then
+    # The tests start their own slapd. Without a configuration, the package starts no service.
+    [[ " ${missing[*]} " != *" slapd "* ]] || $sudo debconf-set-selections <<<"slapd slapd/no_configuration boolean true"
     $sudo apt-get update -qq
     install "${missing[@]}"
 fi

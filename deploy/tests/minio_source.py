@@ -17,6 +17,9 @@ KEY = ("minio-root", secrets.token_hex(16))
 SECRET = secrets.token_hex(8)
 MIB = 1 << 20
 
+# MinIO answers an empty PUT without "100 Continue", which stalls boto3's next request on that connection.
+os.environ["BOTO_EXPERIMENTAL__NO_EMPTY_CONTINUE"] = "true"
+
 
 def client(url: str, key: tuple[str, str]) -> Any:
     config = Config(request_checksum_calculation="when_required", response_checksum_validation="when_required")

@@ -1,5 +1,6 @@
 //! Signs in through the web app. The page asks the user, and sends a pairing code to a listener on this computer (RFC 8252).
 
+use crate::saying::say;
 use holdfast_client_engine::error::{Result, plain};
 use std::{
     collections::BTreeMap,

@@ -195,7 +195,7 @@ impl Files {
                 let user = self.check_with_directory(directory, name, &password, peer).await;
                 user.map(|user| Checked { user, lacks_code: false, recovery_codes: None })
             }
-            None => self.check_locally(name, password, factor).await,
+            None => self.check_locally(name, password, factor, peer).await,
         };
         if matches!(result, Err(LoginError::Wrong | LoginError::WrongCode)) {
             limits.count_failure().await?;
@@ -208,6 +208,7 @@ impl Files {
         name: &str,
         password: String,
         factor: SecondFactor,
+        peer: Peer,
     ) -> Result<Checked, LoginError> {
         self.gateway().refresh_identities().await?;
         let (identities, meta) = (self.gateway().identities.directory.now(), self.gateway().meta());
@@ -222,9 +223,13 @@ impl Files {
                 }
             }
             SecondFactor::Code(Some(code)) if identities.needs_second_factor(name) => {
-                let codes =
-                    totp::confirm(meta, name, &code, None, unix_ms()).await.map_err(GatewayError::from)?;
-                checked.recovery_codes = Some(codes.ok_or(LoginError::WrongCode)?);
+                let confirm = async {
+                    let codes = totp::confirm(meta, name, &code, None, unix_ms()).await;
+                    codes.map_err(GatewayError::from)?.ok_or(LoginError::WrongCode)
+                };
+                let action = Action::of_user(name, peer.address, "totp.enable");
+                let codes = meta.audited(action, confirm, |_| "the code was not accepted".to_owned()).await;
+                checked.recovery_codes = Some(codes.map_err(GatewayError::from)??);
             }
             SecondFactor::Code(_) => checked.lacks_code = identities.needs_second_factor(name),
             SecondFactor::Skip => {}

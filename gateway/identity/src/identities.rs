@@ -161,7 +161,12 @@ impl Identities {
         for (user, value) in [(&old, None), (&new, Some(name.to_owned()))] {
             let Some(user) = user else { continue };
             set(&mut self.by_account, &user.account, value.clone());
-            user.email.iter().for_each(|email| set(&mut self.by_email, email, value.clone()));
+            // In the same batch of changes, the address may have gone to another user.
+            if let Some(email) = &user.email
+                && (value.is_some() || self.by_email.get(email).is_some_and(|holder| holder == name))
+            {
+                set(&mut self.by_email, email, value);
+            }
         }
         let accounts = old.iter().chain(&new).map(|user| user.account.clone()).collect();
         let known = new.map(|user| {

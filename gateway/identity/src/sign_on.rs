@@ -8,7 +8,7 @@ use crate::{
     change::{NewUser, change_indexed, insert_user, invalid, require_upgrade, write},
     groups::{self, GROUPS_PER_USER, MAPPED},
 };
-use holdfast_meta_raft_server::Meta;
+use holdfast_meta_raft_server::{Meta, audit_log::add_detail};
 use reqwest::Url;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -205,6 +205,9 @@ impl Ldap {
 /// See [`SignOn::complete`].
 pub async fn configure(meta: &Meta, settings: &SignOn) -> Result<SignOn, IdentityError> {
     require_upgrade(meta).await?;
+    settings.oidc.iter().for_each(|oidc| add_detail("oidc", &oidc.issuer));
+    settings.ldap.iter().for_each(|ldap| add_detail("ldap", &ldap.url));
+    add_detail("mappings", serde_json::json!(settings.mappings));
     change_indexed(meta, |records, before| {
         let settings = settings.clone().complete(before)?;
         write(records, RECORD.to_owned(), &settings).map(|()| settings)
@@ -267,11 +270,9 @@ pub async fn provision(
         set_mapped_groups(records, before, &user.name, &matched);
         // Without any mapping to a role, administrators assign roles by hand.
         if settings.mappings.iter().any(|mapping| mapping.role.is_some()) {
-            administrators::mark(
-                records,
-                &user.name,
-                matched.iter().filter_map(|mapping| mapping.role).max(),
-            );
+            let role = matched.iter().filter_map(|mapping| mapping.role).max();
+            role.iter().for_each(|role| add_detail("role", format_args!("{role:?}")));
+            administrators::mark(records, &user.name, role);
         }
         Ok(if is_unmapped { Err(Barred::Unmapped) } else { Ok((user, is_new)) })
     })

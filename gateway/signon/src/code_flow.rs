@@ -150,10 +150,9 @@ pub async fn test(settings: &Oidc) -> Result<(), ProviderError> {
 
 async fn endpoints(settings: &Oidc) -> Result<Discovery, ProviderError> {
     let found = discover(&settings.issuer, true).await?;
-    let mut urls = [&found.authorization_endpoint, &found.token_endpoint, &found.jwks_uri]
-        .into_iter()
-        .chain(&found.userinfo_endpoint);
-    match urls.all(|url| is_private_channel(url)) {
+    let urls = [&found.authorization_endpoint, &found.token_endpoint, &found.jwks_uri];
+    let are_private = urls.into_iter().chain(&found.userinfo_endpoint).all(|url| is_private_channel(url));
+    match are_private {
         true => Ok(found),
         false => Err(ProviderError::Unavailable(
             "the provider lists an endpoint that is missing or not https".to_owned(),

@@ -97,8 +97,8 @@ pub async fn test(settings: &Ldap) -> Result<(), ProviderError> {
 impl Connection {
     async fn open(settings: &Ldap) -> Result<Self, ProviderError> {
         let tls = outbound::tls_config(&settings.ca).await.map_err(|error| failed("the CA", error))?;
-        let options =
-            LdapConnSettings::new().set_starttls(settings.url.starts_with("ldap:")).set_config(Arc::new(tls));
+        // The library skips StartTLS for ldaps://.
+        let options = LdapConnSettings::new().set_starttls(true).set_config(Arc::new(tls));
         let connected = LdapConnAsync::with_settings(options, &settings.url).await;
         let (driver, mut ldap) =
             connected.map_err(|error| failed(&format!("connecting to {}", settings.url), error))?;

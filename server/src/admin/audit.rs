@@ -103,6 +103,10 @@ pub async fn record<F: Future<Output = Response>>(
         let text = "the request body is incomplete or larger than 2 MiB";
         return Refused(StatusCode::PAYLOAD_TOO_LARGE, text.to_owned()).into_response();
     };
+    // The parser would take an array for the fields in their order, and the entry would lack them.
+    if body.trim_ascii_start().starts_with(b"[") {
+        return Refused::invalid("the request body must be a JSON object").into_response();
+    }
     let (name, target) = action_name(&head.method, head.uri.path());
     let mut action = origin.action(&name);
     if let Some(target) = target {

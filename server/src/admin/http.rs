@@ -33,6 +33,7 @@ use hyper_util::{
     rt::{TokioIo, TokioTimer},
     service::TowerToHyperService,
 };
+use percent_encoding::percent_decode_str;
 use serde::{Deserialize, Serialize};
 use std::{
     io,
@@ -71,6 +72,19 @@ impl FromRef<Api> for Meta {
 pub struct SignedIn {
     pub user: String,
     pub read_only: bool,
+}
+
+impl SignedIn {
+    /// Reads are not audited, so file names are shown only by the object browser. Event targets can hold credentials.
+    fn is_kept_from(&self, path: &str) -> bool {
+        let parts: Vec<_> =
+            path.split('/').map(|part| percent_decode_str(part).decode_utf8_lossy()).collect();
+        match Vec::from_iter(parts.iter().skip(2).map(AsRef::as_ref))[..] {
+            ["buckets", _, "changes"] => true,
+            ["webhooks"] | ["buckets", _, "settings", "notification"] => self.read_only,
+            _ => false,
+        }
+    }
 }
 
 #[derive(OpenApi)]
@@ -179,6 +193,10 @@ async fn authenticate(
         Some(SignedIn { user, read_only }) => Ok((format!("user:{user}"), read_only)),
         None => api.token_of(given).await.map(|token| (format!("token:{}", token.name), token.read_only)),
     };
+    if request.extensions().get::<SignedIn>().is_some_and(|user| user.is_kept_from(request.uri().path())) {
+        let text = "this can show people's file names or a receiver's credentials, and your role does not allow that";
+        return Refused(StatusCode::FORBIDDEN, text.to_owned()).into_response();
+    }
     let (actor, read_only) = match caller {
         Ok(caller) => caller,
         Err(refused) => {

@@ -14,7 +14,7 @@ use holdfast_gateway_bucket::{buckets::region_of, versions};
 use holdfast_gateway_common::s3_client::Signer;
 use holdfast_meta_raft_machine::{
     ask::{Listing, VersionListing},
-    list::{ListRequest, Name, VersionItem},
+    list::{Item, ListRequest, VersionItem},
     records::VersionName,
 };
 use holdfast_meta_raft_server::Meta;
@@ -110,15 +110,15 @@ async fn list_objects(
     } else {
         let page = meta.ask(Listing { bucket, wanted }).await?;
         let show = |name| match name {
-            Name::CommonPrefix(prefix) => named(&prefix, true),
-            Name::File { key, summary, .. } => ObjectShown {
+            Item::CommonPrefix(prefix) => named(&prefix, true),
+            Item::Object { key, summary } => ObjectShown {
                 size: summary.bytes,
                 modified_ms: summary.modified_ms,
                 etag: summary.etag.to_string(),
                 ..named(&key, false)
             },
         };
-        (page.names.into_iter().map(show).collect(), page.truncated)
+        (page.items.into_iter().map(show).collect(), page.truncated)
     };
     let next = objects
         .last()

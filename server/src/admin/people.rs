@@ -4,7 +4,7 @@ use super::{
     audit::Origin,
     buckets,
     http::{Answer, Problem, Refused},
-    users::{UserShown, now_ms},
+    users::{PolicyShown, UserShown, now_ms},
 };
 use axum::{
     Extension, Json,
@@ -21,6 +21,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 pub fn routes() -> OpenApiRouter<Meta> {
     OpenApiRouter::new()
         .routes(routes!(user))
+        .routes(routes!(user_policies))
         .routes(routes!(user_credentials))
         .routes(routes!(revoke_credential))
         .routes(routes!(invite_user))
@@ -45,6 +46,14 @@ pub(super) fn refuse_lockout(origin: &Origin, user: &str) -> Result<(), Refused>
 async fn user(State(meta): State<Meta>, Path(name): Path<String>) -> Answer<UserShown> {
     let user = current(&meta).await?.users.get(&name).ok_or(IdentityError::Unknown("user"))?.user.clone();
     Ok(Json(UserShown::of(&meta, user).await?))
+}
+
+/// A user's own policies.
+#[utoipa::path(get, path = "/v1/users/{user}/policies", params(("user" = String, Path)),
+    responses((status = 200, body = Vec<PolicyShown>), (status = 404, body = Problem)))]
+async fn user_policies(State(meta): State<Meta>, Path(name): Path<String>) -> Answer<Vec<PolicyShown>> {
+    let user = current(&meta).await?.users.get(&name).ok_or(IdentityError::Unknown("user"))?.user.clone();
+    Ok(Json(user.policies.into_iter().map(|(name, document)| PolicyShown { name, document }).collect()))
 }
 
 #[derive(Serialize, ToSchema)]

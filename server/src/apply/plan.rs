@@ -120,6 +120,11 @@ impl Planner<'_> {
                 .push(format!("user {name}: a user of this name was deleted: choose another name"));
         }
         let existing = self.identities.users.get(name).map(|known| known.user.clone());
+        if existing.as_ref().is_some_and(|user| user.external.is_some()) {
+            return self
+                .conflicts
+                .push(format!("user {name}: this user signs in through a provider: choose another name"));
+        }
         if existing.is_none() {
             self.push("user.create", name, "", Step::CreateUser);
         }
@@ -254,13 +259,16 @@ impl Planner<'_> {
 
     fn deletions(&mut self) {
         let (state, users) = (self.state, self.identities.users.clone());
-        let deletes_user =
-            |name: &String| self.prune.contains(&Prune::Users) && !state.users.contains_key(name);
+        // No file can list the users who come from a provider.
+        let is_local = |name: &String| users.get(name).is_some_and(|known| known.user.external.is_none());
+        let deletes_user = |name: &String| {
+            self.prune.contains(&Prune::Users) && !state.users.contains_key(name) && is_local(name)
+        };
         let (deleted, kept): (Vec<_>, Vec<_>) = users.iter().partition(|(name, _)| deletes_user(name));
         if !deleted.is_empty() && state.users.is_empty() {
             self.conflicts.push("the file lists no user, so --prune would delete all of them".to_owned());
         }
-        for (name, _) in kept.iter().filter(|_| self.prune.contains(&Prune::Keys)) {
+        for (name, _) in kept.iter().filter(|(name, _)| self.prune.contains(&Prune::Keys) && is_local(name)) {
             let keys: Vec<String> =
                 self.identities.keys_of(name).iter().map(|(access, _)| (*access).to_owned()).collect();
             for access in keys.iter().filter(|access| !state.keys.contains_key(*access)) {

@@ -73,7 +73,7 @@ pub(crate) fn router(app: &App) -> Router<App> {
         .route_layer(middleware::from_fn(auth::refuse_cross_site));
     // The provider's redirect is a request from another site.
     let routes = routes.route("/sso/start", get(sso::start)).route("/sso/callback", get(sso::callback));
-    let console = any(console::forward).route_layer(middleware::from_fn(auth::refuse_cross_site));
+    let console = any(console::forward).layer(middleware::from_fn(auth::refuse_cross_site));
     Router::new()
         .nest(PREFIX, routes)
         .route("/api/admin/{*rest}", console)

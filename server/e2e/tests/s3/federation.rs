@@ -188,7 +188,6 @@ fn assume_with_tokens(address: &str, client: &Client) -> Vec<String> {
         ("a shared secret", shared_secret),
         ("no signature", unsigned),
         ("another issuer", second.token(|_| {})),
-        ("it is over", provider.token(|claims| claims["exp"] = 1_000_000_000u64.into())),
         ("it never ends", provider.token(|claims| drop(claims.as_object_mut().map(|map| map.remove("exp"))))),
         ("not yet", provider.token(|claims| claims["nbf"] = 4_000_000_000u64.into())),
         ("made for others", provider.token(|claims| claims["aud"] = "others".into())),
@@ -197,6 +196,8 @@ fn assume_with_tokens(address: &str, client: &Client) -> Vec<String> {
         let (status, text) = assume(&bad);
         assert_eq!((status, between(&text, "Code")), (400, "InvalidIdentityToken"), "{what}");
     }
+    let (status, text) = assume(&provider.token(|claims| claims["exp"] = 1_000_000_000u64.into()));
+    assert_eq!((status, between(&text, "Code")), (400, "ExpiredTokenException"));
     let (status, text) = assume(&provider.token(|claims| claims["sub"] = "user:eve".into()));
     assert_eq!((status, between(&text, "Code")), (403, "AccessDenied"));
     let (_, again) = assume(&provider.token(|_| {}));

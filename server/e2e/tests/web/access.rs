@@ -79,7 +79,7 @@ fn every_route_refuses_who_has_no_right() {
         "space": "docs", "path": "plans/a.png", "from": "plans/a.png", "to": "plans/b.png", "paths": ["plans/a.png"],
         "version": version, "name": "viewer", "q": "a", "cursor": 0, "bytes": 5, "number": 1, "user": "outsider",
         "role": "editor", "kind": "download", "password": "a long password", "current": "wrong password",
-        "new": "a long password", "token": "guess", "id": upload, "/links/{id} id": link["id"],
+        "new": "a long password", "token": "guess", "code": "000000", "id": upload, "/links/{id} id": link["id"],
         "access_key": ok(alice.send("POST", "/account/keys", b""))["access_key"],
         "/account/credentials/{id} id": credentials[0], "/files path": "plans", "/zip path": "plans",
         "/rewind path": "plans", "/files/folder path": "plans/new", "/uploads path": "plans/new.txt",
@@ -110,7 +110,7 @@ fn every_route_refuses_who_has_no_right() {
     };
     let set = |routes: &[&[&str]]| routes.concat().into_iter().map(str::to_owned).collect::<BTreeSet<_>>();
     for web in [&Web::stranger(world.web()), &signed_out, &disabled] {
-        assert_eq!(open_to(web, &[401]), set(&[&["GET /session", "POST /setup"]]));
+        assert_eq!(open_to(web, &[401]), set(&[&["GET /session", "POST /setup", "POST /invitation"]]));
     }
     let own_account: &[&str] = &[
         "GET /session",
@@ -122,6 +122,9 @@ fn every_route_refuses_who_has_no_right() {
         "POST /account/pairing-code",
         "GET /account/keys",
         "POST /account/keys",
+        "GET /account/two-step",
+        "POST /account/two-step/confirm",
+        "GET /groups",
         "GET /spaces",
         "POST /spaces",
     ];

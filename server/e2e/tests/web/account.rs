@@ -6,7 +6,7 @@ use holdfast_e2e::{
     devices::{PASSWORD, World},
     hosts::{Host, Operator},
 };
-use serde_json::json;
+use serde_json::{Value, json};
 use std::net::TcpListener;
 
 #[test]
@@ -27,12 +27,12 @@ fn the_setup_link_creates_one_administrator() {
     assert!(refused(set_up(&token, "second", PASSWORD), 403).contains("has been used"));
     assert_eq!(each(&ok(admin.get("/spaces", &[])), "name"), ["admin"]);
 
-    ok(admin.json("POST", "/people", json!({ "name": "bob", "password": PASSWORD })));
+    ok(admin.admin("POST", "/users", json!({ "name": "bob", "password": PASSWORD })));
     let bob = Web::sign_in(world.web(), "bob");
-    assert_eq!(ok(bob.get("/session", &[]))["user"]["administrator"], false);
-    refused(bob.json("PATCH", "/people/bob", json!({ "administrator": true })), 403);
-    refused(admin.json("PATCH", "/people/admin", json!({ "disabled": true })), 400);
-    ok(admin.json("PATCH", "/people/bob", json!({ "disabled": true })));
+    assert_eq!(ok(bob.get("/session", &[]))["user"]["role"], Value::Null);
+    refused(bob.admin("PATCH", "/users/bob", json!({ "role": "administrator" })), 403);
+    refused(admin.admin("PATCH", "/users/admin", json!({ "disabled": true })), 409);
+    ok(admin.admin("PATCH", "/users/bob", json!({ "disabled": true })));
     refused(bob.get("/spaces", &[]), 401);
 
     let server = world.server.take().expect("it runs");
@@ -41,7 +41,24 @@ fn the_setup_link_creates_one_administrator() {
     world.start();
     assert_eq!(world.server.as_ref().expect("it runs").setup_token, None);
     let admin = Web { address: world.web().to_owned(), ..admin };
-    assert_eq!(each(&ok(admin.get("/people", &[])), "name"), ["admin", "alice", "bob"]);
+    assert_eq!(each(&ok(admin.admin("GET", "/users", Value::Null)), "name"), ["admin", "alice", "bob"]);
+}
+
+#[test]
+fn an_invitation_sets_a_password_once() {
+    let world = World::new();
+    let (admin, stranger) = (Web::administrator(&world), Web::stranger(world.web()));
+    ok(admin.admin("POST", "/users", json!({ "name": "bob", "space": true })));
+    let [replaced, link] = [(); 2].map(|()| ok(admin.admin("POST", "/users/bob/invite", Value::Null)));
+    let accept = |link: &Value, password: &str| {
+        let token = link["path"].as_str().unwrap().strip_prefix("/invitation#").unwrap();
+        stranger.json("POST", "/invitation", json!({ "token": token, "password": password }))
+    };
+    refused(accept(&replaced, PASSWORD), 403);
+    refused(accept(&link, "short"), 400);
+    assert_eq!(ok(accept(&link, PASSWORD))["user"], "bob");
+    refused(accept(&link, "another long password"), 403);
+    assert_eq!(each(&ok(Web::sign_in(world.web(), "bob").get("/spaces", &[])), "name"), ["bob"]);
 }
 
 #[test]

@@ -32,7 +32,7 @@ pub fn ok(response: Response) -> Value {
 pub fn refused(response: Response, status: u16) -> String {
     assert_eq!(response.status, status, "{}", response.text());
     let problem: Value = serde_json::from_slice(&response.body).expect("a JSON error");
-    problem["message"].as_str().expect("a message").to_owned()
+    problem["message"].as_str().or(problem["error"].as_str()).expect("a message").to_owned()
 }
 
 /// One text field of each item in an array.
@@ -68,6 +68,13 @@ impl Web {
     pub fn new_user(world: &World, user: &str) -> Self {
         world.operate(&["user", "create", user, "--password-stdin"]);
         Self::sign_in(world.web(), user)
+    }
+
+    /// A browser of a new administrator, whose name is `admin`.
+    pub fn administrator(world: &World) -> Self {
+        world.operate(&["user", "create", "admin", "--password-stdin"]);
+        world.operate(&["user", "role", "admin", "administrator"]);
+        Self::sign_in(world.web(), "admin")
     }
 
     /// A program with a new app password of this browser's user.
@@ -116,6 +123,12 @@ impl Web {
 
     pub fn json(&self, method: &str, path: &str, body: Value) -> Response {
         self.send(method, path, body.to_string().as_bytes())
+    }
+
+    /// A request to the admin API, as the console sends it. A null body is left out.
+    pub fn admin(&self, method: &str, path: &str, body: Value) -> Response {
+        let body = if body.is_null() { String::new() } else { body.to_string() };
+        self.raw(method, &format!("/api/admin/v1{path}"), body.as_bytes())
     }
 
     pub fn get(&self, path: &str, query: &[(&str, &str)]) -> Response {

@@ -131,7 +131,7 @@ fn a_lock_holds_on_another_gateway_and_through_a_share() {
     let setup = json!({ "token": printed(&hosts[0], "/setup#"), "user": "alice", "password": PASSWORD });
     let browser = Web::stranger(&first).with_cookie_of(Web::stranger(&first).json("POST", "/setup", setup));
     ok(browser.json("POST", "/spaces", json!({ "name": "docs" })));
-    ok(browser.json("POST", "/people", json!({ "name": "bob", "password": PASSWORD })));
+    ok(browser.admin("POST", "/users", json!({ "name": "bob", "password": PASSWORD })));
     let one = browser.program("alice");
     let two = Web { address: second.clone(), ..one.clone() };
     let bob = Web::sign_in(&second, "bob").program("bob");

@@ -2,9 +2,13 @@
 
 mod access;
 mod account;
+mod admin;
 mod client;
 mod content;
 mod dav;
+mod groups;
+mod ldap;
 mod listing;
 mod safeguards;
 mod sharing;
+mod two_step;

@@ -1,0 +1,143 @@
+//! Signing in against a real OpenLDAP server, over TLS and StartTLS.
+
+use crate::client::{Web, each, ok, refused};
+use holdfast_e2e::{
+    devices::{PASSWORD, World},
+    eventually, free_address,
+    suites::run,
+};
+use serde_json::{Value, json};
+use std::{
+    fs,
+    net::TcpStream,
+    process::{Child, Command},
+};
+
+const BASE: &str = "dc=example,dc=org";
+const DIRECTORY_PASSWORD: &str = "only in the directory";
+
+struct Slapd {
+    process: Child,
+    ldaps: String,
+    start_tls: String,
+    certificate: String,
+    _dir: tempfile::TempDir,
+}
+
+fn certificate() -> (String, String) {
+    let made = rcgen::generate_simple_self_signed(["localhost".to_owned()]).expect("a certificate");
+    let pem = |tag: &str, der: &[u8]| pem::encode(&pem::Pem::new(tag, der));
+    (pem("CERTIFICATE", made.cert.der()), pem("PRIVATE KEY", &made.signing_key.serialize_der()))
+}
+
+impl Slapd {
+    /// With the users dana, erin and admin. dana and erin are in the group `designers`.
+    fn start() -> Self {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let (path, (certificate, key)) = (dir.path().display(), certificate());
+        let config = format!(
+            "include /etc/ldap/schema/core.schema\nmoduleload back_mdb\n\
+             TLSCertificateFile {path}/cert.pem\nTLSCertificateKeyFile {path}/key.pem\nsecurity tls=1\n\
+             allow bind_anon_dn\ndatabase mdb\nsuffix {BASE}\ndirectory {path}\n"
+        );
+        let mut entries =
+            format!("dn: {BASE}\nobjectClass: dcObject\nobjectClass: organization\no: example\n\n");
+        for name in ["dana", "erin", "admin"] {
+            entries += &format!(
+                "dn: uid={name},{BASE}\nobjectClass: person\nobjectClass: uidObject\ncn: {name}\nsn: {name}\n\
+                 userPassword: {DIRECTORY_PASSWORD}\n\n"
+            );
+        }
+        entries += &format!(
+            "dn: cn=designers,{BASE}\nobjectClass: groupOfNames\nmember: uid=dana,{BASE}\nmember: uid=erin,{BASE}\n"
+        );
+        for (name, text) in
+            [("cert.pem", &certificate), ("key.pem", &key), ("slapd.conf", &config), ("entries", &entries)]
+        {
+            fs::write(dir.path().join(name), text).expect("it is written");
+        }
+        let program = |name: &str| {
+            let mut command = Command::new(format!("/usr/sbin/{name}"));
+            command.current_dir(&dir).args(["-f", "slapd.conf"]);
+            command
+        };
+        let mut add = program("slapadd");
+        add.args(["-l", "entries"]);
+        run(add);
+        let (secure, plain) = (free_address(), free_address());
+        let urls = format!("ldaps://{secure} ldap://{plain}");
+        let process = program("slapd").args(["-d", "0", "-h", &urls]).spawn().expect("slapd starts");
+        eventually("slapd listens", || TcpStream::connect(&plain).is_ok());
+        let url =
+            |scheme: &str, address: &str| format!("{scheme}://{}", address.replace("127.0.0.1", "localhost"));
+        Self { process, ldaps: url("ldaps", &secure), start_tls: url("LDAP", &plain), certificate, _dir: dir }
+    }
+}
+
+impl Drop for Slapd {
+    fn drop(&mut self) {
+        drop(self.process.kill().and_then(|()| self.process.wait()));
+    }
+}
+
+fn settings(url: &str, ca: &str, mappings: Value) -> Value {
+    let ldap = json!({
+        "url": url, "ca": ca, "base_dn": BASE, "group_base_dn": BASE,
+        "bind_dn": format!("uid=admin,{BASE}"), "bind_password": DIRECTORY_PASSWORD,
+    });
+    json!({ "ldap": ldap, "mappings": mappings })
+}
+
+#[test]
+fn directory_users_sign_in_and_get_their_groups() {
+    let (world, slapd) = (World::new(), Slapd::start());
+    let (admin, alice, stranger) =
+        (Web::administrator(&world), Web::alice(&world), Web::stranger(world.web()));
+    let sign_in = |user: &str, password: &str| {
+        stranger.json("POST", "/session", json!({ "user": user, "password": password }))
+    };
+    ok(admin.admin("POST", "/user-groups", json!({ "name": "design" })));
+    alice.put("docs", "team/plan.txt", b"plan");
+    ok(alice.json(
+        "PUT",
+        "/shares",
+        json!({ "space": "docs", "path": "team", "user": "group:design", "role": "viewer" }),
+    ));
+
+    let untrusted =
+        ok(admin.admin("POST", "/sign-on/test", settings(&slapd.ldaps, &certificate().0, json!([]))));
+    assert!(untrusted["ldap_error"].to_string().contains("certificate"), "{untrusted}");
+    let mapped =
+        json!([{ "external": format!("CN=Designers, {BASE}"), "group": "design", "role": "read_only" }]);
+    let saved = ok(admin.admin("PUT", "/sign-on", settings(&slapd.ldaps, &slapd.certificate, mapped)));
+    assert!(!saved.to_string().contains(DIRECTORY_PASSWORD));
+    assert_eq!(ok(admin.admin("POST", "/sign-on/test", saved))["ldap_error"], Value::Null);
+
+    // The directory's admin is not the local one.
+    for (user, password) in
+        [("dana", "wrong"), ("dana", ""), ("da*", DIRECTORY_PASSWORD), ("admin", DIRECTORY_PASSWORD)]
+    {
+        refused(sign_in(user, password), 401);
+    }
+    let dana = stranger.with_cookie_of(sign_in("dana", DIRECTORY_PASSWORD));
+    assert_eq!(ok(dana.get("/session", &[]))["user"]["role"], "read_only");
+    let spaces = || each(&ok(dana.get("/spaces", &[])), "name");
+    assert_eq!(spaces().len(), 2, "her own space and the shared folder");
+
+    let others = json!([{ "external": format!("cn=others,{BASE}"), "group": "design", "role": "read_only" }]);
+    ok(admin.admin("PUT", "/sign-on", settings(&slapd.start_tls, &slapd.certificate, others)));
+    let again = ok(sign_in("DANA", DIRECTORY_PASSWORD));
+    assert_eq!((&again["user"]["name"], &again["user"]["role"]), (&json!("dana"), &Value::Null));
+    assert_eq!(spaces(), ["dana"]);
+    let state = world.data().with_file_name("state.toml");
+    fs::write(&state, "[[user]]\nname = \"alice\"\n[[user]]\nname = \"admin\"\n").unwrap();
+    world.operate(&["apply", "-f", state.to_str().unwrap(), "--prune", "users"]);
+    assert_eq!(spaces(), ["dana"], "pruning spares the directory's users");
+    ok(admin.admin("PATCH", "/users/dana", json!({ "disabled": true })));
+    assert!(refused(sign_in("dana", DIRECTORY_PASSWORD), 403).contains("disabled"));
+
+    drop(slapd);
+    assert!(refused(sign_in("erin", DIRECTORY_PASSWORD), 503).contains("directory"));
+    ok(sign_in("admin", PASSWORD));
+    assert!(!world.server.as_ref().unwrap().log().contains(DIRECTORY_PASSWORD));
+}
