@@ -3,7 +3,7 @@
 use crate::{
     keys::{self, LinkKey, Table},
     query,
-    records::{Account, Bucket, BucketUsage, FileShare, Link, Record, Shares},
+    records::{Account, BucketUsage, FileShare, Link, Record, Shares},
 };
 use holdfast_core::{
     ids::BucketId,
@@ -144,8 +144,8 @@ pub fn all_links<V: View + ?Sized>(view: &V, after: &[u8]) -> Result<(Vec<Public
     })?;
     let (more, mut links) = (found.len() == PAGE, Vec::new());
     for (position, bucket, id, is_upload, value) in found {
-        let bucket = view.get(&keys::bucket(bucket))?.map(|bytes| Bucket::from_bytes(&bytes)).transpose()?;
-        let bucket = bucket.map(|bucket| bucket.name).unwrap_or_default();
+        let bucket =
+            String::from_utf8_lossy(&view.get(&keys::bucket(bucket))?.unwrap_or_default()).into_owned();
         links.push(PublicLink { position, bucket, id, is_upload, link: Link::from_bytes(&value)? });
     }
     Ok((links, more))

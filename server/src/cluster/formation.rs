@@ -209,10 +209,15 @@ async fn ask(tls: &Tls, address: &str, (formation, first): (&Formation, &str), r
         {
             Answer::Admitted(joined)
         }
-        Ok((reply::Result::Done(_), given)) if proof::of_new_host(key, &request, address, first) == *given => {
+        Ok((reply::Result::Done(_), given))
+            if proof::of_new_host(key, &request, address, first) == *given =>
+        {
             Answer::New
         }
-        Ok(_) => Answer::Failed("the host that answers has another first entry in `members`, another `advertise` or cluster secret".to_owned()),
+        Ok(_) => Answer::Failed(
+            "the host that answers has another `advertise`, cluster secret or first entry in `members`"
+                .to_owned(),
+        ),
         Err(NetError::Failed(failure))
             if failure.code() == Code::NotLeader && !failure.message.is_empty() =>
         {

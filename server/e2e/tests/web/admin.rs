@@ -91,14 +91,27 @@ fn a_leavers_space_is_handed_over_and_every_look_at_its_files_is_audited() {
     let log = ok(admin.admin("GET", "/audit?actor=admin&action=bucket", Value::Null));
     assert_eq!(each(&log["entries"], "action"), ["bucket.presign", "bucket.list-objects"]);
 
-    ok(alice.json("POST", "/links", json!({ "space": "docs", "path": "=plans", "kind": "download" })));
-    let links = ok(admin.admin("GET", "/links", Value::Null));
-    ok(admin.admin("DELETE", &format!("/links/docs/{}", each(&links, "id")[0]), Value::Null));
-    assert_eq!(ok(alice.get("/links", &[("space", "docs")])), json!([]));
-
     ok(admin.admin("DELETE", "/users/alice", Value::Null));
     assert!(refused(admin.admin("DELETE", "/buckets/docs", Value::Null), 409).contains("still holds"));
     assert_eq!(ok(admin.admin("POST", "/users/alice/hand-over", json!({ "to": "bob" }))), json!(["docs"]));
     assert_eq!(bob.get("/content", &[("space", "docs"), ("path", "=plans/a.txt")]).text(), "text");
     bob.put("docs", "=plans/a.txt", b"changed");
+}
+
+#[test]
+fn public_links_are_listed_and_revoked() {
+    let world = World::new();
+    let (admin, alice) = (Web::administrator(&world), Web::alice(&world));
+    alice.put("docs", "plans/a.txt", b"text");
+    for kind in ["download", "upload"] {
+        ok(alice.json("POST", "/links", json!({ "space": "docs", "path": "plans", "kind": kind })));
+    }
+    let links = ok(admin.admin("GET", "/links?search=alice", Value::Null));
+    assert_eq!(each(&links, "bucket"), ["docs", "docs"]);
+    let rest = ok(admin.admin("GET", &format!("/links?after={}", each(&links, "position")[0]), Value::Null));
+    assert_eq!(rest, json!([links[1]]));
+    for id in each(&links, "id") {
+        ok(admin.admin("DELETE", &format!("/links/docs/{id}"), Value::Null));
+    }
+    assert_eq!(ok(alice.get("/links", &[("space", "docs")])), json!([]));
 }

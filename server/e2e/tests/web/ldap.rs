@@ -4,7 +4,7 @@ use crate::client::{Web, each, ok, refused};
 use holdfast_e2e::{
     devices::{PASSWORD, World},
     eventually, free_address,
-    suites::run,
+    suites::{order, run},
 };
 use serde_json::{Value, json};
 use std::{
@@ -131,7 +131,10 @@ fn directory_users_sign_in_and_get_their_groups() {
     assert_eq!(spaces(), ["dana"]);
     let state = world.data().with_file_name("state.toml");
     fs::write(&state, "[[user]]\nname = \"alice\"\n[[user]]\nname = \"admin\"\n").unwrap();
-    world.operate(&["apply", "-f", state.to_str().unwrap(), "--prune", "users"]);
+    order(
+        &["--operator", world.data().to_str().unwrap()],
+        &["apply", "-f", state.to_str().unwrap(), "--prune", "users"],
+    );
     assert_eq!(spaces(), ["dana"], "pruning spares the directory's users");
     ok(admin.admin("PATCH", "/users/dana", json!({ "disabled": true })));
     assert!(refused(sign_in("dana", DIRECTORY_PASSWORD), 403).contains("disabled"));
