@@ -74,7 +74,7 @@ export const test = base.extend<TestFixtures, WorkerFixtures>({
   ],
   user: async ({ admin, server, context }, use) => {
     const name = `alice${++users}`;
-    await admin.call('POST', '/people', { data: { name, password: PASSWORD } });
+    await admin.createUser(name);
     const api = new Api(context.request, server);
     await api.signIn(name);
     await use({ name, api, space: await api.createSpace(`documents-${users}`) });

@@ -22,7 +22,7 @@ test('an editor works in a shared folder and a shared file until the share ends 
   otherPage,
 }) => {
   const bob = `bob-${user.name}`;
-  await admin.call('POST', '/people', { data: { name: bob, password: PASSWORD } });
+  await admin.createUser(bob);
   for (const path of ['team/a.txt', 'budget.txt', 'private.txt']) await user.api.put(user.space, path, path);
   for (const path of ['team', 'budget.txt'])
     await user.api.call('PUT', '/shares', { data: { space: user.space, path, user: bob, role: 'editor' } });

@@ -17,13 +17,24 @@ export class Api {
   }
 
   /** `path` is below /api/v1. Throws unless the status is 2xx. */
-  async call(method: string, path: string, options: Options = {}) {
+  call(method: string, path: string, options: Options = {}) {
+    return this.send(method, `/api/v1${path}`, options);
+  }
+
+  /** The same for the admin API. `path` is below /api/admin/v1. */
+  callAdmin(method: string, path: string, options: Options = {}) {
+    return this.send(method, `/api/admin/v1${path}`, options);
+  }
+
+  /** Creates a user with the usual password and a first space. */
+  async createUser(name: string, role?: 'admin' | 'read_only') {
+    await this.callAdmin('POST', '/users', { data: { name, password: PASSWORD, space: true } });
+    if (role) await this.callAdmin('PATCH', `/users/${name}`, { data: { role } });
+  }
+
+  private async send(method: string, path: string, options: Options) {
     const headers = { 'X-Holdfast-CSRF': '1' };
-    const response = await this.request.fetch(`${this.server.url}/api/v1${path}`, {
-      method,
-      headers,
-      ...options,
-    });
+    const response = await this.request.fetch(this.server.url + path, { method, headers, ...options });
     if (!response.ok()) throw new Error(`${method} ${path}: ${response.status()} ${await response.text()}`);
     return response;
   }
