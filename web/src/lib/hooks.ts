@@ -1,4 +1,4 @@
-import { useEffect, useSyncExternalStore } from 'react';
+import { useEffect, useState, useSyncExternalStore } from 'react';
 
 export function usePageTitle(title: string): void {
   useEffect(() => {
@@ -16,4 +16,14 @@ function subscribeToWidth(listener: () => void) {
 /** Whether the narrow layout is in use. The style sheets have the same breakpoint. */
 export function useIsPhone(): boolean {
   return useSyncExternalStore(subscribeToWidth, () => phone.matches);
+}
+
+/** `value`, once it has stopped changing. */
+export function useDebounced<T>(value: T, delayMs = 250): T {
+  const [settled, setSettled] = useState(value);
+  useEffect(() => {
+    const timer = setTimeout(() => setSettled(value), delayMs);
+    return () => clearTimeout(timer);
+  }, [value, delayMs]);
+  return settled;
 }

@@ -1,0 +1,55 @@
+import { keepPreviousData, useQuery } from '@tanstack/react-query';
+import { useDebounced } from '../../../lib/hooks';
+import { ErrorNotice, Notice } from '../../../ui';
+import { admin, sentence, useCanChange } from './api';
+import { CodeField } from './CodeField';
+import { Status } from './Status';
+
+interface Verdict {
+  error: string | null;
+  public: boolean;
+}
+
+function VerdictNote({ verdict }: { verdict: Verdict }) {
+  if (verdict.error !== null) return <span className="field-error">{sentence(verdict.error)}</span>;
+  if (!verdict.public) return <Status tone="accent">Valid policy</Status>;
+  return (
+    <Notice tone="warning">
+      <strong>Public access.</strong> The policy is valid, and lets in anybody without a key.
+    </Notice>
+  );
+}
+
+interface PolicyEditorProps {
+  label?: string;
+  value: string;
+  onChange: (value: string) => void;
+  /** The bucket that the policy is for. Leave it out for a policy for users. */
+  bucket?: string;
+}
+
+/** A policy's JSON, which the server checks as it is typed. */
+export function PolicyEditor({ label = 'Policy', value, onChange, bucket }: PolicyEditorProps) {
+  const document = useDebounced(value);
+  const isEmpty = document.trim() === '';
+  const check = useQuery({
+    queryKey: ['policy-check', bucket, document],
+    queryFn: () => admin<Verdict>('POST', '/v1/policy-check', { document, bucket }),
+    enabled: !isEmpty,
+    placeholderData: keepPreviousData,
+    gcTime: 0,
+  });
+  const verdict = isEmpty ? undefined : check.data;
+  return (
+    <CodeField
+      label={label}
+      value={value}
+      onChange={onChange}
+      isReadOnly={!useCanChange()}
+      isInvalid={Boolean(verdict?.error)}
+    >
+      {verdict ? <VerdictNote verdict={verdict} /> : 'An IAM policy in JSON. It is checked as you type.'}
+      <ErrorNotice error={check.error} />
+    </CodeField>
+  );
+}
