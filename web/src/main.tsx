@@ -2,9 +2,11 @@ import './styles/index.css';
 import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { App } from './app/App';
+import { resumeAfterSso } from './features/entry/sso';
 import { applyTheme } from './lib/theme';
 
 applyTheme();
+resumeAfterSso();
 
 const root = document.getElementById('root');
 if (root) {

@@ -1,4 +1,5 @@
 export * from './client';
 export * from './queries';
+export * from './subjects';
 export type * from './types';
 export * from './urls';

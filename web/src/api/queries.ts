@@ -18,7 +18,8 @@ export const queryClient = new QueryClient({
 export const sessionQuery = queryOptions({
   queryKey: ['session'],
   queryFn: () => unwrap(api.GET('/api/v1/session')),
-  staleTime: 60_000,
+  // A refetch would open the app while new recovery codes are on the screen.
+  staleTime: ({ state }) => (state.data?.recovery_codes ? Infinity : 60_000),
 });
 
 export const spacesQuery = queryOptions({

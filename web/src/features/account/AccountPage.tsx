@@ -17,7 +17,9 @@ import { AccessKeys } from './AccessKeys';
 import { AppPasswords } from './AppPasswords';
 import { credentialsChanged } from './credentials';
 import { Devices } from './Devices';
+import { NewPasswordFields } from './NewPasswordFields';
 import { Section } from './parts';
+import { TwoStep } from './TwoStep';
 
 export function AccountPage() {
   const user = useUser();
@@ -35,11 +37,21 @@ export function AccountPage() {
   return (
     <Page title="Account" description={`Signed in as ${who}.`}>
       <Storage account={account} />
-      <Section
-        title="Password"
-        description="Changing it signs out your other browsers."
-        action={<Button onPress={() => setChanging(true)}>Change password</Button>}
-      />
+      {user.external ? (
+        <Section
+          title="Sign-in"
+          description="You sign in through your organization. Change your password and two-step verification there."
+        />
+      ) : (
+        <>
+          <Section
+            title="Password"
+            description="Changing it signs out your other browsers."
+            action={<Button onPress={() => setChanging(true)}>Change password</Button>}
+          />
+          <TwoStep user={user.name} />
+        </>
+      )}
       <Devices user={user.name} account={account} />
       <AppPasswords user={user.name} />
       <AccessKeys account={account} />
@@ -77,23 +89,7 @@ function PasswordDialog({ onClose }: { onClose: () => void }) {
         isRequired
         autoFocus
       />
-      <TextField
-        label="New password"
-        type="password"
-        autoComplete="new-password"
-        hint="At least 8 characters."
-        minLength={8}
-        value={next}
-        onChange={setNext}
-        isRequired
-      />
-      <TextField
-        label="Repeat the new password"
-        type="password"
-        autoComplete="new-password"
-        validate={(value) => (value === next ? null : 'The passwords differ.')}
-        isRequired
-      />
+      <NewPasswordFields value={next} onChange={setNext} />
     </FormDialog>
   );
 }

@@ -1,2 +1,3 @@
 export { AccountPage } from './AccountPage';
-export { PeoplePage } from './PeoplePage';
+export { AuthenticatorSetup } from './AuthenticatorSetup';
+export { RecoveryCodes } from './RecoveryCodes';

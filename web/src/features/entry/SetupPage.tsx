@@ -1,24 +1,15 @@
 import { useMutation } from '@tanstack/react-query';
-import { useEffect, useState } from 'react';
-import { Form } from 'react-aria-components';
+import { useState } from 'react';
 import { api, queryClient, sessionQuery, unwrap } from '../../api';
-import { navigate, routes, useLocation } from '../../lib/router';
-import { Button, ErrorNotice, TextField } from '../../ui';
+import { routes } from '../../lib/router';
+import { TextField } from '../../ui';
+import { EntryForm } from './EntryForm';
 import { EntryFrame } from './EntryFrame';
 import { SignInPage } from './SignInPage';
-
-/** Moves the token from the address bar to the history entry's state, where it survives a reload. */
-function useSetupToken(): string {
-  const { pathname, hash } = useLocation();
-  const fromLink = pathname === routes.setup ? hash.slice(1) : '';
-  useEffect(() => {
-    if (fromLink) navigate(routes.setup, { replace: true, state: { token: fromLink } });
-  }, [fromLink]);
-  return fromLink || ((history.state as { token?: string } | null)?.token ?? '');
-}
+import { useLinkToken } from './useLinkToken';
 
 export function SetupPage() {
-  const token = useSetupToken();
+  const token = useLinkToken(routes.setup);
   const [user, setUser] = useState('');
   const [name, setName] = useState('');
   const [password, setPassword] = useState('');
@@ -41,13 +32,7 @@ export function SetupPage() {
       title="Welcome to Holdfast"
       description="Create the first administrator. You can add more people afterwards."
     >
-      <Form
-        className="stack"
-        onSubmit={(event) => {
-          event.preventDefault();
-          setUp.mutate();
-        }}
-      >
+      <EntryForm submitLabel="Create administrator" request={setUp} onSubmit={setUp.mutate}>
         <TextField
           label="User name"
           name="username"
@@ -67,11 +52,7 @@ export function SetupPage() {
           value={password}
           onChange={setPassword}
         />
-        <ErrorNotice error={setUp.error} />
-        <Button type="submit" variant="primary" isPending={setUp.isPending}>
-          Create administrator
-        </Button>
-      </Form>
+      </EntryForm>
     </EntryFrame>
   );
 }

@@ -1,35 +1,77 @@
-import { useMutation } from '@tanstack/react-query';
+import { useMutation, useQuery } from '@tanstack/react-query';
+import { LogIn } from 'lucide-react';
 import { useState } from 'react';
-import { Form } from 'react-aria-components';
-import { api, queryClient, sessionQuery, unwrap } from '../../api';
-import { Button, ErrorNotice, Notice, TextField } from '../../ui';
+import { api, queryClient, sessionQuery, unwrap, type Session } from '../../api';
+import { Button, Notice, TextField } from '../../ui';
+import { EntryForm } from './EntryForm';
 import { EntryFrame } from './EntryFrame';
+import { CodeStep, EnrollmentStep, RecoveryCodesStep } from './SecondStep';
+import { ssoErrorMessage, startSso } from './sso';
+
+function enter(session: Session) {
+  queryClient.removeQueries({ predicate: ({ queryKey }) => queryKey[0] !== 'session' });
+  queryClient.setQueryData(sessionQuery.queryKey, session);
+}
 
 export function SignInPage({ notice }: { notice?: string }) {
+  const ssoLabel = useQuery(sessionQuery).data?.sso_label;
   const [user, setUser] = useState('');
   const [password, setPassword] = useState('');
+  // The server's last reply, while it leads to another step.
+  const [step, setStep] = useState<Session>();
   const signIn = useMutation({
-    mutationFn: () => unwrap(api.POST('/api/v1/session', { body: { user: user.trim(), password } })),
+    mutationFn: (code: string | undefined) =>
+      unwrap(api.POST('/api/v1/session', { body: { user: user.trim(), password, code } })),
     onSuccess: (session) => {
-      queryClient.removeQueries({ predicate: ({ queryKey }) => queryKey[0] !== 'session' });
-      queryClient.setQueryData(sessionQuery.queryKey, session);
+      setStep(session);
+      // The app opens once the user has saved the recovery codes.
+      if (session.user) enter(session.recovery_codes ? { ...session, user: undefined } : session);
     },
   });
+
+  if (step?.recovery_codes) {
+    const done = () => enter({ ...step, recovery_codes: undefined });
+    return <RecoveryCodesStep codes={step.recovery_codes} onDone={done} />;
+  }
+  if (step?.code_needed) {
+    const onBack = () => {
+      setStep(undefined);
+      setPassword('');
+      signIn.reset();
+    };
+    const props = { request: signIn, onSubmit: signIn.mutate, onBack };
+    const secret = step.two_step_secret;
+    return secret ? (
+      <EnrollmentStep {...props} user={user.trim()} secret={secret} />
+    ) : (
+      <CodeStep {...props} />
+    );
+  }
+
+  const ssoError = signIn.isIdle && ssoErrorMessage();
   return (
     <EntryFrame title="Sign in" description="Use your account on this server.">
       {notice && <Notice tone="accent">{notice}</Notice>}
-      <Form
-        className="stack"
-        onSubmit={(event) => {
-          event.preventDefault();
-          signIn.mutate();
-        }}
+      {ssoError && <Notice tone="danger">{ssoError}</Notice>}
+      {ssoLabel && (
+        <>
+          <Button variant="primary" icon={LogIn} onPress={startSso}>
+            <span className="truncate">Sign in with {ssoLabel}</span>
+          </Button>
+          <p className="entry-divider small muted">or with a password</p>
+        </>
+      )}
+      <EntryForm
+        submitLabel="Sign in"
+        isSecondary={!!ssoLabel}
+        request={signIn}
+        onSubmit={() => signIn.mutate(undefined)}
       >
         <TextField
           label="User name"
           name="username"
           autoComplete="username"
-          autoFocus
+          autoFocus={!ssoLabel}
           isRequired
           value={user}
           onChange={setUser}
@@ -43,12 +85,8 @@ export function SignInPage({ notice }: { notice?: string }) {
           value={password}
           onChange={setPassword}
         />
-        <ErrorNotice error={signIn.error} />
-        <Button type="submit" variant="primary" isPending={signIn.isPending}>
-          Sign in
-        </Button>
-        <p className="small muted">Forgot your password? An administrator can set a new one.</p>
-      </Form>
+      </EntryForm>
+      <p className="small muted">Forgot your password? Ask an administrator for a reset link.</p>
     </EntryFrame>
   );
 }
