@@ -12,7 +12,7 @@ import {
   Trash2,
   X,
 } from 'lucide-react';
-import { canWrite, startDownload, zipUrl } from '../../api';
+import { canWrite, isTeamSpace, startDownload, zipUrl } from '../../api';
 import { useIsPhone } from '../../lib/hooks';
 import { usePreference } from '../../lib/preference';
 import { Button, Checkbox, IconButton, Menu, MenuChoice, MenuItem, MenuSeparator } from '../../ui';
@@ -84,7 +84,7 @@ export function FolderToolbar({ place, onDialog }: { place: Place; onDialog: (di
                 Restore to earlier time
               </MenuItem>
             )}
-            {isOwner && !path && (
+            {isOwner && !path && !isTeamSpace(space) && (
               <MenuItem icon={Trash2} danger onAction={() => onDialog({ type: 'remove-space' })}>
                 Remove space
               </MenuItem>

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { ArrowUp, ChevronRight, FolderPlus } from 'lucide-react';
 import { useRef, useState } from 'react';
-import { canWrite, spacesQuery, type Entry } from '../../api';
+import { canWrite, groupOf, ownerLabel, spacesQuery, type Entry } from '../../api';
 import { joinPath, parentPath } from '../../lib/paths';
 import {
   Button,
@@ -108,7 +108,7 @@ export function TransferDialog({ verb, from, entries, onClose }: TransferDialogP
           value={to.space.id}
           options={spaces.map(({ id, name, shared, owner }) => ({
             value: id,
-            label: displayName(shared ? `${name} (${owner})` : name),
+            label: displayName(shared || groupOf(owner) ? `${name} (${ownerLabel(owner)})` : name),
           }))}
           onChange={(id) => setChosen({ space: spaces.find((space) => space.id === id) ?? first, path: '' })}
         />

@@ -2,7 +2,15 @@ import { useMutation, useQuery } from '@tanstack/react-query';
 import { Plus } from 'lucide-react';
 import { useState } from 'react';
 import { Form } from 'react-aria-components';
-import type { EntryKind, Role, Schemas, Space } from '../../api';
+import {
+  groupSubject,
+  isTeamSpace,
+  ownerLabel,
+  type EntryKind,
+  type Role,
+  type Schemas,
+  type Space,
+} from '../../api';
 import { baseName, isWithin } from '../../lib/paths';
 import {
   Button,
@@ -18,9 +26,15 @@ import {
   TextField,
 } from '../../ui';
 import { NewLinkForm } from './NewLinkForm';
-import { linksQuery, putShare, ROLES, sharesQuery } from './queries';
+import { findGroups, linksQuery, putShare, ROLES, sharesQuery } from './queries';
 import { LinkRow, ShareRow } from './rows';
+import { SuggestField } from './SuggestField';
 import './sharing.css';
+
+const RECEIVERS = [
+  { value: 'user', label: 'Person' },
+  { value: 'group', label: 'Group' },
+] as const;
 
 interface Target {
   space: Space;
@@ -47,7 +61,7 @@ export function ShareDialog({ onClose, ...target }: Target & { onClose: () => vo
           ]}
         />
       ) : (
-        <Notice>Only the owner, {space.owner}, can share this.</Notice>
+        <Notice>Only the owner, {ownerLabel(space.owner)}, can share this.</Notice>
       )}
     </Dialog>
   );
@@ -55,11 +69,13 @@ export function ShareDialog({ onClose, ...target }: Target & { onClose: () => vo
 
 function People({ space, path }: Target) {
   const { data, error, refetch } = useQuery(sharesQuery(space));
-  const [user, setUser] = useState('');
+  const [receiver, setReceiver] = useState<'user' | 'group'>('user');
+  const [name, setName] = useState('');
   const [role, setRole] = useState<Role>('viewer');
   const add = useMutation({
-    mutationFn: () => putShare(space, path, user.trim(), role),
-    onSuccess: () => setUser(''),
+    mutationFn: () =>
+      putShare(space, path, receiver === 'group' ? groupSubject(name.trim()) : name.trim(), role),
+    onSuccess: () => setName(''),
   });
   const shares = data?.filter((share) => isWithin(path, share.path));
   return (
@@ -71,18 +87,34 @@ function People({ space, path }: Target) {
           add.mutate();
         }}
       >
-        <TextField label="User name" value={user} onChange={setUser} isRequired autoComplete="off" />
+        <Select label="Share with" value={receiver} options={RECEIVERS} onChange={setReceiver} />
+        {receiver === 'group' ? (
+          <SuggestField
+            label="Group name"
+            value={name}
+            onChange={setName}
+            source="groups"
+            suggest={findGroups}
+            isRequired
+          />
+        ) : (
+          <TextField label="User name" value={name} onChange={setName} isRequired autoComplete="off" />
+        )}
         <Select label="Role" value={role} options={ROLES} onChange={setRole} />
         <Button type="submit" variant="primary" isPending={add.isPending}>
           Share
         </Button>
       </Form>
       <ErrorNotice error={add.error} />
+      {isTeamSpace(space) && (
+        <Notice>This is a team space. Everyone in the {ownerLabel(space.owner)} has full access.</Notice>
+      )}
       {error && <ErrorState error={error} onRetry={refetch} />}
       {!error && !shares && <Skeleton rows={1} />}
       {shares?.length === 0 && (
         <p className="muted">
-          Not shared with anyone. A viewer can read. An editor can also change and delete.
+          Not shared with anyone{isTeamSpace(space) && ' else'}. A viewer can read. An editor can also change
+          and delete.
         </p>
       )}
       {!!shares?.length && (

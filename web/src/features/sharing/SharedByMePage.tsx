@@ -8,7 +8,7 @@ import { LinkRow, ShareRow } from './rows';
 
 export function SharedByMePage({ space }: { space: Space }) {
   return (
-    <Page title="Shared by me" description={`People and links with access to ${space.name}.`}>
+    <Page title="Shared by me" description={`People, groups and links with access to ${space.name}.`}>
       <Lists space={space} />
     </Page>
   );
@@ -24,7 +24,7 @@ function Lists({ space }: { space: Space }) {
   if (shares.data.length + links.data.length === 0) {
     return (
       <EmptyState icon={Share2} title="Nothing is shared">
-        Choose Share in the menu of a file or folder to invite a person or create a link.
+        Choose Share in the menu of a file or folder to invite a person or a group, or to create a link.
       </EmptyState>
     );
   }
@@ -33,7 +33,7 @@ function Lists({ space }: { space: Space }) {
     <>
       {shares.data.length > 0 && (
         <section>
-          <h2>People</h2>
+          <h2>People and groups</h2>
           <ul className="list">
             {shares.data.map((share) => (
               <ShareRow key={`${share.user}/${share.path}`} space={space} share={share}>

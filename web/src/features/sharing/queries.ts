@@ -13,7 +13,10 @@ export const linksQuery = (space: Space) =>
     queryFn: () => unwrap(api.GET('/api/v1/links', { params: { query: { space: space.id } } })),
   });
 
-/** Adds a person, or changes their role. */
+export const findGroups = (search: string) =>
+  unwrap(api.GET('/api/v1/groups', { params: { query: { search } } }));
+
+/** Adds a person or a group, or changes their role. */
 export async function putShare(space: Space, path: string, user: string, role: Role) {
   await unwrap(api.PUT('/api/v1/shares', { body: { space: space.id, path, user, role } }));
   await queryClient.invalidateQueries(sharesQuery(space));

@@ -1,8 +1,8 @@
 // One share and one link, as the dialog and the page list them.
 import { useMutation } from '@tanstack/react-query';
-import { Inbox, Link2, Trash2, UserRound, X } from 'lucide-react';
+import { Inbox, Link2, Trash2, UserRound, UsersRound, X } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
-import type { Role, Schemas, Space } from '../../api';
+import { groupOf, ownerLabel, type Role, type Schemas, type Space } from '../../api';
 import { formatCount, formatDateTime } from '../../lib/format';
 import { Badge, ConfirmDialog, IconButton, Name, Select, toast, toastError } from '../../ui';
 import { putShare, removeLink, removeShare, ROLES } from './queries';
@@ -15,6 +15,8 @@ interface RowProps {
 
 export function ShareRow({ space, share, children }: RowProps & { share: Schemas['Share'] }) {
   const { path, user, role } = share;
+  const label = ownerLabel(user);
+  const Icon = groupOf(user) === undefined ? UserRound : UsersRound;
   const change = useMutation({
     mutationFn: (next: Role) => putShare(space, path, user, next),
     onError: toastError,
@@ -22,25 +24,25 @@ export function ShareRow({ space, share, children }: RowProps & { share: Schemas
   const undo = { label: 'Undo', onAction: () => void putShare(space, path, user, role).catch(toastError) };
   const remove = useMutation({
     mutationFn: () => removeShare(space, path, user),
-    onSuccess: () => toast(`Stopped sharing with ${user}.`, { action: undo }),
+    onSuccess: () => toast(`Stopped sharing with ${label}.`, { action: undo }),
     onError: toastError,
   });
   return (
     <li className="list-row">
-      <UserRound className="muted" size={20} aria-hidden />
+      <Icon className="muted" size={20} aria-hidden />
       <div className="grow">
-        <Name>{user}</Name>
+        <Name>{label}</Name>
         {children}
       </div>
       <Select
-        label={`Role of ${user}`}
+        label={`Role of ${label}`}
         hideLabel
         value={change.isPending ? change.variables : role}
         options={ROLES}
         onChange={change.mutate}
       />
       <IconButton
-        label={`Remove ${user}`}
+        label={`Remove ${label}`}
         icon={X}
         isPending={remove.isPending}
         onPress={() => remove.mutate()}

@@ -1,7 +1,7 @@
 import { useInfiniteQuery, useQuery } from '@tanstack/react-query';
 import { ArrowUp, ChevronRight, Share, Upload } from 'lucide-react';
 import { useState } from 'react';
-import { api, canWrite, spacesQuery, unwrap, type Space } from '../../api';
+import { api, canWrite, groupOf, ownerLabel, spacesQuery, unwrap, type Space } from '../../api';
 import { formatBytes, formatCount } from '../../lib/format';
 import { joinPath, parentPath } from '../../lib/paths';
 import { navigate, routes, useLocation } from '../../lib/router';
@@ -74,7 +74,7 @@ function Destination({ files, spaces }: { files: File[]; spaces: Space[] }) {
         value={space.id}
         options={spaces.map(({ id, name, owner, shared }) => ({
           value: id,
-          label: shared ? `${name} (${owner})` : name,
+          label: shared || groupOf(owner) ? `${name} (${ownerLabel(owner)})` : name,
         }))}
         onChange={(id) => setPlace({ id, path: '' })}
       />

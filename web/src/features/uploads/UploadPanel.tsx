@@ -82,7 +82,7 @@ function Panel({ queue }: { queue: Snapshot }) {
           {stop === 'quota' && (
             <Notice tone="danger">
               The storage quota is full. Delete files and empty the trash, or ask an administrator for more
-              storage. Then resume. A shared folder uses its owner’s quota.
+              storage. Then resume. A shared folder uses its owner’s quota, and a team space its group’s.
             </Notice>
           )}
           {!stop && counts.reconnecting > 0 && (
