@@ -1,0 +1,92 @@
+import { UserPlus } from 'lucide-react';
+import { useState } from 'react';
+import { queryClient, spacesQuery } from '../../../api';
+import { formatCount } from '../../../lib/format';
+import { Notice } from '../../../ui';
+import { admin, ChangeDialog, ConfirmChange, PagedTable, Section, type Column } from '../shared';
+import { groupPath, type Group } from './model';
+import { NameField } from './NameField';
+import { DialogButton, UserLink, type DialogProps } from './parts';
+
+interface Member {
+  name: string;
+  display_name: string;
+  /** The membership comes from a provider's group. */
+  mapped: boolean;
+}
+
+async function changeMembers(group: string, action: 'add-member' | 'remove-member', user: string) {
+  await admin('POST', `${groupPath(group)}/${action}`, { user });
+  // The administrator may be that member.
+  void queryClient.invalidateQueries(spacesQuery);
+}
+
+function AddDialog({ group, onClose }: DialogProps & { group: string }) {
+  const [user, setUser] = useState('');
+  return (
+    <ChangeDialog
+      title={`Add a member to ${group}`}
+      submitLabel="Add"
+      onSubmit={() => changeMembers(group, 'add-member', user.trim())}
+      onClose={onClose}
+    >
+      <p>A member gets the group’s team spaces and everything that is shared with it.</p>
+      <NameField kind="user" label="User name" value={user} onChange={setUser} isRequired />
+    </ChangeDialog>
+  );
+}
+
+function RemoveButton({ group, member: { name, mapped } }: { group: string; member: Member }) {
+  const dialog = (onClose: () => void) => (
+    <ConfirmChange
+      title={`Remove ${name} from ${group}?`}
+      confirmLabel="Remove"
+      onConfirm={() => changeMembers(group, 'remove-member', name)}
+      onClose={onClose}
+    >
+      <p>They lose the group’s team spaces and shared folders at once.</p>
+      {mapped && (
+        <Notice tone="warning">
+          Remove them from the group at the provider too. Otherwise their next sign-in adds them again.
+        </Notice>
+      )}
+    </ConfirmChange>
+  );
+  return (
+    <DialogButton aria-label={`Remove ${name}`} dialog={dialog}>
+      Remove
+    </DialogButton>
+  );
+}
+
+export function GroupMembers({ group: { name, members } }: { group: Group }) {
+  const columns: Column<Member>[] = [
+    { title: 'User', cell: (member) => <UserLink user={member} /> },
+    {
+      title: 'Added by',
+      cell: ({ mapped }) => (mapped ? 'A sign-on mapping' : 'An administrator'),
+      desktopOnly: true,
+    },
+    { title: 'Actions', kind: 'actions', cell: (member) => <RemoveButton group={name} member={member} /> },
+  ];
+  return (
+    <Section
+      title="Members"
+      description={formatCount(members, 'member')}
+      actions={
+        <DialogButton icon={UserPlus} dialog={(onClose) => <AddDialog group={name} onClose={onClose} />}>
+          Add member
+        </DialogButton>
+      }
+    >
+      <PagedTable
+        label="Members"
+        path={`${groupPath(name)}/members`}
+        searchLabel="Search members"
+        columns={columns}
+        rowKey={(member) => member.name}
+        empty="No members yet. Add them here, or map a provider’s group on the Sign-on page."
+      />
+    </Section>
+  );
+}

@@ -1,0 +1,99 @@
+import { Plus } from 'lucide-react';
+import { useState } from 'react';
+import { groupSubject, queryClient, spacesQuery } from '../../../api';
+import { navigate, routes } from '../../../lib/router';
+import { displayName, Page, TextField } from '../../../ui';
+import { admin, ChangeDialog, ConfirmChange, Loaded, Section, useAdminQuery } from '../shared';
+import { GroupMembers } from './GroupMembers';
+import { groupPath, type Group } from './model';
+import { BackLink, DialogButton, type DialogProps } from './parts';
+import { Storage } from './Storage';
+
+type Props = DialogProps & { group: string };
+
+export function GroupPage({ name }: { name: string }) {
+  const query = useAdminQuery<Group>(groupPath(name));
+  return (
+    <Page
+      title={displayName(name)}
+      description="Group"
+      actions={<BackLink href={routes.groups}>All groups</BackLink>}
+    >
+      <Loaded query={query} rows={6}>
+        {(group) => (
+          <>
+            <GroupMembers group={group} />
+            <Storage
+              title="Team spaces"
+              owner={groupSubject(name)}
+              usage={group}
+              empty="No team spaces yet. They belong to the group, and stay when a member leaves."
+              onQuota={(quota) => admin('PATCH', groupPath(name), { quota })}
+              actions={
+                <DialogButton
+                  icon={Plus}
+                  dialog={(onClose) => <TeamSpaceDialog group={name} onClose={onClose} />}
+                >
+                  New team space
+                </DialogButton>
+              }
+            />
+            <Section
+              title="Delete this group"
+              description="Hand over or delete its team spaces first."
+              actions={
+                <DialogButton
+                  variant="danger"
+                  dialog={(onClose) => <DeleteDialog group={name} onClose={onClose} />}
+                >
+                  Delete group
+                </DialogButton>
+              }
+            />
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+function TeamSpaceDialog({ group, onClose }: Props) {
+  const [name, setName] = useState('');
+  async function create() {
+    await admin('POST', '/v1/buckets', { name: name.trim(), owner: groupSubject(group) });
+    void queryClient.invalidateQueries(spacesQuery);
+  }
+  return (
+    <ChangeDialog title="New team space" submitLabel="Create" onSubmit={create} onClose={onClose}>
+      <p>Every member of {group} can read, change and share its files.</p>
+      <TextField
+        label="Name"
+        hint="3 to 63 lower-case letters, digits or hyphens. It must be unique on this server."
+        autoComplete="off"
+        value={name}
+        onChange={setName}
+        isRequired
+        autoFocus
+      />
+    </ChangeDialog>
+  );
+}
+
+function DeleteDialog({ group, onClose }: Props) {
+  async function remove() {
+    await admin('DELETE', groupPath(group));
+    navigate(routes.groups, { replace: true });
+  }
+  return (
+    <ConfirmChange
+      title={`Delete the group ${group}?`}
+      confirmLabel="Delete"
+      onConfirm={remove}
+      done={`Deleted the group ${group}.`}
+      onClose={onClose}
+    >
+      Its members lose everything that is shared with it, at once. Their accounts stay. This cannot be undone,
+      and the name cannot be used again.
+    </ConfirmChange>
+  );
+}

@@ -1,0 +1,76 @@
+import { Plus } from 'lucide-react';
+import { useState } from 'react';
+import { Link } from 'react-aria-components';
+import { navigate, useLocation } from '../../../lib/router';
+import { Name, Page, TextField } from '../../../ui';
+import { admin, ChangeDialog, PagedTable, type Column } from '../shared';
+import { GroupPage } from './GroupPage';
+import { groupUrl, usageText, type Group } from './model';
+import { DialogButton, type DialogProps } from './parts';
+
+const COLUMNS: Column<Group>[] = [
+  {
+    title: 'Group',
+    cell: ({ name }) => (
+      <Link href={groupUrl(name)}>
+        <Name>{name}</Name>
+      </Link>
+    ),
+  },
+  { title: 'Members', kind: 'number', cell: ({ members }) => members.toLocaleString() },
+  {
+    title: 'Quota',
+    kind: 'number',
+    cell: (group) => (group.quota === null ? <span className="muted">None</span> : usageText(group)),
+  },
+];
+
+export function GroupsPage() {
+  const name = useLocation().searchParams.get('group');
+  if (name) return <GroupPage key={name} name={name} />;
+  return (
+    <Page
+      title="Groups"
+      description="Share folders with a group, or give it team spaces with their own quota."
+      actions={
+        <DialogButton
+          variant="primary"
+          icon={Plus}
+          dialog={(onClose) => <NewGroupDialog onClose={onClose} />}
+        >
+          New group
+        </DialogButton>
+      }
+    >
+      <PagedTable
+        label="Groups"
+        path="/v1/user-groups"
+        searchLabel="Search groups"
+        columns={COLUMNS}
+        rowKey={(group) => group.name}
+        empty="There are no groups yet."
+      />
+    </Page>
+  );
+}
+
+function NewGroupDialog({ onClose }: DialogProps) {
+  const [name, setName] = useState('');
+  async function create() {
+    const group = await admin<Group>('POST', '/v1/user-groups', { name: name.trim() });
+    navigate(groupUrl(group.name));
+  }
+  return (
+    <ChangeDialog title="New group" submitLabel="Create" onSubmit={create} onClose={onClose}>
+      <TextField
+        label="Group name"
+        hint="Every user can see it and share with it. It cannot be changed later."
+        autoComplete="off"
+        value={name}
+        onChange={setName}
+        isRequired
+        autoFocus
+      />
+    </ChangeDialog>
+  );
+}

@@ -1,0 +1,96 @@
+import { useState } from 'react';
+import { Link } from 'react-aria-components';
+import { formatCount, formatDate, formatWhen } from '../../../lib/format';
+import { joinPath } from '../../../lib/paths';
+import { displayName, Name, Page } from '../../../ui';
+import { admin, ConfirmChange, PagedTable, segment, Status, type Column } from '../shared';
+import { userUrl } from './model';
+import { DialogButton } from './parts';
+
+interface PublicLink {
+  position: string;
+  id: string;
+  bucket: string;
+  path: string;
+  kind: 'download' | 'upload';
+  creator: string;
+  created_ms: number;
+  expires_ms: number | null;
+  has_password: boolean;
+  downloads_left: number | null;
+}
+
+const target = ({ bucket, path }: PublicLink) => joinPath(bucket, path);
+
+function Target({ link }: { link: PublicLink }) {
+  const terms = [
+    link.kind === 'upload' ? 'Upload' : 'Download',
+    link.has_password ? 'Password' : 'No password',
+    link.downloads_left !== null && `${formatCount(link.downloads_left, link.kind)} left`,
+  ];
+  return (
+    <>
+      <Name>{target(link)}</Name>
+      <span className="muted small">{terms.filter(Boolean).join(' · ')}</span>
+    </>
+  );
+}
+
+function Expiry({ link: { expires_ms, downloads_left } }: { link: PublicLink }) {
+  const [now] = useState(Date.now);
+  if (downloads_left === 0) return <Status tone="neutral">Used up</Status>;
+  if (expires_ms === null) return 'Never';
+  return expires_ms <= now ? <Status tone="neutral">Expired</Status> : formatDate(expires_ms);
+}
+
+function RevokeButton({ link }: { link: PublicLink }) {
+  const name = displayName(target(link));
+  const dialog = (onClose: () => void) => (
+    <ConfirmChange
+      title="Revoke this link?"
+      confirmLabel="Revoke"
+      onConfirm={() => admin('DELETE', `/v1/links/${segment(link.bucket)}/${segment(link.id)}`)}
+      done="The link is revoked."
+      onClose={onClose}
+    >
+      The link to “{name}” stops working at once, for everyone who has it. The files stay. This cannot be
+      undone.
+    </ConfirmChange>
+  );
+  return (
+    <DialogButton aria-label={`Revoke the link to ${name}`} dialog={dialog}>
+      Revoke
+    </DialogButton>
+  );
+}
+
+const COLUMNS: Column<PublicLink>[] = [
+  { title: 'File or folder', cell: (link) => <Target link={link} /> },
+  {
+    title: 'Created by',
+    cell: ({ creator }) => (
+      <Link href={userUrl(creator)}>
+        <Name>{creator}</Name>
+      </Link>
+    ),
+    desktopOnly: true,
+  },
+  { title: 'Created', cell: ({ created_ms }) => formatWhen(created_ms), desktopOnly: true },
+  { title: 'Expires', cell: (link) => <Expiry link={link} />, desktopOnly: true },
+  { title: 'Actions', kind: 'actions', cell: (link) => <RevokeButton link={link} /> },
+];
+
+export function LinksPage() {
+  return (
+    <Page title="Public links" description="Links of all users that work without an account.">
+      <PagedTable
+        label="Public links"
+        path="/v1/links"
+        searchLabel="Search by space, path or user"
+        columns={COLUMNS}
+        rowKey={({ position }) => position}
+        empty="There are no public links."
+      />
+    </Page>
+  );
+}

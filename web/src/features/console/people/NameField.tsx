@@ -1,0 +1,27 @@
+import { queryString } from '../../../lib/query-string';
+import { SuggestField } from '../../sharing/SuggestField';
+import { admin } from '../shared';
+
+const LISTS = { user: '/v1/users', group: '/v1/user-groups', policy: '/v1/policies' };
+const SUGGESTIONS = 20;
+
+interface NameFieldProps {
+  kind: keyof typeof LISTS;
+  label: string;
+  value: string;
+  onChange: (value: string) => void;
+  isRequired?: boolean;
+  placeholder?: string;
+}
+
+/** Takes the name of an existing user, group or shared policy. */
+export function NameField({ kind, ...props }: NameFieldProps) {
+  async function suggest(search: string) {
+    const found = await admin<{ name: string }[]>(
+      'GET',
+      LISTS[kind] + queryString({ search, limit: SUGGESTIONS }),
+    );
+    return found.map(({ name }) => name);
+  }
+  return <SuggestField {...props} source={LISTS[kind]} suggest={suggest} />;
+}

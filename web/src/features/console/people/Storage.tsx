@@ -1,0 +1,109 @@
+import { useState, type ReactNode } from 'react';
+import { Link } from 'react-aria-components';
+import { ownerLabel } from '../../../api';
+import { formatBytes } from '../../../lib/format';
+import { routes } from '../../../lib/router';
+import { Name, Notice, ProgressBar } from '../../../ui';
+import {
+  ChangeDialog,
+  fieldToBytes,
+  PagedTable,
+  Section,
+  SizeField,
+  sizeField,
+  type Column,
+} from '../shared';
+import { usageText, type Usage } from './model';
+import { DialogButton, type DialogProps } from './parts';
+
+interface Bucket {
+  name: string;
+  objects: number;
+  size: number;
+}
+
+const COLUMNS: Column<Bucket>[] = [
+  {
+    title: 'Space or bucket',
+    cell: ({ name }) => (
+      <Link href={routes.bucket(name)}>
+        <Name>{name}</Name>
+      </Link>
+    ),
+  },
+  { title: 'Versions', kind: 'number', cell: ({ objects }) => objects.toLocaleString(), desktopOnly: true },
+  { title: 'Size', kind: 'number', cell: ({ size }) => formatBytes(size) },
+];
+
+interface QuotaProps {
+  /** A user, or `group:NAME`. */
+  owner: string;
+  usage: Usage;
+  onQuota: (bytes: number | null) => Promise<unknown>;
+}
+
+/** What a user or a group owns, and its quota. */
+export function Storage({
+  title,
+  empty,
+  actions,
+  ...quota
+}: QuotaProps & { title: string; empty: string; actions?: ReactNode }) {
+  const { owner, usage } = quota;
+  return (
+    <Section
+      title={title}
+      description={`${usageText(usage)} used${usage.quota === null ? ', with no quota' : ''}.`}
+      actions={
+        <>
+          <DialogButton dialog={(onClose) => <QuotaDialog {...quota} onClose={onClose} />}>
+            Set quota
+          </DialogButton>
+          {actions}
+        </>
+      }
+    >
+      {usage.quota !== null && (
+        <ProgressBar
+          label="Quota used"
+          value={usage.used / usage.quota}
+          danger={usage.used >= usage.quota * 0.9}
+        />
+      )}
+      <PagedTable
+        label="Spaces"
+        path="/v1/buckets"
+        params={{ owner }}
+        columns={COLUMNS}
+        rowKey={({ name }) => name}
+        empty={empty}
+      />
+    </Section>
+  );
+}
+
+function QuotaDialog({ owner, usage, onQuota, onClose }: QuotaProps & DialogProps) {
+  const [size, setSize] = useState(sizeField(usage.quota));
+  const bytes = fieldToBytes(size);
+  return (
+    <ChangeDialog
+      title={`Quota of ${ownerLabel(owner)}`}
+      submitLabel="Save"
+      onSubmit={() => onQuota(bytes)}
+      done="The quota is saved."
+      onClose={onClose}
+    >
+      <SizeField
+        label="Quota"
+        hint="Old versions and the trash count too. Leave it empty for no limit."
+        value={size}
+        onChange={setSize}
+      />
+      {bytes !== null && bytes < usage.used && (
+        <Notice tone="warning">
+          {formatBytes(usage.used)} is in use already. Nothing is deleted, but uploads will be refused.
+        </Notice>
+      )}
+    </ChangeDialog>
+  );
+}

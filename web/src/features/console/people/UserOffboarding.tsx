@@ -1,0 +1,125 @@
+import { useState } from 'react';
+import { groupSubject, ownerLabel } from '../../../api';
+import { formatCount } from '../../../lib/format';
+import { queryString } from '../../../lib/query-string';
+import { navigate, routes } from '../../../lib/router';
+import { Notice, Select } from '../../../ui';
+import {
+  admin,
+  ChangeButton,
+  ChangeDialog,
+  ConfirmChange,
+  Section,
+  useAdminChange,
+  useAdminQuery,
+} from '../shared';
+import { changeUser, userPath, type User } from './model';
+import { NameField } from './NameField';
+import { DialogButton, type DialogProps } from './parts';
+
+const RECEIVERS = [
+  { value: 'user', label: 'A user' },
+  { value: 'group', label: 'A group, as team spaces' },
+] as const;
+
+type Props = DialogProps & { name: string };
+
+export function UserOffboarding({ user: { name, disabled } }: { user: User }) {
+  const enable = useAdminChange(() => changeUser(name, { disabled: false }), `Enabled ${name}.`);
+  return (
+    <Section
+      title="When someone leaves"
+      description="Disable the account, hand their spaces to someone else, then remove it."
+    >
+      <div className="row wrap">
+        {disabled ? (
+          <ChangeButton isPending={enable.isPending} onPress={() => enable.mutate()}>
+            Enable user
+          </ChangeButton>
+        ) : (
+          <DialogButton dialog={(onClose) => <DisableDialog name={name} onClose={onClose} />}>
+            Disable user
+          </DialogButton>
+        )}
+        <DialogButton dialog={(onClose) => <HandOverDialog name={name} onClose={onClose} />}>
+          Hand over spaces
+        </DialogButton>
+        <DialogButton variant="danger" dialog={(onClose) => <RemoveDialog name={name} onClose={onClose} />}>
+          Remove user
+        </DialogButton>
+      </div>
+    </Section>
+  );
+}
+
+function DisableDialog({ name, onClose }: Props) {
+  return (
+    <ConfirmChange
+      title={`Disable ${name}?`}
+      confirmLabel="Disable"
+      onConfirm={() => changeUser(name, { disabled: true })}
+      done={`Disabled ${name}.`}
+      onClose={onClose}
+    >
+      They can no longer sign in, and their devices, keys, shares and links stop working. Their files are
+      kept, and you can enable them again.
+    </ConfirmChange>
+  );
+}
+
+function HandOverDialog({ name, onClose }: Props) {
+  const [kind, setKind] = useState<'user' | 'group'>('user');
+  const [receiver, setReceiver] = useState('');
+  const to = kind === 'group' ? groupSubject(receiver.trim()) : receiver.trim();
+  return (
+    <ChangeDialog
+      title={`Hand over the spaces of ${name}?`}
+      submitLabel="Hand over"
+      danger
+      onSubmit={() => admin<string[]>('POST', `${userPath(name)}/hand-over`, { to })}
+      done={(spaces) => `Handed ${formatCount(spaces.length, 'space')} to ${ownerLabel(to)}.`}
+      onClose={onClose}
+    >
+      <p>
+        All spaces and buckets of {name} get a new owner, and count towards that owner’s quota. Shares and
+        bucket policies stay. ACLs stop working.
+      </p>
+      <Select label="New owner" value={kind} options={RECEIVERS} onChange={setKind} />
+      <NameField
+        kind={kind}
+        label={kind === 'user' ? 'User name' : 'Group name'}
+        value={receiver}
+        onChange={setReceiver}
+        isRequired
+      />
+    </ChangeDialog>
+  );
+}
+
+function RemoveDialog({ name, onClose }: Props) {
+  const owned = useAdminQuery<unknown[]>(`/v1/buckets${queryString({ owner: name, limit: 1 })}`);
+  async function remove() {
+    await admin('DELETE', userPath(name));
+    navigate(routes.users, { replace: true });
+  }
+  return (
+    <ConfirmChange
+      title={`Remove ${name}?`}
+      confirmLabel="Remove"
+      onConfirm={remove}
+      done={`Removed ${name}.`}
+      onClose={onClose}
+    >
+      <p>
+        The account is deleted with its keys, devices, sessions and group memberships. This cannot be undone,
+        and the name cannot be used again.
+      </p>
+      {!!owned.data?.length && (
+        <Notice tone="warning">
+          This user still owns spaces. They keep using storage until you hand them over or delete them, on the
+          Buckets page.
+        </Notice>
+      )}
+    </ConfirmChange>
+  );
+}

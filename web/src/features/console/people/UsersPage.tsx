@@ -1,0 +1,84 @@
+import { UserPlus } from 'lucide-react';
+import { useState } from 'react';
+import { useLocation } from '../../../lib/router';
+import { Name, Page, Tabs } from '../../../ui';
+import { PagedTable, Status, type Column } from '../shared';
+import { InvitationDialog, type Invitation } from './invitations';
+import { ROLE_LABELS, signInMethod, usageText, type User } from './model';
+import { NewUserDialog } from './NewUserDialog';
+import { DialogButton, UserLink } from './parts';
+import { SharedPolicies } from './SharedPolicies';
+import { UserPage } from './UserPage';
+
+const COLUMNS: Column<User>[] = [
+  { title: 'User', cell: (user) => <UserLink user={user} /> },
+  {
+    title: 'Role',
+    cell: ({ disabled, role }) =>
+      disabled ? <Status tone="warning">Disabled</Status> : role ? ROLE_LABELS[role] : 'User',
+  },
+  { title: 'Sign-in', cell: signInMethod, desktopOnly: true },
+  {
+    title: 'Groups',
+    cell: ({ groups }) => <Name className="people-groups">{groups.join(', ')}</Name>,
+    desktopOnly: true,
+  },
+  {
+    title: 'Quota',
+    kind: 'number',
+    cell: (user) => (user.quota === null ? <span className="muted">None</span> : usageText(user)),
+    desktopOnly: true,
+  },
+];
+
+export function UsersPage() {
+  const name = useLocation().searchParams.get('user');
+  // Kept here, because creating a user leaves the list.
+  const [invitation, setInvitation] = useState<Invitation>();
+  return (
+    <>
+      {name ? (
+        <UserPage key={name} name={name} onInvited={setInvitation} />
+      ) : (
+        <UserList onInvited={setInvitation} />
+      )}
+      {invitation && <InvitationDialog invitation={invitation} onClose={() => setInvitation(undefined)} />}
+    </>
+  );
+}
+
+function UserList({ onInvited }: { onInvited: (invitation: Invitation) => void }) {
+  const users = (
+    <PagedTable
+      label="Users"
+      path="/v1/users"
+      searchLabel="Search users"
+      columns={COLUMNS}
+      rowKey={({ name }) => name}
+      empty="There are no users."
+    />
+  );
+  return (
+    <Page
+      title="Users"
+      description="People and programs with an account on this server."
+      actions={
+        <DialogButton
+          variant="primary"
+          icon={UserPlus}
+          dialog={(onClose) => <NewUserDialog onInvited={onInvited} onClose={onClose} />}
+        >
+          New user
+        </DialogButton>
+      }
+    >
+      <Tabs
+        label="Users and policies"
+        tabs={[
+          { id: 'users', label: 'Users', content: users },
+          { id: 'policies', label: 'Shared policies', content: <SharedPolicies /> },
+        ]}
+      />
+    </Page>
+  );
+}

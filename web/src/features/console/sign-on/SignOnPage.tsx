@@ -1,0 +1,180 @@
+import { useMutation } from '@tanstack/react-query';
+import { useState } from 'react';
+import { Form } from 'react-aria-components';
+import { queryClient, sessionQuery } from '../../../api';
+import { Button, Checkbox, ErrorNotice, Notice, Page, toast } from '../../../ui';
+import {
+  admin,
+  ChangeButton,
+  ConfirmChange,
+  Loaded,
+  Section,
+  sentence,
+  useAdminQuery,
+  useCanChange,
+} from '../shared';
+import { LdapFields } from './LdapFields';
+import { Mappings } from './Mappings';
+import { OidcFields } from './OidcFields';
+import { effectsOf, NEW_LDAP, NEW_OIDC, SETTINGS_PATH, type Settings } from './settings';
+import './sign-on.css';
+
+interface TestResult {
+  oidc_error: string | null;
+  ldap_error: string | null;
+}
+
+export function SignOnPage() {
+  const query = useAdminQuery<Settings>(SETTINGS_PATH);
+  return (
+    <Page
+      title="Sign-on"
+      description="Local accounts always keep their passwords, so a provider that is down cannot lock them out."
+    >
+      <Loaded query={query} rows={6}>
+        {(saved) => <SettingsForm saved={saved} />}
+      </Loaded>
+    </Page>
+  );
+}
+
+function SettingsForm({ saved }: { saved: Settings }) {
+  const [draft, setDraft] = useState<Settings>();
+  const [isConfirming, setIsConfirming] = useState(false);
+  const settings = draft ?? saved;
+  const effects = effectsOf(saved, settings);
+
+  async function store() {
+    queryClient.setQueryData(['admin', SETTINGS_PATH], await admin('PUT', SETTINGS_PATH, settings));
+    setDraft(undefined);
+    toast('The sign-on settings are saved.');
+    void queryClient.invalidateQueries({ queryKey: sessionQuery.queryKey });
+  }
+  const save = useMutation({ mutationFn: store });
+  const test = useMutation({
+    mutationFn: () => admin<TestResult>('POST', `${SETTINGS_PATH}/test`, settings),
+  });
+  function edit(next: Settings | undefined) {
+    setDraft(next);
+    save.reset();
+    test.reset();
+  }
+
+  return (
+    <>
+      <Form
+        className="stack"
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (effects.length > 0) setIsConfirming(true);
+          else if (!save.isPending) save.mutate();
+        }}
+      >
+        <Fields saved={saved} settings={settings} onChange={(change) => edit({ ...settings, ...change })} />
+        <div className="sign-on-bar stack">
+          {test.data && settings.oidc && (
+            <Verdict
+              name="OpenID Connect"
+              error={test.data.oidc_error}
+              success="The provider answers. Only a sign-in tests the client secret."
+            />
+          )}
+          {test.data && settings.ldap && (
+            <Verdict
+              name="LDAP"
+              error={test.data.ldap_error}
+              success="Connecting, binding and searching work."
+            />
+          )}
+          <ErrorNotice error={save.error ?? test.error} />
+          <div className="row wrap">
+            <ChangeButton type="submit" variant="primary" isDisabled={!draft} isPending={save.isPending}>
+              Save
+            </ChangeButton>
+            <ChangeButton
+              isDisabled={!settings.oidc && !settings.ldap}
+              isPending={test.isPending}
+              onPress={() => test.mutate()}
+            >
+              Test connection
+            </ChangeButton>
+            {draft && (
+              <Button variant="ghost" onPress={() => edit(undefined)}>
+                Discard
+              </Button>
+            )}
+          </div>
+        </div>
+      </Form>
+      {isConfirming && (
+        <ConfirmChange
+          title="Change how people sign in?"
+          confirmLabel="Save changes"
+          onConfirm={store}
+          onClose={() => setIsConfirming(false)}
+        >
+          {effects.map((effect) => (
+            <p key={effect}>{effect}</p>
+          ))}
+        </ConfirmChange>
+      )}
+    </>
+  );
+}
+
+function Verdict({ name, error, success }: { name: string; error: string | null; success: string }) {
+  return (
+    <div role={error ? undefined : 'status'}>
+      <Notice tone={error ? 'danger' : 'accent'}>
+        <strong>{name}:</strong> {error ? sentence(error) : success}
+      </Notice>
+    </div>
+  );
+}
+
+interface FieldsProps {
+  saved: Settings;
+  settings: Settings;
+  onChange: (change: Partial<Settings>) => void;
+}
+
+function Fields({ saved, settings, onChange }: FieldsProps) {
+  const { oidc, ldap } = settings;
+  return (
+    <fieldset className="sign-on-form stack" disabled={!useCanChange()}>
+      <Section
+        title="Two-step verification"
+        description="App passwords and paired devices work without a code. Each user’s page lists them."
+      >
+        <Checkbox isSelected={settings.require_totp} onChange={(on) => onChange({ require_totp: on })}>
+          Require it for local accounts
+        </Checkbox>
+      </Section>
+      <Section
+        title="OpenID Connect"
+        description="For Keycloak, Authentik, Entra ID and others. The first sign-in creates the user."
+      >
+        <Checkbox
+          isSelected={!!oidc}
+          onChange={(on) => onChange({ oidc: on ? (saved.oidc ?? NEW_OIDC) : null })}
+        >
+          Use OpenID Connect
+        </Checkbox>
+        {oidc && <OidcFields value={oidc} saved={saved.oidc} onChange={(next) => onChange({ oidc: next })} />}
+      </Section>
+      <Section
+        title="LDAP or Active Directory"
+        description="People enter their directory name and password on the sign-in page."
+      >
+        <Checkbox
+          isSelected={!!ldap}
+          onChange={(on) => onChange({ ldap: on ? (saved.ldap ?? NEW_LDAP) : null })}
+        >
+          Use a directory
+        </Checkbox>
+        {ldap && <LdapFields value={ldap} saved={saved.ldap} onChange={(next) => onChange({ ldap: next })} />}
+      </Section>
+      <Mappings settings={settings} onChange={onChange} />
+    </fieldset>
+  );
+}

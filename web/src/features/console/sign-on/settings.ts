@@ -1,0 +1,107 @@
+// The sign-on settings as the admin API has them, and what a change to them does.
+import type { AdminRole } from '../people/model';
+
+export const SETTINGS_PATH = '/v1/sign-on';
+
+export interface Oidc {
+  label: string;
+  issuer: string;
+  client_id: string;
+  /** Null keeps the stored secret. An empty text removes it. */
+  client_secret: string | null;
+  web_url: string;
+  scopes: string;
+  username_claim: string;
+  groups_claim: string;
+}
+
+export interface Ldap {
+  url: string;
+  ca: string;
+  bind_dn: string;
+  /** Null keeps the stored password. */
+  bind_password: string | null;
+  base_dn: string;
+  user_filter: string;
+  id_attribute: string;
+  group_base_dn: string;
+}
+
+export interface Mapping {
+  external: string;
+  group: string | null;
+  role: AdminRole | null;
+}
+
+export interface Settings {
+  require_totp: boolean;
+  oidc: Oidc | null;
+  ldap: Ldap | null;
+  mappings: Mapping[];
+  require_mapping: boolean;
+}
+
+export const NEW_OIDC: Oidc = {
+  label: '',
+  issuer: '',
+  client_id: '',
+  client_secret: null,
+  web_url: location.origin,
+  scopes: 'openid profile email',
+  username_claim: 'preferred_username',
+  groups_claim: 'groups',
+};
+
+export const NEW_LDAP: Ldap = {
+  url: '',
+  ca: '',
+  bind_dn: '',
+  bind_password: null,
+  base_dn: '',
+  user_filter: '(uid={user})',
+  id_attribute: 'entryUUID',
+  group_base_dn: '',
+};
+
+/** Binds a text field to one of a provider's settings. */
+export function fieldsOf<T extends Oidc | Ldap>(settings: T, onChange: (settings: T) => void) {
+  return (key: keyof T) => ({
+    value: String(settings[key]),
+    onChange: (value: string) => onChange({ ...settings, [key]: value }),
+  });
+}
+
+const roleMappings = ({ mappings }: Settings) =>
+  mappings
+    .flatMap(({ external, role }) => (role ? [`${role} ${external}`] : []))
+    .sort()
+    .join('\n');
+
+/** The effects of a change that an administrator must confirm. */
+export function effectsOf(saved: Settings, next: Settings): string[] {
+  const effects = [
+    !saved.require_totp &&
+      next.require_totp &&
+      'Local users without two-step verification are signed out, and must set it up at their next sign-in. This applies to you too.',
+    saved.require_totp && !next.require_totp && 'Local users can turn two-step verification off again.',
+    saved.oidc &&
+      !next.oidc &&
+      'Users of the OpenID Connect provider can no longer sign in. Their files stay.',
+    saved.oidc &&
+      next.oidc &&
+      saved.oidc.issuer !== next.oidc.issuer &&
+      'Accounts are bound to the old issuer. People who sign in through the new one get new, empty accounts.',
+    saved.ldap && !next.ldap && 'Users of the directory can no longer sign in. Their files stay.',
+    saved.ldap &&
+      next.ldap &&
+      saved.ldap.id_attribute !== next.ldap.id_attribute &&
+      'Accounts are bound to the old ID attribute. Users of the directory get new, empty accounts.',
+    !saved.require_mapping &&
+      next.require_mapping &&
+      'Users of a provider who match no mapping can no longer sign in.',
+    roleMappings(next) !== '' &&
+      roleMappings(next) !== roleMappings(saved) &&
+      'At each sign-in, the mappings decide whether a provider’s user is an administrator. They replace a role that was set by hand.',
+  ];
+  return effects.filter((effect) => typeof effect === 'string');
+}
