@@ -2,6 +2,7 @@ import {
   button,
   checkScreen,
   choose,
+  confirm,
   expect,
   field,
   folderUrl,
@@ -73,32 +74,31 @@ test('change the password, sign out and sign in @desktop', async ({ page, user }
   await expect(page.getByRole('link', { name: user.space })).toBeVisible();
 });
 
-test('an administrator disables a user and sets their password @desktop', async ({
+test('an administrator disables a user and resets their password @desktop', async ({
   page,
   user,
   otherPage,
 }) => {
   const admin = await otherPage();
-  await admin.goto('/people');
+  await admin.goto(`/console/users?user=${user.name}`);
   await signIn(admin, 'admin');
-  const actions = `Actions for ${user.name}`;
-  await choose(admin, actions, 'Disable');
-  await button(admin, 'Disable').click();
-  await expect(admin.getByRole('dialog')).toBeHidden();
-  await expect(admin.getByText('Disabled')).toBeVisible();
-  await checkScreen(admin, 'people');
+  await button(admin, 'Disable user').click();
+  await confirm(admin, 'Disable');
+  await expect(admin.getByText('This user is disabled')).toBeVisible();
   await page.goto('/');
   await expect(button(page, 'Sign in')).toBeVisible();
 
-  await choose(admin, actions, 'Enable');
-  await expect(admin.getByText('Disabled')).toBeHidden();
-  await choose(admin, actions, 'Set password');
-  await field(admin, 'Password').fill(NEW_PASSWORD);
-  await button(admin, 'Set password').click();
-  await expect(admin.getByRole('dialog')).toBeHidden();
+  await button(admin, 'Enable user').click();
+  await expect(admin.getByText('This user is disabled')).toBeHidden();
+  await button(admin, 'Password reset link').click();
+  await page.goto(await field(admin, 'Link').inputValue());
+  await field(page, 'New password').fill(NEW_PASSWORD);
+  await field(page, 'Repeat the new password').fill(NEW_PASSWORD);
+  await button(page, 'Set password').click();
+  await button(page, 'Go to sign-in').click();
   await signIn(page, user.name, NEW_PASSWORD);
   await expect(page.getByRole('link', { name: user.space })).toBeVisible();
-  await expect(page.getByRole('link', { name: 'People' })).toBeHidden();
+  await expect(page.getByRole('link', { name: /console/i })).toBeHidden();
 });
 
 test('the drawer navigates, and the chosen theme lasts @phone', async ({ page, user }) => {

@@ -125,6 +125,12 @@ export async function choose(page: Page, menu: string | RegExp, item: string) {
   await page.getByRole('menuitem', { name: item, exact: true }).click();
 }
 
+/** Presses a button of the open dialog, and waits for the dialog to close. */
+export async function confirm(page: Page, name: string) {
+  await button(page.getByRole('dialog'), name).click();
+  await expect(page.getByRole('dialog')).toBeHidden();
+}
+
 /** Picks files or a folder through the Upload menu. */
 export async function upload(
   page: Page,

@@ -44,14 +44,16 @@ test('from the setup link to sharing, versions and live changes', async ({ page,
   });
 
   await test.step('add a user', async () => {
-    await goTo(page, 'People');
-    await button(page, 'Add person').click();
+    await page.goto('/console/users');
+    await button(page, 'New user').click();
     await field(page, 'User name').fill('bob');
+    await field(page, 'Sign-in').selectOption('Set a password now');
     await field(page, 'Password').fill(PASSWORD);
-    await checkScreen(page, 'add-person');
-    await button(page, 'Add').click();
-    await expect(button(page, 'Actions for bob')).toBeVisible();
-    await page.goBack();
+    await checkScreen(page, 'new-user');
+    await button(page, 'Create').click();
+    await expect(button(page, 'Password reset link')).toBeVisible();
+    await checkScreen(page, 'new-user-page');
+    await page.goto('/');
   });
 
   await test.step('upload a folder', async () => {

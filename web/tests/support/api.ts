@@ -27,7 +27,7 @@ export class Api {
   }
 
   /** Creates a user with the usual password and a first space. */
-  async createUser(name: string, role?: 'admin' | 'read_only') {
+  async createUser(name: string, role?: 'administrator' | 'read_only') {
     await this.callAdmin('POST', '/users', { data: { name, password: PASSWORD, space: true } });
     if (role) await this.callAdmin('PATCH', `/users/${name}`, { data: { role } });
   }

@@ -17,9 +17,37 @@ export interface Server {
   directory: string;
   /** Logs in with the real `hf`, and returns a function that runs its commands. */
   hf: (user: string) => (args: string[], input?: string) => string;
+  /** Starts `hf login URL`, and returns once it has printed the address for the browser. */
+  hfBrowserLogin: (device: string) => ReturnType<typeof browserLogin>;
   /** Runs an administration command of `holdfast` on this server. */
   holdfast: (args: string[]) => void;
   stop: () => Promise<void>;
+}
+
+/** The environment of `hf`. BROWSER is a command that opens nothing. */
+const hfEnv = (home: string) => ({ ...process.env, HF_HOME: home, BROWSER: 'true' });
+
+const hfRunner =
+  (home: string) =>
+  (args: string[], input = '') =>
+    execFileSync(join(BIN_DIR, 'hf'), args, { env: hfEnv(home), input, encoding: 'utf8', stdio: 'pipe' });
+
+async function browserLogin(home: string, webUrl: string, device: string) {
+  const child = spawn(join(BIN_DIR, 'hf'), ['login', webUrl, '--device', device], { env: hfEnv(home) });
+  const exitCode = new Promise<number | null>((exited) => child.once('exit', exited));
+  let output = '';
+  const url = await new Promise<string>((printed, fail) => {
+    const read = (chunk: Buffer) => {
+      output += chunk.toString();
+      const found = /(http\S+\/connect\S+)\s/.exec(output)?.[1];
+      if (found) printed(found);
+    };
+    child.stdout.on('data', read);
+    child.stderr.on('data', read);
+    child.once('error', fail);
+    child.once('exit', () => fail(new Error(`hf stopped:\n${output}`)));
+  });
+  return { url, exitCode, run: hfRunner(home), stop: () => child.kill() };
 }
 
 /** Serves a build from another directory in front of the server, with the server's CSP. */
@@ -74,12 +102,11 @@ export async function startServer(): Promise<Server> {
     setupLink: printed(/(http\S+\/setup#\S+)/).replace(new URL(web).origin, url),
     directory,
     hf(user) {
-      const env = { ...process.env, HF_HOME: join(directory, `hf-${user}`) };
-      const run = (args: string[], input = '') =>
-        execFileSync(join(BIN_DIR, 'hf'), args, { env, input, encoding: 'utf8', stdio: 'pipe' });
+      const run = hfRunner(join(directory, `hf-${user}`));
       run(['login', sync, '--user', user, '--device', 'laptop', '--password-stdin'], `${PASSWORD}\n`);
       return run;
     },
+    hfBrowserLogin: (device) => browserLogin(join(directory, `hf-on-${device}`), url, device),
     holdfast(args) {
       execFileSync(join(BIN_DIR, 'holdfast'), [...args, '--data', join(directory, 'data')], {
         stdio: 'pipe',

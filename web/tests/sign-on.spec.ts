@@ -1,0 +1,211 @@
+import type { Page } from '@playwright/test';
+import { readFile } from 'node:fs/promises';
+import {
+  Api,
+  button,
+  checkScreen,
+  choose,
+  confirm,
+  expect,
+  field,
+  folderUrl,
+  goTo,
+  PASSWORD,
+  row,
+  rowAction,
+  signIn,
+  startServer,
+  test,
+} from './fixtures.ts';
+import { CLIENT, startProvider } from './support/oidc.ts';
+import { oneTimeCode } from './support/totp.ts';
+
+const SSO_BUTTON = 'Sign in with Example ID';
+
+async function signInAtProvider(page: Page, account: string) {
+  await button(page, SSO_BUTTON).click();
+  await field(page, 'Account').fill(account);
+  await button(page, 'Continue').click();
+}
+
+const recoveryCodes = (page: Page) =>
+  page.getByRole('list', { name: 'Recovery codes' }).getByRole('listitem');
+
+test('single sign-on maps a claim to a group, and an outage locks no administrator out @desktop', async ({
+  page,
+  user,
+  admin,
+  server,
+  otherPage,
+}) => {
+  const provider = await startProvider(server.url, { dana: ['designers'] });
+  const [operator, dana, stranger] = [await otherPage(), await otherPage(), await otherPage()];
+  try {
+    await test.step('set the provider up', async () => {
+      await admin.callAdmin('POST', '/user-groups', { data: { name: 'design' } });
+      await operator.goto('/console/sign-on');
+      await signIn(operator, 'admin');
+      await field(operator, 'Use OpenID Connect').check();
+      await field(operator, 'Issuer URL').fill(provider.issuer);
+      await field(operator, 'Provider name').fill('Example ID');
+      await field(operator, 'Client ID').fill(CLIENT.id);
+      await field(operator, 'Client secret').fill(CLIENT.secret);
+      await button(operator, 'Add mapping').click();
+      await field(operator, 'Provider’s group').fill('designers');
+      await field(operator, 'Group here').fill('desing');
+      await button(operator, 'Save').click();
+      await expect(operator.getByRole('alert')).toContainText('no group desing');
+      await field(operator, 'Group here').fill('design');
+      await button(operator, 'Test connection').click();
+      await expect(operator.getByText('The provider answers')).toBeVisible();
+      await button(operator, 'Save').click();
+      await expect(field(operator, 'Client secret')).toHaveAttribute('placeholder', 'Unchanged');
+
+      // A second save must keep the secret, which the page no longer has.
+      await field(operator, 'Let in only those who match a mapping').check();
+      await button(operator, 'Save').click();
+      await confirm(operator, 'Save changes');
+      await field(operator, 'Use a directory').check();
+      await checkScreen(operator, 'sign-on');
+      await button(operator, 'Discard').click();
+    });
+
+    await test.step('sign in, and return to the page that was asked for', async () => {
+      await dana.goto('/account');
+      await signInAtProvider(dana, 'dana');
+      await expect(dana.getByText('Signed in as <b>dana</b> (dana)')).toBeVisible();
+      await expect(dana.getByText('You sign in through your organization')).toBeVisible();
+      await expect(button(dana, 'Change password')).toBeHidden();
+
+      await stranger.goto('/console/users');
+      await signInAtProvider(stranger, 'sam');
+      await expect(stranger.getByRole('alert')).toContainText('You are in no group');
+    });
+
+    await test.step('a member loses a shared folder when removed', async () => {
+      await user.api.put(user.space, 'sketches/logo.txt', 'logo');
+      await page.goto(folderUrl(user.space));
+      await rowAction(page, 'sketches', 'Share');
+      await field(page, 'Share with').selectOption('Group');
+      await field(page, 'Group name').fill('design');
+      await button(page.getByRole('dialog'), 'Share').click();
+      await expect(field(page, 'Role of design group')).toHaveValue('viewer');
+      await checkScreen(page, 'share-group');
+
+      await dana.reload();
+      await goTo(dana, 'sketches');
+      await expect(row(dana, 'logo.txt')).toBeVisible();
+      await operator.goto('/console/groups?group=design');
+      await button(operator, 'Remove dana').click();
+      await expect(operator.getByText('at the provider too')).toBeVisible();
+      await confirm(operator, 'Remove');
+      await dana.reload();
+      await expect(dana.getByRole('heading', { name: 'Space not found' })).toBeVisible();
+    });
+
+    await test.step('the provider is down', async () => {
+      provider.stop();
+      await button(stranger, SSO_BUTTON).click();
+      await expect(stranger.getByRole('alert')).toContainText('provider cannot be reached');
+      await checkScreen(stranger, 'sso-down');
+      await signIn(stranger, 'admin');
+      await expect(stranger.getByRole('heading', { name: 'Users', level: 1 })).toBeVisible();
+      await goTo(stranger, 'Sign-on');
+      await button(stranger, 'Test connection').click();
+      await expect(stranger.getByRole('alert')).toContainText(provider.issuer);
+    });
+  } finally {
+    provider.stop();
+    await admin.callAdmin('PUT', '/sign-on', { data: {} });
+  }
+});
+
+test('two-step verification takes a code or a recovery code, each once @desktop', async ({ page, user }) => {
+  await page.goto('/account');
+  await button(page, 'Turn on').click();
+  await field(page, 'Current password').fill(PASSWORD);
+  await button(page, 'Continue').click();
+  const secret = await field(page, 'Setup key').inputValue();
+  await checkScreen(page, 'two-step-setup');
+  await field(page, '6-digit code').fill(oneTimeCode(secret));
+  await button(page, 'Verify').click();
+  const recovery = await recoveryCodes(page).first().innerText();
+  const [download] = await Promise.all([
+    page.waitForEvent('download'),
+    button(page, 'Download the codes').click(),
+  ]);
+  expect(await readFile(await download.path(), 'utf8')).toContain(recovery);
+  await button(page, 'Done').click();
+
+  async function signInWithRecoveryCode() {
+    await choose(page, /^Account menu/, 'Sign out');
+    await signIn(page, user.name);
+    await button(page, 'Use a recovery code').click();
+    await field(page, 'Recovery code').fill(recovery);
+    await button(page, 'Verify').click();
+  }
+  await signInWithRecoveryCode();
+  await signInWithRecoveryCode();
+  await expect(page.getByRole('alert')).toContainText('was used already');
+  await button(page, 'Use the app').click();
+  await checkScreen(page, 'two-step-code');
+  await field(page, '6-digit code').fill(oneTimeCode(secret, 1));
+  await button(page, 'Verify').click();
+
+  await choose(page, /^Account menu/, 'Account');
+  await button(page, 'Turn off').click();
+  await field(page, 'Current password').fill(PASSWORD);
+  await confirm(page, 'Turn off');
+  await expect(button(page, 'Turn on')).toBeVisible();
+});
+
+test('required two-step verification is set up at the next sign-in @desktop', async ({ page, context }) => {
+  // A server of its own, because the setting ends the sessions of other tests.
+  const server = await startServer();
+  try {
+    await new Api(context.request, server).setUp('admin');
+    await page.clock.install();
+    await page.goto(`${server.url}/console/sign-on`);
+    await field(page, 'Require it for local accounts').check();
+    await button(page, 'Save').click();
+    await confirm(page, 'Save changes');
+
+    await signIn(page, 'admin');
+    const secret = await field(page, 'Setup key').inputValue();
+    await checkScreen(page, 'two-step-required');
+    await field(page, '6-digit code').fill(oneTimeCode(secret));
+    await button(page, 'Turn on and sign in').click();
+    await expect(recoveryCodes(page).first()).toBeVisible();
+
+    // The codes stay while the user saves them in another window.
+    await page.clock.fastForward('05:00');
+    await page.evaluate(() => window.dispatchEvent(new Event('visibilitychange')));
+    await checkScreen(page, 'recovery-codes');
+    await button(page, 'I have saved them').click();
+    await choose(page, /^Account menu/, 'Account');
+    await expect(page.getByText('Your administrator requires it')).toBeVisible();
+    await expect(button(page, 'Turn off')).toBeHidden();
+  } finally {
+    await server.stop();
+  }
+});
+
+test('hf login goes through the browser @desktop', async ({ user, server, otherPage }) => {
+  const page = await otherPage();
+  const login = await server.hfBrowserLogin('workstation');
+  try {
+    await page.goto(login.url.replace(/port=\d+/, '$&/path'));
+    await signIn(page, user.name);
+    await expect(page.getByRole('heading', { name: 'This link is not valid' })).toBeVisible();
+
+    await page.goto(login.url);
+    await expect(page.getByText('workstation')).toBeVisible();
+    await checkScreen(page, 'connect');
+    await button(page, 'Connect').click();
+    await expect(page.getByText('return to the terminal')).toBeVisible();
+    expect(await login.exitCode).toBe(0);
+    expect(login.run(['spaces'])).toContain(user.space);
+  } finally {
+    login.stop();
+  }
+});
