@@ -5,10 +5,11 @@ import { queryClient, sessionQuery } from '../api';
 import { EntryFrame } from '../features/entry/EntryFrame';
 import { SetupPage } from '../features/entry/SetupPage';
 import { SignInPage } from '../features/entry/SignInPage';
-import { navigate, routes, useLocation } from '../lib/router';
+import { isConsolePath, navigate, routes, useLocation } from '../lib/router';
 import { ErrorState, LinkButton, Logo, Spinner, Toasts } from '../ui';
 import { ErrorBoundary } from './ErrorBoundary';
-import { OfflinePage } from './lazy';
+import { ConnectPage, InvitationPage, OfflinePage } from './lazy';
+import { Redirect } from './Redirect';
 import { Shell } from './Shell';
 import './shell.css';
 
@@ -24,6 +25,10 @@ function Entry() {
     if (user && user.name !== firstUser.current) location.replace(routes.home);
   }, [user]);
 
+  if (pathname === routes.invitation) return <InvitationPage />;
+  if (session.data?.outage && !isConsolePath(pathname) && pathname !== routes.offline)
+    return <Redirect to={routes.console} />;
+  if (user && pathname === routes.connect) return <ConnectPage />;
   if (user) return <Shell user={user} />;
   if (session.data) {
     const needed = session.data.setup_needed;

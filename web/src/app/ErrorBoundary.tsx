@@ -4,6 +4,8 @@ import { Button, ErrorState } from '../ui';
 interface Props {
   /** A new value clears the error. */
   resetKey?: string;
+  /** Shown instead of the error. */
+  fallback?: ReactNode;
   children: ReactNode;
 }
 
@@ -26,6 +28,7 @@ export class ErrorBoundary extends Component<Props, State> {
 
   override render() {
     if (this.state.error === undefined) return this.props.children;
+    if (this.props.fallback !== undefined) return this.props.fallback;
     const reload = <Button onPress={() => location.reload()}>Reload the page</Button>;
     return <ErrorState title="Something went wrong" error={this.state.error} actions={reload} />;
   }

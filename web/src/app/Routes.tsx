@@ -1,23 +1,16 @@
 import { useQuery } from '@tanstack/react-query';
 import { Compass, HardDrive, Plus } from 'lucide-react';
 import { useEffect, useState, type ComponentType } from 'react';
-import { spacesQuery, type Profile, type Space } from '../api';
+import { spacesQuery, type Space } from '../api';
 import { FilesPage } from '../features/files/FilesPage';
 import { useSpaceEvents } from '../features/files/live';
 import { NewSpaceDialog } from '../features/spaces/SpaceDialogs';
 import { ShareTargetPage } from '../features/uploads';
 import { usePageTitle } from '../lib/hooks';
-import { navigate, routes, useLocation } from '../lib/router';
+import { isConsolePath, navigate, routes, useLocation } from '../lib/router';
 import { Button, EmptyState, ErrorState, LinkButton, Skeleton } from '../ui';
-import {
-  AccountPage,
-  ActivityPage,
-  OfflinePage,
-  PeoplePage,
-  SearchPage,
-  SharedByMePage,
-  TrashPage,
-} from './lazy';
+import { AccountPage, ActivityPage, OfflinePage, SearchPage, SharedByMePage, TrashPage } from './lazy';
+import { Redirect } from './Redirect';
 
 const SPACE_PAGES: Record<string, ComponentType<{ space: Space }> | undefined> = {
   '/search': SearchPage,
@@ -75,14 +68,18 @@ function LiveUpdates({ space }: { space: Space }) {
   return null;
 }
 
-export function Routes({ user, space }: { user: Profile; space?: Space }) {
+export function Routes({ space }: { space?: Space }) {
   const { pathname, searchParams } = useLocation();
   const spaces = useQuery(spacesQuery);
 
   if (pathname === routes.account) return <AccountPage />;
   if (pathname === routes.offline) return <OfflinePage />;
   if (pathname === routes.shareTarget) return <ShareTargetPage />;
-  if (pathname === routes.people && user.administrator) return <PeoplePage />;
+  if (pathname === routes.people) return <Redirect to={routes.users} />;
+
+  if (isConsolePath(pathname)) {
+    return <NotFound title="For administrators only">Ask an administrator if you need the console.</NotFound>;
+  }
 
   const isHome = pathname === routes.home || pathname === routes.setup;
   const SpacePage = SPACE_PAGES[pathname];

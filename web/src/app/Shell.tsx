@@ -6,20 +6,31 @@ import { spacesQuery, type Profile } from '../api';
 import { SearchBox } from '../features/search/SearchBox';
 import { UploadPanel } from '../features/uploads';
 import { useIsPhone } from '../lib/hooks';
-import { useLocation } from '../lib/router';
+import { isConsolePath, useLocation } from '../lib/router';
 import { IconButton, Logo } from '../ui';
 import { AccountMenu } from './AccountMenu';
+import { ConsoleSidebar } from './ConsoleSidebar';
 import { ErrorBoundary } from './ErrorBoundary';
+import { Console, HealthLink } from './lazy';
 import { LoadingPage, Routes } from './Routes';
 import { Sidebar } from './Sidebar';
 
 export function Shell({ user }: { user: Profile }) {
   const url = useLocation();
   const isPhone = useIsPhone();
-  const space = useQuery(spacesQuery).data?.find(({ id }) => id === url.searchParams.get('space'));
+  const inConsole = Boolean(user.role) && isConsolePath(url.pathname);
+  const space = useQuery({ ...spacesQuery, enabled: !inConsole }).data?.find(
+    ({ id }) => id === url.searchParams.get('space'),
+  );
   // The drawer belongs to the address at which it was opened, so any navigation closes it.
   const [drawerAt, setDrawerAt] = useState<URL>();
   const closeDrawer = () => setDrawerAt(undefined);
+  const sidebar = (onClose?: () => void) =>
+    inConsole ? (
+      <ConsoleSidebar onClose={onClose} />
+    ) : (
+      <Sidebar user={user} current={space} onClose={onClose} />
+    );
 
   return (
     <div className="shell">
@@ -33,12 +44,12 @@ export function Shell({ user }: { user: Profile }) {
         <ModalOverlay className="scrim" isDismissable isOpen={drawerAt === url} onOpenChange={closeDrawer}>
           <Modal className="drawer">
             <Dialog aria-label="Navigation" className="dialog">
-              <Sidebar user={user} current={space} onClose={closeDrawer} />
+              {sidebar(closeDrawer)}
             </Dialog>
           </Modal>
         </ModalOverlay>
       ) : (
-        <Sidebar user={user} current={space} />
+        sidebar()
       )}
       <div className="shell-main">
         <header className="topbar">
@@ -46,12 +57,19 @@ export function Shell({ user }: { user: Profile }) {
           <div className="grow row">
             {space?.kind === 'folder' ? <SearchBox key={space.id} space={space} /> : isPhone && <Logo />}
           </div>
+          {inConsole && (
+            <ErrorBoundary fallback={null}>
+              <Suspense>
+                <HealthLink />
+              </Suspense>
+            </ErrorBoundary>
+          )}
           <AccountMenu user={user} />
         </header>
         <main className="shell-content" tabIndex={-1}>
           <ErrorBoundary resetKey={url.href}>
             <Suspense fallback={<LoadingPage />}>
-              <Routes user={user} space={space} />
+              {inConsole ? <Console /> : <Routes space={space} />}
             </Suspense>
           </ErrorBoundary>
         </main>

@@ -4,48 +4,44 @@ import {
   CloudDownload,
   File,
   FolderInput,
+  Gauge,
   HardDrive,
   Link2,
   Plus,
   Trash2,
   UsersRound,
-  X,
-  type LucideIcon,
 } from 'lucide-react';
 import { useState } from 'react';
-import { Link } from 'react-aria-components';
-import { accountQuery, spacesQuery, type Profile, type Space } from '../api';
+import {
+  accountQuery,
+  groupOf,
+  isTeamSpace,
+  ownerLabel,
+  spacesQuery,
+  type Profile,
+  type Space,
+} from '../api';
 import { NewSpaceDialog } from '../features/spaces/SpaceDialogs';
 import { formatBytes } from '../lib/format';
-import { routes, useLocation } from '../lib/router';
-import { IconButton, Logo, Name, ProgressBar, Skeleton } from '../ui';
+import { routes } from '../lib/router';
+import { IconButton, ProgressBar, Skeleton } from '../ui';
+import { NavLink, SidebarTop } from './navigation';
 
-interface NavLinkProps {
-  href: string;
-  icon: LucideIcon;
-  detail?: string;
-  children: string;
-}
+type Section = 'own' | 'team' | 'shared';
 
-function NavLink({ href, icon: Icon, detail, children }: NavLinkProps) {
-  const here = useLocation();
-  const target = new URL(href, here);
-  const isCurrent =
-    here.pathname === target.pathname && here.searchParams.get('space') === target.searchParams.get('space');
-  return (
-    <Link href={href} className="nav-link" aria-current={isCurrent ? 'page' : undefined}>
-      <Icon size={18} aria-hidden />
-      <Name className="grow">{children}</Name>
-      {detail && <Name className="nav-detail">{detail}</Name>}
-    </Link>
-  );
+const ICONS = { own: HardDrive, team: UsersRound, shared: FolderInput };
+
+function sectionOf(space: Space): Section {
+  return isTeamSpace(space) ? 'team' : space.shared ? 'shared' : 'own';
 }
 
 function SpaceLinks({ space, isOpen }: { space: Space; isOpen: boolean }) {
-  const icon = space.kind === 'file' ? File : space.shared ? FolderInput : HardDrive;
+  const section = sectionOf(space);
+  const icon = space.kind === 'file' ? File : ICONS[section];
+  const detail = { own: undefined, team: groupOf(space.owner), shared: ownerLabel(space.owner) }[section];
   return (
     <li>
-      <NavLink href={routes.files(space)} icon={icon} detail={space.shared ? space.owner : undefined}>
+      <NavLink href={routes.files(space)} icon={icon} detail={detail}>
         {space.name}
       </NavLink>
       {isOpen && space.kind === 'folder' && (
@@ -94,26 +90,27 @@ export function Sidebar({
 }) {
   const spaces = useQuery(spacesQuery);
   const [creating, setCreating] = useState(false);
-  const links = (shared: boolean) =>
+  const links = (section: Section) =>
     (spaces.data ?? [])
-      .filter((space) => space.shared === shared)
+      .filter((space) => sectionOf(space) === section)
       .map((space) => <SpaceLinks key={space.id} space={space} isOpen={space.id === current?.id} />);
-  const [own, shared] = [links(false), links(true)];
+  const [own, team, shared] = [links('own'), links('team'), links('shared')];
 
   return (
     <nav className="sidebar" aria-label="Main">
-      <div className="sidebar-top">
-        <Link href={routes.home} className="brand">
-          <Logo />
-        </Link>
-        {onClose && <IconButton label="Close navigation" icon={X} onPress={onClose} />}
-      </div>
+      <SidebarTop onClose={onClose} />
       <div className="sidebar-spaces">
         <div className="nav-heading">
           Spaces
           <IconButton label="New space" icon={Plus} onPress={() => setCreating(true)} />
         </div>
         {spaces.isPending ? <Skeleton rows={2} /> : <ul aria-label="Spaces">{own}</ul>}
+        {team.length > 0 && (
+          <>
+            <div className="nav-heading">Team spaces</div>
+            <ul aria-label="Team spaces">{team}</ul>
+          </>
+        )}
         <div className="nav-heading">Shared with me</div>
         {shared.length > 0 && <ul aria-label="Shared with me">{shared}</ul>}
         {shared.length === 0 && spaces.data && <p className="nav-empty small muted">Nothing yet</p>}
@@ -122,9 +119,9 @@ export function Sidebar({
         <NavLink href={routes.offline} icon={CloudDownload}>
           Offline files
         </NavLink>
-        {user.administrator && (
-          <NavLink href={routes.people} icon={UsersRound}>
-            People
+        {user.role && (
+          <NavLink href={routes.console} icon={Gauge}>
+            Admin console
           </NavLink>
         )}
         <Quota />

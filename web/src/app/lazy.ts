@@ -2,7 +2,14 @@
 import { lazy } from 'react';
 
 export const AccountPage = lazy(async () => ({ default: (await import('../features/account')).AccountPage }));
-export const PeoplePage = lazy(async () => ({ default: (await import('../features/account')).PeoplePage }));
+export const Console = lazy(async () => ({ default: (await import('../features/console')).Console }));
+export const HealthLink = lazy(async () => ({ default: (await import('../features/console')).HealthLink }));
+export const ConnectPage = lazy(async () => ({
+  default: (await import('../features/entry/ConnectPage')).ConnectPage,
+}));
+export const InvitationPage = lazy(async () => ({
+  default: (await import('../features/entry/InvitationPage')).InvitationPage,
+}));
 export const ActivityPage = lazy(async () => ({
   default: (await import('../features/history')).ActivityPage,
 }));

@@ -23,6 +23,21 @@ export function formatCount(count: number, noun: string, plural = `${noun}s`): s
   return `${number.format(count)} ${count === 1 ? noun : plural}`;
 }
 
+export const formatNumber = (value: number) => number.format(value);
+
+const DURATIONS = [
+  ['year', 365 * 86_400],
+  ['day', 86_400],
+  ['hour', 3600],
+  ['minute', 60],
+] as const;
+
+/** "45 seconds", "3 hours": the largest unit of which there are at least two. */
+export function formatDuration(seconds: number): string {
+  const [noun, length] = DURATIONS.find(([, length]) => seconds >= 2 * length) ?? ['second', 1];
+  return formatCount(Math.round(seconds / length), noun);
+}
+
 /** Clients set modification times, so a time can be outside the range of `Date`. */
 function format(formatter: Intl.DateTimeFormat, ms: number): string {
   return Number.isNaN(new Date(ms).getTime()) ? 'Unknown' : formatter.format(ms);

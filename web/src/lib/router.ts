@@ -35,6 +35,10 @@ export const routes = {
   shareTarget: '/share-target',
 };
 
+export function isConsolePath(pathname: string): boolean {
+  return pathname === routes.console || pathname.startsWith(`${routes.console}/`);
+}
+
 export function navigate(url: string, options: { replace?: boolean; state?: unknown } = {}): void {
   const replace = options.replace ?? url === location.pathname + location.search;
   history[replace ? 'replaceState' : 'pushState'](options.state ?? null, '', url);

@@ -1,0 +1,62 @@
+import {
+  ArrowLeft,
+  Database,
+  Gauge,
+  KeyRound,
+  Link2,
+  ListChecks,
+  Network,
+  ScrollText,
+  UserRound,
+  UsersRound,
+} from 'lucide-react';
+import { Fragment } from 'react';
+import { routes } from '../lib/router';
+import { NavLink, SidebarTop } from './navigation';
+
+const SECTIONS = {
+  Cluster: [
+    ['Overview', routes.console, Gauge],
+    ['Topology', routes.topology, Network],
+    ['Jobs', routes.jobs, ListChecks],
+  ],
+  Data: [
+    ['Buckets', routes.buckets, Database],
+    ['Public links', routes.links, Link2],
+  ],
+  Access: [
+    ['Users', routes.users, UserRound],
+    ['Groups', routes.groups, UsersRound],
+    ['Sign-on', routes.signOn, KeyRound],
+    ['Audit log', routes.audit, ScrollText],
+  ],
+} as const;
+
+export function ConsoleSidebar({ onClose }: { onClose?: () => void }) {
+  return (
+    <nav className="sidebar" aria-label="Main">
+      <SidebarTop onClose={onClose} />
+      <div className="sidebar-spaces">
+        {Object.entries(SECTIONS).map(([heading, links]) => (
+          <Fragment key={heading}>
+            <div className="nav-heading">{heading}</div>
+            <ul aria-label={heading}>
+              {links.map(([label, href, icon]) => (
+                <li key={href}>
+                  <NavLink href={href} icon={icon}>
+                    {label}
+                  </NavLink>
+                </li>
+              ))}
+            </ul>
+          </Fragment>
+        ))}
+      </div>
+      <div className="sidebar-bottom">
+        <NavLink href={routes.home} icon={ArrowLeft}>
+          Back to files
+        </NavLink>
+      </div>
+    </nav>
+  );
+}

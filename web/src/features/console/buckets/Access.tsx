@@ -1,0 +1,184 @@
+import { useState } from 'react';
+import { Checkbox, Notice, toast } from '../../../ui';
+import {
+  admin,
+  ChangeButton,
+  ChangeDialog,
+  ConfirmChange,
+  Facts,
+  Loaded,
+  PolicyEditor,
+  Section,
+  Status,
+  useAdminChange,
+} from '../shared';
+import type { Bucket } from './bucket';
+import { saveSetting, useSetting } from './settings';
+import { parseXml, textOf, toXml } from './xml';
+
+const BLOCKS = {
+  BlockPublicPolicy: 'Refuse new public policies',
+  RestrictPublicBuckets: 'Ignore a public policy',
+  BlockPublicAcls: 'Refuse new public ACLs',
+  IgnorePublicAcls: 'Ignore public ACLs',
+};
+
+function publicReadPolicy(bucket: string): string {
+  const statement = {
+    Effect: 'Allow',
+    Principal: '*',
+    Action: 's3:GetObject',
+    Resource: `arn:aws:s3:::${bucket}/*`,
+  };
+  return JSON.stringify({ Version: '2012-10-17', Statement: [statement] }, null, 2);
+}
+
+function PolicyForm({ bucket, stored }: { bucket: Bucket; stored: string }) {
+  const [draft, setDraft] = useState<string>();
+  const [asking, setAsking] = useState<'public' | 'remove'>();
+  const text = draft ?? stored;
+  const store = (document: string | null) =>
+    saveSetting(bucket, 'policy', document).then(() => setDraft(undefined));
+  const save = useAdminChange(async () => {
+    const verdict = await admin<{ public: boolean }>('POST', '/v1/policy-check', {
+      document: text,
+      bucket: bucket.name,
+    });
+    if (verdict.public) setAsking('public');
+    else await store(text).then(() => toast('Policy saved'));
+  });
+  const onClose = () => setAsking(undefined);
+  return (
+    <>
+      <PolicyEditor bucket={bucket.name} value={text} onChange={setDraft} />
+      <div className="row wrap">
+        <ChangeButton
+          variant="primary"
+          isDisabled={text === stored || !text.trim()}
+          isPending={save.isPending}
+          onPress={() => save.mutate()}
+        >
+          Save policy
+        </ChangeButton>
+        {stored && <ChangeButton onPress={() => setAsking('remove')}>Remove policy</ChangeButton>}
+        {!text && (
+          <ChangeButton onPress={() => setDraft(publicReadPolicy(bucket.name))}>
+            Insert example: public read
+          </ChangeButton>
+        )}
+      </div>
+      {asking === 'public' && (
+        <ConfirmChange
+          title={`Make ${bucket.name} public?`}
+          confirmLabel="Make public"
+          done="Policy saved"
+          onConfirm={() => store(text)}
+          onClose={onClose}
+        >
+          <p>Anybody who can reach this server can do what the policy allows, without a key or a password.</p>
+        </ConfirmChange>
+      )}
+      {asking === 'remove' && (
+        <ConfirmChange
+          title="Remove the policy?"
+          confirmLabel="Remove"
+          done="Policy removed"
+          onConfirm={() => store(null)}
+          onClose={onClose}
+        >
+          <p>
+            Whoever has access only through this policy loses it. What the policy denies is no longer denied.
+          </p>
+        </ConfirmChange>
+      )}
+    </>
+  );
+}
+
+function BlockDialog({
+  bucket,
+  current,
+  onClose,
+}: {
+  bucket: Bucket;
+  current: Record<string, boolean>;
+  onClose: () => void;
+}) {
+  const [blocks, setBlocks] = useState(current);
+  const lifts = Object.keys(BLOCKS).some((name) => current[name] && !blocks[name]);
+  return (
+    <ChangeDialog
+      title="Public access block"
+      submitLabel="Save"
+      danger={lifts}
+      done="Public access block saved"
+      onSubmit={() =>
+        saveSetting(bucket, 'publicAccessBlock', toXml({ PublicAccessBlockConfiguration: blocks }))
+      }
+      onClose={onClose}
+    >
+      <div>
+        {Object.entries(BLOCKS).map(([name, label]) => (
+          <Checkbox
+            key={name}
+            isSelected={blocks[name] ?? false}
+            onChange={(on) => setBlocks({ ...blocks, [name]: on })}
+          >
+            {label}
+          </Checkbox>
+        ))}
+      </div>
+      {lifts && (
+        <Notice tone="warning">
+          A public policy or ACL can then let in anybody, at once if the bucket already has one.
+        </Notice>
+      )}
+    </ChangeDialog>
+  );
+}
+
+function PublicAccessBlock({ bucket }: { bucket: Bucket }) {
+  const query = useSetting(bucket, 'publicAccessBlock');
+  const [isOpen, setOpen] = useState(false);
+  const root = parseXml(query.data?.document ?? null);
+  const current = Object.fromEntries(
+    Object.keys(BLOCKS).map((name) => [name, textOf(root, name) === 'true']),
+  );
+  return (
+    <Section
+      title="Public access block"
+      description="Overrides the policy and the ACLs."
+      actions={
+        <ChangeButton isDisabled={!query.data} onPress={() => setOpen(true)}>
+          Change
+        </ChangeButton>
+      }
+    >
+      <Loaded query={query}>
+        {() => (
+          <Facts
+            facts={Object.entries(BLOCKS).map(([name, label]) => [
+              label,
+              <Status tone={current[name] ? 'accent' : 'neutral'}>{current[name] ? 'On' : 'Off'}</Status>,
+            ])}
+          />
+        )}
+      </Loaded>
+      {isOpen && <BlockDialog bucket={bucket} current={current} onClose={() => setOpen(false)} />}
+    </Section>
+  );
+}
+
+export function Access({ bucket }: { bucket: Bucket }) {
+  const policy = useSetting(bucket, 'policy');
+  return (
+    <>
+      <Section title="Bucket policy" description="Grants or denies access to other users, or to the public.">
+        <Loaded query={policy}>
+          {({ document }) => <PolicyForm bucket={bucket} stored={document ?? ''} />}
+        </Loaded>
+      </Section>
+      <PublicAccessBlock bucket={bucket} />
+    </>
+  );
+}

@@ -1,0 +1,56 @@
+import { ArrowLeft } from 'lucide-react';
+import { navigate, routes, useLocation } from '../../../lib/router';
+import { displayName, LinkButton, Page, Tabs } from '../../../ui';
+import { Loaded, useAdminQuery } from '../shared';
+import { Access } from './Access';
+import { bucketPath, type Bucket } from './bucket';
+import { Events } from './Events';
+import { Lifecycle } from './Lifecycle';
+import { ObjectBrowser } from './ObjectBrowser';
+import { Features, PublicMark } from './parts';
+import { Protection } from './Protection';
+import { Replication } from './Replication';
+import { Summary } from './Summary';
+
+const TABS = [
+  ['summary', 'Summary', Summary],
+  ['objects', 'Objects', ObjectBrowser],
+  ['access', 'Access', Access],
+  ['protection', 'Protection', Protection],
+  ['lifecycle', 'Lifecycle', Lifecycle],
+  ['replication', 'Replication', Replication],
+  ['events', 'Events', Events],
+] as const;
+
+export function BucketPage({ name }: { name: string }) {
+  const query = useAdminQuery<Bucket>(bucketPath(name));
+  const wanted = useLocation().searchParams.get('tab');
+  const marks = query.data && (
+    <span className="row wrap">
+      <PublicMark bucket={query.data} />
+      <Features bucket={query.data} />
+    </span>
+  );
+  return (
+    <Page
+      title={displayName(name)}
+      description={marks}
+      actions={
+        <LinkButton href={routes.buckets} icon={ArrowLeft}>
+          All buckets
+        </LinkButton>
+      }
+    >
+      <Loaded query={query} rows={6}>
+        {(bucket) => (
+          <Tabs
+            label="Bucket"
+            tabs={TABS.map(([id, label, Content]) => ({ id, label, content: <Content bucket={bucket} /> }))}
+            selected={TABS.find(([id]) => id === wanted)?.[0] ?? 'summary'}
+            onChange={(tab) => navigate(routes.bucket(name, { tab }), { replace: true })}
+          />
+        )}
+      </Loaded>
+    </Page>
+  );
+}

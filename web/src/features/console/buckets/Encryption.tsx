@@ -1,0 +1,91 @@
+import { useState } from 'react';
+import { displayName, ErrorNotice, Select } from '../../../ui';
+import { ChangeButton, ChangeDialog, Facts, Section, Status, useAdminQuery } from '../shared';
+import type { Bucket } from './bucket';
+import { saveSetting, useSetting } from './settings';
+import { parseXml, textOf, toXml } from './xml';
+
+/** A choice is NONE, MANAGED, or KMS followed by a key's ID. */
+const [NONE, MANAGED, KMS] = ['none', 'AES256', 'aws:kms '];
+
+function choiceOf(document: string | null): string {
+  const root = parseXml(document);
+  const algorithm = textOf(root, 'SSEAlgorithm') ?? NONE;
+  return algorithm.startsWith('aws:kms') ? KMS + (textOf(root, 'KMSMasterKeyID') ?? '') : algorithm;
+}
+
+function labelOf(choice: string): string {
+  if (choice === NONE) return 'None';
+  return choice === MANAGED
+    ? "The cluster's key (SSE-S3)"
+    : `${displayName(choice.slice(KMS.length)) || 'Default key'} (SSE-KMS)`;
+}
+
+function documentOf(choice: string): string | null {
+  if (choice === NONE) return null;
+  const method =
+    choice === MANAGED
+      ? { SSEAlgorithm: MANAGED }
+      : { SSEAlgorithm: 'aws:kms', KMSMasterKeyID: choice.slice(KMS.length) || undefined };
+  return toXml({
+    ServerSideEncryptionConfiguration: { Rule: { ApplyServerSideEncryptionByDefault: method } },
+  });
+}
+
+function EncryptionDialog({
+  bucket,
+  current,
+  onClose,
+}: {
+  bucket: Bucket;
+  current: string;
+  onClose: () => void;
+}) {
+  const keys = useAdminQuery<{ id: string; enabled: boolean }[]>('/v1/kms-keys');
+  const [choice, setChoice] = useState(current);
+  const usable = (keys.data ?? []).filter((key) => key.enabled).map((key) => KMS + key.id);
+  const options = [...new Set([NONE, MANAGED, ...usable, current])].map((value) => ({
+    value,
+    label: labelOf(value),
+  }));
+  return (
+    <ChangeDialog
+      title="Default encryption"
+      submitLabel="Save"
+      isSubmitDisabled={choice === current}
+      done="Encryption saved"
+      onSubmit={() => saveSetting(bucket, 'encryption', documentOf(choice))}
+      onClose={onClose}
+    >
+      <p>The choice applies to new objects. Existing objects stay as they are.</p>
+      <Select label="Key" value={choice} options={options} onChange={setChoice} />
+      <ErrorNotice error={keys.error} />
+    </ChangeDialog>
+  );
+}
+
+export function Encryption({ bucket }: { bucket: Bucket }) {
+  const query = useSetting(bucket, 'encryption');
+  const [isOpen, setOpen] = useState(false);
+  const current = query.data && (bucket.encrypted ? choiceOf(query.data.document) : NONE);
+  return (
+    <Section
+      title="Default encryption"
+      description="Encrypts new objects whose client names no key."
+      actions={
+        <Status tone={bucket.encrypted ? 'accent' : 'neutral'}>{bucket.encrypted ? 'On' : 'Off'}</Status>
+      }
+    >
+      <ErrorNotice error={query.error} />
+      {current && current !== NONE && <Facts facts={[['Key', labelOf(current)]]} />}
+      <div className="row card-actions">
+        <ChangeButton isDisabled={!current} onPress={() => setOpen(true)}>
+          Change
+        </ChangeButton>
+      </div>
+      {isOpen && current && (
+        <EncryptionDialog bucket={bucket} current={current} onClose={() => setOpen(false)} />
+      )}
+    </Section>
+  );
+}

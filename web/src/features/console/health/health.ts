@@ -1,0 +1,21 @@
+import { useQuery } from '@tanstack/react-query';
+import { sessionQuery } from '../../../api';
+import { LIVE, type Health } from '../cluster';
+import { useAdminQuery } from '../shared';
+
+export const LEVELS = {
+  ok: { label: 'Healthy', tone: 'accent' },
+  warning: { label: 'Needs attention', tone: 'warning' },
+  critical: { label: 'Critical', tone: 'danger' },
+} as const;
+
+const OUTAGE_CODES = ['no_quorum', 'metadata_unavailable'];
+
+export const useHealth = () => useAdminQuery<Health>('/v1/health', LIVE);
+
+/** Whether the metadata service is down. Only the health route answers then. */
+export function useOutage(): boolean {
+  const session = useQuery(sessionQuery).data;
+  const reasons = useHealth().data?.reasons ?? [];
+  return session?.outage === true || reasons.some(({ code }) => OUTAGE_CODES.includes(code));
+}

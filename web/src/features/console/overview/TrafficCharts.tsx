@@ -1,0 +1,90 @@
+import { useState } from 'react';
+import { formatBytes, formatCount, formatNumber } from '../../../lib/format';
+import { Select } from '../../../ui';
+import { Loaded, useAdminQuery } from '../shared';
+import { Chart } from './Chart';
+
+interface Point {
+  time_ms: number;
+  requests: number;
+  client_errors: number;
+  server_errors: number;
+  bytes_in: number;
+  bytes_out: number;
+  median_ms: number | null;
+  p99_ms: number | null;
+}
+
+interface History {
+  step_seconds: number;
+  points: Point[];
+}
+
+const PERIODS = [
+  { value: '24', label: 'Last 24 hours' },
+  { value: '6', label: 'Last 6 hours' },
+  { value: '1', label: 'Last hour' },
+];
+
+const twoDigits = (value: number) => formatNumber(Number(value.toPrecision(2)));
+const latency = (ms: number) => (ms >= 1000 ? `${twoDigits(ms / 1000)} s` : `${twoDigits(ms)} ms`);
+
+function Charts({ history: { step_seconds: seconds, points } }: { history: History }) {
+  const times = points.map((point) => point.time_ms);
+  const values = (field: keyof Point, divisor = 1) =>
+    points.map((point) => (point[field] === null ? null : point[field] / divisor));
+  return (
+    <div className="card-grid">
+      <Chart
+        title="Throughput"
+        times={times}
+        floor={1000}
+        format={(value) => `${formatBytes(value)}/s`}
+        series={[
+          { label: 'In', hue: 'accent', values: values('bytes_in', seconds) },
+          { label: 'Out', hue: 'blue', values: values('bytes_out', seconds) },
+        ]}
+      />
+      <Chart
+        title="Latency to first byte"
+        times={times}
+        floor={10}
+        format={latency}
+        series={[
+          { label: 'Median', hue: 'accent', values: values('median_ms') },
+          { label: 'p99', hue: 'blue', values: values('p99_ms') },
+        ]}
+      />
+      <Chart
+        title="Errors"
+        times={times}
+        floor={1}
+        format={(value) => `${twoDigits(value)}/min`}
+        series={[
+          { label: 'Server', hue: 'red', values: values('server_errors', seconds / 60) },
+          { label: 'Client', hue: 'amber', values: values('client_errors', seconds / 60) },
+        ]}
+      />
+    </div>
+  );
+}
+
+export function TrafficCharts() {
+  const [hours, setHours] = useState('24');
+  const query = useAdminQuery<History>(`/v1/traffic?hours=${hours}`, { refreshMs: 30_000 });
+  const requests = query.data?.points.reduce((sum, point) => sum + point.requests, 0);
+  return (
+    <>
+      <div className="row">
+        <div className="row wrap grow traffic-title">
+          <h2>S3 traffic</h2>
+          {requests !== undefined && <span className="muted">{formatCount(requests, 'request')}</span>}
+        </div>
+        <Select label="Period" hideLabel value={hours} options={PERIODS} onChange={setHours} />
+      </div>
+      <Loaded query={query} rows={4}>
+        {(history) => <Charts history={history} />}
+      </Loaded>
+    </>
+  );
+}

@@ -1,0 +1,95 @@
+import { useMutation } from '@tanstack/react-query';
+import { useState } from 'react';
+import { formatDuration } from '../../../lib/format';
+import { Button, Checkbox, CopyField, Dialog, ErrorNotice } from '../../../ui';
+import { shellWord } from '../../account/addresses';
+import { admin, CodeField } from '../shared';
+
+interface JoinToken {
+  address: string;
+  token: string;
+  seconds: number;
+}
+
+const ROLES = {
+  storage: 'Storage: holds shards on its disks',
+  gateway: 'Gateway: serves S3, sync and the web app',
+  meta: 'Metadata: a member of the quorum',
+};
+
+function exampleConfig(roles: string[]): string {
+  return [
+    'data = "/var/lib/holdfast"',
+    'name = "NAME"',
+    `roles = ${JSON.stringify(roles)}`,
+    'place = "ZONE/RACK/NAME"',
+    'listen = "ADDRESS:7400"',
+    ...(roles.includes('gateway') ? ['s3 = "0.0.0.0:9000"'] : []),
+    ...(roles.includes('storage') ? ['[[device]]', 'dir = "/mnt/disk1/holdfast"'] : []),
+  ].join('\n');
+}
+
+function Instructions({ roles, join }: { roles: string[]; join: JoinToken }) {
+  const [config, setConfig] = useState(exampleConfig(roles));
+  return (
+    <>
+      <CodeField
+        label="1. Save this as holdfast.toml on the new host"
+        rows={8}
+        value={config}
+        onChange={setConfig}
+      >
+        Replace the words in capitals, and check the paths.
+      </CodeField>
+      <CopyField
+        label="2. Run this command there"
+        value={`HOLDFAST_JOIN_TOKEN=${shellWord(join.token)} holdfast server --config holdfast.toml --join ${shellWord(join.address)}`}
+        hint={`The token admits one host within ${formatDuration(join.seconds)}. It is shown only now.`}
+      />
+    </>
+  );
+}
+
+export function AddHostDialog({ onClose }: { onClose: () => void }) {
+  const [roles, setRoles] = useState(['storage']);
+  const create = useMutation({ mutationFn: () => admin<JoinToken>('POST', '/v1/join-tokens', { roles }) });
+  const footer = create.data ? (
+    <Button variant="primary" onPress={onClose}>
+      Done
+    </Button>
+  ) : (
+    <>
+      <Button onPress={onClose}>Cancel</Button>
+      <Button
+        variant="primary"
+        isDisabled={roles.length === 0}
+        isPending={create.isPending}
+        onPress={() => create.mutate()}
+      >
+        Show the command
+      </Button>
+    </>
+  );
+  return (
+    <Dialog title="Add a host" wide footer={footer} onClose={onClose}>
+      {create.data ? (
+        <Instructions roles={roles} join={create.data} />
+      ) : (
+        <div role="group" aria-label="Roles">
+          <p className="muted">Choose the roles that the new host may have.</p>
+          {Object.entries(ROLES).map(([role, label]) => (
+            <Checkbox
+              key={role}
+              isSelected={roles.includes(role)}
+              isDisabled={create.isPending}
+              onChange={(on) => setRoles(on ? [...roles, role] : roles.filter((other) => other !== role))}
+            >
+              {label}
+            </Checkbox>
+          ))}
+        </div>
+      )}
+      <ErrorNotice error={create.error} />
+    </Dialog>
+  );
+}

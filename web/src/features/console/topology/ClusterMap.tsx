@@ -1,0 +1,147 @@
+import { Globe, Rows3, Server } from 'lucide-react';
+import type { ReactNode } from 'react';
+import { displayName, Name } from '../../../ui';
+import type { Device } from '../cluster';
+import { Status } from '../shared';
+import {
+  diskState,
+  fillOf,
+  hostState,
+  percent,
+  placeState,
+  type HostNode,
+  type Place,
+  type Selection,
+  type State,
+  type Zone,
+} from './layout';
+
+interface Choice {
+  selected?: Selection;
+  onSelect: (selection: Selection) => void;
+}
+
+interface PartProps extends Selection {
+  choice: Choice;
+  label: string;
+  className: string;
+  children: ReactNode;
+}
+
+function Part({ kind, id, choice: { selected, onSelect }, label, className, children }: PartProps) {
+  return (
+    <button
+      type="button"
+      className={`map-part ${className}`}
+      aria-label={displayName(label)}
+      aria-pressed={selected?.kind === kind && selected.id === id}
+      onClick={() => onSelect({ kind, id })}
+    >
+      {children}
+    </button>
+  );
+}
+
+/** Only states that need attention get a badge. */
+function Trouble({ state }: { state: State }) {
+  return state.tone !== 'accent' && <Status tone={state.tone}>{state.label}</Status>;
+}
+
+function DiskTile({ disk, choice }: { disk: Device; choice: Choice }) {
+  const state = diskState(disk);
+  const fill = fillOf([disk]);
+  return (
+    <Part
+      kind="disk"
+      id={String(disk.device)}
+      choice={choice}
+      label={`Disk ${disk.device}: ${state.label}, ${percent(fill)} full`}
+      className={`map-disk tone-${state.tone}`}
+    >
+      <strong>{disk.device}</strong>
+      <span>{state.tone === 'accent' ? percent(fill) : state.label}</span>
+      <span className="map-fill">
+        <span style={{ width: `${fill * 100}%` }} />
+      </span>
+    </Part>
+  );
+}
+
+function HostBox({ host, choice }: { host: HostNode; choice: Choice }) {
+  const state = hostState(host);
+  return (
+    <div className="map-host" data-tone={state.tone}>
+      <Part
+        kind="host"
+        id={host.name}
+        choice={choice}
+        label={`Host ${host.name}: ${state.label}`}
+        className="map-title"
+      >
+        <Server size={16} aria-hidden />
+        <span className="map-name">
+          <Name>{host.name}</Name>
+          <span className="map-roles">
+            {host.roles.replaceAll(',', ', ')}
+            {host.leads && ', leader'}
+          </span>
+        </span>
+        <Trouble state={state} />
+      </Part>
+      {host.disks.length > 0 && (
+        <div className="map-disks">
+          {host.disks.map((disk) => (
+            <DiskTile key={disk.device} disk={disk} choice={choice} />
+          ))}
+        </div>
+      )}
+    </div>
+  );
+}
+
+function PlaceTitle({ kind, place, choice }: { kind: 'zone' | 'rack'; place: Place; choice: Choice }) {
+  const state = placeState(place);
+  const [noun, Icon] = kind === 'zone' ? (['Zone', Globe] as const) : (['Rack', Rows3] as const);
+  return (
+    <Part
+      kind={kind}
+      id={place.path}
+      choice={choice}
+      label={`${noun} ${place.name}: ${state.label}`}
+      className="map-title"
+    >
+      <Icon size={16} aria-hidden />
+      <Name className="map-name">{place.name}</Name>
+      <Trouble state={state} />
+    </Part>
+  );
+}
+
+export function ClusterMap({ zones, ...choice }: Choice & { zones: Zone[] }) {
+  return (
+    <section className="stack" aria-label="Zones, racks, hosts and disks">
+      {zones.map((zone) => (
+        <div key={zone.path} className="map-zone">
+          <PlaceTitle kind="zone" place={zone} choice={choice} />
+          <div className="map-racks">
+            {zone.racks.map((rack) => (
+              <div key={rack.path} className="map-rack">
+                <PlaceTitle kind="rack" place={rack} choice={choice} />
+                <div className="map-hosts">
+                  {rack.hosts.map((host) => (
+                    <HostBox key={host.name} host={host} choice={choice} />
+                  ))}
+                </div>
+              </div>
+            ))}
+          </div>
+        </div>
+      ))}
+      <ul className="legend muted">
+        <li className="hue-accent">Serving, with its fill</li>
+        <li className="hue-amber">Draining, nearly full or in maintenance</li>
+        <li className="hue-red">Down or out</li>
+      </ul>
+    </section>
+  );
+}

@@ -1,0 +1,63 @@
+import { Plus } from 'lucide-react';
+import { useEffect, useRef, useState } from 'react';
+import { queryString } from '../../../lib/query-string';
+import { navigate, routes, useLocation } from '../../../lib/router';
+import { Page } from '../../../ui';
+import { LIVE, useStatus, type Host } from '../cluster';
+import { ChangeButton, Loaded, useAdminQuery } from '../shared';
+import { AddHostDialog } from './AddHostDialog';
+import { ClusterMap } from './ClusterMap';
+import { hostNodes, zonesOf, type MaintenanceWindow, type Selection, type Zone } from './layout';
+import { Pools } from './Pools';
+import { SelectionPanel } from './SelectionPanel';
+import './topology.css';
+
+function Explorer({ zones }: { zones: Zone[] }) {
+  const { search, searchParams } = useLocation();
+  const kind = (['zone', 'rack', 'host', 'disk'] as const).find((name) => searchParams.has(name));
+  const selected = kind && { kind, id: searchParams.get(kind) ?? '' };
+  const select = (part: Selection) =>
+    navigate(routes.topology + queryString({ [part.kind]: part.id }), { replace: true });
+
+  // In a narrow window the panel is below the map.
+  const panel = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    if (search) panel.current?.scrollIntoView({ block: 'nearest' });
+  }, [search]);
+
+  return (
+    <div className="topology">
+      <ClusterMap zones={zones} selected={selected} onSelect={select} />
+      <div ref={panel} className="topology-panel">
+        <SelectionPanel zones={zones} selected={selected} />
+      </div>
+      <Pools />
+    </div>
+  );
+}
+
+export function TopologyPage() {
+  const status = useStatus();
+  const hosts = useAdminQuery<Host[]>('/v1/nodes', LIVE);
+  const windows = useAdminQuery<MaintenanceWindow[]>('/v1/maintenance', { refreshMs: 15_000 }).data ?? [];
+  const [adding, setAdding] = useState(false);
+  return (
+    <Page
+      title="Topology"
+      actions={
+        <ChangeButton variant="primary" icon={Plus} onPress={() => setAdding(true)}>
+          Add a host
+        </ChangeButton>
+      }
+    >
+      <Loaded query={status} rows={6}>
+        {({ devices, leader }) => (
+          <Loaded query={hosts} rows={6}>
+            {(all) => <Explorer zones={zonesOf(hostNodes(all, devices, windows, leader))} />}
+          </Loaded>
+        )}
+      </Loaded>
+      {adding && <AddHostDialog onClose={() => setAdding(false)} />}
+    </Page>
+  );
+}
