@@ -47,7 +47,7 @@ export function DamagedObjects() {
   const paging = useCursors('');
   const page = useAdminQuery<{ objects: Damaged[]; next: string | null }>(
     `/v1/objects/damaged${queryString({ limit: 50, after: paging.cursor })}`,
-    { refreshMs: 15_000 },
+    { refreshMs: 5000 },
   );
   return (
     <Section

@@ -26,6 +26,12 @@ function Jobs({ status: { jobs, devices, groups } }: { status: ClusterStatus }) 
     <>
       <Section title="Placement groups">
         <GroupsBar groups={groups} />
+        {devices.some(({ up, duty }) => !up && duty === 'serving') && (
+          <p className="muted small">
+            The shards of a disk that is down are rebuilt when it is replaced, removed, or down for long
+            enough to be marked out.
+          </p>
+        )}
       </Section>
       {compaction &&
         pools.map(

@@ -82,11 +82,13 @@ function HostBox({ host, choice }: { host: HostNode; choice: Choice }) {
         <span className="map-name">
           <Name>{host.name}</Name>
           <span className="map-roles">
-            {host.roles.replaceAll(',', ', ')}
-            {host.leads && ', leader'}
+            <span>
+              {host.roles.replaceAll(',', ', ')}
+              {host.leads && ', leader'}
+            </span>
+            <Trouble state={state} />
           </span>
         </span>
-        <Trouble state={state} />
       </Part>
       {host.disks.length > 0 && (
         <div className="map-disks">
