@@ -59,6 +59,15 @@ test('a user is invited, managed, and leaves @desktop', async ({ user, otherPage
     await field(page, 'Policy name').fill('readers');
     await confirm(page, 'Attach');
     await expect(button(page, 'Detach readers')).toBeVisible();
+    await button(page, 'New policy').click();
+    await field(page, 'Policy name').fill('own');
+    await field(page, 'Policy').fill(
+      (await field(page, 'Policy').inputValue()).replaceAll('my-bucket', 'photos'),
+    );
+    await confirm(page, 'Save');
+    await button(page, 'Edit own').click();
+    await expect(field(page, 'Policy')).toHaveValue(/photos/);
+    await confirm(page, 'Cancel');
     await checkScreen(page, 'user');
 
     for (const [name, action] of [

@@ -4,7 +4,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
-const BIN_DIR = process.env.HOLDFAST_BIN_DIR ?? resolve(import.meta.dirname, '../../../target/release');
+export const BIN_DIR =
+  process.env.HOLDFAST_BIN_DIR ?? resolve(import.meta.dirname, '../../../target/release');
 const ANY_PORT = '127.0.0.1:0';
 
 export const PASSWORD = 'correct horse battery';
@@ -51,7 +52,7 @@ async function browserLogin(home: string, webUrl: string, device: string) {
 }
 
 /** Serves a build from another directory in front of the server, with the server's CSP. */
-async function serveBuild(outDir: string, target: string) {
+export async function serveBuild(outDir: string, target: string) {
   const { preview } = await import('vite');
   const policy = (await fetch(target)).headers.get('content-security-policy') ?? '';
   const server = { target, changeOrigin: false };

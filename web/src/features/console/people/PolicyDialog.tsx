@@ -1,6 +1,6 @@
 import { useState } from 'react';
-import { displayName, TextField } from '../../../ui';
-import { ChangeDialog, PolicyEditor } from '../shared';
+import { Button, displayName, TextField } from '../../../ui';
+import { ChangeDialog, PolicyEditor, useCanChange } from '../shared';
 import type { DialogProps } from './parts';
 
 export interface Policy {
@@ -54,5 +54,19 @@ export function PolicyDialog({ policy, onSave, onClose }: PolicyDialogProps) {
       )}
       <PolicyEditor value={document} onChange={setDocument} />
     </ChangeDialog>
+  );
+}
+
+/** Opens an existing policy. A read-only administrator can only look at it. */
+export function OpenPolicyButton({ policy, onSave }: Required<Omit<PolicyDialogProps, 'onClose'>>) {
+  const [isOpen, setIsOpen] = useState(false);
+  const verb = useCanChange() ? 'Edit' : 'View';
+  return (
+    <>
+      <Button aria-label={`${verb} ${displayName(policy.name)}`} onPress={() => setIsOpen(true)}>
+        {verb}
+      </Button>
+      {isOpen && <PolicyDialog policy={policy} onSave={onSave} onClose={() => setIsOpen(false)} />}
+    </>
   );
 }

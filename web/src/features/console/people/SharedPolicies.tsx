@@ -1,15 +1,12 @@
 import { Plus, Trash2 } from 'lucide-react';
-import { useState } from 'react';
-import { Button, displayName, Name } from '../../../ui';
-import { admin, ConfirmChange, PagedTable, segment, useCanChange, type Column } from '../shared';
+import { displayName, Name } from '../../../ui';
+import { admin, ConfirmChange, PagedTable, segment, type Column } from '../shared';
 import { DialogButton } from './parts';
-import { PolicyDialog, type Policy } from './PolicyDialog';
+import { OpenPolicyButton, PolicyDialog, type Policy } from './PolicyDialog';
 
 const save = (policy: Policy) => admin('POST', '/v1/policies', policy);
 
 function Actions({ policy }: { policy: Policy }) {
-  const [isOpen, setIsOpen] = useState(false);
-  const verb = useCanChange() ? 'Edit' : 'View';
   const name = displayName(policy.name);
   const remove = (onClose: () => void) => (
     <ConfirmChange
@@ -23,9 +20,7 @@ function Actions({ policy }: { policy: Policy }) {
   );
   return (
     <div className="row">
-      <Button aria-label={`${verb} ${name}`} onPress={() => setIsOpen(true)}>
-        {verb}
-      </Button>
+      <OpenPolicyButton policy={policy} onSave={save} />
       <DialogButton
         variant="ghost"
         className="button-icon"
@@ -33,7 +28,6 @@ function Actions({ policy }: { policy: Policy }) {
         aria-label={`Delete ${name}`}
         dialog={remove}
       />
-      {isOpen && <PolicyDialog policy={policy} onSave={save} onClose={() => setIsOpen(false)} />}
     </div>
   );
 }

@@ -1,11 +1,11 @@
 import { Plus } from 'lucide-react';
 import { useState } from 'react';
-import { displayName, Name } from '../../../ui';
-import { ChangeDialog, ConfirmChange, Section, Table, type Column } from '../shared';
-import { changeUser, type User } from './model';
+import { displayName, ErrorNotice, Name } from '../../../ui';
+import { ChangeDialog, ConfirmChange, Section, Table, useAdminQuery, type Column } from '../shared';
+import { changeUser, userPath, type User } from './model';
 import { NameField } from './NameField';
 import { DialogButton, type DialogProps } from './parts';
-import { PolicyDialog, type Policy } from './PolicyDialog';
+import { OpenPolicyButton, PolicyDialog, type Policy } from './PolicyDialog';
 
 interface Row {
   name: string;
@@ -52,6 +52,18 @@ export function UserPolicies({ user }: { user: User }) {
     ...user.attached.map((name) => ({ name, isShared: true })),
   ];
   const save = ({ name, document }: Policy) => changeUser(user.name, { put_policy: [name, document] });
+  const own = useAdminQuery<Policy[]>(`${userPath(user.name)}/policies`, {
+    enabled: user.policies.length > 0,
+  });
+  function actions(row: Row) {
+    const policy = row.isShared ? undefined : own.data?.find(({ name }) => name === row.name);
+    return (
+      <div className="row">
+        {policy && <OpenPolicyButton policy={policy} onSave={save} />}
+        <RemoveButton user={user.name} row={row} />
+      </div>
+    );
+  }
   const columns: Column<Row>[] = [
     { title: 'Policy', cell: ({ name }) => <Name>{name}</Name> },
     {
@@ -59,7 +71,7 @@ export function UserPolicies({ user }: { user: User }) {
       cell: ({ isShared }) => (isShared ? 'Shared' : 'Only for this user'),
       desktopOnly: true,
     },
-    { title: 'Actions', kind: 'actions', cell: (row) => <RemoveButton user={user.name} row={row} /> },
+    { title: 'Actions', kind: 'actions', cell: actions },
   ];
   return (
     <Section
@@ -83,6 +95,7 @@ export function UserPolicies({ user }: { user: User }) {
         rowKey={({ name, isShared }) => `${isShared ? 'shared' : 'own'}/${name}`}
         empty="This user has no policies."
       />
+      <ErrorNotice error={own.error} />
     </Section>
   );
 }
