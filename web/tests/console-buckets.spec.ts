@@ -46,9 +46,9 @@ test(
     await field(dialog, 'Sign-in').selectOption({ label: 'S3 keys only' });
     await confirm(page, 'Create');
     await button(page, 'New policy').click();
-    await field(dialog, 'Policy name').fill('no-deletes');
+    await field(dialog, 'Policy name').fill('upload-only');
     await field(dialog, 'Policy').fill(
-      policy({ Effect: 'Deny', Action: 's3:DeleteObject', Resource: 'arn:aws:s3:::nightly/*' }),
+      policy({ Effect: 'Allow', Action: 's3:PutObject', Resource: 'arn:aws:s3:::nightly/*' }),
     );
     await confirm(page, 'Save');
     await button(page, 'New S3 key').click();

@@ -25,11 +25,13 @@ const moment = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeSty
 function Details({ entry }: { entry: Entry }) {
   return (
     <div className="audit-details small">
-      {Object.entries(entry.details).map(([name, value]) => (
-        <span key={name}>
-          <span className="muted">{displayName(name)}</span> <bdi>{displayName(value)}</bdi>
-        </span>
-      ))}
+      {Object.entries(entry.details)
+        .filter(([, value]) => value !== '')
+        .map(([name, value]) => (
+          <span key={name}>
+            <span className="muted">{displayName(name)}</span> <bdi>{displayName(value)}</bdi>
+          </span>
+        ))}
       {entry.error !== null && <p className="field-error">{displayName(entry.error)}</p>}
     </div>
   );

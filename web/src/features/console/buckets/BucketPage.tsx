@@ -25,6 +25,8 @@ const TABS = [
 export function BucketPage({ name }: { name: string }) {
   const query = useAdminQuery<Bucket>(bucketPath(name));
   const wanted = useLocation().searchParams.get('tab');
+  // A closed tab must unmount at once, or the object browser would list the new address's folder.
+  const selected = TABS.find(([id]) => id === wanted)?.[0] ?? 'summary';
   const marks = query.data && (
     <span className="row wrap">
       <PublicMark bucket={query.data} />
@@ -45,8 +47,12 @@ export function BucketPage({ name }: { name: string }) {
         {(bucket) => (
           <Tabs
             label="Bucket"
-            tabs={TABS.map(([id, label, Content]) => ({ id, label, content: <Content bucket={bucket} /> }))}
-            selected={TABS.find(([id]) => id === wanted)?.[0] ?? 'summary'}
+            tabs={TABS.map(([id, label, Content]) => ({
+              id,
+              label,
+              content: id === selected && <Content bucket={bucket} />,
+            }))}
+            selected={selected}
             onChange={(tab) => navigate(routes.bucket(name, { tab }), { replace: true })}
           />
         )}

@@ -12,6 +12,9 @@ interface Outlook {
   days_until_full: number | null;
 }
 
+/** Tiny objects live in the metadata, and would pass for savings in a nearly empty cluster. */
+const SAVINGS_FROM_BYTES = 1e6;
+
 function forecast({ growth_per_day: growth, days_until_full: days }: Outlook): string {
   if (growth === null) return 'Needs six hours of history';
   if (days === null) return 'Not growing';
@@ -39,7 +42,7 @@ function Capacity({ outlook }: { outlook: Outlook }) {
 }
 
 function Savings({ outlook: { logical, stored } }: { outlook: Outlook }) {
-  const saved = Math.max(0, logical - stored);
+  const saved = logical < SAVINGS_FROM_BYTES ? 0 : Math.max(0, logical - stored);
   const share = logical > 0 ? saved / logical : 0;
   return (
     <div className="tight">

@@ -25,7 +25,10 @@ function roundUp(value: number): number {
   return power * ([1, 2, 4, 6, 8].find((step) => step * power >= value) ?? 10);
 }
 
-const peak = ({ values }: Series) => Math.max(0, ...values.map((value) => value ?? 0));
+function peak({ values }: Series): number | null {
+  const known = values.filter((value) => value !== null);
+  return known.length > 0 ? Math.max(...known) : null;
+}
 
 function outline(values: Series['values'], top: number): { line: string; area: string } {
   let [line, area] = ['', ''];
@@ -46,7 +49,7 @@ function outline(values: Series['values'], top: number): { line: string; area: s
 export function Chart({ title, times, series, format, floor }: ChartProps) {
   const [chosen, setChosen] = useState<number>();
   const last = times.length - 1;
-  const top = roundUp(Math.max(floor, ...series.map(peak)));
+  const top = roundUp(Math.max(floor, ...series.map((one) => peak(one) ?? 0)));
   const timeAt = (index: number) => formatTime(times[index] ?? NaN);
   const choose = (index: number) => setChosen(Math.min(last, Math.max(0, Math.round(index))));
 

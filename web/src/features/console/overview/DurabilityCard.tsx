@@ -114,7 +114,7 @@ function InputsDialog({ report, onClose }: { report: Report; onClose: () => void
 }
 
 export function DurabilityCard() {
-  const query = useAdminQuery<Report>('/v1/durability', { refreshMs: 15_000 });
+  const query = useAdminQuery<Report>('/v1/durability', { refreshMs: 5000 });
   const [isOpen, setOpen] = useState(false);
   const open = query.data && (
     <AriaButton className="text-button" onPress={() => setOpen(true)}>
