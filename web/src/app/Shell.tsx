@@ -55,7 +55,11 @@ export function Shell({ user }: { user: Profile }) {
         <header className="topbar">
           {isPhone && <IconButton label="Open navigation" icon={MenuIcon} onPress={() => setDrawerAt(url)} />}
           <div className="grow row">
-            {space?.kind === 'folder' ? <SearchBox key={space.id} space={space} /> : isPhone && <Logo />}
+            {space?.kind === 'folder' ? (
+              <SearchBox key={space.id} space={space} />
+            ) : (
+              isPhone && !inConsole && <Logo />
+            )}
           </div>
           {inConsole && (
             <ErrorBoundary fallback={null}>

@@ -3,10 +3,19 @@ import { useEffect, useId, useRef, useState } from 'react';
 import { Button } from './Button';
 import { toast } from './Toast';
 
+interface CopyFieldProps {
+  label: string;
+  value: string;
+  hint?: string;
+  /** Wraps a long value over this many lines. */
+  rows?: number;
+}
+
 /** A read-only value with a button that copies it. */
-export function CopyField({ label, value, hint }: { label: string; value: string; hint?: string }) {
+export function CopyField({ label, value, hint, rows }: CopyFieldProps) {
   const id = useId();
-  const input = useRef<HTMLInputElement>(null);
+  const input = useRef<HTMLInputElement & HTMLTextAreaElement>(null);
+  const Control = rows ? 'textarea' : 'input';
   const [copied, setCopied] = useState(false);
 
   useEffect(() => {
@@ -34,13 +43,14 @@ export function CopyField({ label, value, hint }: { label: string; value: string
         {label}
       </label>
       <div className="row">
-        <input
+        <Control
+          rows={rows}
           id={id}
           ref={input}
           className="input"
           readOnly
           value={value}
-          onFocus={(event) => event.target.select()}
+          onFocus={() => input.current?.select()}
         />
         <Button icon={copied ? Check : Copy} onPress={() => void copy()}>
           {copied ? 'Copied' : 'Copy'}

@@ -117,17 +117,19 @@ export function AuditPage() {
       </div>
       <Loaded query={page} rows={6}>
         {({ entries, next }) => (
-          <Table
-            label="Audit log"
-            columns={COLUMNS}
-            rows={entries}
-            rowKey={(entry) => String(entry.number)}
-            empty={
-              next === null
-                ? 'No entries match. A filter must be a whole name.'
-                : 'No matches so far. The search continues on the next page.'
-            }
-          />
+          <div className="audit-log">
+            <Table
+              label="Audit log"
+              columns={COLUMNS}
+              rows={entries}
+              rowKey={(entry) => String(entry.number)}
+              empty={
+                next === null
+                  ? 'No entries match. A filter must be a whole name.'
+                  : 'No matches so far. The search continues on the next page.'
+              }
+            />
+          </div>
         )}
       </Loaded>
       <Pager paging={paging} next={page.data?.next?.toString()} isLoading={page.isPending} />

@@ -18,7 +18,7 @@ function refusal(status: number, body: unknown): ApiError {
 
 /** The server's messages are lower-case phrases. One that starts with a name keeps its case. */
 export function sentence(text: string): string {
-  const isWord = /^(a|an|the|there|this|that|it|no|not|only|you|your|choose|all|nothing) /.test(text);
+  const isWord = /^(a|an|the|there|this|that|it|no|not|only|you|your|choose|all|every|nothing) /.test(text);
   return (isWord ? text.charAt(0).toUpperCase() + text.slice(1) : text) + (/[.?!]$/.test(text) ? '' : '.');
 }
 

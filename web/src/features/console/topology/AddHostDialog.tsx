@@ -43,6 +43,7 @@ function Instructions({ roles, join }: { roles: string[]; join: JoinToken }) {
       </CodeField>
       <CopyField
         label="2. Run this command there"
+        rows={4}
         value={`HOLDFAST_JOIN_TOKEN=${shellWord(join.token)} holdfast server --config holdfast.toml --join ${shellWord(join.address)}`}
         hint={`The token admits one host within ${formatDuration(join.seconds)}. It is shown only now.`}
       />
