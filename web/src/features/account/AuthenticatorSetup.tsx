@@ -26,7 +26,9 @@ export function AuthenticatorSetup({ user, secret }: { user: string; secret: str
     <>
       <p>Scan this with an authenticator app, then enter the code that the app shows.</p>
       <QrCode text={`otpauth://totp/Holdfast:${account}?secret=${secret}&issuer=Holdfast`} />
-      <CopyField label="Setup key" value={secret} hint="Enter it in the app if you cannot scan." />
+      <div className="setup-key">
+        <CopyField label="Setup key" value={secret} hint="Enter it in the app if you cannot scan." />
+      </div>
     </>
   );
 }

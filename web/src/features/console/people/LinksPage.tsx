@@ -30,8 +30,8 @@ function Target({ link }: { link: PublicLink }) {
   ];
   return (
     <>
-      <Name>{target(link)}</Name>
-      <span className="muted small">{terms.filter(Boolean).join(' · ')}</span>
+      <Name className="people-path">{target(link)}</Name>
+      <p className="muted small">{terms.filter(Boolean).join(' · ')}</p>
     </>
   );
 }

@@ -1,4 +1,4 @@
-import { useState } from 'react';
+import { useState, type ReactNode } from 'react';
 import { Button, displayName, TextField } from '../../../ui';
 import { ChangeDialog, PolicyEditor, useCanChange } from '../shared';
 import type { DialogProps } from './parts';
@@ -26,10 +26,11 @@ const EXAMPLE = JSON.stringify(
 interface PolicyDialogProps extends DialogProps {
   /** Leave it out for a new policy. */
   policy?: Policy;
+  warning?: ReactNode;
   onSave: (policy: Policy) => Promise<unknown>;
 }
 
-export function PolicyDialog({ policy, onSave, onClose }: PolicyDialogProps) {
+export function PolicyDialog({ policy, warning, onSave, onClose }: PolicyDialogProps) {
   const [name, setName] = useState(policy?.name ?? '');
   const [document, setDocument] = useState(policy?.document ?? EXAMPLE);
   return (
@@ -41,6 +42,7 @@ export function PolicyDialog({ policy, onSave, onClose }: PolicyDialogProps) {
       done="The policy is saved."
       onClose={onClose}
     >
+      {warning}
       {!policy && (
         <TextField
           label="Policy name"
@@ -58,7 +60,7 @@ export function PolicyDialog({ policy, onSave, onClose }: PolicyDialogProps) {
 }
 
 /** Opens an existing policy. A read-only administrator can only look at it. */
-export function OpenPolicyButton({ policy, onSave }: Required<Omit<PolicyDialogProps, 'onClose'>>) {
+export function OpenPolicyButton({ policy, onSave }: Required<Pick<PolicyDialogProps, 'policy' | 'onSave'>>) {
   const [isOpen, setIsOpen] = useState(false);
   const verb = useCanChange() ? 'Edit' : 'View';
   return (

@@ -82,7 +82,7 @@ function HandOverDialog({ name, onClose }: Props) {
     >
       <p>
         All spaces and buckets of {name} get a new owner, and count towards that owner’s quota. Shares and
-        bucket policies stay. ACLs stop working.
+        bucket policies stay. ACLs stop working, and so do public links whose creator loses access.
       </p>
       <Select label="New owner" value={kind} options={RECEIVERS} onChange={setKind} />
       <NameField

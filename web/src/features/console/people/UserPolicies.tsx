@@ -1,6 +1,6 @@
 import { Plus } from 'lucide-react';
-import { useState } from 'react';
-import { displayName, ErrorNotice, Name } from '../../../ui';
+import { useState, type ReactNode } from 'react';
+import { displayName, ErrorNotice, Name, Notice } from '../../../ui';
 import { ChangeDialog, ConfirmChange, Section, Table, useAdminQuery, type Column } from '../shared';
 import { changeUser, userPath, type User } from './model';
 import { NameField } from './NameField';
@@ -12,7 +12,15 @@ interface Row {
   isShared: boolean;
 }
 
-function RemoveButton({ user, row: { name, isShared } }: { user: string; row: Row }) {
+function RemoveButton({
+  user,
+  row: { name, isShared },
+  isLast,
+}: {
+  user: string;
+  row: Row;
+  isLast: boolean;
+}) {
   const verb = isShared ? 'Detach' : 'Delete';
   const dialog = (onClose: () => void) => (
     <ConfirmChange
@@ -21,8 +29,15 @@ function RemoveButton({ user, row: { name, isShared } }: { user: string; row: Ro
       onConfirm={() => changeUser(user, isShared ? { detach: name } : { delete_policy: name })}
       onClose={onClose}
     >
-      What it allows and what it denies stop applying to {user} at once.{' '}
-      {isShared ? 'Other users keep it.' : 'This cannot be undone.'}
+      <p>
+        What it allows and what it denies stop applying to {user} at once.{' '}
+        {isShared ? 'Other users keep it.' : 'This cannot be undone.'}
+      </p>
+      {isLast && (
+        <Notice tone="warning">
+          Without any policy, {user} has full access to their own spaces and buckets.
+        </Notice>
+      )}
     </ConfirmChange>
   );
   return (
@@ -32,7 +47,7 @@ function RemoveButton({ user, row: { name, isShared } }: { user: string; row: Ro
   );
 }
 
-function AttachDialog({ user, onClose }: DialogProps & { user: string }) {
+function AttachDialog({ user, warning, onClose }: DialogProps & { user: string; warning: ReactNode }) {
   const [name, setName] = useState('');
   return (
     <ChangeDialog
@@ -41,6 +56,7 @@ function AttachDialog({ user, onClose }: DialogProps & { user: string }) {
       onSubmit={() => changeUser(user, { attach: name.trim() })}
       onClose={onClose}
     >
+      {warning}
       <NameField kind="policy" label="Policy name" value={name} onChange={setName} isRequired />
     </ChangeDialog>
   );
@@ -55,12 +71,17 @@ export function UserPolicies({ user }: { user: User }) {
   const own = useAdminQuery<Policy[]>(`${userPath(user.name)}/policies`, {
     enabled: user.policies.length > 0,
   });
+  const warning = rows.length === 0 && (
+    <Notice tone="warning">
+      With a first policy, {user.name} loses all access that it does not allow, also to their own spaces.
+    </Notice>
+  );
   function actions(row: Row) {
     const policy = row.isShared ? undefined : own.data?.find(({ name }) => name === row.name);
     return (
       <div className="row">
         {policy && <OpenPolicyButton policy={policy} onSave={save} />}
-        <RemoveButton user={user.name} row={row} />
+        <RemoveButton user={user.name} row={row} isLast={rows.length === 1} />
       </div>
     );
   }
@@ -76,13 +97,18 @@ export function UserPolicies({ user }: { user: User }) {
   return (
     <Section
       title="Policies"
-      description="They allow or deny S3 actions."
+      description="A user with policies can do only what they allow, also in the web app."
       actions={
         <>
-          <DialogButton dialog={(onClose) => <AttachDialog user={user.name} onClose={onClose} />}>
+          <DialogButton
+            dialog={(onClose) => <AttachDialog user={user.name} warning={warning} onClose={onClose} />}
+          >
             Attach policy
           </DialogButton>
-          <DialogButton icon={Plus} dialog={(onClose) => <PolicyDialog onSave={save} onClose={onClose} />}>
+          <DialogButton
+            icon={Plus}
+            dialog={(onClose) => <PolicyDialog warning={warning} onSave={save} onClose={onClose} />}
+          >
             New policy
           </DialogButton>
         </>
@@ -93,7 +119,7 @@ export function UserPolicies({ user }: { user: User }) {
         columns={columns}
         rows={rows}
         rowKey={({ name, isShared }) => `${isShared ? 'shared' : 'own'}/${name}`}
-        empty="This user has no policies."
+        empty="No policies. This user has full access to their own spaces and buckets."
       />
       <ErrorNotice error={own.error} />
     </Section>
