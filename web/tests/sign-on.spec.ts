@@ -159,11 +159,16 @@ test('two-step verification takes a code or a recovery code, each once @desktop'
   await expect(button(page, 'Turn on')).toBeVisible();
 });
 
-test('required two-step verification is set up at the next sign-in @desktop', async ({ page, context }) => {
+test('required two-step verification is set up at the next sign-in @desktop', async ({
+  page,
+  context,
+  request,
+}) => {
   // A server of its own, because the setting ends the sessions of other tests.
   const server = await startServer();
   try {
-    await new Api(context.request, server).setUp('admin');
+    const admin = new Api(context.request, server);
+    await admin.setUp('admin');
     await page.clock.install();
     await page.goto(`${server.url}/console/sign-on`);
     await field(page, 'Require it for local accounts').check();
@@ -185,6 +190,19 @@ test('required two-step verification is set up at the next sign-in @desktop', as
     await choose(page, /^Account menu/, 'Account');
     await expect(page.getByText('Your administrator requires it')).toBeVisible();
     await expect(button(page, 'Turn off')).toBeHidden();
+
+    // After the loss of a phone, an administrator resets it.
+    const bob = new Api(request, server);
+    const signInBob = async (code?: string) =>
+      (
+        await bob.call('POST', '/session', { data: { user: 'bob', password: PASSWORD, code } })
+      ).json() as Promise<{ two_step_secret?: string }>;
+    await admin.createUser('bob');
+    await signInBob(oneTimeCode((await signInBob()).two_step_secret ?? ''));
+    await page.goto(`${server.url}/console/users?user=bob`);
+    await button(page, 'Reset two-step verification').click();
+    await confirm(page, 'Reset');
+    expect(await signInBob()).toHaveProperty('two_step_secret');
   } finally {
     await server.stop();
   }
