@@ -179,7 +179,7 @@ test('required two-step verification is set up at the next sign-in @desktop', as
     const secret = await field(page, 'Setup key').inputValue();
     await checkScreen(page, 'two-step-required');
     await field(page, '6-digit code').fill(oneTimeCode(secret));
-    await button(page, 'Turn on and sign in').click();
+    await page.keyboard.press('Enter');
     await expect(recoveryCodes(page).first()).toBeVisible();
 
     // The codes stay while the user saves them in another window.
