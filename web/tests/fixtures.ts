@@ -74,7 +74,7 @@ export const test = base.extend<TestFixtures, WorkerFixtures>({
   ],
   user: async ({ admin, server, context }, use) => {
     const name = `alice${++users}`;
-    await admin.call('POST', '/people', { data: { name, password: PASSWORD } });
+    await admin.createUser(name);
     const api = new Api(context.request, server);
     await api.signIn(name);
     await use({ name, api, space: await api.createSpace(`documents-${users}`) });
@@ -123,6 +123,12 @@ export function field(scope: Page | Locator, label: string) {
 export async function choose(page: Page, menu: string | RegExp, item: string) {
   await page.getByRole('button', { name: menu, exact: true }).click();
   await page.getByRole('menuitem', { name: item, exact: true }).click();
+}
+
+/** Presses a button of the open dialog, and waits for the dialog to close. */
+export async function confirm(page: Page, name: string) {
+  await button(page.getByRole('dialog'), name).click();
+  await expect(page.getByRole('dialog')).toBeHidden();
 }
 
 /** Picks files or a folder through the Upload menu. */

@@ -15,11 +15,29 @@ export const routes = {
   activity: (space: SpaceRef) => `/activity${queryString({ space: space.id })}`,
   sharedByMe: (space: SpaceRef) => `/sharing${queryString({ space: space.id })}`,
   account: '/account',
+  /** The former address of the user list. */
   people: '/people',
+  invitation: '/invitation',
+  connect: '/connect',
+  console: '/console',
+  topology: '/console/topology',
+  jobs: '/console/jobs',
+  buckets: '/console/buckets',
+  bucket: (name: string, view: { tab?: string; prefix?: string } = {}) =>
+    `/console/buckets${queryString({ name, ...view })}`,
+  users: '/console/users',
+  groups: '/console/groups',
+  links: '/console/links',
+  signOn: '/console/sign-on',
+  audit: '/console/audit',
   offline: '/offline',
   setup: '/setup',
   shareTarget: '/share-target',
 };
+
+export function isConsolePath(pathname: string): boolean {
+  return pathname === routes.console || pathname.startsWith(`${routes.console}/`);
+}
 
 export function navigate(url: string, options: { replace?: boolean; state?: unknown } = {}): void {
   const replace = options.replace ?? url === location.pathname + location.search;

@@ -1,0 +1,127 @@
+import { Plus } from 'lucide-react';
+import { useState, type ReactNode } from 'react';
+import { displayName, ErrorNotice, Name, Notice } from '../../../ui';
+import { ChangeDialog, ConfirmChange, Section, Table, useAdminQuery, type Column } from '../shared';
+import { changeUser, userPath, type User } from './model';
+import { NameField } from './NameField';
+import { DialogButton, type DialogProps } from './parts';
+import { OpenPolicyButton, PolicyDialog, type Policy } from './PolicyDialog';
+
+interface Row {
+  name: string;
+  isShared: boolean;
+}
+
+function RemoveButton({
+  user,
+  row: { name, isShared },
+  isLast,
+}: {
+  user: string;
+  row: Row;
+  isLast: boolean;
+}) {
+  const verb = isShared ? 'Detach' : 'Delete';
+  const dialog = (onClose: () => void) => (
+    <ConfirmChange
+      title={`${verb} the policy “${displayName(name)}”?`}
+      confirmLabel={verb}
+      onConfirm={() => changeUser(user, isShared ? { detach: name } : { delete_policy: name })}
+      onClose={onClose}
+    >
+      <p>
+        What it allows and what it denies stop applying to {user} at once.{' '}
+        {isShared ? 'Other users keep it.' : 'This cannot be undone.'}
+      </p>
+      {isLast && (
+        <Notice tone="warning">
+          Without any policy, {user} has full access to their own spaces and buckets.
+        </Notice>
+      )}
+    </ConfirmChange>
+  );
+  return (
+    <DialogButton aria-label={`${verb} ${displayName(name)}`} dialog={dialog}>
+      {verb}
+    </DialogButton>
+  );
+}
+
+function AttachDialog({ user, warning, onClose }: DialogProps & { user: string; warning: ReactNode }) {
+  const [name, setName] = useState('');
+  return (
+    <ChangeDialog
+      title="Attach a shared policy"
+      submitLabel="Attach"
+      onSubmit={() => changeUser(user, { attach: name.trim() })}
+      onClose={onClose}
+    >
+      {warning}
+      <NameField kind="policy" label="Policy name" value={name} onChange={setName} isRequired />
+    </ChangeDialog>
+  );
+}
+
+export function UserPolicies({ user }: { user: User }) {
+  const rows = [
+    ...user.policies.map((name) => ({ name, isShared: false })),
+    ...user.attached.map((name) => ({ name, isShared: true })),
+  ];
+  const save = ({ name, document }: Policy) => changeUser(user.name, { put_policy: [name, document] });
+  const own = useAdminQuery<Policy[]>(`${userPath(user.name)}/policies`, {
+    enabled: user.policies.length > 0,
+  });
+  const warning = rows.length === 0 && (
+    <Notice tone="warning">
+      With a first policy, {user.name} loses all access that it does not allow, also to their own spaces.
+    </Notice>
+  );
+  function actions(row: Row) {
+    const policy = row.isShared ? undefined : own.data?.find(({ name }) => name === row.name);
+    return (
+      <div className="row">
+        {policy && <OpenPolicyButton policy={policy} onSave={save} />}
+        <RemoveButton user={user.name} row={row} isLast={rows.length === 1} />
+      </div>
+    );
+  }
+  const columns: Column<Row>[] = [
+    { title: 'Policy', cell: ({ name }) => <Name>{name}</Name> },
+    {
+      title: 'Kind',
+      cell: ({ isShared }) => (isShared ? 'Shared' : 'Only for this user'),
+      desktopOnly: true,
+    },
+    { title: 'Actions', kind: 'actions', cell: actions },
+  ];
+  return (
+    <Section
+      title="Policies"
+      description="A user with policies can do only what they allow, also in the web app."
+      actions={
+        <>
+          <DialogButton
+            dialog={(onClose) => <AttachDialog user={user.name} warning={warning} onClose={onClose} />}
+          >
+            Attach policy
+          </DialogButton>
+          <DialogButton
+            icon={Plus}
+            dialog={(onClose) => <PolicyDialog warning={warning} onSave={save} onClose={onClose} />}
+          >
+            New policy
+          </DialogButton>
+        </>
+      }
+    >
+      <Table
+        label="Policies"
+        columns={columns}
+        rows={rows}
+        rowKey={({ name, isShared }) => `${isShared ? 'shared' : 'own'}/${name}`}
+        empty="No policies. This user has full access to their own spaces and buckets."
+      />
+      <ErrorNotice error={own.error} />
+    </Section>
+  );
+}
