@@ -1,6 +1,6 @@
 import { sentence } from './shared';
 
-const FIRST_WORDS = /^(add|check|device|free|host|if|more|renew|run|see|start|swap|upgrade|wait) /;
+const FIRST_WORDS = /^(add|check|device|free|host|if|more|renew|run|see|start|swap|upgrade|wait|when)[ ;]/;
 
 /** A message from the server, with its `commands` set as code. */
 export function Prose({ children }: { children: string }) {

@@ -2,7 +2,7 @@ import { useState } from 'react';
 import { formatNumber } from '../../../lib/format';
 import { Notice, Select, TextField } from '../../../ui';
 import { usePools, type Pool, type Said } from '../cluster';
-import { admin, ChangeButton, ChangeDialog, Loaded, Section, sentence, Status, Table } from '../shared';
+import { admin, ChangeButton, ChangeDialog, Loaded, Section, Status, Table } from '../shared';
 
 const DOMAINS = [
   { value: 'device', label: 'Disk' },
@@ -17,6 +17,11 @@ function profileHint(profile: string): string {
   const [data = 0, parity = 0] = PROFILE.exec(profile)?.slice(1).map(Number) ?? [];
   if (data === 0) return 'Data shards + parity shards, such as 4+2.';
   return `Survives the loss of ${parity} of ${data + parity} shards, and takes ${(1 + parity / data).toFixed(2)} times the data's size.`;
+}
+
+function outcome({ message }: Said): string {
+  const warning = /^warning: ([^.]+)/m.exec(message)?.[1];
+  return warning ? `Pool changed, but ${warning}.` : 'Pool changed. The Jobs page shows any migration.';
 }
 
 function PoolDialog({ pool, onClose }: { pool: Pool; onClose: () => void }) {
@@ -36,7 +41,7 @@ function PoolDialog({ pool, onClose }: { pool: Pool; onClose: () => void }) {
       submitLabel="Change the pool"
       danger
       isSubmitDisabled={isSame}
-      done={(said: Said) => sentence(said.message)}
+      done={outcome}
       onSubmit={() => admin<Said>('PATCH', '/v1/pools', change)}
       onClose={onClose}
     >
