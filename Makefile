@@ -63,7 +63,7 @@ everything: setup-test web
 
 test: lint ## Run the linters and the regular tests; FILTER='test(name)' selects tests
 	@$(NEXTEST) $(if $(FILTER),--profile all -E '$(FILTER)')
-	@$(if $(FILTER),,$(NPM) test)
+	@$(if $(FILTER),,$(NPM) test -- --grep-invert @long)
 
 test-all: lint ## Run the linters and all tests, the long suites too
 	@$(NEXTEST) --profile all

@@ -129,7 +129,7 @@ test(
   },
 );
 
-test("the forms change a bucket's settings", DESKTOP, async ({ page, admin, server }) => {
+test("the forms change a bucket's settings @long", DESKTOP, async ({ page, admin, server }) => {
   const dialog = page.getByRole('dialog');
   await admin.createUser('heir');
   await admin.callAdmin('POST', '/buckets', { data: { name: 'records' } });

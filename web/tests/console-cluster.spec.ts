@@ -33,7 +33,7 @@ async function storeFile(page: Page, path: string) {
 
 test(
   'an administrator follows a cluster through failures',
-  { tag: '@desktop' },
+  { tag: ['@desktop', '@long'] },
   async ({ page, cluster }) => {
     test.setTimeout(180_000);
     const health = card(page, 'Health');

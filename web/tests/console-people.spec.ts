@@ -9,7 +9,7 @@ async function openConsole(page: Page, path: string, user = 'admin') {
 
 const link = (page: Page, name: string) => page.getByRole('main').getByRole('link', { name, exact: true });
 
-test('a user is invited, managed, and leaves @desktop', async ({ user, otherPage }) => {
+test('a user is invited, managed, and leaves @desktop @long', async ({ user, otherPage }) => {
   const page = await openConsole(await otherPage(), 'users');
   const carol = await otherPage();
 
@@ -106,7 +106,7 @@ test('a user is invited, managed, and leaves @desktop', async ({ user, otherPage
   });
 });
 
-test('a group has members, a quota and a team space @desktop', async ({ page, user, otherPage }) => {
+test('a group has members, a quota and a team space @desktop @long', async ({ page, user, otherPage }) => {
   const operator = await openConsole(await otherPage(), 'groups');
   await button(operator, 'New group').click();
   await field(operator, 'Group name').fill('finance');

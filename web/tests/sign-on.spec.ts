@@ -159,7 +159,7 @@ test('two-step verification takes a code or a recovery code, each once @desktop'
   await expect(button(page, 'Turn on')).toBeVisible();
 });
 
-test('required two-step verification is set up at the next sign-in @desktop', async ({
+test('required two-step verification is set up at the next sign-in @desktop @long', async ({
   page,
   context,
   request,
