@@ -50,7 +50,7 @@ pub enum SignIn {
     NeedsEnrollment(String),
 }
 
-/// What is checked besides the password.
+/// The check that follows the password.
 pub(crate) enum SecondFactor {
     /// The caller is signed in already.
     Skip,

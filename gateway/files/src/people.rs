@@ -1,4 +1,4 @@
-//! Who is signed in, the first administrator, and links that set a password.
+//! The signed-in user, the first administrator, and links that set a password.
 
 use crate::{Caller, Files, create_first_space, fail};
 use holdfast_gateway_bucket::{ErrorKind, Result};

@@ -291,7 +291,7 @@ impl Identities {
         }
     }
 
-    /// Under which name a key has whoever holds it.
+    /// The name that an access key's record stores for its holder.
     pub fn holder_of(&self, access: &str) -> Option<String> {
         self.keys.get(access).map(|key| key.user.clone())
     }

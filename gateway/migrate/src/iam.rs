@@ -79,7 +79,7 @@ pub async fn import(
             for (key, text) in batch {
                 if records.get(key) != stored.get(key) && records.get(key) != text.as_ref() {
                     return Err(IdentityError::Busy(
-                        "somebody is changing the same users: run the command again",
+                        "another client is changing the same users: run the command again",
                     ));
                 }
                 match text {

@@ -26,7 +26,7 @@ pub struct Histories {
 pub struct Key {
     pub bucket: Arc<Bucket>,
     pub name: String,
-    /// What is reported already, so that another attempt does not repeat it.
+    /// Earlier reports, so that another attempt does not repeat them.
     reported: Mutex<BTreeSet<(Option<String>, String)>>,
 }
 

@@ -6,7 +6,7 @@ pub mod tokens;
 
 use thiserror::Error;
 
-/// Why a provider has not vouched for somebody. The texts are for administrators, and hold no secret.
+/// A failed sign-in at a provider. The texts are for administrators, and hold no secret.
 #[derive(Debug, Clone, Error)]
 pub enum ProviderError {
     /// It cannot be reached, or the settings are wrong.

@@ -216,7 +216,7 @@ pub(super) async fn check_owner(meta: &Meta, owner: &str) -> Result<(), Refused>
     }
 }
 
-/// The objects go with the bucket, whoever wrote them, so ACLs stop working.
+/// The new owner also gets the objects that other users wrote, so ACLs stop working.
 pub(super) async fn change_owner(meta: &Meta, bucket: BucketId, owner: &str) -> Result<(), Refused> {
     let ownership = ConfigChange::Document("ownership".to_owned(), Some(OWNERSHIP.to_owned()));
     for change in [ConfigChange::Owner(owner.to_owned()), ownership] {

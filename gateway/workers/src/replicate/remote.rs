@@ -118,7 +118,7 @@ impl RemoteBucket {
         body: (Body, u64),
     ) -> Result<Response, Fault> {
         let url = self.url(key, query)?;
-        // What is sent has checksums of its own, which are signed.
+        // The body has checksums of its own, which are signed.
         let signed = self.signer.sign(&method, &url, &pairs, None);
         let mut headers = signed.map_err(|error| Fault::Headers(error.to_string()))?;
         let (body, bytes) = body;
