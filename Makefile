@@ -2,7 +2,7 @@
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help run build everything test test-all quick lint deny bench bench-peers sim torment scale chaos fuzz setup setup-test web lint-web test-web bench-web dist test-deploy lint-deploy
+.PHONY: help run build everything test test-all quick lint deny bench bench-peers sim torment scale chaos fuzz setup setup-test web lint-web test-web bench-web dist windows check-cross test-deploy lint-deploy
 
 # RocksDB is built once for a machine and linked by every later build.
 ROCKSDB = ROCKSDB_LIB_DIR="$$(deploy/rocksdb.sh)" && export ROCKSDB_LIB_DIR ROCKSDB_STATIC=1
@@ -15,7 +15,7 @@ TYPED_PYTHON = server/e2e/fixtures
 # The checks in deploy/tests have no file extension, so their first line tells the language.
 DEPLOY_SCRIPTS = $(shell find deploy/tests -maxdepth 1 -type f)
 DEPLOY_PYTHON = $(sort $(wildcard deploy/tests/*.py) $(shell grep -l '^.!/.*python' $(DEPLOY_SCRIPTS)))
-DEPLOY_SHELL = deploy/dist.sh deploy/packages.sh deploy/debian/* \
+DEPLOY_SHELL = deploy/cross.sh deploy/dist.sh deploy/packages.sh deploy/debian/* \
 	$(sort $(wildcard deploy/tests/*.sh) $(shell grep -l '^.!/.*bash' $(DEPLOY_SCRIPTS)))
 NPM = node_dir="$$(deploy/node.sh)" && export PATH="$$node_dir:$$PATH" && cd web && npm
 # Directories are listed too, so that removing a file rebuilds the app.
@@ -23,7 +23,7 @@ WEB_SOURCES = $(shell find web/src web/public web/build web/service-worker ! -na
 	web/index.html web/vite.config.ts $(wildcard web/tsconfig*.json)
 
 help: ## Show this list
-	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
+	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 13
 
 setup:
 	@deploy/packages.sh build
@@ -58,6 +58,13 @@ run: build ## Build and start a whole system in one process
 dist: ## Build tarballs, Debian packages and a container image in target/dist
 	@deploy/dist.sh
 
+windows: ## Build the installer of hf for Windows in target/dist
+	@deploy/cross.sh installer
+
+check-cross: ## Run clippy on hf for Windows and macOS
+	@deploy/cross.sh lint-windows
+	@deploy/cross.sh macos
+
 everything: setup-test web
 	@$(CARGO) build --release --locked --workspace --bins --tests
 
@@ -69,6 +76,7 @@ test-all: lint ## Run the linters and all tests, the long suites too
 	@$(NEXTEST) --profile all
 	@$(NPM) test
 	@$(MAKE) --no-print-directory fuzz SECONDS=5
+	@$(MAKE) --no-print-directory check-cross
 	@$(MAKE) --no-print-directory test-deploy
 
 test-deploy: $(if $(HOLDFAST_BIN_DIR),,everything) ## Run the checks in deploy/tests; needs root or sudo

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Installs what building ("build"), testing ("test"), fuzzing ("fuzz"), packaging ("dist") or checking the packages
-# ("deploy") needs on Debian 12. Does nothing, and needs no network, when everything is installed.
+# Installs what building ("build"), testing ("test"), fuzzing ("fuzz"), packaging ("dist"), checking the packages
+# ("deploy"), building for Windows and macOS ("cross") or running Windows programs ("wine") needs on Debian 12.
+# Does nothing, and needs no network, when everything is installed.
 # A test client that cannot be installed is a warning, or an error when CI is set.
 set -euo pipefail
 export PIP_ROOT_USER_ACTION=ignore
@@ -21,7 +22,7 @@ wished=()
 wish() { # package, and its command where that is called otherwise
     PATH="$PATH:/usr/sbin" command -v "${2:-$1}" >/dev/null || wished+=("$1")
 }
-case "${1:?build, test, fuzz, dist or deploy}" in
+case "${1:?build, test, fuzz, dist, deploy, cross or wine}" in
 build)
     want clang "command -v clang"
     want libclang-dev "ls /usr/lib/llvm-*/lib/libclang*.so*"
@@ -79,8 +80,20 @@ deploy)
     want systemd-container "command -v systemd-nspawn"
     want umoci "command -v umoci"
     ;;
+cross)
+    want gcc-mingw-w64-x86-64-win32 "command -v x86_64-w64-mingw32-gcc"
+    want nasm "command -v nasm"
+    want nsis "command -v makensis"
+    want python3-venv "python3 -c 'import ensurepip'"
+    ;;
+wine)
+    want iproute2 "command -v ip"
+    want wine "command -v wine"
+    want wine64 "test -x /usr/lib/wine/wine64"
+    want xvfb "command -v Xvfb"
+    ;;
 *)
-    echo "usage: $0 build|test|fuzz|dist|deploy" >&2
+    echo "usage: $0 build|test|fuzz|dist|deploy|cross|wine" >&2
     exit 2
     ;;
 esac
