@@ -57,6 +57,10 @@ stage() { # program, directory, the prefix that it will be installed in
     "$bin/$name" completions zsh >"$dir/share/zsh/$zsh/_$name"
     sed -e "s|^ExecStart=[^ ]*|ExecStart=$prefix/bin/$name|" -e '/^# For ~/d' "$repo/deploy/$name.service" \
         >"$dir/lib/systemd/$units/$name.service"
+    if [ "$name" = hf ]; then
+        install -D -m 644 -t "$dir/share/applications" "$repo/deploy/hf.desktop"
+        install -D -m 644 "$repo/web/public/favicon.svg" "$dir/share/icons/hicolor/scalable/apps/holdfast.svg"
+    fi
     chmod -R u=rwX,go=rX "$dir"
 }
 

@@ -28,6 +28,8 @@ check "holdfast has a man page and completions" has_extras holdfast
 check "hf has a man page and completions" has_extras hf
 check "hf runs" hf --version
 check "hf has a user unit" grep -qx 'ExecStart=/usr/bin/hf daemon' /usr/lib/systemd/user/hf.service
+check "hf has a menu entry" grep -qx 'Exec=hf tray' /usr/share/applications/hf.desktop
+check "the menu entry has its icon" test -s /usr/share/icons/hicolor/scalable/apps/holdfast.svg
 check "the unit is valid" systemd-analyze verify --man=no --recursive-errors=no holdfast.service
 check "the unit's exposure is at most 2.0" systemd-analyze security --threshold=20 holdfast.service
 check "the example configuration has no warnings" sudo -u holdfast holdfast config check --strict --config $config
