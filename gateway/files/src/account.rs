@@ -110,6 +110,28 @@ impl Files {
         Ok(self.audited(caller, "web.password", &[], set).await?)
     }
 
+    /// Changes the password of a sync device's user, and ends all browser sessions.
+    ///
+    /// # Errors
+    /// As [`change_password`](Self::change_password), and if the caller is no sync device.
+    pub async fn change_password_from_device(
+        &self,
+        caller: &Caller,
+        current: &str,
+        new: String,
+    ) -> Result<(), LoginError> {
+        self.identify(caller).await?;
+        let identities = self.gateway().identities.directory.now();
+        let is_device = caller.device.as_ref().is_some_and(|id| identities.devices.contains_key(id));
+        let Some(known) = identities.users.get(&caller.user).filter(|_| is_device) else {
+            return Ok(fail(ErrorKind::Denied, "only a sync device can change the password this way")?);
+        };
+        self.confirm_password_of(&known.user, caller, current, "sync.password").await?;
+        let hash = self.hash_password(new).await?;
+        let set = logins::set_password(self.gateway().meta(), &caller.user, &hash, None);
+        Ok(self.audited(caller, "sync.password", &[], set).await?)
+    }
+
     /// The caller's sync devices, browser sessions and app passwords, newest first.
     ///
     /// # Errors

@@ -72,6 +72,12 @@ fn name_of(id: &[u8; 32]) -> String {
     hex::encode(id)[..NAME_DIGITS].to_owned()
 }
 
+/// The name of the link that has this URL.
+fn name_in_url(url: &str) -> Option<String> {
+    let secret = url.split_once(LINK_PREFIX)?.1.split(['/', '?', '#']).nth(1)?;
+    Some(name_of(&link_id(&BASE64_URL_SAFE_NO_PAD.decode(secret).ok()?.try_into().ok()?)))
+}
+
 impl Space {
     /// # Errors
     /// If the caller is not the owner, nothing has that path, or the link could never be used.
@@ -188,7 +194,8 @@ impl Space {
     /// # Errors
     /// If the caller is not the owner, or no link has that name.
     pub async fn remove_link(&self, name: &str) -> Result<()> {
-        // Anything else may be a link's URL, which is a secret.
+        let name = &name_in_url(name).unwrap_or_else(|| name.to_owned());
+        // Anything else may be a mistyped URL, which is a secret.
         let details = (name.len() == NAME_DIGITS).then(|| ("link", name.to_owned()));
         self.audited("link.remove", details.into_iter().collect(), self.delete_link(name)).await
     }

@@ -18,7 +18,7 @@ use holdfast_meta_raft_machine::{
 use holdfast_meta_raft_server::{Meta, audit_log::Action as AuditAction};
 use std::sync::Arc;
 
-const NOT_ALLOWED: &str = "you may not do that here";
+const NOT_ALLOWED: &str = "you may not do that here: ask the owner of the space for the editor role";
 
 /// A bucket, or a directory in one, as a caller may use it.
 ///
@@ -269,7 +269,10 @@ impl Space {
         if (self.auth.is_cross_account() && !is_team_member)
             || !self.auth.is_allowed_on_file(Action::PutBucketPolicy, None, None, is_team_member)
         {
-            return fail(ErrorKind::Denied, "a space is shared by whoever owns it");
+            return fail(
+                ErrorKind::Denied,
+                "only the owner of a space can share it or make links: ask the owner",
+            );
         }
         Ok(())
     }

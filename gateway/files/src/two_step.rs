@@ -3,7 +3,7 @@
 use crate::{Caller, Files, LoginError, fail, login::SecondFactor};
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result};
 use holdfast_gateway_common::clock::unix_ms;
-use holdfast_gateway_identity::totp;
+use holdfast_gateway_identity::{User, totp};
 
 pub struct TwoStep {
     pub enabled: bool,
@@ -75,7 +75,18 @@ impl Files {
         password: &str,
         action: &'static str,
     ) -> Result<(), LoginError> {
-        if self.account(caller).await?.1.external.is_some() {
+        self.confirm_password_of(&self.account(caller).await?.1, caller, password, action).await
+    }
+
+    /// The same with the caller's record at hand.
+    pub(crate) async fn confirm_password_of(
+        &self,
+        user: &User,
+        caller: &Caller,
+        password: &str,
+        action: &'static str,
+    ) -> Result<(), LoginError> {
+        if user.external.is_some() {
             fail(ErrorKind::Invalid, "you sign in through your organization: change this there")?;
         }
         self.check_password(&caller.user, password, SecondFactor::Skip, caller.peer, action).await.map(drop)

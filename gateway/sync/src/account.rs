@@ -4,11 +4,13 @@ use super::{Answer, Session, Signed, refuse, say, say_done};
 use holdfast_client_link::{Identity, Stream};
 use holdfast_core::seats::address_of;
 use holdfast_gateway_common::{clock::unix_ms, guesses::too_many};
+use holdfast_gateway_files::LoginError;
 use holdfast_gateway_identity::{IdentityError, SYNC_RECORD, change::change, devices};
 use holdfast_meta_raft_machine::records::AuditClass;
 use holdfast_meta_raft_server::{Meta, audit_log::Action};
 use holdfast_proto::sync::{
-    Device, Devices, Pair, Paired, PairingCode, RevokeDevice, SignIn, SignedIn, failure::Code, reply::Reply,
+    ChangePassword, Device, Devices, Pair, Paired, PairingCode, RevokeDevice, SignIn, SignedIn,
+    failure::Code, reply::Reply,
 };
 use serde::{Deserialize, Serialize};
 use std::{sync::Arc, time::Instant};
@@ -190,6 +192,19 @@ impl Session {
             Reply::SignedIn(SignedIn { epoch, lives, now_ms: unix_ms(), gateway: Some(self.door.id) }),
         )
         .await
+    }
+
+    pub(super) async fn change_password(&self, stream: &mut Stream, change: ChangePassword) -> Answer {
+        let (_, caller) = self.caller()?;
+        match self.door.files.change_password_from_device(&caller, &change.current, change.new).await {
+            Ok(()) => {}
+            Err(LoginError::Wrong | LoginError::WrongCode) => {
+                refuse(Code::Denied, "the current password is wrong")?;
+            }
+            Err(LoginError::TooManyAttempts(wait)) => refuse(Code::Busy, too_many(wait))?,
+            Err(LoginError::Other(error)) => Err(error)?,
+        }
+        say_done(stream).await
     }
 
     pub(super) async fn list_devices(&self, stream: &mut Stream) -> Answer {

@@ -10,7 +10,8 @@ use holdfast_proto::sync::{
 };
 
 fn encode_version(info: VersionInfo) -> Version {
-    let VersionInfo { version, node, bytes, modified_ms, deleted, latest, name, surplus, .. } = info;
+    let VersionInfo { version, node, bytes, modified_ms, deleted, latest, name, surplus, author } = info;
+    let (author, device) = author.map(|author| (author.user, author.device)).unwrap_or_default();
     Version {
         version: version.0,
         node: node.0,
@@ -20,6 +21,8 @@ fn encode_version(info: VersionInfo) -> Version {
         latest,
         name: name.unwrap_or_default(),
         surplus,
+        author,
+        device,
     }
 }
 

@@ -189,7 +189,9 @@ impl From<GatewayError> for Refused {
         } else {
             ""
         };
-        Self(Failure { at, ..failure(code, format!("{error}{hint}")) })
+        // Users of hf know buckets as spaces.
+        let text = format!("{error}{hint}").replace("the owner of the bucket", "the owner of the space");
+        Self(Failure { at, ..failure(code, text) })
     }
 }
 
@@ -358,6 +360,7 @@ impl Session {
             Asked::RemoveSpace(remove) => self.remove_space(stream, remove).await,
             Asked::ListDevices(_) => self.list_devices(stream).await,
             Asked::RevokeDevice(revoke) => self.revoke_device(stream, revoke).await,
+            Asked::ChangePassword(change) => self.change_password(stream, change).await,
             Asked::ListNames(list) => self.list_names(stream, list).await,
             Asked::ListDirectory(list) => self.list_directory(stream, list).await,
             Asked::ReadChanges(read) => self.read_changes(stream, read).await,

@@ -560,8 +560,7 @@ impl Server for Door {
                     modified_ms: shown.modified_ms,
                     deleted: shown.marker,
                     latest: shown.latest,
-                    name: String::new(),
-                    surplus: false,
+                    ..Version::default()
                 }),
                 VersionItem::Version(_) | VersionItem::CommonPrefix(_) => None,
             });

@@ -17,6 +17,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 pub(super) fn routes() -> OpenApiRouter<App> {
     OpenApiRouter::new()
         .routes(routes!(get_account))
+        .routes(routes!(get_sync_endpoint))
         .routes(routes!(change_password))
         .routes(routes!(list_credentials))
         .routes(routes!(revoke_credential))
@@ -47,19 +48,13 @@ async fn get_account(
     headers: HeaderMap,
 ) -> ApiResult<Json<Account>> {
     let spaces = user.files.list_spaces(&user.caller).await?;
-    let from_header = || Authority::try_from(headers.get(header::HOST)?.as_bytes()).ok();
-    let authority = uri.authority().cloned().or_else(from_header);
-    let host = authority.as_ref().map_or("localhost", Authority::host);
+    let host = &request_host(&uri, &headers);
     // A port that listens on all addresses is reached by the name that the browser used.
     let s3_url = ["//0.0.0.0:", "//[::]:"]
         .iter()
         .fold(app.endpoints.s3_url.clone(), |url, any| url.replace(any, &format!("//{host}:")));
-    let sync = app.endpoints.sync.as_ref();
-    let sync_address = sync.map(|(address, _)| match address.ip().is_unspecified() {
-        true => format!("{host}:{}", address.port()),
-        false => address.to_string(),
-    });
-    let sync_fingerprint = sync.map(|(_, fingerprint)| fingerprint.clone());
+    let (sync_address, sync_fingerprint) =
+        sync_endpoint(&app, host).map(|sync| (sync.address, sync.fingerprint)).unzip();
     Ok(Json(Account {
         used_bytes: spaces.used,
         quota_bytes: spaces.quota,
@@ -67,6 +62,41 @@ async fn get_account(
         sync_address,
         sync_fingerprint,
     }))
+}
+
+#[derive(Serialize, ToSchema)]
+struct SyncEndpoint {
+    /// HOST:PORT
+    address: String,
+    /// Of the sync port's certificate.
+    fingerprint: String,
+}
+
+/// Show where sync clients connect
+#[utoipa::path(get, path = "/sync", security(()), responses((status = 200, body = SyncEndpoint)))]
+async fn get_sync_endpoint(
+    State(app): State<App>,
+    uri: Uri,
+    headers: HeaderMap,
+) -> ApiResult<Json<SyncEndpoint>> {
+    let off = || files::GatewayError::new(files::ErrorKind::NotFound, "this server does not offer syncing");
+    Ok(Json(sync_endpoint(&app, &request_host(&uri, &headers)).ok_or_else(off)?))
+}
+
+/// The name by which the client reached this server, without the port.
+fn request_host(uri: &Uri, headers: &HeaderMap) -> String {
+    let from_header = || Authority::try_from(headers.get(header::HOST)?.as_bytes()).ok();
+    let authority = uri.authority().cloned().or_else(from_header);
+    authority.as_ref().map_or("localhost", Authority::host).to_owned()
+}
+
+fn sync_endpoint(app: &App, host: &str) -> Option<SyncEndpoint> {
+    let (address, fingerprint) = app.endpoints.sync.clone()?;
+    let address = match address.ip().is_unspecified() {
+        true => format!("{host}:{}", address.port()),
+        false => address.to_string(),
+    };
+    Some(SyncEndpoint { address, fingerprint })
 }
 
 #[derive(Deserialize, ToSchema)]

@@ -110,13 +110,17 @@ fn every_route_refuses_who_has_no_right() {
     };
     let set = |routes: &[&[&str]]| routes.concat().into_iter().map(str::to_owned).collect::<BTreeSet<_>>();
     for web in [&Web::stranger(world.web()), &signed_out, &disabled] {
-        assert_eq!(open_to(web, &[401]), set(&[&["GET /session", "POST /setup", "POST /invitation"]]));
+        assert_eq!(
+            open_to(web, &[401]),
+            set(&[&["GET /session", "GET /sync", "POST /setup", "POST /invitation"]])
+        );
     }
     let own_account: &[&str] = &[
         "GET /session",
         "POST /session",
         "DELETE /session",
         "GET /account",
+        "GET /sync",
         "GET /account/credentials",
         "POST /account/app-passwords",
         "POST /account/pairing-code",

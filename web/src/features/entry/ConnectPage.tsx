@@ -81,7 +81,7 @@ function Confirmation({ device, port, grant }: ConfirmationProps) {
         </div>
       </div>
       <Notice tone="warning">
-        Connect only if you have just run <code>hf login</code> on this computer.
+        Connect only if you have just started to set up Holdfast on this computer.
       </Notice>
       <EntryForm submitLabel="Connect" request={connect} onSubmit={connect.mutate} />
       <LinkButton variant="ghost" href={routes.home}>
