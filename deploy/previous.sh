@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Builds the server of an earlier commit beside this one's, and prints where its binary is.
+# Builds the programs of an earlier commit beside this one's, and prints the path of one: holdfast (the default) or hf.
 set -euo pipefail
 
-[ $# -eq 1 ] || { echo "usage: deploy/previous.sh COMMIT" >&2; exit 2; }
+[ $# -eq 1 ] || [ $# -eq 2 ] || { echo "usage: deploy/previous.sh COMMIT [holdfast|hf]" >&2; exit 2; }
 root=$(cd "$(dirname "$0")/.." && pwd)
 commit=$(git -C "$root" rev-parse --verify "$1^{commit}")
 dir=$root/target/previous
-binary=$dir/holdfast-$commit
+binary=$dir/${2:-holdfast}-$commit
 if [ ! -x "$binary" ]; then
     tree=$dir/tree
     mkdir -p "$dir"
@@ -14,8 +14,8 @@ if [ ! -x "$binary" ]; then
     git -C "$root" worktree prune
     git -C "$root" worktree add --detach --force "$tree" "$commit" >&2
     ROCKSDB_LIB_DIR=$("$root/deploy/rocksdb.sh") ROCKSDB_STATIC=1 CARGO_TARGET_DIR=$dir/target \
-        cargo build --release --locked -p holdfast-server --manifest-path "$tree/Cargo.toml" >&2
-    cp "$dir/target/release/holdfast" "$binary"
+        cargo build --release --locked -p holdfast-server -p holdfast-client-cli --manifest-path "$tree/Cargo.toml" >&2
+    for program in holdfast hf; do cp "$dir/target/release/$program" "$dir/$program-$commit"; done
     git -C "$root" worktree remove --force "$tree"
 fi
 echo "$binary"

@@ -61,6 +61,9 @@ const UNFINISHED: [(&str, &str); 6] = [
     ("thread::sl", "eep"),
 ];
 
+/// Windows offers no way to wait until another program closes a file, so this file sleeps between attempts.
+const MAY_SLEEP: &str = "client/platform/src/windows/files.rs";
+
 fn main() -> ExitCode {
     if std::env::args().nth(1).as_deref() != Some("tidy") {
         eprintln!("usage: cargo run -p xtask -- tidy");
@@ -115,7 +118,7 @@ fn sources(root: &Path) -> Vec<String> {
             breaches.push(format!("{shown} has more than {LINES_MAX} lines"));
         }
         for (head, tail) in UNFINISHED {
-            if text.contains(&format!("{head}{tail}")) {
+            if text.contains(&format!("{head}{tail}")) && (shown.as_str(), tail) != (MAY_SLEEP, "eep") {
                 breaches.push(format!("{shown} contains {head}{tail}"));
             }
         }

@@ -539,7 +539,7 @@ impl World {
             let problems =
                 self.devices[at].engine.as_ref().map(|engine| engine.problems().expect("the database"));
             match problems {
-                Some((0, _)) => {}
+                Some(problems) if problems.count == 0 && problems.notes.is_empty() => {}
                 problems => self.violate(format!("{name} has problems: {problems:?}")),
             }
             let state = self.devices[at].files.state();

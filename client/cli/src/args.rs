@@ -1,11 +1,13 @@
 //! The command line. The doc comments in this file are the text of `hf --help`.
 
+mod computer;
 mod examples;
+mod sync;
 
-use crate::limits::Rate;
 use clap::{Parser, Subcommand, ValueEnum};
-use holdfast_client_engine::Keep;
+pub use computer::{AutostartCommand, DaemonCommand, LoginOptions, SetupOptions, TrayOptions};
 use std::path::PathBuf;
+pub use sync::SyncCommand;
 
 /// The conflict strategies that `--conflicts` accepts.
 const STRATEGIES: [&str; 3] = ["copy", "last-writer", "manual"];
@@ -14,6 +16,9 @@ const STRATEGIES: [&str; 3] = ["copy", "last-writer", "manual"];
 #[derive(Debug, Parser)]
 #[command(name = "hf", version = VERSION.as_str(), max_term_width = 100, after_help = examples::HF)]
 pub struct Args {
+    /// Directory for credentials and sync state; overrides HF_HOME
+    #[arg(long, value_name = "DIRECTORY")]
+    pub home: Option<PathBuf>,
     #[command(subcommand)]
     pub command: AnyCommand,
 }
@@ -37,50 +42,95 @@ static VERSION: std::sync::LazyLock<String> = std::sync::LazyLock::new(|| {
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
+    /// Log in, choose a folder, and sync it now and whenever you log in to this computer
+    #[command(after_help = examples::SETUP)]
+    Setup(SetupOptions),
+    /// Show the account, the daemon and each synced folder
+    #[command(after_help = examples::STATUS)]
+    Status {
+        /// Print JSON
+        #[arg(long)]
+        json: bool,
+    },
+    /// List the files that this computer has synced lately
+    Log {
+        /// Number of entries
+        #[arg(short = 'n', long, default_value_t = 30)]
+        count: usize,
+        /// Print JSON
+        #[arg(long)]
+        json: bool,
+    },
     /// Log in to a server and register this computer as one of your devices
     #[command(after_help = examples::LOGIN)]
     Login {
         /// URL of the web app, to sign in with a browser; or the server's sync address as HOST:PORT
         #[arg(value_name = "SERVER")]
         server: String,
-        /// Your user name on the server; needed with a sync address
-        #[arg(long, value_name = "NAME")]
-        user: Option<String>,
-        /// Read the password from standard input instead of asking for it
-        #[arg(long)]
-        password_stdin: bool,
-        /// Log in with a pairing code from standard input (see "hf devices code")
-        #[arg(long, conflicts_with = "password_stdin")]
-        code_stdin: bool,
-        /// Name of this device, also used in the names of conflicted copies. Defaults to the host name
-        #[arg(long, value_name = "NAME")]
-        device: Option<String>,
-        /// Certificate fingerprint that the server must have, as it prints it at startup. Without this
-        /// option, the first login trusts the server that answers and prints its fingerprint
-        #[arg(long, value_name = "HEX")]
-        fingerprint: Option<String>,
+        #[command(flatten)]
+        login: LoginOptions,
     },
+    /// Stop syncing and revoke this device; the files stay
+    Logout {
+        /// Forget the device's key without contacting the server
+        #[arg(long)]
+        offline: bool,
+    },
+    /// Show the user, the device, the server and the storage used
+    Whoami {
+        /// Print JSON
+        #[arg(long)]
+        json: bool,
+    },
+    /// Change your password
+    #[command(after_help = examples::PASSWD)]
+    Passwd,
     /// List, create or delete spaces
     #[command(after_help = examples::SPACES)]
     Spaces {
         #[command(subcommand)]
         command: Option<SpacesCommand>,
+        /// Print the list as JSON
+        #[arg(long, global = true)]
+        json: bool,
     },
     /// Manage synced folders
     #[command(subcommand, after_help = examples::SYNC)]
     Sync(SyncCommand),
-    /// Run the sync daemon in the foreground
-    Daemon,
+    /// Sync all folders until stopped; or start or stop that in the background
+    Daemon {
+        #[command(subcommand)]
+        command: Option<DaemonCommand>,
+    },
+    /// Show or set whether hf starts when you log in
+    Autostart {
+        #[command(subcommand)]
+        command: Option<AutostartCommand>,
+    },
+    /// Show the tray icon and start the daemon; opens the set-up page on a new computer
+    Tray(TrayOptions),
     /// List the files in a space or folder on the server
     #[command(after_help = examples::LS)]
     Ls {
-        /// Space, folder or file to list
+        /// Space, folder or file to list. Defaults to the current folder if it is synced, else to your spaces
         #[arg(value_name = "SPACE[/PATH]")]
-        place: String,
+        place: Option<String>,
+        /// Print JSON
+        #[arg(long)]
+        json: bool,
     },
     /// Print a file from the server to standard output
     Cat {
         /// File to print
+        #[arg(value_name = "SPACE/PATH")]
+        place: String,
+        /// Print this version, from "hf versions"
+        #[arg(long, value_name = "NUMBER")]
+        version: Option<u64>,
+    },
+    /// Create a folder on the server, and the missing folders above it
+    Mkdir {
+        /// Folder to create
         #[arg(value_name = "SPACE/PATH")]
         place: String,
     },
@@ -132,14 +182,18 @@ pub enum Command {
         /// Also list versions beyond the space's limit that have not been pruned yet
         #[arg(long, conflicts_with = "name")]
         all: bool,
+        /// Print JSON
+        #[arg(long, conflicts_with = "name")]
+        json: bool,
     },
-    /// Restore a deleted file, an earlier version, or a folder as it was at a given time
+    /// Restore a deleted file or folder, an earlier version, or a folder as it was at a given time
     #[command(after_help = examples::RESTORE)]
     Restore {
-        /// File to restore; with --at, also a folder or a whole space
+        /// File or folder to restore; with --at, also a whole space
         #[arg(value_name = "SPACE[/PATH]")]
         place: String,
-        /// Time to go back to: a UTC timestamp (2026-11-23T10:00:00Z) or an age (90m, 2d)
+        /// Time to go back to: a local time ("2026-11-23 10:00", "yesterday 18:00"), a timestamp
+        /// (2026-11-23T10:00:00Z) or an age (90m, 2d)
         #[arg(long, conflicts_with = "version", value_name = "TIME")]
         at: Option<String>,
         /// Version to restore, from "hf versions". For a deleted file, defaults to its last version
@@ -154,6 +208,9 @@ pub enum Command {
         /// Permanently remove all deleted files and their versions. This cannot be undone
         #[arg(long)]
         empty: bool,
+        /// Print JSON
+        #[arg(long, conflicts_with = "empty")]
+        json: bool,
     },
     /// Share a space or folder with another user
     #[command(after_help = examples::SHARE)]
@@ -177,8 +234,11 @@ pub enum Command {
     },
     /// List the shares of a space
     Shares {
-        /// Name of the space
-        space: String,
+        /// Name of the space. Defaults to all of your own
+        space: Option<String>,
+        /// Print JSON
+        #[arg(long)]
+        json: bool,
     },
     /// Manage public download links
     #[command(subcommand, after_help = examples::LINK)]
@@ -188,17 +248,25 @@ pub enum Command {
     Conflicts {
         #[command(subcommand)]
         command: Option<ConflictsCommand>,
+        /// Print the list as JSON
+        #[arg(long, global = true)]
+        json: bool,
     },
     /// List, pair or revoke your devices
     #[command(after_help = examples::DEVICES)]
     Devices {
         #[command(subcommand)]
         command: Option<DevicesCommand>,
+        /// Print the list as JSON
+        #[arg(long, global = true)]
+        json: bool,
     },
 }
 
 #[derive(Debug, Subcommand)]
 pub enum SpacesCommand {
+    /// List the spaces (the default)
+    List,
     /// Create a space
     #[command(after_help = examples::SPACES_CREATE)]
     Create(CreateSpace),
@@ -236,87 +304,6 @@ pub struct CreateSpace {
 }
 
 #[derive(Debug, Subcommand)]
-pub enum SyncCommand {
-    /// Start syncing a local folder with a space, merging the files on both sides
-    #[command(after_help = examples::SYNC_ADD)]
-    Add {
-        /// Space, folder of a space, or shared folder (see "hf spaces")
-        #[arg(value_name = "SPACE[/FOLDER]")]
-        space: String,
-        /// Local folder; created if it does not exist
-        #[arg(value_name = "LOCAL_FOLDER")]
-        directory: PathBuf,
-        /// Override the space's conflict strategy for this folder: keep a conflicted copy, let the last
-        /// writer win, or wait for "hf conflicts resolve"
-        #[arg(long, value_parser = STRATEGIES, value_name = "STRATEGY")]
-        conflicts: Option<String>,
-        /// Do not download this folder, given as a path in the space. Can be repeated
-        #[arg(long, value_name = "FOLDER")]
-        without: Vec<String>,
-    },
-    /// Stop syncing a folder and keep its files on both sides
-    Remove {
-        /// Synced folder
-        #[arg(value_name = "LOCAL_FOLDER")]
-        directory: PathBuf,
-    },
-    /// Show the state of each synced folder and the files that cannot be synced
-    Status {
-        /// Print JSON
-        #[arg(long)]
-        json: bool,
-    },
-    /// List ignored files and the pattern that matches each
-    Ignored {
-        /// Synced folder, or a folder inside one
-        #[arg(default_value = ".", value_name = "LOCAL_FOLDER")]
-        directory: PathBuf,
-    },
-    /// Wait until all folders are in sync; fail if a file cannot be synced
-    Wait {
-        /// Fail after this many seconds
-        #[arg(long, default_value_t = 3600, value_name = "SECONDS")]
-        timeout: u64,
-    },
-    /// Remove a folder from this computer and keep it on the server
-    Unselect {
-        /// Folder inside a synced folder
-        #[arg(value_name = "LOCAL_FOLDER")]
-        folder: PathBuf,
-    },
-    /// Download an unselected folder and sync it again
-    Select {
-        /// Path that the folder will have inside the synced folder
-        #[arg(value_name = "LOCAL_FOLDER")]
-        folder: PathBuf,
-    },
-    /// Set or show the bandwidth limits
-    #[command(after_help = examples::SYNC_LIMIT)]
-    Limit {
-        /// Upload limit in bytes per second (500K, 2M), or "none"
-        #[arg(long, value_name = "RATE")]
-        up: Option<Rate>,
-        /// Download limit in bytes per second (500K, 2M), or "none"
-        #[arg(long, value_name = "RATE")]
-        down: Option<Rate>,
-    },
-    /// Pause syncing of all folders
-    Pause,
-    /// Resume syncing of all folders
-    Resume,
-    /// Confirm a pending mass deletion, or cancel it with --undo
-    #[command(after_help = examples::SYNC_CONFIRM)]
-    Confirm {
-        /// Synced folder; required if more than one is waiting for confirmation
-        #[arg(value_name = "LOCAL_FOLDER")]
-        directory: Option<PathBuf>,
-        /// Cancel the deletion and restore the missing files from the side that still has them
-        #[arg(long)]
-        undo: bool,
-    },
-}
-
-#[derive(Debug, Subcommand)]
 pub enum LinkCommand {
     /// Create a public link and print its URL, which cannot be shown again
     #[command(after_help = examples::LINK_CREATE)]
@@ -336,24 +323,30 @@ pub enum LinkCommand {
     },
     /// List the links of a space
     List {
-        /// Name of the space
-        space: String,
+        /// Name of the space. Defaults to all of your own
+        space: Option<String>,
+        /// Print JSON
+        #[arg(long)]
+        json: bool,
     },
     /// Remove a link, so that its URL stops working
     Remove {
-        /// Name of the space
+        /// URL of the link, or the name of its space
+        #[arg(value_name = "URL|SPACE")]
         space: String,
-        /// ID of the link, from "hf link list"
+        /// With a space: ID of the link, from "hf link list"
         #[arg(value_name = "ID")]
-        name: String,
+        name: Option<String>,
     },
 }
 
 #[derive(Debug, Subcommand)]
 pub enum ConflictsCommand {
-    /// Resolve a conflict in a folder that uses the "manual" strategy
+    /// List the conflicts (the default)
+    List,
+    /// Choose between a file and its conflicted copy, or between two versions that wait for a decision
     Resolve {
-        /// Local path of the file
+        /// Local path of the file or of its copy
         file: PathBuf,
         /// Which version to keep
         #[arg(long, value_enum, value_name = "WHICH")]
@@ -364,26 +357,22 @@ pub enum ConflictsCommand {
 /// The version of a file that resolving a conflict keeps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Kept {
-    /// Keep the local file; the server's file becomes an older version
+    /// Keep the version that this device wrote
     Mine,
-    /// Keep the server's file; the local file goes to .holdfast/trash
+    /// Keep the other device's version; this device's goes to .holdfast/trash
     Theirs,
-    /// Keep the server's file, and save the local file as a conflicted copy
+    /// Keep both, as two files
     Both,
-}
-
-impl From<Kept> for Keep {
-    fn from(kept: Kept) -> Self {
-        match kept {
-            Kept::Mine => Self::Mine,
-            Kept::Theirs => Self::Theirs,
-            Kept::Both => Self::Both,
-        }
-    }
+    /// Keep the file and remove its conflicted copy
+    Original,
+    /// Replace the file with its conflicted copy
+    Copy,
 }
 
 #[derive(Debug, Subcommand)]
 pub enum DevicesCommand {
+    /// List the devices (the default)
+    List,
     /// Print a one-time pairing code for "hf login --code-stdin", valid for 15 minutes
     Code,
     /// Revoke a device's access immediately

@@ -14,6 +14,19 @@ pub fn secret(prompt: &str) -> Result<String> {
     line()
 }
 
+/// Asks a question in the terminal. An empty answer, or no terminal, means the default.
+///
+/// # Errors
+/// If nothing can be read.
+pub fn with_default(question: &str, default: &str) -> Result<String> {
+    if !io::stdin().is_terminal() {
+        return Ok(default.to_owned());
+    }
+    eprint!("{question} [{}]: ", holdfast_core::text::in_one_line(default));
+    let answer = line()?;
+    Ok(if answer.trim().is_empty() { default } else { answer.trim() }.to_owned())
+}
+
 /// The next line of standard input.
 ///
 /// # Errors
@@ -21,5 +34,5 @@ pub fn secret(prompt: &str) -> Result<String> {
 pub fn line() -> Result<String> {
     let mut line = String::new();
     io::stdin().read_line(&mut line).map_err(at("standard input"))?;
-    Ok(line.trim_end_matches(['\r', '\n']).to_owned())
+    Ok(line.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']).to_owned())
 }

@@ -1,6 +1,7 @@
 //! One file from a space: to standard output, or to a file, which goes on where it was stopped.
 
-use crate::{api::Api, files::Place, progress};
+use crate::{history, place::Place, progress};
+use holdfast_client_api::Api;
 use holdfast_client_engine::{
     chunks,
     download::{Download, Found},
@@ -8,22 +9,17 @@ use holdfast_client_engine::{
     server::{Listed, Server},
     system::File as _,
 };
-use holdfast_client_platform::linux::OpenFile;
-use holdfast_core::ids::ChunkId;
-use holdfast_proto::sync::{Range, VersionOf};
-use indicatif::ProgressBar;
-use rustix::{
-    fs::{Mode, OFlags},
-    io::Errno,
+use holdfast_client_platform::{
+    OpenFile,
+    fs::{create_link, download_permissions, open_partial, sync_directory},
+    paths,
 };
+use holdfast_core::ids::ChunkId;
+use holdfast_proto::sync::{Range, VersionOf, failure::Code};
+use indicatif::ProgressBar;
 use std::{
-    ffi::OsStr,
-    fs::{self, File, Permissions},
+    fs::{self, File},
     io::{self, Seek, SeekFrom, Write},
-    os::unix::{
-        ffi::OsStrExt,
-        fs::{MetadataExt, PermissionsExt},
-    },
     path::Path,
 };
 
@@ -59,11 +55,24 @@ async fn write_to(api: &Api, from: &Place, listed: Listed, sink: &mut impl Write
     if chunks.next().is_some() { plain(format!("{text} ended early")) } else { Ok(()) }
 }
 
-pub async fn cat(api: &Api, text: &str) -> Result<()> {
-    let from = Place::of(api, text).await?;
-    let listed = api.manifest(&from.space, from.bytes(), None).await?;
+/// Prints a file, or one of its versions.
+pub async fn cat(api: &Api, from: &Place, version: Option<u64>) -> Result<()> {
+    let mut of = None;
+    if let Some(version) = version {
+        let versions = history::versions_of(api, from).await?;
+        let Some(found) = versions.iter().find(|known| known.version == version && !known.deleted) else {
+            return history::no_such_version(from, version);
+        };
+        of = Some(VersionOf { node: found.node, version });
+    }
+    let listed = match api.manifest(&from.space, from.bytes(), of).await {
+        Err(error) if error.code() == Some(Code::NotFound) => {
+            return plain(format!("{from}: {error}. \"hf ls\" lists the files"));
+        }
+        listed => listed?,
+    };
     let mut out = std::io::stdout().lock();
-    let written = write_to(api, &from, listed, &mut out).await;
+    let written = write_to(api, from, listed, &mut out).await;
     match written.and_then(|()| out.flush().map_err(at("standard output"))) {
         // Whoever reads it has seen enough.
         Err(Error::File(_, error)) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
@@ -78,60 +87,31 @@ pub async fn download(api: &Api, from: &Place, to: &Path, shown: bool) -> Result
     if listed.file.link {
         let mut target = Vec::new();
         write_to(api, from, listed, &mut target).await?;
-        let link = tempfile::Builder::new()
-            .suffix(".part")
-            .make_in(dir, |path| std::os::unix::fs::symlink(OsStr::from_bytes(&target), path));
+        let link = tempfile::Builder::new().suffix(".part").make_in(dir, |path| create_link(&target, path));
         link.map_err(at(dir))?.persist(to).map_err(|error| at(to)(error.error))?;
     } else if listed.file.bytes < RESUMED_FROM {
         // As any program makes a file: who may read it is up to the user's mask. No daemon takes a half for a file.
         let mut builder = tempfile::Builder::new();
-        let builder = builder.suffix(".part").permissions(Permissions::from_mode(mode_of(&listed)));
-        let part = builder.tempfile_in(dir).map_err(at(dir))?;
+        if let Some(permissions) = download_permissions(listed.file.executable) {
+            builder.permissions(permissions);
+        }
+        let part = builder.suffix(".part").tempfile_in(dir).map_err(at(dir))?;
         let (file, part) = part.into_parts();
         complete(api, (from, &listed), (&OpenFile(file), to), shown).await?;
         part.persist(to).map_err(|error| at(to)(error.error))?;
     } else {
         let path = dir.join(part_name(to));
-        let part = OpenFile(take_part(&path, mode_of(&listed)).map_err(at(&path))?);
+        let part = OpenFile(open_partial(&path, listed.file.executable).map_err(at(&path))?);
         complete(api, (from, &listed), (&part, to), shown).await?;
         fs::rename(&path, to).map_err(at(to))?;
     }
-    match File::open(dir) {
-        // One may write to a directory that one may not read.
-        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(()),
-        opened => opened.and_then(|opened| opened.sync_all()).map_err(at(dir)),
-    }
-}
-
-fn mode_of(listed: &Listed) -> u32 {
-    if listed.file.executable { 0o777 } else { 0o666 }
+    sync_directory(dir).map_err(at(dir))
 }
 
 /// What a file is called as long as it is not whole, however long its name is.
 fn part_name(to: &Path) -> String {
-    let name = ChunkId::of(to.file_name().unwrap_or_default().as_bytes()).to_string();
+    let name = ChunkId::of(paths::to_bytes(to.file_name().unwrap_or_default())).to_string();
     format!(".hf-{}.part", &name[..16])
-}
-
-/// Opens what has come of a file so far, or begins with it; it is this program's alone.
-fn take_part(path: &Path, mode: u32) -> io::Result<File> {
-    let flags = OFlags::RDWR | OFlags::CREATE | OFlags::NOFOLLOW | OFlags::CLOEXEC;
-    let (file, is_new) = match rustix::fs::open(path, flags | OFlags::EXCL, Mode::from_raw_mode(mode)) {
-        Err(Errno::EXIST) => (rustix::fs::open(path, flags, Mode::from_raw_mode(mode))?, false),
-        made => (made?, true),
-    };
-    let file = File::from(file);
-    let found = file.metadata()?;
-    // Its name can be guessed, and others may write to the directory.
-    let is_ours = found.is_file() && found.nlink() == 1 && found.uid() == rustix::process::geteuid().as_raw();
-    if !is_new && !is_ours {
-        return Err(io::Error::other("it is in the way of the download: remove it"));
-    }
-    // Who had it may have finished it, and given it its name.
-    match file.try_lock().is_ok() && path.symlink_metadata().is_ok_and(|now| now.ino() == found.ino()) {
-        true => Ok(file),
-        false => Err(io::Error::other("another hf fetches the same file")),
-    }
 }
 
 /// Makes `part` the version, durably: behind what it has of that, and of the chunks of the file `to` as far as they go.

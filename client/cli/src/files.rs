@@ -1,143 +1,103 @@
 //! Files in spaces, without a synced directory.
 
 use crate::{
-    api::Api,
     download::{cat, download},
+    listing::Listing,
+    place::{Place, Remote, is_local},
     progress,
-    saying::{name_of, say},
-    trees,
+    saying::{confirm, size},
+    spaces, times, trees,
 };
+use holdfast_client_api::Api;
+use holdfast_client_daemon::folders;
 use holdfast_client_engine::{
     chunks,
     error::{Result, at, plain},
     server::{Server, reference},
     staging::{StagedFrom, Staging, segments},
+    system::{Class, File as _},
 };
-use holdfast_client_platform::linux::OpenFile;
+use holdfast_client_platform::{OpenFile, fs::private_permissions, paths};
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{
-    Move, NameChange, NamedVersion, Properties, Put, RemoveDirectory, RemoveFile, RestoreTo, Restored,
-    VersionOf, failure::Code, name_change::Change,
+    self as protocol, MakeDirectory, Move, NameChange, NamedVersion, Properties, Put, RemoveDirectory,
+    RemoveFile, VersionOf, failure::Code, name_change::Change,
 };
 use indicatif::ProgressBar;
+use serde_json::json;
 use std::{
     collections::HashSet,
-    ffi::OsString,
-    fs::{self, File, Permissions},
+    fs::{self, File},
     io::{self, Write},
-    os::unix::{
-        ffi::OsStrExt,
-        fs::{MetadataExt, PermissionsExt},
-    },
     path::{Path, PathBuf},
-    time::{Duration, UNIX_EPOCH},
+    time::UNIX_EPOCH,
 };
 
-/// A space, or a directory that somebody shares, and a path in it.
-pub struct Place {
-    pub space: String,
-    pub path: String,
-}
-
-impl Place {
-    /// Reads SPACE/PATH or SPACE:PATH, of which the path is not empty.
-    ///
-    /// # Errors
-    /// Where it is none.
-    pub async fn of(api: &Api, text: &str) -> Result<Self> {
-        let place = Self::of_any(api, text).await?;
-        if place.space.is_empty() || place.path.is_empty() {
-            return plain(format!("{text} is no place: write SPACE/PATH"));
-        }
-        if place.path.split('/').any(|name| ["", ".", ".."].contains(&name)) {
-            return plain(format!("{text} is no place: its path has an empty name, . or .."));
-        }
-        if place.path.split('/').next() == Some(".holdfast") {
-            return plain(format!("{text} is no place: .holdfast is where hf keeps its own files"));
-        }
-        Ok(place)
-    }
-
-    /// The same of what may be a whole space.
-    ///
-    /// # Errors
-    /// Where the server must be asked, and does not answer.
-    pub async fn of_any(api: &Api, text: &str) -> Result<Self> {
-        let (mut space, mut path) = text.split_once(['/', ':']).unwrap_or((text, ""));
-        if text.contains('/') {
-            let spaces = api.spaces().await?.spaces;
-            let is_own = spaces.iter().any(|known| known.name == space);
-            // A directory that is shared has slashes in its name.
-            let slashed = format!("{space}/{path}");
-            let shared = |name: &str| {
-                let rest = slashed.strip_prefix(name).filter(|_| name.contains('/') && !is_own)?;
-                (rest.is_empty() || rest.starts_with(['/', ':'])).then_some(rest)
-            };
-            let found = spaces.iter().filter_map(|known| Some((&known.name, shared(&known.name)?)));
-            if let Some((name, rest)) = found.max_by_key(|(name, _)| name.len()) {
-                let path = rest.get(1..).unwrap_or_default().trim_end_matches('/').to_owned();
-                return Ok(Self { space: name.clone(), path });
-            }
-        }
-        // Any directory may stand for a space; and a file may have a colon.
-        if let Some((directory, inside)) = text.split_once(':').filter(|(before, _)| before.contains('/')) {
-            let directory = directory.trim_end_matches('/');
-            let is_file = api.manifest(space, path.as_bytes(), None).await.is_ok();
-            if !is_file && api.names(directory, Vec::new()).await.is_ok() {
-                (space, path) = (directory, inside);
-            }
-        }
-        Ok(Self { space: space.to_owned(), path: path.trim_end_matches('/').to_owned() })
-    }
-
-    pub fn bytes(&self) -> &[u8] {
-        self.path.as_bytes()
-    }
-}
-
-/// A space, also where it is written as a place that has no path.
-pub fn whole(text: &str) -> &str {
-    text.trim_end_matches([':', '/'])
-}
-
-/// Shows what is in a directory, or a file.
+/// Lists a folder or a file. Without one: the current folder if it is synced, and else the spaces.
 ///
 /// # Errors
-/// Where there is neither.
-pub async fn list(api: &Api, text: &str) -> Result<()> {
-    let Place { space, path } = &Place::of_any(api, text).await?;
-    let mut after = Vec::new();
-    loop {
-        let page = match api.directory(space, path, after).await {
-            Err(error) if error.code() == Some(Code::NotFound) && !path.is_empty() => {
-                return list_file(api, text, (space, path)).await;
+/// If there is no such folder or file.
+pub async fn list(remote: &Remote<'_>, text: Option<&str>, json: bool) -> Result<()> {
+    let api = &remote.api;
+    if text.is_none() && folders::find(remote.home, Path::new("."))?.is_none() {
+        return spaces::list(api, json).await;
+    }
+    let place = remote.any(text.unwrap_or(".")).await?;
+    let mut listing = Listing::new(json, format!("{:>10}  {:<19}  NAME", "SIZE", "MODIFIED"));
+    let mut after = Some(Vec::new());
+    while let Some(start) = after.take() {
+        match api.directory(&place.space, &place.path, start).await {
+            Ok(page) => {
+                page.names.iter().for_each(|name| list_entry(&mut listing, &name.name, name.file.as_ref()));
+                after = page.after;
             }
-            other => other?,
-        };
-        for name in page.names {
-            let shown = name_of(&name.name);
-            match name.file {
-                None => say!("{:>14}  {shown}/", "-"),
-                Some(file) => say!("{:>14}  {shown}", file.bytes),
+            Err(error) if error.code() == Some(Code::NotFound) && !place.path.is_empty() => {
+                let listed = match api.manifest(&place.space, place.bytes(), None).await {
+                    Err(error) if error.code() == Some(Code::NotFound) => return missing(&place),
+                    listed => listed?,
+                };
+                let name = place.path.rsplit('/').next().unwrap_or_default();
+                list_entry(&mut listing, name.as_bytes(), Some(&listed.file));
             }
-        }
-        match page.after {
-            Some(next) => after = next,
-            None => return Ok(()),
+            Err(error) => return Err(error),
         }
     }
+    listing.finish(&format!("{place} is empty"));
+    Ok(())
 }
 
-async fn list_file(api: &Api, text: &str, (space, path): (&str, &str)) -> Result<()> {
-    match api.manifest(space, path.as_bytes(), None).await {
-        Ok(listed) => {
-            let name = path.rsplit('/').next().unwrap_or_default();
-            say!("{:>14}  {}", listed.file.bytes, name_of(name.as_bytes()));
-            Ok(())
-        }
-        Err(error) if error.code() == Some(Code::NotFound) => plain(format!("there is no {text}")),
-        Err(error) => Err(error),
+fn list_entry(listing: &mut Listing, name: &[u8], file: Option<&protocol::File>) {
+    let name = String::from_utf8_lossy(name);
+    let Some(file) = file else {
+        return listing
+            .row(&format!("{:>10}  {:<19}  {name}/", "-", "-"), json!({ "name": name, "kind": "folder" }));
+    };
+    let modified_ms =
+        file.mtime_ns.and_then(|ns| u64::try_from(ns / 1_000_000).ok()).unwrap_or(file.modified_ms);
+    let kind = if file.link { "link" } else { "file" };
+    listing.row(
+        &format!("{:>10}  {}  {name}", size(file.bytes), times::show(modified_ms)),
+        json!({ "name": name, "kind": kind, "bytes": file.bytes, "modified_ms": modified_ms, "version": file.version }),
+    );
+}
+
+/// The error for a path that the server does not have.
+pub fn missing<T>(place: &Place) -> Result<T> {
+    plain(format!("there is no {place}: look for it with \"hf ls\", or with \"hf trash\" if it was deleted"))
+}
+
+/// Creates a folder and the missing ones above it.
+pub async fn make_directory(remote: &Remote<'_>, text: &str) -> Result<()> {
+    let place = remote.file(text).await?;
+    let make = Change::MakeDirectory(MakeDirectory { path: format!("{}/", place.path).into_bytes() });
+    if remote.api.directory(&place.space, &place.path, Vec::new()).await.is_ok() {
+        confirm!("{place} exists already");
+        return Ok(());
     }
+    let taken = format!("a file has the name {place}, or that of a folder above it: choose another name");
+    commit(&remote.api, &place.space, vec![make], &taken).await?;
+    confirm!("Created {place}");
+    Ok(())
 }
 
 /// Standard input, and standard output, as files are called that are neither.
@@ -145,7 +105,7 @@ const STANDARD: &str = "-";
 
 /// Whether one side of a copy is in a space: a file here may have a colon in its name.
 fn is_place(text: &str) -> bool {
-    text.contains(':') && !text.starts_with(['.', '/']) && !Path::new(text).exists()
+    text.contains(':') && !text.starts_with('.') && !is_local(text) && !Path::new(text).exists()
 }
 
 /// Whether one side of a copy is in a space, though it has no colon: it begins with a space's name, which nothing has here.
@@ -158,11 +118,6 @@ async fn begins_with_space(api: &Api, text: &str) -> Result<bool> {
     Ok(api.spaces().await?.spaces.iter().any(|space| space.name.split('/').next() == Some(first)))
 }
 
-/// Where there is room for large files: where /tmp is memory, there is little.
-fn room() -> OsString {
-    std::env::var_os("TMPDIR").unwrap_or_else(|| "/var/tmp".into())
-}
-
 /// Where something goes: into a directory, by its own name.
 fn named(to: &str, name: &str) -> String {
     if to.ends_with(['/', ':']) { format!("{to}{name}") } else { to.to_owned() }
@@ -173,6 +128,14 @@ fn named(to: &str, name: &str) -> String {
 /// # Errors
 /// Where not both sides are what they are to be.
 pub async fn copy(api: &Api, from: &str, to: &str, all: bool) -> Result<()> {
+    transfer(api, from, to, all).await?;
+    if to != STANDARD {
+        confirm!("Copied {} to {to}", if from == STANDARD { "standard input" } else { from });
+    }
+    Ok(())
+}
+
+async fn transfer(api: &Api, from: &str, to: &str, all: bool) -> Result<()> {
     let sides = match (is_place(from), is_place(to)) {
         (false, false) => match (begins_with_space(api, from).await?, begins_with_space(api, to).await?) {
             // The second may be a directory that is to be made here.
@@ -192,7 +155,8 @@ pub async fn copy(api: &Api, from: &str, to: &str, all: bool) -> Result<()> {
             plain(format!("standard input has no name: write {to}NAME"))
         }
         (false, true) if from == STANDARD => {
-            let mut all = tempfile::NamedTempFile::new_in(room()).map_err(at("a temporary file"))?;
+            let mut all =
+                tempfile::NamedTempFile::new_in(paths::large_temporary()).map_err(at("a temporary file"))?;
             io::copy(&mut io::stdin().lock(), &mut all).map_err(at("standard input"))?;
             upload(api, all.path(), &Place::of(api, to).await?, true).await
         }
@@ -200,7 +164,7 @@ pub async fn copy(api: &Api, from: &str, to: &str, all: bool) -> Result<()> {
             let to = named(to, &Path::new(from).file_name().unwrap_or_default().to_string_lossy());
             upload(api, Path::new(from), &Place::of(api, &to).await?, true).await
         }
-        (true, false) if to == STANDARD => cat(api, from).await,
+        (true, false) if to == STANDARD => cat(api, &Place::of(api, from).await?, None).await,
         (true, false) => unless_stopped(fetch(api, from, Path::new(to), all)).await.map(drop),
         (false, false) => plain("write what is in a space as SPACE:PATH"),
     }
@@ -211,7 +175,17 @@ async fn fetch(api: &Api, from: &str, to: &Path, all: bool) -> Result<PathBuf> {
     let place = if all { Place::of_any(api, from).await? } else { Place::of(api, from).await? };
     let is_whole = all && is_directory(api, &place).await?;
     let whole = if place.path.is_empty() { &place.space } else { &place.path };
-    let to = if to.is_dir() { to.join(whole.rsplit('/').next().unwrap_or_default()) } else { to.to_owned() };
+    let name = folders::without_pin(whole).rsplit('/').next().filter(|_| place.path.is_empty());
+    let name = name.or(whole.rsplit('/').next()).unwrap_or_default();
+    let to = match (to.is_dir(), trees::local_name(name.as_bytes())) {
+        (true, Some(name)) => to.join(name),
+        (true, None) => {
+            return plain(format!(
+                "this computer cannot hold a file called {name}: give it another name as the destination"
+            ));
+        }
+        (false, _) => to.to_owned(),
+    };
     if is_whole {
         return trees::fetch(api, &place, &to).await.map(|()| to);
     }
@@ -225,7 +199,11 @@ async fn fetch(api: &Api, from: &str, to: &Path, all: bool) -> Result<PathBuf> {
 
 /// Copies from one place in a space to another, by way of this device.
 async fn relay(api: &Api, from: &str, to: &str, all: bool) -> Result<()> {
-    let here = tempfile::Builder::new().permissions(Permissions::from_mode(0o700)).tempdir_in(room());
+    let mut builder = tempfile::Builder::new();
+    if let Some(permissions) = private_permissions() {
+        builder.permissions(permissions);
+    }
+    let here = builder.tempdir_in(paths::large_temporary());
     let here = here.map_err(at("a temporary directory"))?;
     let fetched = fetch(api, from, here.path(), all).await?;
     let to = Place::of(api, &named(to, &fetched.file_name().unwrap_or_default().to_string_lossy())).await?;
@@ -251,13 +229,15 @@ async fn is_directory(api: &Api, place: &Place) -> Result<bool> {
 pub async fn upload(api: &Api, from: &Path, to: &Place, alone: bool) -> Result<()> {
     let (space, path) = (&to.space, &to.path);
     let is_link = !alone && from.is_symlink();
-    let file = if is_link { link_as_file(from) } else { File::open(from) }.map_err(at(from))?;
-    let metadata = file.metadata().map_err(at(from))?;
-    if !metadata.is_file() {
-        return plain(format!("{} is no file", from.display()));
+    if !is_link && from.is_dir() {
+        return plain(format!("{} is no file: \"hf cp -r\" copies a folder", from.display()));
     }
-    let file = OpenFile(file);
-    let cut = chunks::cut(&file, metadata.len()).map_err(at(from))?;
+    let file = OpenFile(if is_link { link_as_file(from) } else { File::open(from) }.map_err(at(from))?);
+    let stat = file.stat().map_err(at(from))?;
+    if stat.class != Class::File {
+        return plain(format!("{} is no file: pipe it into \"hf cp - SPACE:PATH\"", from.display()));
+    }
+    let cut = chunks::cut(&file, stat.size).map_err(at(from))?;
     let (on, bytes_before) = match api.manifest(space, path.as_bytes(), None).await {
         Ok(listed) => {
             (Some(VersionOf { node: listed.node, version: listed.file.version }), listed.file.bytes)
@@ -269,11 +249,7 @@ pub async fn upload(api: &Api, from: &Path, to: &Place, alone: bool) -> Result<(
     let bar = if alone { progress::bytes(cut.bytes, path) } else { ProgressBar::hidden() };
     let put =
         Outgoing { api, space, file: &file, from, bytes_before, bar }.send(&cut, before.as_slice()).await?;
-    let properties = Properties {
-        mtime_ns: Some(metadata.mtime().saturating_mul(1_000_000_000).saturating_add(metadata.mtime_nsec())),
-        executable: metadata.permissions().mode() & 0o100 != 0,
-        link: is_link,
-    };
+    let properties = Properties { mtime_ns: Some(stat.mtime_ns), executable: stat.executable, link: is_link };
     let put = Put { path: path.as_bytes().to_vec(), on, properties: Some(properties), ..put };
     let text = format!(
         "{space}:{} is a directory, is below a file, or was changed meanwhile: to put it into a directory, write {space}:{}/",
@@ -354,7 +330,7 @@ impl Outgoing<'_> {
 /// A file that holds where a link leads.
 fn link_as_file(link: &Path) -> io::Result<File> {
     let mut file = tempfile::tempfile()?;
-    file.write_all(fs::read_link(link)?.as_os_str().as_bytes())?;
+    file.write_all(paths::to_bytes(&fs::read_link(link)?))?;
     Ok(file)
 }
 
@@ -376,7 +352,9 @@ async fn find(api: &Api, space: &str, path: &str) -> Result<(u64, Option<u64>)> 
     }
     match api.directory(space, path, Vec::new()).await {
         Ok(directory) => Ok((directory.node, None)),
-        Err(error) if error.code() == Some(Code::NotFound) => plain(format!("there is no {space}/{path}")),
+        Err(error) if error.code() == Some(Code::NotFound) => {
+            missing(&Place { space: space.to_owned(), path: path.to_owned() })
+        }
         Err(error) => Err(error),
     }
 }
@@ -398,7 +376,9 @@ pub async fn rename(api: &Api, from: &str, to: &str) -> Result<()> {
         ),
     };
     let change = Change::Move(Move { node, from: key(&old), to: key(&new) });
-    commit(api, &old.space, vec![change], &overtaken).await
+    commit(api, &old.space, vec![change], &overtaken).await?;
+    confirm!("Moved {old} to {new}");
+    Ok(())
 }
 
 /// Deletes a file or an empty directory; with `all`, one with all that is in it.
@@ -407,9 +387,15 @@ pub async fn rename(api: &Api, from: &str, to: &str) -> Result<()> {
 /// Where it is not there, or is changed meanwhile.
 pub async fn remove(api: &Api, text: &str, all: bool) -> Result<()> {
     let place = Place::of(api, text).await?;
-    let Place { space, path } = &place;
+    delete(api, &place, all).await?;
+    confirm!("Deleted {place}. If its space keeps versions, \"hf restore\" brings it back");
+    Ok(())
+}
+
+async fn delete(api: &Api, place: &Place, all: bool) -> Result<()> {
+    let Place { space, path } = place;
     let (change, overtaken) = match find(api, space, path).await? {
-        (_, None) if all => return trees::remove(api, &place).await,
+        (_, None) if all => return trees::remove(api, place).await,
         (node, Some(version)) => {
             let (path, on) = (path.as_bytes().to_vec(), Some(VersionOf { node, version }));
             (Change::RemoveFile(RemoveFile { path, on }), "was changed meanwhile")
@@ -422,132 +408,5 @@ pub async fn remove(api: &Api, text: &str, all: bool) -> Result<()> {
             )
         }
     };
-    commit(api, space, vec![change], &format!("{text} {overtaken}")).await
-}
-
-pub fn moment(unix_ms: u64) -> String {
-    let at = time::OffsetDateTime::from_unix_timestamp((unix_ms / 1000) as i64);
-    at.map_or_else(
-        |_| unix_ms.to_string(),
-        |at| format!("{}T{:02}:{:02}:{:02}Z", at.date(), at.hour(), at.minute(), at.second()),
-    )
-}
-
-pub async fn versions(api: &Api, text: &str, all: bool) -> Result<()> {
-    let place = Place::of(api, text).await?;
-    let versions = api.versions(&place.space, place.bytes()).await?;
-    let (listed, surplus): (Vec<_>, Vec<_>) =
-        versions.into_iter().partition(|version| all || !version.surplus);
-    for version in listed {
-        let what = if version.deleted { "deleted".to_owned() } else { format!("{} bytes", version.bytes) };
-        let now = if version.latest { "  (now)" } else { "" };
-        let name = if version.name.is_empty() { String::new() } else { format!("  \"{}\"", version.name) };
-        say!("{:>12}  {}  {what}{now}{name}", version.version, moment(version.modified_ms));
-    }
-    if !surplus.is_empty() {
-        eprintln!(
-            "{} more are there, as the space has not thinned out the newest yet: --all lists them",
-            surplus.len()
-        );
-    }
-    Ok(())
-}
-
-/// A moment, in milliseconds since 1970: as it is, or as how long before `now_ms` it was.
-fn moment_of(text: &str, now_ms: u64) -> Result<u64> {
-    let now = UNIX_EPOCH + Duration::from_millis(now_ms);
-    let ago = humantime::parse_duration(text).ok().and_then(|ago| now.checked_sub(ago));
-    let at = ago.or_else(|| humantime::parse_rfc3339_weak(text).ok());
-    let since = at.and_then(|at| at.duration_since(UNIX_EPOCH).ok());
-    match since {
-        Some(since) if UNIX_EPOCH + since > now => plain(format!("{text} is still to come")),
-        Some(since) => Ok(since.as_millis() as u64),
-        None => plain(format!("{text} is no moment: write 2026-11-23T10:00:00Z, or how long ago, as 90m")),
-    }
-}
-
-/// Makes all that is below a place what it was.
-pub async fn restore_to(api: &Api, text: &str, at: &str) -> Result<()> {
-    let place = Place::of_any(api, text).await?;
-    let at_ms = moment_of(at, api.now_ms().await?)?;
-    let mut asked =
-        RestoreTo { path: place.bytes().to_vec(), space: place.space, at_ms, ..RestoreTo::default() };
-    let (mut all, so_far) = (Restored::default(), ProgressBar::new_spinner());
-    let mut count = |done: Restored| {
-        (all.files, all.removed) = (all.files + done.files, all.removed + done.removed);
-        (all.unknown, all.earlier) = (all.unknown + done.unknown, all.earlier + done.earlier);
-        (all.names, all.is_cut) = (all.names + done.names, all.is_cut || done.is_cut);
-        all.taken.extend(done.taken);
-        so_far.set_message(format!("{} files and {} names so far", all.files, all.names));
-        so_far.tick();
-    };
-    loop {
-        let mut done = api.restore_to(asked.clone()).await?;
-        let after = done.after.take();
-        count(done);
-        let Some(after) = after else { break };
-        asked.after = after;
-    }
-    api.restore_names(asked, count).await?;
-    let Restored { files, removed, unknown, earlier, names, taken, is_cut, .. } = all;
-    so_far.finish_and_clear();
-    say!("{files} files are as they were at {}", moment(at_ms));
-    if removed > 0 {
-        say!("{removed} of them were not there then: they are in the trash");
-    }
-    if names > 0 {
-        say!("{names} changes of names and directories are taken back");
-    }
-    if is_cut {
-        say!(
-            "the space has changed so often that renames of that time may be forgotten: such names stay as they are"
-        );
-    }
-    if earlier > 0 {
-        say!("{earlier} of them are as they were some time before that: what came between is kept no more");
-    }
-    if unknown > 0 {
-        say!(
-            "{unknown} others stay as they are: what they were then is kept no more, is not shared with you, or was written before the space encrypted (\"hf restore --version\" brings that back)"
-        );
-    }
-    for path in &taken {
-        say!(
-            "{} stays as it is: it was changed meanwhile, or something else has its name now",
-            name_of(path)
-        );
-    }
-    Ok(())
-}
-
-pub async fn trash(api: &Api, space: &str) -> Result<()> {
-    let mut after = Vec::new();
-    loop {
-        let page = api.trash(space, after).await?;
-        for deleted in page.deleted {
-            say!("{}  {}", moment(deleted.deleted_ms), name_of(&deleted.path));
-        }
-        match page.after {
-            Some(next) => after = next,
-            None => return Ok(()),
-        }
-    }
-}
-
-/// Removes for good what was deleted.
-pub async fn empty_trash(api: &Api, space: &str) -> Result<()> {
-    let (mut after, mut removed, mut kept) = (Vec::new(), 0u64, 0u64);
-    loop {
-        let done = api.empty_trash(space, after).await?;
-        (removed, kept) = (removed + u64::from(done.removed), kept + u64::from(done.kept));
-        match done.after {
-            Some(next) => after = next,
-            None => break,
-        }
-    }
-    say!("{removed} versions are gone for good: their room is free within the hour");
-    if kept > 0 {
-        say!("{kept} others are locked, or came back meanwhile");
-    }
-    Ok(())
+    commit(api, space, vec![change], &format!("{place} {overtaken}")).await
 }

@@ -1,20 +1,23 @@
 //! `hf link`: links for those who are no users.
 
 use crate::{
-    api::Api,
     args::LinkCommand,
     asking,
-    files::{Place, moment, whole},
-    saying::{name_of, say},
+    listing::Listing,
+    place::{Place, Remote},
+    saying::{confirm, say},
+    times,
 };
 use holdfast_client_engine::error::{Result, plain};
-use holdfast_proto::sync::MakeLink;
+use holdfast_proto::sync::{Link, MakeLink};
+use serde_json::json;
 use std::time::Duration;
 
-pub async fn run(api: &Api, command: LinkCommand) -> Result<()> {
+pub async fn run(remote: &Remote<'_>, command: LinkCommand) -> Result<()> {
+    let api = &remote.api;
     match command {
         LinkCommand::Create { place, password, expires, max_downloads } => {
-            let Place { space, path } = Place::of_any(api, &place).await?;
+            let Place { space, path } = remote.any(&place).await?;
             let make = MakeLink {
                 space: space.clone(),
                 path: path.into_bytes(),
@@ -30,20 +33,46 @@ pub async fn run(api: &Api, command: LinkCommand) -> Result<()> {
             eprintln!("\"hf link remove {space} {}\" ends it.", made.name);
             Ok(())
         }
-        LinkCommand::List { space } => {
-            let space = whole(&space);
-            for link in api.links(space).await? {
-                let path = name_of(&link.path);
-                let until =
-                    link.until_ms.map(|until| format!("  until {}", moment(until))).unwrap_or_default();
-                let left = link.downloads.map(|left| format!("  {left} downloads left")).unwrap_or_default();
-                let password = if link.password { "  with a password" } else { "" };
-                say!("{}  {space}/{path}{until}{left}{password}", link.name);
-            }
+        LinkCommand::List { space, json } => list(remote, space.as_deref(), json).await,
+        LinkCommand::Remove { space, name } => {
+            let (space, name) = match name {
+                Some(name) => (remote.whole_space(&space).await?, name),
+                None => (space_of_url(&space)?, space),
+            };
+            api.remove_link(&space, &name).await?;
+            confirm!("Removed the link");
             Ok(())
         }
-        LinkCommand::Remove { space, name } => api.remove_link(whole(&space), &name).await,
     }
+}
+
+fn space_of_url(url: &str) -> Result<String> {
+    let space = url.split_once("/-/links/").and_then(|(_, rest)| rest.split_once('/'));
+    space.map_or_else(
+        || plain("give the link's URL, or its space and its ID from \"hf link list\""),
+        |(space, _)| Ok(space.to_owned()),
+    )
+}
+
+async fn list(remote: &Remote<'_>, space: Option<&str>, json: bool) -> Result<()> {
+    let mut listing = Listing::new(json, format!("{:<12}  PATH", "ID"));
+    for space in remote.given_or_own(space).await? {
+        for Link { name, path, until_ms, downloads, password } in remote.api.links(&space).await? {
+            let path = String::from_utf8_lossy(&path);
+            let until = until_ms.map(|until| format!("  until {}", times::show(until))).unwrap_or_default();
+            let left = downloads.map(|left| format!("  {left} downloads left")).unwrap_or_default();
+            let protected = if password { "  with a password" } else { "" };
+            listing.row(
+                &format!("{name}  {space}/{path}{until}{left}{protected}"),
+                json!({
+                    "id": name, "space": space, "path": path, "expires_ms": until_ms, "downloads_left": downloads,
+                    "password": password,
+                }),
+            );
+        }
+    }
+    listing.finish("There are no links. Make one with \"hf link create\"");
+    Ok(())
 }
 
 /// When something ends that is good for so long from `now_ms` on, in milliseconds since 1970.

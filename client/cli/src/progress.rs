@@ -1,7 +1,7 @@
 //! How far long work is, for whoever looks: nothing is drawn where standard error is no terminal.
 
-use crate::daemon::Shown;
-use bytesize::ByteSize;
+use crate::saying::{count, size};
+use holdfast_client_daemon::Shown;
 use indicatif::{ProgressBar, ProgressStyle};
 
 /// A bar for so many bytes.
@@ -31,6 +31,10 @@ impl Waiting {
         }
     }
 
+    pub fn finish(&self) {
+        self.0.finish_and_clear();
+    }
+
     pub fn show(&self, roots: &[Shown]) {
         let left: u64 = roots.iter().map(|root| root.bytes_left + FILE * root.files_left).sum();
         // What comes meanwhile is added to what there was.
@@ -47,13 +51,13 @@ pub fn to_go(root: &Shown) -> String {
     match root.files_left {
         0 => String::new(),
         _ if root.state != "syncing" => String::new(),
-        files => format!(", {files} files with {} to go", ByteSize(root.bytes_left).display().si()),
+        files if root.bytes_left == 0 => format!(", {} to go", count(files, "file")),
+        files => format!(", {} with {} to go", count(files, "file"), size(root.bytes_left)),
     }
 }
 
 /// What is still to be done, in a line.
 pub fn line(roots: &[Shown]) -> String {
-    let size = |bytes| ByteSize(bytes).display().si();
     let open = roots.iter().filter(|root| root.state != "synced");
     let said = open.map(|root| {
         let reason = root.reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();

@@ -20,6 +20,26 @@ pub fn name_of(name: &[u8]) -> String {
     in_one_line(&String::from_utf8_lossy(name))
 }
 
+/// A size as people read it.
+pub fn size(bytes: u64) -> String {
+    bytesize::ByteSize(bytes).display().si().to_string()
+}
+
+/// A number with its noun: `1 file`, `2 files`.
+pub fn count(number: impl Into<u64>, noun: &str) -> String {
+    let number = number.into();
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
+/// Confirms that a command has worked. Standard output stays free for data, and a closed standard error is no failure.
+macro_rules! confirm {
+    ($($text:tt)*) => {{
+        let text = holdfast_core::text::in_one_line(&format!($($text)*));
+        let _nobody_reads = std::io::Write::write_all(&mut std::io::stderr(), format!("{text}\n").as_bytes());
+    }};
+}
+pub(crate) use confirm;
+
 /// [`println!`] without its panic.
 macro_rules! say {
     ($($text:tt)*) => {

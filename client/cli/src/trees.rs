@@ -1,17 +1,15 @@
 //! Whole directories of spaces, without a synced one.
 
-use crate::{
-    api::Api,
-    download::download,
-    files::{self, Place},
-    saying::name_of,
-};
+use crate::{download::download, files, history, place::Place, saying::name_of};
 use futures::{StreamExt, stream};
+use holdfast_client_api::Api;
 use holdfast_client_engine::{
     disk::INTERNAL,
     error::{Result, at, plain},
+    names::Rules,
     server::Server,
 };
+use holdfast_client_platform::paths;
 use holdfast_proto::sync::{
     MakeDirectory, NameChange, Names, RemoveDirectory, RemoveFile, VersionOf, failure::Code,
     name_change::Change,
@@ -83,6 +81,11 @@ fn below(directory: &str, name: &str) -> String {
 fn plain_name(name: &[u8]) -> Option<&str> {
     let name = std::str::from_utf8(name).ok()?;
     (!["", ".", ".."].contains(&name) && !name.contains(['/', '\0'])).then_some(name)
+}
+
+/// A name that this computer can hold. On Windows, `\` and `:` would lead out of the directory.
+pub fn local_name(name: &[u8]) -> Option<&str> {
+    plain_name(name).filter(|_| Rules::HERE == Rules::Unix || Rules::HERE.refuse(name).is_none())
 }
 
 /// Shows a directory of a space in pages, and all that are in it, each after the one that it is in. Their paths and nodes. A
@@ -170,7 +173,7 @@ pub async fn remove_space(api: &Api, space: &str, with_files: bool) -> Result<()
             "{space} has files: \"hf spaces delete {space} --with-files\" deletes them for good, too"
         ));
     }
-    files::empty_trash(api, space).await?;
+    history::empty_trash(api, space).await?;
     api.remove_space(space).await
 }
 
@@ -193,10 +196,14 @@ pub async fn fetch(api: &Api, from: &Place, to: &Path) -> Result<()> {
     let mut done = Done::new();
     walk(api, from, async |directory, page| {
         let inside = directory.strip_prefix(&from.path).unwrap_or(directory).trim_start_matches('/');
-        let here = to.join(inside);
+        // The directory was reported with its parent's names.
+        if !inside.is_empty() && inside.split('/').any(|name| local_name(name.as_bytes()).is_none()) {
+            return Ok(());
+        }
+        let here = paths::below(to, inside);
         let mut files = Vec::new();
         for name in page.names {
-            let path = plain_name(&name.name).map(|plain| (below(directory, plain), here.join(plain)));
+            let path = local_name(&name.name).map(|plain| (below(directory, plain), here.join(plain)));
             let Some((there, path)) = path else {
                 let shown = name_of(&name.name);
                 let directory = if directory.is_empty() { &from.space } else { directory };
@@ -268,7 +275,7 @@ mod tests {
         }
         let dir = tempfile::tempdir().expect("a temporary directory");
         let link = dir.path().join("link");
-        std::os::unix::fs::symlink("/", &link).expect("it is made");
+        holdfast_client_platform::fs::create_link(b"/", &link).expect("it is made");
         assert!(make(&link).is_err() && make(&dir.path().join("new")).is_ok() && make(dir.path()).is_ok());
     }
 }

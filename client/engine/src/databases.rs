@@ -32,17 +32,22 @@ pub fn check_closed(disk: &Disk, names: &[Vec<u8>], file: &dyn File, replaced: b
     let Some((name, above)) = names.split_last() else { return Ok(()) };
     let name = name.as_slice();
     let beside = |name: Vec<u8>| [above, &[name]].concat();
-    let has = |end: &&[u8]| {
-        let found = disk.stat(&beside([name, *end].concat()));
-        found.is_ok_and(|found| found.is_some_and(|found| found.size > 0))
+    let has_changes = |base: &[u8]| {
+        let is_filled = |end: &&[u8]| {
+            disk.stat(&beside([base, *end].concat()))
+                .is_ok_and(|found| found.is_some_and(|found| found.size > 0))
+        };
+        CHANGES.iter().any(is_filled)
     };
+    // Where the system cannot tell, changes beside a database show that it is open.
+    let is_in_use =
+        |file: &dyn File, base: &[u8]| file.has_writers() || !file.knows_writers() && has_changes(base);
     let mut bases = CHANGES.into_iter().chain([INDEX]).filter_map(|end| name.strip_suffix(end));
     let is_open = match bases.find(|base| !base.is_empty()) {
-        Some(base) => {
-            let base = disk.read(&beside(base.to_vec()));
-            base.is_ok_and(|(base, _)| is_database(&*base) && base.has_writers())
-        }
-        None => is_database(file) && (replaced || CHANGES.iter().any(has)) && file.has_writers(),
+        Some(base) => disk
+            .read(&beside(base.to_vec()))
+            .is_ok_and(|(file, _)| is_database(&*file) && is_in_use(&*file, base)),
+        None => is_database(file) && (replaced || has_changes(name)) && is_in_use(file, name),
     };
     match is_open {
         true => Err(io::Error::other("a program has this database open: it is synced when that ends")),

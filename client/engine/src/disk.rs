@@ -2,7 +2,7 @@
 
 use crate::{
     state::Info,
-    system::{Class, Directory, File, Listing, Rename, Stat, System},
+    system::{Class, Directory, File, Listing, Names, Rename, Stat, System},
 };
 use futures::channel::oneshot;
 use std::{
@@ -33,6 +33,9 @@ const TRASH: &[u8] = b"trash";
 /// How temporary files are called that others may go on from, and how long they may.
 pub const PARTIAL: &[u8] = b"partial-";
 const PARTIAL_NS: u64 = 7 * 24 * 3600 * 1_000_000_000;
+
+/// Where the system cannot tell, a file that was modified within this time counts as open.
+const IN_USE_NS: u64 = 7 * 24 * 3600 * 1_000_000_000;
 
 /// Bytes that are copied at once.
 const COPIED: usize = 1 << 20;
@@ -73,8 +76,16 @@ fn ensure(directory: &dyn Directory, name: &[u8]) -> io::Result<()> {
 
 /// Removes a file that is aside, unless somebody has it open and may write to it yet, or has written to it since it was
 /// `checked`: that would be nowhere to be found. It stays in the local trash, then.
-fn remove_unless_written(directory: &dyn Directory, name: &[u8], checked: &Stat) -> io::Result<()> {
-    let is_open = checked.class == Class::File && directory.open(name)?.has_writers();
+fn remove_unless_written(
+    directory: &dyn Directory,
+    name: &[u8],
+    checked: &Stat,
+    now_ns: i64,
+) -> io::Result<()> {
+    let may_be_written = |file: Box<dyn File>| {
+        file.has_writers() || !file.knows_writers() && now_ns.abs_diff(checked.mtime_ns) < IN_USE_NS
+    };
+    let is_open = checked.class == Class::File && may_be_written(directory.open(name)?);
     match is_open || directory.stat(name)? != *checked {
         true => {
             tracing::info!(name = %String::from_utf8_lossy(name), "a replaced file was written to: it stays in .holdfast/trash");
@@ -124,7 +135,12 @@ impl Disk {
 
     /// Whether what is changed from now on is made durable all at once.
     pub fn together(&self, together: bool) {
-        self.together.store(together, Ordering::Relaxed);
+        self.together.store(together && self.can_sync_all(), Ordering::Relaxed);
+    }
+
+    /// See [`System::can_sync_all`].
+    pub fn can_sync_all(&self) -> bool {
+        self.system.can_sync_all()
     }
 
     /// When this returns, all that was changed is durable.
@@ -303,6 +319,8 @@ impl Disk {
     fn unique(&self, name: &[u8]) -> Vec<u8> {
         let number = self.next.fetch_add(1, Ordering::Relaxed);
         let tail = &name[name.len().saturating_sub(150)..];
+        // Windows and macOS refuse a name that begins in the middle of a character.
+        let tail = &tail[tail.iter().take_while(|byte| *byte & 0xc0 == 0x80).count()..];
         [format!("{number}-").as_bytes(), tail].concat()
     }
 
@@ -388,7 +406,7 @@ impl Disk {
         }
         parent.sync()?;
         match is_kept {
-            true => remove_unless_written(&*today, &held, &checked)?,
+            true => remove_unless_written(&*today, &held, &checked, self.heard_ns.load(Ordering::Relaxed))?,
             false => today.sync()?,
         }
         parent.stat(name).map(Some)
@@ -459,7 +477,7 @@ impl Disk {
         }
         self.keep_names(&*parent)?;
         if is_kept {
-            remove_unless_written(&*today, &held, &stat)?;
+            remove_unless_written(&*today, &held, &stat, self.heard_ns.load(Ordering::Relaxed))?;
         }
         Ok(true)
     }
@@ -487,6 +505,26 @@ impl Disk {
         let (tmp, today) = (self.internal(TMP)?, self.trash_of_today()?);
         tmp.rename(&temporary.name, &*today, &self.unique(name), Rename::Alone)?;
         today.sync()
+    }
+
+    /// Moves a conflicted copy to the local trash, after its bytes have become the next version of the file `replaced`, if one is
+    /// given. That file's old bytes go to the local trash too.
+    ///
+    /// # Errors
+    /// If the file system fails, or a program changes one of the files meanwhile.
+    pub fn resolve_copy(&self, copy: &[Vec<u8>], replaced: Option<&Names>) -> io::Result<()> {
+        let info =
+            |names: &[Vec<u8>]| io::Result::Ok(Info::of(&self.stat(names)?.ok_or(io::ErrorKind::NotFound)?));
+        let (of_copy, changed) =
+            (info(copy)?, || io::Error::other("a program changed it meanwhile: try again"));
+        if let Some(original) = replaced {
+            let (of_original, temporary) = (info(original)?, self.copy_aside(copy)?);
+            let placed = self
+                .replace(&temporary, original, &of_original, false)
+                .and_then(|placed| placed.ok_or_else(changed));
+            placed.inspect_err(|_| self.discard(&temporary))?;
+        }
+        if self.remove_file(copy, &of_copy, false)? { Ok(()) } else { Err(changed()) }
     }
 
     fn trash_of_today(&self) -> io::Result<Arc<dyn Directory>> {

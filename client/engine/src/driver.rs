@@ -3,8 +3,27 @@
 use crate::{
     engine::{Called, Dirty},
     store::Left,
+    system::Names,
 };
 use async_trait::async_trait;
+
+/// A change that was synced.
+pub struct Activity {
+    pub kind: ActivityKind,
+    pub path: Names,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ActivityKind {
+    Uploaded,
+    Downloaded,
+    MovedOnServer,
+    MovedHere,
+    DeletedOnServer,
+    DeletedHere,
+    /// A conflicted copy has appeared.
+    Conflict,
+}
 
 #[async_trait]
 pub trait Driver: Send + Sync {
@@ -22,4 +41,7 @@ pub trait Driver: Send + Sync {
 
     /// Is told what is still to be synced, as it becomes less.
     fn left(&self, left: Left);
+
+    /// Receives each change after it was carried out.
+    fn report(&self, _activity: Activity) {}
 }

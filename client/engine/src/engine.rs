@@ -7,6 +7,8 @@ use crate::{
     disk::Disk,
     driver::Driver,
     error::{Error, Result, at, plain},
+    ignored::IGNORE_FILE,
+    scan::RecentlyDeleted,
     server::Server,
     sql::Database,
     state::{Info, State, key_of, shown},
@@ -24,6 +26,7 @@ use std::{
     sync::Arc,
 };
 
+mod activity;
 mod age;
 mod answers;
 mod brake;
@@ -51,7 +54,7 @@ mod under_way;
 mod vain;
 
 use age::recognize;
-pub use conflicts::Keep;
+pub use conflicts::{HELD, Keep};
 pub use dirty::{Called, Dirty, ITSELF};
 use left::bring_back;
 pub use left::recover_all;
@@ -146,6 +149,21 @@ pub struct Engine {
     merged_max: usize,
     /// Changes are being made.
     is_under_way: bool,
+    /// The question about a mass deletion that waits for an answer.
+    question: Option<String>,
+    recently_deleted: RecentlyDeleted,
+    /// See [`Engine::rename_git_copy`]: each path with its new one.
+    renamed_git_copies: BTreeSet<(Names, Option<Names>)>,
+}
+
+/// The files that are not synced.
+#[derive(Debug, Default)]
+pub struct Problems {
+    pub count: usize,
+    /// Reasons by path. Of very many, only the first.
+    pub listed: BTreeMap<String, String>,
+    /// Folders that stay for their ignored files. They need no action and are not counted.
+    pub notes: BTreeMap<String, String>,
 }
 
 impl Engine {
@@ -161,7 +179,8 @@ impl Engine {
         let disk = Disk::new(system);
         if !disk.is_marked(&root.mark) {
             return plain(format!(
-                "{} is not the directory that was synced: is its disk mounted? Nothing is deleted",
+                "{} is not the directory that was synced: is its disk mounted? Nothing is deleted. If you moved the \
+                 folder, run \"hf sync move\"",
                 disk.path().display()
             ));
         }
@@ -207,6 +226,9 @@ impl Engine {
             unreplaced: BTreeSet::new(),
             merged_max: usize::MAX,
             is_under_way: false,
+            question: None,
+            recently_deleted: RecentlyDeleted::default(),
+            renamed_git_copies: BTreeSet::new(),
         })
     }
 
@@ -228,20 +250,34 @@ impl Engine {
     ///
     /// # Errors
     /// Where the database cannot be read.
-    pub fn problems(&self) -> Result<(usize, BTreeMap<String, String>)> {
-        let count = self.store.problems()?;
-        let mut problems = BTreeMap::new();
-        if count > 0 {
+    pub fn problems(&self) -> Result<Problems> {
+        let mut problems = Problems { count: self.store.problems()?, ..Problems::default() };
+        if problems.count > 0 {
             for (place, why) in self.store.skipped()? {
-                problems.insert(shown(&self.store.path(&place)?), why);
+                problems.listed.insert(shown(&self.store.path(&place)?), why);
             }
             for (id, why) in self.store.left()? {
                 let path = self.called(id)?;
                 let why = why.strip_prefix(&format!("{path}: ")).map_or(why.clone(), str::to_owned);
-                problems.insert(path, why);
+                match why.ends_with(local::HOLDS_IGNORED) {
+                    true => problems.notes.insert(path, local::HOLDS_IGNORED.to_owned()),
+                    false => problems.listed.insert(path, why),
+                };
             }
+            problems.count -= self.store.problems_with(local::HOLDS_IGNORED)?;
         }
-        Ok((count, problems))
+        for error in self.in_force.ignored.errors() {
+            let path = shown(&[error.directory.as_slice(), &[IGNORE_FILE.to_vec()]].concat());
+            let why =
+                format!("uploads from this folder wait until the ignore file is corrected: {}", error.text);
+            problems.count += usize::from(problems.listed.insert(path, why).is_none());
+        }
+        Ok(problems)
+    }
+
+    /// The question about a mass deletion, while it waits for an answer. Other changes are synced meanwhile.
+    pub fn question(&self) -> Option<&str> {
+        self.question.as_deref()
     }
 
     /// What a node is called, on whichever side it is.
@@ -275,6 +311,7 @@ impl Engine {
     /// Where the database fails.
     pub fn unite(&mut self) -> Result<()> {
         self.begin_anew()?;
+        self.question = None;
         self.store.keep()
     }
 
@@ -355,23 +392,21 @@ impl Engine {
         self.looked_ns = self.began_ns.abs_diff(awoke_ns);
         self.withdraw()?;
         let (there, here) = self.brake()?;
+        if let Some(question) = self.question.clone() {
+            return self.sync_while_asking(question).await;
+        }
         self.grow()?;
         if there + here > 0 {
             self.spare_moved()?;
         }
-        self.is_under_way = true;
-        let mut life = self.store.life()?;
-        life.pass += 1;
-        self.store.set_life(&life)?;
-        self.set_left(self.store.to_do()?);
-        self.counted_ns = self.means.disk.now_ns().abs_diff(self.began_ns);
-        if self.merge_patterns(life.pass).await? {
+        let pass = self.begin_changes()?;
+        if self.merge_patterns(pass).await? {
             // What was confirmed is still to be done.
             self.waits = false;
             return self.store.keep().map(|()| Passed::Again);
         }
-        if self.sweep(life.pass).await? {
-            match self.merge_due(life.pass).await {
+        if self.sweep(pass).await? {
+            match self.merge_due(pass).await {
                 Err(Error::OutOfMemory) if self.keep_apart()? => {}
                 merged => merged?,
             }
@@ -389,7 +424,7 @@ impl Engine {
         self.store.keep()?;
         if self.store.is_open()? {
             // Where nothing else is left to do, another pass is worth while when one of them has ended.
-            let open = self.store.due(life.pass + 1, self.late.len() + 1)?;
+            let open = self.store.due(pass + 1, self.late.len() + 1)?;
             // What is being read may hold up others, too.
             let reads = !self.has_changed && self.written.is_empty() && self.transfers.ways().reads();
             let is_held_up = reads || open.iter().all(|id| self.late.contains(id));
@@ -402,6 +437,17 @@ impl Engine {
         (self.whole, self.is_under_way) = (false, false);
         self.set_left(Left::default());
         self.change_directory_times().await
+    }
+
+    /// Counts the open nodes before the first change of a pass. Returns the number of the pass.
+    fn begin_changes(&mut self) -> Result<i64> {
+        self.is_under_way = true;
+        let mut life = self.store.life()?;
+        life.pass += 1;
+        self.store.set_life(&life)?;
+        self.set_left(self.store.to_do()?);
+        self.counted_ns = self.means.disk.now_ns().abs_diff(self.began_ns);
+        Ok(life.pass)
     }
 
     /// Merges what is open, part by part, for as long as a pass lasts.
@@ -482,6 +528,11 @@ impl Engine {
         if self.keep_secrets(&there, &merged.held)? {
             self.state = State::default();
             return self.store.keep();
+        }
+        let deletes = there.iter().chain(&here).any(|step| matches!(step, Step::Remove { .. }));
+        if let Some(question) = self.question.clone().filter(|_| deletes) {
+            self.state = State::default();
+            return self.store.keep().and(Err(Error::Unconfirmed(question)));
         }
         self.hold_back(&mut there, &mut here)?;
         self.spare_unseen(&mut here)?;

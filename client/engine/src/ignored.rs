@@ -1,149 +1,151 @@
-//! What of a directory is not synced by its name.
+//! Decides which files are not synced: system litter, and the patterns of `.hfignore` files.
+
+mod files;
 
 use crate::{
     disk::{Disk, INTERNAL},
     error::{Result, at},
     state::shown,
-    system::{Class, Names, Reading},
+    system::{Class, Names},
 };
-use holdfast_client_sync::is_copy_of;
-use ignore::{Match, gitignore::Gitignore};
-use std::{
-    io::{self, ErrorKind, Read},
-    path::PathBuf,
+pub use files::{IGNORE_FILE, PatternFiles, Patterns, Rule, has_patterns};
+use icu_normalizer::ComposingNormalizerBorrowed;
+use ignore::{
+    Match,
+    gitignore::{Gitignore, GitignoreBuilder},
 };
+use std::{borrow::Cow, collections::BTreeMap, io::ErrorKind, path::Path};
 
-/// What editors and systems leave lying about, and `hf` itself where it has synced a directory that is in this one.
-const LITTER: [&str; 9] = [
-    ".DS_Store",
-    "Thumbs.db",
-    "desktop.ini",
+/// Files in which file managers keep view settings and thumbnails. They go when their folder is deleted on another device.
+const DISPOSABLE: [&str; 7] =
+    [".DS_Store", "._*", "Icon[\r]", "Thumbs.db", "ehthumbs.db", "[Dd]esktop.ini", ".directory"];
+
+/// Other litter, which may hold a user's data or be in use.
+const LITTER: [&str; 20] = [
+    // Editors and browsers.
     "~$*",
     ".~lock.*#",
+    ".#*",
     "*.swp",
+    ".goutputstream-*",
     "*.part",
     "*.crdownload",
+    // Deleted files that are still open, on FUSE and NFS.
+    ".fuse_hidden*",
+    ".nfs[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f]*",
+    // Trash folders and indexes of a disk.
+    ".Trash-[0-9]*/",
+    ".Trashes/",
+    ".Spotlight-V100/",
+    ".fseventsd/",
+    ".TemporaryItems/",
+    ".DocumentRevisions-V100/",
+    "$RECYCLE.BIN/",
+    "System Volume Information/",
+    // On another device, git's locks would block git.
+    "**/.git/**/*.lock",
+    "**/.git/gc.pid",
+    // A folder inside this one that was synced on its own.
     "/*/**/.holdfast/",
 ];
 
-/// The file with patterns of what is not synced, in gitignore's syntax.
-pub const IGNORE_FILE: &[u8] = b".hfignore";
-
-/// Whether a name in the root is that of a file with patterns: that one, or a copy that a conflict left of it. Whoever lost
-/// must not find everywhere what they had hidden.
-pub fn has_patterns(name: &[u8]) -> bool {
-    name == IGNORE_FILE || is_copy_of(name, IGNORE_FILE, false)
-}
-
-/// The files that have a directory's patterns.
-#[derive(Default)]
-pub struct PatternFiles {
-    copies: Vec<Vec<u8>>,
-}
-
-/// What they say at a moment.
-pub struct Patterns {
-    /// In their order, without comments.
-    pub lines: Vec<String>,
-    /// Somebody has one of the files open to write to it.
-    pub is_written: bool,
-}
-
-impl PatternFiles {
-    /// # Errors
-    /// Where the root cannot be listed.
-    pub fn find(disk: &Disk) -> Result<Self> {
-        let (names, _) = disk.names(&[]).map_err(at(disk.path()))?;
-        let is_other = |name: &Vec<u8>| name == IGNORE_FILE || !has_patterns(name);
-        let copies = names.filter(|name| !name.as_ref().is_ok_and(is_other));
-        let mut copies: Vec<_> = copies.collect::<io::Result<_>>().map_err(at(disk.path()))?;
-        copies.sort();
-        Ok(Self { copies })
-    }
-
-    /// # Errors
-    /// Where one cannot be read: nobody knows then what is not to be synced.
-    pub fn read(&self, disk: &Disk) -> Result<Patterns> {
-        let mut patterns = Patterns { lines: Vec::new(), is_written: false };
-        // What the file says itself comes last, and counts more than what its copies say.
-        for name in self.copies.iter().cloned().chain([IGNORE_FILE.to_vec()]) {
-            let names = [name];
-            let (text, has_writers) = text_of(disk, &names).map_err(at(shown(&names)))?;
-            patterns.is_written |= has_writers;
-            // One letter that is none takes no other line with it.
-            let text = String::from_utf8_lossy(&text);
-            let lines = text.lines().filter(|line| !line.starts_with('#') && !line.trim_end().is_empty());
-            patterns.lines.extend(lines.map(str::to_owned));
-        }
-        Ok(patterns)
-    }
-}
-
-/// What is not synced of a directory.
+/// The ignore rules of a synced folder.
 pub struct Ignored {
-    patterns: Gitignore,
-    /// Some are about paths, and not about names wherever they are.
+    /// The patterns of each directory that has any. The root's begin with the litter.
+    patterns: BTreeMap<Names, Gitignore>,
+    /// Moving a directory may change what is ignored in it.
     pub by_path: bool,
-    /// What they are made of.
-    pub lines: Vec<String>,
+    pub rules: Vec<Rule>,
 }
 
 impl Ignored {
-    /// What these lines name, and litter. Those that are no patterns are left out.
-    pub fn by_lines(lines: Vec<String>) -> Self {
-        let mut builder = ignore::gitignore::GitignoreBuilder::new("/");
-        for line in LITTER.into_iter().chain(lines.iter().map(String::as_str)) {
-            if let Err(error) = builder.add_line(None, line) {
-                tracing::warn!(line, %error, "a pattern is none");
-            }
+    pub fn new(rules: Vec<Rule>) -> Self {
+        let mut lines = BTreeMap::from([(Names::new(), [&DISPOSABLE[..], &LITTER[..]].concat())]);
+        for rule in rules.iter().filter(|rule| !rule.is_error) {
+            lines.entry(rule.directory.clone()).or_default().push(&rule.text);
         }
-        let by_path = lines.iter().any(|line| line.trim_end().trim_end_matches('/').contains('/'));
-        Self { patterns: builder.build().unwrap_or_else(|_| Gitignore::empty()), by_path, lines }
+        let patterns = lines.into_iter().map(|(directory, lines)| (directory, compile(&lines))).collect();
+        let by_path = rules.iter().any(|rule| {
+            !rule.directory.is_empty() || rule.text.trim_end().trim_end_matches('/').contains('/')
+        });
+        Self { patterns, by_path, rules }
+    }
+
+    /// The rules after a directory has moved, with the ignore files in it.
+    pub fn after_move(&self, from: &[Vec<u8>], to: &[Vec<u8>]) -> Self {
+        let moved = |rule: &Rule| match rule.directory.strip_prefix(from) {
+            Some(inside) => Rule { directory: [to, inside].concat(), ..rule.clone() },
+            None => rule.clone(),
+        };
+        Self::new(self.rules.iter().map(moved).collect())
     }
 
     pub fn has(&self, names: &[Vec<u8>], is_directory: bool) -> bool {
         self.by(names, is_directory).is_some()
     }
 
-    /// The pattern by which something is ignored. As git has it, no pattern brings back what is in a directory that is ignored:
-    /// nobody looks into that.
+    /// Whether a file is ignored, and can go with its folder.
+    pub fn is_disposable(&self, names: &[Vec<u8>]) -> bool {
+        self.by(names, false).is_some_and(|pattern| DISPOSABLE.contains(&pattern))
+    }
+
+    /// The errors of ignore files that cannot be understood.
+    pub fn errors(&self) -> impl Iterator<Item = &Rule> {
+        self.rules.iter().filter(|rule| rule.is_error)
+    }
+
+    /// The pattern that ignores a path. As in git, no pattern brings back a file in an ignored directory, and the nearest
+    /// ignore file wins.
     fn by(&self, names: &[Vec<u8>], is_directory: bool) -> Option<&str> {
-        let mut path = PathBuf::from("/");
-        // What is aside is not ignored for being there, by `.*`.
+        // A pattern such as `.*` does not ignore the files in `.holdfast/aside`.
         let own = if names.first().is_some_and(|first| first == INTERNAL) { 3 } else { 0 };
+        let (mut path, mut scopes) = (Vec::new(), Vec::new());
         names.iter().enumerate().find_map(|(at, name)| {
-            #[cfg(unix)]
-            path.push(<std::ffi::OsStr as std::os::unix::ffi::OsStrExt>::from_bytes(name));
-            // Other systems hold no names that are no text.
-            #[cfg(not(unix))]
-            path.push(&*String::from_utf8_lossy(name));
-            match self.patterns.matched(&path, is_directory || at + 1 < names.len()) {
+            if at > 0 {
+                path.push(b'/');
+            }
+            scopes.extend(self.patterns.get(&names[..at]).map(|patterns| (path.len(), patterns)));
+            path.extend_from_slice(&composed(name));
+            let is_directory = is_directory || at + 1 < names.len();
+            let mut matches = scopes
+                .iter()
+                .rev()
+                .map(|(start, patterns)| patterns.matched(as_path(&path[*start..]), is_directory));
+            match matches.find(|found| !found.is_none())? {
                 Match::Ignore(pattern) => (at >= own).then(|| pattern.original()),
                 Match::None | Match::Whitelist(_) => None,
             }
         })
     }
 
-    /// What is ignored in a directory, each with its pattern: directories as such, without what is in them.
+    /// Lists the ignored files and directories below `top`, each with its pattern.
     ///
     /// # Errors
-    /// Where it cannot be read.
-    pub fn list(&self, disk: &Disk, top: Names) -> Result<Vec<(Names, &str)>> {
-        let (mut open, mut found) = (vec![top], Vec::new());
+    /// If a directory cannot be read.
+    pub fn list(disk: &Disk, top: &Names) -> Result<Vec<(Names, String)>> {
+        let mut files = PatternFiles::default();
+        for depth in 0..=top.len() {
+            files.add_directory(disk, &top[..depth])?;
+        }
+        let mut ignored = Self::new(files.read(disk)?.rules);
+        let (mut open, mut found) = (vec![top.clone()], Vec::new());
         while let Some(directory) = open.pop() {
             let entries = match disk.entries(&directory) {
-                // It went meanwhile, or is another disk's.
+                // It is gone, or on another disk.
                 Err(error) if [ErrorKind::NotFound, ErrorKind::CrossesDevices].contains(&error.kind()) => {
                     continue;
                 }
                 entries => entries.map_err(at(shown(&directory)))?,
             };
+            if files.add_directory(disk, &directory)? {
+                ignored = Self::new(files.read(disk)?.rules);
+            }
             for entry in entries {
                 let (name, stat) = entry.map_err(at(shown(&directory)))?;
                 let (path, is_directory) =
                     ([directory.as_slice(), &[name]].concat(), stat.class == Class::Directory);
-                match self.by(&path, is_directory) {
-                    Some(pattern) => found.push((path, pattern)),
+                match ignored.by(&path, is_directory) {
+                    Some(pattern) => found.push((path, pattern.to_owned())),
                     None if is_directory => open.push(path),
                     None => {}
                 }
@@ -154,20 +156,83 @@ impl Ignored {
     }
 }
 
-/// What a file of patterns says, and whether somebody is writing to it.
-fn text_of(disk: &Disk, names: &[Vec<u8>]) -> io::Result<(Vec<u8>, bool)> {
-    let mut text = Vec::new();
-    match disk.stat(names)?.map(|stat| stat.class) {
-        Some(Class::File) => {
-            let (file, _) = disk.read(names)?;
-            // One may finish, or begin, while it is read.
-            let had_writers = file.has_writers();
-            Reading::new(&*file).read_to_end(&mut text)?;
-            return Ok((text, had_writers || file.has_writers()));
+fn compile(lines: &[&str]) -> Gitignore {
+    let mut builder = GitignoreBuilder::new(".");
+    // As git does there, because the file systems ignore case.
+    let _never_fails = builder.case_insensitive(cfg!(any(windows, target_os = "macos")));
+    for line in lines {
+        if let Err(error) = builder.add_line(None, line) {
+            tracing::warn!(line, %error, "invalid ignore pattern");
         }
-        // It came from elsewhere, perhaps, and must not keep what takes it away from coming.
-        Some(class) => tracing::warn!(?class, path = shown(names), "it is no file, and has no patterns"),
-        None => {}
     }
-    Ok((text, false))
+    builder.build().unwrap_or_else(|_| Gitignore::empty())
+}
+
+/// A name in Unicode's composed form, in which patterns and names are compared.
+fn composed(name: &[u8]) -> Cow<'_, [u8]> {
+    match str::from_utf8(name) {
+        Ok(text) if !text.is_ascii() => {
+            ComposingNormalizerBorrowed::new_nfc().normalize(text).into_owned().into_bytes().into()
+        }
+        Ok(_) | Err(_) => name.into(),
+    }
+}
+
+fn as_path(bytes: &[u8]) -> Cow<'_, Path> {
+    #[cfg(unix)]
+    return Path::new(<std::ffi::OsStr as std::os::unix::ffi::OsStrExt>::from_bytes(bytes)).into();
+    #[cfg(not(unix))]
+    return std::path::PathBuf::from(&*String::from_utf8_lossy(bytes)).into();
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::state::names_in;
+
+    fn rules(rules: &[(&str, &str)]) -> Ignored {
+        let rule = |(directory, text): &(&str, &str)| Rule {
+            directory: if directory.is_empty() { Names::new() } else { names_in(directory.as_bytes()) },
+            text: (*text).to_owned(),
+            is_error: false,
+        };
+        Ignored::new(rules.iter().map(rule).collect())
+    }
+
+    #[test]
+    fn the_nearest_ignore_file_wins_and_applies_below_its_directory() {
+        let ignored = rules(&[("", "*.log"), ("", "out/"), ("a", "!keep.log"), ("a", "/top"), ("out", "!x")]);
+        let has = |path: &str| ignored.has(&names_in(path.as_bytes()), false);
+        for path in ["keep.log", "a/b/other.log", "a/top", "a/top/inside", "out/x"] {
+            assert!(has(path), "{path}");
+        }
+        for path in ["a/keep.log", "a/b/keep.log", "top", "a/b/top"] {
+            assert!(!has(path), "{path}");
+        }
+        let moved = ignored.after_move(&names_in(b"a"), &names_in(b"b/c"));
+        assert!(moved.has(&names_in(b"b/c/top"), false) && !moved.has(&names_in(b"a/top"), false));
+    }
+
+    #[test]
+    fn litter_is_ignored_and_only_view_settings_are_disposable() {
+        let ignored = rules(&[]);
+        for (path, is_ignored, is_disposable) in [
+            ("a/.DS_Store", true, true),
+            ("a/Icon\r", true, true),
+            ("a/.notes.swp", true, false),
+            (".Trash-1000/files/a", true, false),
+            (".nfs000000000012345600000001", true, false),
+            ("repo/.git/index.lock", true, false),
+            ("repo/Cargo.lock", false, false),
+            (".nfsrc", false, false),
+            ("Icon", false, false),
+        ] {
+            let names = names_in(path.as_bytes());
+            assert_eq!(
+                (ignored.has(&names, false), ignored.is_disposable(&names)),
+                (is_ignored, is_disposable),
+                "{path}"
+            );
+        }
+    }
 }

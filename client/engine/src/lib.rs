@@ -11,6 +11,7 @@ pub mod download;
 pub mod driver;
 pub mod engine;
 pub mod error;
+mod git;
 pub mod ignored;
 mod look;
 pub mod names;

@@ -1,7 +1,7 @@
 //! Reading files for what they hold, when that has to be known.
 
 use crate::{
-    chunks::{Cut, Cutter, called, cut},
+    chunks::{Cut, Cutter, begun, called, cut},
     databases::check_closed,
     disk::{ALONE, Disk},
     engine::Transfers,
@@ -87,23 +87,29 @@ impl<'a> Looked<'a> {
     /// # Errors
     /// Where the file system fails.
     pub fn settle(&self) -> Result<()> {
-        match self.read.get() > ALONE {
+        match self.is_synced_together() {
             true => self.disk.sync().map_err(at(self.disk.path())),
             false => Ok(()),
         }
     }
 
+    /// Whether so many files were read that one sync of the file system covers the rest.
+    fn is_synced_together(&self) -> bool {
+        self.read.get() > ALONE && self.disk.can_sync_all()
+    }
+
     /// Whether a file is being written, and is to be waited for.
     fn is_written(&self, id: Id, file: &dyn File, stat: &Stat) -> bool {
-        let (now, mut written) = (self.disk.now_ns(), self.written.borrow_mut());
         // To read it takes about so long, and is in vain while somebody writes.
-        let (quiet, patience) = (QUIET_NS.max(stat.size), PATIENCE_NS.max(stat.size.saturating_mul(20)));
-        let is_open = now.abs_diff(stat.ctime_ns) < quiet && file.has_writers();
-        if is_open && now.abs_diff(*written.entry(id).or_insert(now)) < patience {
-            return true;
-        }
-        written.remove(&id);
-        false
+        let is_recent = self.disk.now_ns().abs_diff(stat.ctime_ns) < QUIET_NS.max(stat.size);
+        is_recent && file.has_writers() && !self.is_overdue(id, stat.size)
+    }
+
+    /// Whether a file that keeps changing has been waited for long enough. The first call starts the wait.
+    fn is_overdue(&self, id: Id, size: u64) -> bool {
+        let now = self.disk.now_ns();
+        now.abs_diff(*self.written.borrow_mut().entry(id).or_insert(now))
+            >= PATIENCE_NS.max(size.saturating_mul(20))
     }
 
     /// What the server has at a local place, though it has never heard of the directories above.
@@ -198,14 +204,20 @@ impl<'a> Looked<'a> {
             match self.read_beside(id, &names, local, is_written) {
                 Some(found) => found,
                 None => {
+                    self.written.borrow_mut().remove(&id);
                     self.coming.borrow_mut().insert(id);
                     return Ok(());
                 }
             }
         } else {
             self.read.set(self.read.get() + 1);
-            read(self.disk, &names, local, self.read.get() <= ALONE, is_written)
+            read(self.disk, &names, local, !self.is_synced_together(), is_written, || {
+                self.is_overdue(id, local.info.size)
+            })
         };
+        if !matches!(found, Ok(None)) {
+            self.written.borrow_mut().remove(&id);
+        }
         match found {
             // That may take long: it is looked at now and then.
             Ok(None) if local.info.size > PATIENCE_NS / 20 => {
@@ -325,13 +337,14 @@ impl Found {
 }
 
 /// What is at a place: it must be the same before and after it was read, and is durable then where it `syncs`. `None` of a file
-/// that `is_written`.
+/// that `is_written`. Of a file that keeps growing, such as a log, the beginning is taken once it `is_overdue`.
 fn read(
     disk: &Disk,
     names: &Names,
     local: &Local,
     syncs: bool,
     is_written: impl Fn(&dyn File, &Stat) -> bool,
+    is_overdue: impl Fn() -> bool,
 ) -> io::Result<Option<Found>> {
     if local.class == Class::Link {
         let now = disk.now_ns();
@@ -348,7 +361,19 @@ fn read(
     let Some(file) = open(disk, names, is_written)? else { return Ok(None) };
     let before = begin(disk, &*file, syncs)?;
     let cut = cut(&*file, before.1.size)?;
-    Found::of(disk, names, local.executable, before, cut).map(Some)
+    let has_grown = |after: Stat| after.inode == before.1.inode && after.size > before.1.size;
+    if !disk.stat(names)?.is_some_and(has_grown) {
+        return Found::of(disk, names, local.executable, before, cut).map(Some);
+    }
+    if !is_overdue() {
+        return Ok(None);
+    }
+    // A second reading shows that the bytes were only appended to, and not changed.
+    if begun(&*file, &cut.chunks).0 != cut.chunks.len() {
+        return Err(io::Error::other("it is being written"));
+    }
+    let (Content(content), executable) = (cut.content, disk.executable(&before.1, local.executable));
+    Ok(Some(Found { content, info: Info::of(&before.1), executable, chunks: Arc::new(cut.chunks) }))
 }
 
 /// A file that can be read now; `None` of one that `is_written`.
@@ -380,8 +405,8 @@ pub struct Slow {
 /// Reads a file a little at a time, and has others go on meanwhile.
 async fn read_slowly(disk: Arc<Disk>, file: Box<dyn File>) -> io::Result<Slow> {
     let shared = disk.clone();
-    let begun = disk.elsewhere(move || begin(&shared, &*file, true).map(|before| (before, file))).await;
-    let (before, file) = begun?;
+    let opened = disk.elsewhere(move || begin(&shared, &*file, true).map(|before| (before, file))).await;
+    let (before, file) = opened?;
     let mut cutter = Cutter::new(file, before.1.size);
     loop {
         let (read, rest) = disk.elsewhere(move || (cutter.step(), cutter)).await;

@@ -29,13 +29,22 @@ impl Rules {
     }
 }
 
+/// A device's name as the names of conflicted copies show it: without the characters that Windows forbids.
+pub fn in_label(device: &str) -> String {
+    device.replace(['<', '>', ':', '"', '/', '\\', '|', '?', '*'], "")
+}
+
 fn refuse_on_windows(name: &[u8]) -> Option<&'static str> {
     let Ok(text) = std::str::from_utf8(name) else { return Some("its name is not in Unicode") };
     if text.chars().any(|letter| letter < ' ' || "<>:\"\\|?*".contains(letter)) {
-        return Some("Windows has no names with such letters");
+        return Some(
+            "Windows allows none of < > : \" \\ | ? * in a name: rename it in the web app or on another device",
+        );
     }
     if text.ends_with(['.', ' ']) {
-        return Some("Windows has no names that end with a full stop or a space");
+        return Some(
+            "Windows allows no name that ends with a full stop or a space: rename it in the web app or on another device",
+        );
     }
     let stem = text.split('.').next().unwrap_or_default().trim_end().to_uppercase();
     let is_numbered = NUMBERED.iter().any(|device| {
@@ -43,7 +52,8 @@ fn refuse_on_windows(name: &[u8]) -> Option<&'static str> {
         stem.len() == 4 && number.is_some()
     });
     let is_device = DEVICES.contains(&stem.as_str()) || is_numbered;
-    is_device.then_some("Windows has given its name to a device")
+    is_device
+        .then_some("Windows reserves this name for a device: rename it in the web app or on another device")
 }
 
 #[cfg(test)]

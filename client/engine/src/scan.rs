@@ -7,18 +7,21 @@ use crate::{
     disk::{Disk, INTERNAL},
     engine::{Dirty, ITSELF},
     error::{Error, Result},
-    ignored::Ignored,
+    git,
+    ignored::{Ignored, has_patterns},
     state::{Info, Local, shown},
     store::{Look, Scratch, Store},
     system::{Class, Names, Stat},
 };
-use holdfast_client_sync::{Id, Place, Side};
+use holdfast_client_sync::{Id, Place, Side, is_marked};
 use identity::Owner;
 use known::Known;
+pub use replaced::RecentlyDeleted;
 use std::{collections::BTreeSet, io};
 
 mod identity;
 mod known;
+mod replaced;
 
 /// What is behind the name of what was made where a directory is not selected, before its closing bracket; and how many
 /// such names are tried.
@@ -34,6 +37,7 @@ pub const MOUNTED: &str = "another disk is mounted here: what is on it is not sy
 struct Scan<'a> {
     disk: &'a Disk,
     ignored: &'a Ignored,
+    recently_deleted: &'a RecentlyDeleted,
     store: &'a Store,
     scratch: &'a Scratch<'a>,
     /// Nodes of which it will be known soon where they are.
@@ -55,15 +59,27 @@ pub struct Scanned {
     pub again: BTreeSet<Names>,
     /// The inodes of what was not found, as many as are remembered.
     pub gone: BTreeSet<u64>,
+    /// The places of synced files and directories that were deleted, as many as are remembered.
+    pub deleted: Vec<(Place, Class)>,
+    /// The ignore files that were seen.
+    pub ignore_files: BTreeSet<Names>,
+    /// The conflicted copies of git references that were seen.
+    pub git_copies: BTreeSet<Names>,
 }
 
 /// Looks at what is `dirty`.
 ///
 /// # Errors
 /// Where the root cannot be read, or the store.
-pub fn scan(disk: &Disk, ignored: &Ignored, store: &Store, dirty: &Dirty) -> Result<Scanned> {
+pub fn scan(
+    disk: &Disk,
+    ignored: &Ignored,
+    recently_deleted: &RecentlyDeleted,
+    store: &Store,
+    dirty: &Dirty,
+) -> Result<Scanned> {
     let scratch = store.scratch()?;
-    let scan = Scan::new(disk, ignored, store, &scratch)?;
+    let scan = Scan::new(disk, ignored, recently_deleted, store, &scratch)?;
     match dirty {
         Dirty::Nothing => {}
         Dirty::Some { names, directories } => {
@@ -78,11 +94,18 @@ pub fn scan(disk: &Disk, ignored: &Ignored, store: &Store, dirty: &Dirty) -> Res
 }
 
 impl<'a> Scan<'a> {
-    fn new(disk: &'a Disk, ignored: &'a Ignored, store: &'a Store, scratch: &'a Scratch<'a>) -> Result<Self> {
+    fn new(
+        disk: &'a Disk,
+        ignored: &'a Ignored,
+        recently_deleted: &'a RecentlyDeleted,
+        store: &'a Store,
+        scratch: &'a Scratch<'a>,
+    ) -> Result<Self> {
         let own = disk.stat(&[INTERNAL.to_vec()]).ok().flatten();
         Ok(Self {
             disk,
             ignored,
+            recently_deleted,
             store,
             device: own.map(|stat| stat.device),
             scratch,
@@ -151,7 +174,9 @@ impl<'a> Scan<'a> {
         let is_another = |above: Stat| {
             self.is_elsewhere(&above) || known.as_ref().is_some_and(|known| !is_same(known, &above))
         };
-        if above.is_some_and(is_another) || self.disk.is_covered(&path) {
+        let is_link = |end| self.disk.glance(&path[..end]).is_some_and(|stat| stat.class == Class::Link);
+        let is_behind_link = above.is_none() && (1..path.len() - 1).any(is_link);
+        if above.is_some_and(is_another) || is_behind_link || self.disk.is_covered(&path) {
             // First it is to be known which directory that is. Where something is mounted, it is said why.
             return known.map_or(Ok(()), |known| self.scratch.ask(Look::Name(known.place)));
         }
@@ -250,6 +275,9 @@ impl<'a> Scan<'a> {
         deep: bool,
     ) -> Result<()> {
         let path = || [names.as_slice(), std::slice::from_ref(&place.name)].concat();
+        if has_patterns(&place.name) || is_marked(&place.name) {
+            self.note_special(&path());
+        }
         match before {
             // Most of them, for which this is all.
             Some((id, local)) if self.is_as_known(&local, &stat) && !self.is_elsewhere(&stat) => {
@@ -257,6 +285,15 @@ impl<'a> Scan<'a> {
                 if goes_on { self.scratch.ask(Look::Directory { id, deep }) } else { Ok(()) }
             }
             Some(_) | None => self.found(place.clone(), &path(), stat, deep),
+        }
+    }
+
+    /// Reports an ignore file, or a conflicted copy of a git reference.
+    fn note_special(&mut self, path: &[Vec<u8>]) {
+        if path.last().is_some_and(|name| has_patterns(name)) {
+            self.scanned.ignore_files.insert(path.to_vec());
+        } else if git::is_copy_of_reference(path) && !self.ignored.has(path, false) {
+            self.scanned.git_copies.insert(path.to_vec());
         }
     }
 
@@ -312,6 +349,7 @@ impl<'a> Scan<'a> {
             return self.store.skip(&place, MOUNTED);
         }
         self.store.unskip(&place)?;
+        self.note_special(path);
         if self.ignored.has(path, stat.class == Class::Directory) {
             return Ok(());
         }
@@ -320,7 +358,15 @@ impl<'a> Scan<'a> {
         }
         let Some((id, local)) = self.store.local_at(&place)? else {
             return match self.owner(&stat, path)? {
+                // The deleted file's history and links go on. The temporary file is deleted.
+                Owner::Moved(id, _) if self.is_saved_after_deletion(&place, &stat) => {
+                    self.scratch.note_missing(id, None)?;
+                    self.made(place, &stat)
+                }
                 Owner::Moved(id, local) => self.moved(id, local, place, &stat),
+                Owner::Nobody if self.is_link_to_deleted_directory(&place, path, &stat) => {
+                    self.store.skip(&place, replaced::LINK_AFTER_DELETION)
+                }
                 Owner::Nobody => self.made(place, &stat),
                 Owner::Unsure => Ok(()),
             };
@@ -389,6 +435,9 @@ impl<'a> Scan<'a> {
                 }
                 Ok(None) => {
                     tracing::debug!(path = shown(&names), "gone");
+                    if matches!(id, Id::Known(_)) && self.scanned.deleted.len() < GONE_MAX {
+                        self.scanned.deleted.push((local.place, local.class));
+                    }
                     self.lose(id)
                 }
                 // It is somewhere else by now, or came back.

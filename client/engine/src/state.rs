@@ -195,6 +195,9 @@ impl Remote {
         let (kind, executable) = match self.file {
             None => (Kind::Directory, false),
             Some(RemoteFile { content: None, .. }) => return Err("it is encrypted: only S3 can read it"),
+            Some(RemoteFile { link: true, .. }) if Rules::HERE == Rules::Windows => {
+                return Err("it is a symbolic link, which hf does not create on Windows");
+            }
             Some(RemoteFile { content: Some(content), link: true, .. }) => {
                 (Kind::Link { content: Content(content) }, false)
             }
@@ -288,8 +291,14 @@ pub fn disk_names(tree: &Tree, id: Id) -> Names {
 
 /// Where a place aside is on the disk.
 pub fn aside_names(place: &Place) -> Names {
+    let mut end = place.name.len().min(200);
+    // Windows and macOS refuse a name that ends in the middle of a character.
+    while !cfg!(target_os = "linux") && end > 0 && place.name.get(end).is_some_and(|byte| byte & 0xc0 == 0x80)
+    {
+        end -= 1;
+    }
     let name: Vec<u8> =
-        place.name.iter().take(200).map(|byte| if *byte == 0 { b'-' } else { *byte }).collect();
+        place.name.iter().take(end).map(|byte| if *byte == 0 { b'-' } else { *byte }).collect();
     vec![INTERNAL.to_vec(), b"aside".to_vec(), name]
 }
 

@@ -194,6 +194,16 @@ impl Store {
         self.database.batch(&format!("PRAGMA cache_size = -{}", i64::from(mib) << 10))
     }
 
+    /// When the folder's `.holdfast` was made, and on which device. They tell the folder from a copy or a snapshot.
+    ///
+    /// # Errors
+    /// If the database cannot be read, or the folder was never synced.
+    pub fn folder_origin(database: Box<dyn Database>) -> Result<(i64, u64)> {
+        database.one("SELECT born, device FROM root", &[], |row| {
+            Ok((row.get(0)?, row.get::<i64>(1)?.cast_unsigned()))
+        })
+    }
+
     /// What of a damaged database is known nowhere else: the paths of what is not selected. Whoever begins without the rest
     /// deletes nothing.
     ///

@@ -33,7 +33,7 @@ pub struct Stat {
     pub device: u64,
     pub size: u64,
     pub mtime_ns: i64,
-    /// When a directory was made, where the system says so; else 0.
+    /// When a directory was made, or another number that tells it from an earlier one with its inode; 0 if unknown.
     pub born_ns: i64,
     pub ctime_ns: i64,
     pub executable: bool,
@@ -63,6 +63,11 @@ pub trait System: Send + Sync {
     /// # Errors
     /// The system's.
     fn sync(&self) -> io::Result<()>;
+
+    /// Whether [`System::sync`] works. Otherwise each file and directory is synced by itself.
+    fn can_sync_all(&self) -> bool {
+        true
+    }
 
     /// Bytes that may still be written.
     ///
@@ -118,7 +123,8 @@ pub trait Directory: Any + Send + Sync {
     /// there.
     fn rename(&self, name: &[u8], to: &dyn Directory, goal: &[u8], how: Rename) -> io::Result<()>;
 
-    /// Lets those read and write a file who may do so with another, whoever may run it.
+    /// Lets those read and write a file who may do so with another, whoever may run it. The other's extended attributes are
+    /// copied too.
     fn admit_as(&self, name: &[u8], of: &dyn Directory, other: &[u8]) -> io::Result<()>;
 
     fn remove_file(&self, name: &[u8]) -> io::Result<()>;
@@ -162,6 +168,11 @@ pub trait File: Send + Sync {
 
     /// Whether somebody may write to it who has opened it.
     fn has_writers(&self) -> bool;
+
+    /// Whether the system can tell that. Otherwise [`File::has_writers`] is always false.
+    fn knows_writers(&self) -> bool {
+        true
+    }
 
     /// When this returns, its bytes are durable.
     fn sync(&self) -> io::Result<()>;

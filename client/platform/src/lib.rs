@@ -1,6 +1,22 @@
-//! What a sync engine gets from the machine that it runs on. The engine itself opens nothing: files, threads and the clock come
-//! from [`linux`], its database from [`sqlite`].
+//! Everything in the client that differs between Linux, macOS and Windows. Each system provides the same modules.
 
-#[cfg(target_os = "linux")]
-pub mod linux;
+pub mod autostart;
+mod common;
+pub mod paths;
+pub mod process;
 pub mod sqlite;
+#[cfg(unix)]
+mod unix;
+pub mod watching;
+#[cfg(windows)]
+mod windows;
+
+#[cfg(unix)]
+use unix as os;
+#[cfg(windows)]
+use windows as os;
+
+pub use os::{
+    files::{Folder, OpenFile},
+    fs, ipc,
+};

@@ -4,10 +4,7 @@ use holdfast_client_engine::{
     error::{Error, Result},
     sql::{Columns, Database, Params, Row, Value},
 };
-use rusqlite::{
-    Connection, ErrorCode, params_from_iter,
-    types::{ToSqlOutput, ValueRef},
-};
+use rusqlite::{Connection, ErrorCode, params_from_iter, types::ValueRef};
 use std::{
     fs, io,
     ops::ControlFlow,
@@ -25,6 +22,8 @@ struct Sqlite(Connection);
 /// Where it cannot be opened.
 pub fn open(path: &Path) -> Result<Box<dyn Database>> {
     let connection = Connection::open(path).map_err(failed)?;
+    // On macOS a plain fsync leaves the data in the disk's cache. Other systems ignore this.
+    connection.execute_batch("PRAGMA fullfsync = ON").map_err(failed)?;
     connection.set_prepared_statement_cache_capacity(STATEMENTS);
     Ok(Box::new(Sqlite(connection)))
 }
@@ -56,13 +55,11 @@ fn failed(error: rusqlite::Error) -> Error {
 }
 
 fn bound(values: Params<'_>) -> impl rusqlite::Params {
-    params_from_iter(values.iter().map(|value| {
-        ToSqlOutput::Borrowed(match value.as_value() {
-            Value::Null => ValueRef::Null,
-            Value::Integer(number) => ValueRef::Integer(number),
-            Value::Text(text) => ValueRef::Text(text),
-            Value::Blob(bytes) => ValueRef::Blob(bytes),
-        })
+    params_from_iter(values.iter().map(|value| match value.as_value() {
+        Value::Null => ValueRef::Null,
+        Value::Integer(number) => ValueRef::Integer(number),
+        Value::Text(text) => ValueRef::Text(text),
+        Value::Blob(bytes) => ValueRef::Blob(bytes),
     }))
 }
 

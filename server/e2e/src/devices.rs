@@ -228,6 +228,24 @@ impl Device {
         fs::read_to_string(self.root.join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
     }
 
+    /// Runs a shell script in the synced folder, and returns its output.
+    pub fn shell(&self, script: &str) -> String {
+        let output =
+            Command::new("bash").args(["-ec", script]).current_dir(&self.root).output().expect("it runs");
+        assert!(output.status.success(), "{script}: {}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    }
+
+    /// The absolute path of a file in the synced folder.
+    pub fn path(&self, path: &str) -> String {
+        self.root.join(path).display().to_string()
+    }
+
+    /// The output of a command with `--json`.
+    pub fn json(&self, args: &[&str]) -> serde_json::Value {
+        serde_json::from_str(&self.run(&[args, &["--json"]].concat())).expect("JSON")
+    }
+
     pub fn has(&self, path: &str) -> bool {
         self.root.join(path).symlink_metadata().is_ok()
     }

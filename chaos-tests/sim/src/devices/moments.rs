@@ -144,7 +144,7 @@ impl World {
         self.check_secret("work/key");
         self.check_server(&[&[".hfignore=key\n"], then].concat());
         let engine = self.devices[AT].engine.as_ref().expect("it is at rest");
-        let (_, problems) = engine.problems().expect("the database");
+        let problems = engine.problems().expect("the database").listed;
         let is_told = problems.get("work/key").is_some_and(|why| why.contains("ignored"));
         if is_told != then.contains(&"work/key=another") {
             self.violate(format!("these are listed: {problems:?}"));

@@ -2,19 +2,38 @@
 
 pub const HF: &str = "\
 Examples:
-  hf login files.example.org:9002 --user ada
-  hf spaces create docs
-  hf sync add docs ~/Documents
-  hf daemon
+  hf setup https://files.example.org
+  hf status
+  hf versions ~/Holdfast/docs/report.odt
 
 A space is a top-level folder on the server, and also an S3 bucket.
 Paths on the server are written SPACE/PATH or SPACE:PATH.
+Except in \"hf cp\", a local path in a synced folder stands for its path on the server.
 
 Environment:
-  HF_HOME        Directory for credentials and sync state [default: ~/.local/share/hf]
+  HF_HOME        Directory for credentials and sync state [default on Linux: ~/.local/share/hf]
   HF_LOG         Log filter, such as info or debug [default: warn]
   HF_MEMORY_MIB  Memory limit for each synced folder, in MiB [default: half of the RAM]
   HF_TRANSPORT   Use only quic or only tcp [default: choose automatically]";
+
+pub const SETUP: &str = "\
+Examples:
+  hf setup                             # with a page in your browser
+  hf setup https://files.example.org   # sign in with a browser, and answer here
+  hf setup https://files.example.org --user ada --space docs --folder ~/Documents";
+
+pub const STATUS: &str = "\
+The exit status is 0 if every folder is synced or syncing, and 3 otherwise.";
+
+pub const PASSWD: &str = "\
+Without a terminal, the current and the new password are read as two lines of standard input.";
+
+pub const SYNC_MOVE: &str = "\
+Examples:
+  hf sync move ~/Holdfast/docs ~/Documents
+
+To move a folder to another disk, pause syncing, move the folder with its hidden .holdfast,
+run this command, and resume. Nothing is downloaded again.";
 
 pub const LOGIN: &str = "\
 Examples:
@@ -22,7 +41,7 @@ Examples:
   hf login https://files.example.org
 
   # Ask for the password
-  hf login files.example.org:9002 --user ada --device laptop
+  hf login https://files.example.org --user ada --device laptop
 
   # Use a pairing code from \"hf devices code\"
   echo ABCDE-23456 | hf login files.example.org:9002 --user ada --code-stdin";
@@ -45,7 +64,7 @@ Examples:
   hf sync status
   hf sync unselect ~/Documents/films
 
-Files are synced only while \"hf daemon\" is running.";
+Files are synced only while the daemon is running: see \"hf status\".";
 
 pub const SYNC_ADD: &str = "\
 Examples:
@@ -65,7 +84,7 @@ Examples:
   hf sync limit                       # show the current limits";
 
 pub const SYNC_CONFIRM: &str = "\
-A folder stops syncing when most or all of its files would be deleted.
+When most or all files of a folder would be deleted, its deletions wait for your answer.
 \"hf sync status\" shows how many, and on which side.
 
 Examples:
@@ -104,8 +123,9 @@ Examples:
 pub const RESTORE: &str = "\
 Examples:
   hf restore docs/post/one.txt                    # a deleted file
+  hf restore docs/post                            # a deleted folder
   hf restore docs/report.odt --version 1234       # an earlier version
-  hf restore docs/post --at 2026-11-22T18:00:00Z  # a folder, as it was then
+  hf restore docs/post --at \"2026-11-22 18:00\"    # a folder, as it was then
   hf restore docs --at 3h                         # a space, as it was 3 hours ago";
 
 pub const TRASH: &str = "\
@@ -123,7 +143,8 @@ pub const LINK: &str = "\
 Examples:
   hf link create docs/post --expires 7d
   hf link list docs
-  hf link remove docs 1f0a4c9e27b3";
+  hf link remove docs 1f0a4c9e27b3
+  hf link remove URL";
 
 pub const LINK_CREATE: &str = "\
 Examples:

@@ -1,11 +1,13 @@
 //! What is asked about before it is deleted.
 
-use super::Engine;
+use super::{Dirty, Engine, Passed};
 use crate::{
     error::{Error, Result},
     store::Brake,
 };
-use holdfast_client_sync::Side;
+use futures::future::select;
+use holdfast_client_sync::{Id, Side};
+use std::pin::pin;
 
 /// More deletions than this, and more than this share of all, are asked about before they are carried out.
 const BRAKE_FILES: i64 = 50;
@@ -18,9 +20,9 @@ const BRAKE_MOST: i64 = 10_000;
 const BRAKE_ALL: i64 = 10;
 
 impl Engine {
-    /// Stops where much would be deleted, or all there is, until somebody has said that it is meant: at once, or by and by.
+    /// Holds all deletions where much would be deleted, or all there is, until somebody has said that it is meant: at once, or by and by.
     /// How much is to be deleted on the server and here.
-    pub(super) fn brake(&self) -> Result<(i64, i64)> {
+    pub(super) fn brake(&mut self) -> Result<(i64, i64)> {
         let (there, here) = self.store.deletions()?;
         let mut question = None;
         for (side, now) in [(Side::Remote, there), (Side::Local, here)] {
@@ -30,7 +32,7 @@ impl Engine {
             let asked = match self.confirmed || now <= leftovers {
                 true => None,
                 // To delete one name is ordinary work, though it be the last. Who leaves nothing of more may have lost them.
-                false => self.question(side, now, was.holds || is_emptied && now > 1)?,
+                false => self.word_question(side, now, was.holds || is_emptied && now > 1)?,
             };
             // A confirmation lets go when it has been carried out.
             let is = Brake { leftovers, holds: asked.is_some() || was.holds && self.confirmed };
@@ -39,13 +41,45 @@ impl Engine {
             }
             question = question.or(asked);
         }
-        let Some(question) = question else { return Ok((there, here)) };
+        if question.is_some() {
+            self.store.keep()?;
+        }
+        self.question = question;
+        Ok((there, here))
+    }
+
+    /// Syncs every change that needs no deletion. When none is left, the pass ends with the question.
+    pub(super) async fn sync_while_asking(&mut self, question: String) -> Result<Passed> {
+        self.waits = false;
+        if self.store.has_deletions_alone()? {
+            return Err(Error::Unconfirmed(question));
+        }
+        self.grow()?;
+        let pass = self.begin_changes()?;
+        if self.merge_patterns(pass).await? {
+            return self.store.keep().map(|()| Passed::Again);
+        }
+        let held = self.merge_beside_deletions(pass).await?;
+        self.let_go_of_transfers()?;
         self.store.keep()?;
-        Err(Error::Unconfirmed(question))
+        self.is_under_way = false;
+        let mut open =
+            self.store.due_beside_deletions(pass + 1, Id::Root, held.len() + self.late.len() + 1)?;
+        open.retain(|id| !held.contains(id));
+        if self.dirty == Dirty::Nothing {
+            if open.is_empty() {
+                return Err(Error::Unconfirmed(question));
+            }
+            self.waits = open.iter().all(|id| self.late.contains(id));
+        }
+        if self.waits {
+            select(pin!(self.transfers.wait()), self.driver.until_called()).await;
+        }
+        Ok(Passed::Again)
     }
 
     /// What is asked before so many nodes are deleted from a side: where they are too many, or `in_any_case`.
-    fn question(&self, side: Side, now: i64, in_any_case: bool) -> Result<Option<String>> {
+    fn word_question(&self, side: Side, now: i64, in_any_case: bool) -> Result<Option<String>> {
         let (there, here) = self.store.deleted(self.means.disk.now_ns())?;
         let before = if side == Side::Remote { there } else { here };
         let count = now + before;

@@ -3,6 +3,8 @@
 use super::Engine;
 use crate::{
     error::{Error, Result, plain},
+    git,
+    names::in_label,
     state::shown,
     system::Names,
 };
@@ -11,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use std::io::ErrorKind;
 
 /// Why a file is not synced that both sides changed.
-pub(super) const HELD: &str = "both sides changed it: \"hf conflicts resolve\"";
+pub const HELD: &str = "both sides changed it: \"hf conflicts resolve\"";
 
 /// Names that are tried for a copy.
 const NAMES_TRIED: u32 = 1000;
@@ -55,7 +57,10 @@ impl Engine {
             return plain(format!("there is no {}", shown(names)));
         };
         if self.store.why(at)?.as_deref() != Some(HELD) {
-            return plain(format!("nobody has to decide about {}", shown(names)));
+            return plain(format!(
+                "nobody has to decide about {}: \"hf conflicts\" lists the files that have a conflict",
+                shown(names)
+            ));
         }
         let (here, there) = (self.store.local(at)?, self.store.seen(at)?.unwrap_or_default());
         let (Some(here), Some(there)) = (here.and_then(|local| local.node()), there) else {
@@ -115,6 +120,22 @@ impl Engine {
         Ok(false)
     }
 
+    /// Gives the conflicted copy of a git reference a name that git accepts. Each path is tried once, because the server may
+    /// refuse the rename, which takes it back.
+    pub(super) fn rename_git_copy(&mut self, path: Names) {
+        let Some((name, above)) = path.split_last() else { return };
+        let goal = |number| [above, &[git::reference_name(name, number)]].concat();
+        let free = (1..NAMES_TRIED).map(goal).find(|goal| !self.means.disk.is_taken(goal));
+        let tried = (path.clone(), free.clone());
+        let Some(goal) = free.filter(|_| self.renamed_git_copies.insert(tried)) else { return };
+        match self.means.disk.relocate(&path, &goal) {
+            Ok(_) => [path, goal].into_iter().for_each(|names| self.dirty.add(names)),
+            Err(error) => {
+                tracing::warn!(%error, path = shown(&path), "cannot rename the copy of a git reference")
+            }
+        }
+    }
+
     /// Where nothing is, and a conflicted copy of something may be.
     fn place_for_copy(&self, names: &[Vec<u8>], is_directory: bool) -> Result<Names> {
         let Some((name, above)) = names.split_last() else {
@@ -130,6 +151,6 @@ impl Engine {
 
     /// What the names of conflicted copies say of who made them.
     pub(super) fn label(&self) -> String {
-        format!("{}, {}", self.means.api.device_name(), self.means.disk.today())
+        format!("{}, {}", in_label(self.means.api.device_name()), self.means.disk.today())
     }
 }

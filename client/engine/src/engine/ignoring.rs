@@ -1,16 +1,16 @@
 //! When patterns count. A new one does at once, also for what waits to be sent. One that is gone counts a little longer: a program
 //! that saves their file empties it first, or takes it away, and what is sent in that moment cannot be called back.
 
-use super::{Dirty, Engine};
+use super::{Dirty, Engine, remote::id_of, server_names};
 use crate::{
     disk::Disk,
     error::{Error, Result},
-    ignored::{IGNORE_FILE, Ignored, PatternFiles, Patterns, has_patterns},
+    ignored::{IGNORE_FILE, Ignored, PatternFiles, Patterns, Rule, has_patterns},
     state::{Info, Local, disk_names},
     store::Store,
     system::{Class, Names},
 };
-use holdfast_client_sync::{Base, Id, Side, Step, Times, Trees};
+use holdfast_client_sync::{Base, Id, Step, Times, Trees};
 use std::{collections::BTreeSet, io};
 
 /// How long a pattern must be gone until it counts as removed; and the same while somebody has its file open to write to it.
@@ -20,31 +20,28 @@ const WRITTEN_NS: u64 = 60_000_000_000;
 /// The patterns that count.
 pub(super) struct InForce {
     pub ignored: Ignored,
-    files: PatternFiles,
+    pub files: PatternFiles,
     /// Those of them that their files lack, and since when.
-    lacking: Option<(Vec<String>, i64)>,
+    lacking: Option<(Vec<Rule>, i64)>,
 }
 
 impl InForce {
     /// As they were when the directory was synced last.
     pub fn of(store: &Store) -> Result<Self> {
-        Ok(Self {
-            ignored: Ignored::by_lines(store.patterns()?),
-            files: PatternFiles::default(),
-            lacking: None,
-        })
+        let rules = store.rules()?;
+        Ok(Self { files: PatternFiles::of(&rules), ignored: Ignored::new(rules), lacking: None })
     }
 
     /// What their files say, if that is something else by now.
     pub fn others(&self, disk: &Disk) -> Result<Option<Patterns>> {
-        Ok(Some(self.files.read(disk)?).filter(|patterns| patterns.lines != self.ignored.lines))
+        Ok(Some(self.files.read(disk)?).filter(|patterns| patterns.rules != self.ignored.rules))
     }
 
     /// Whether those that `patterns` lack have been gone for long enough.
     fn may_become(&mut self, patterns: &Patterns, now_ns: i64) -> bool {
-        let kept: BTreeSet<&String> = patterns.lines.iter().collect();
-        let gone: Vec<String> =
-            self.ignored.lines.iter().filter(|line| !kept.contains(line)).cloned().collect();
+        let kept: BTreeSet<&Rule> = patterns.rules.iter().collect();
+        let gone: Vec<Rule> =
+            self.ignored.rules.iter().filter(|rule| !kept.contains(rule)).cloned().collect();
         let since_ns =
             self.lacking.take().filter(|(known, _)| *known == gone).map_or(now_ns, |(_, since)| since);
         let patience_ns = if patterns.is_written { WRITTEN_NS } else { REMOVED_NS };
@@ -60,7 +57,7 @@ impl Engine {
     pub(super) fn follow_patterns(&mut self) -> Result<bool> {
         let disk = &self.means.disk;
         disk.look_anew();
-        self.in_force.files = PatternFiles::find(disk)?;
+        self.in_force.files.refresh(disk, &self.in_force.ignored.rules)?;
         let Some(patterns) = self.in_force.others(disk)? else {
             self.in_force.lacking = None;
             return Ok(true);
@@ -70,10 +67,10 @@ impl Engine {
             self.confirmed = false;
             return Ok(false);
         }
-        let ignored = Ignored::by_lines(patterns.lines);
+        let ignored = Ignored::new(patterns.rules);
         self.go_over(Id::Root, &[], &ignored)?;
         self.call_back(&ignored)?;
-        self.store.set_patterns(&ignored.lines)?;
+        self.store.set_rules(&ignored.rules)?;
         self.store.keep()?;
         (self.in_force.ignored, self.dirty) = (ignored, Dirty::All);
         Ok(true)
@@ -92,23 +89,47 @@ impl Engine {
     /// Whether any has come: all is to be looked at by it then.
     pub(super) async fn merge_patterns(&mut self, pass: i64) -> Result<bool> {
         let mut due = Vec::new();
-        for id in self.store.inside(Side::Remote, Id::Root, IGNORE_FILE)? {
+        for id in self.store.open_ignore_files()? {
             let there =
                 self.store.seen(id)?.unwrap_or_default().filter(|there| has_patterns(&there.place.name));
-            if there.is_some() && there.map(Base::from) != self.store.base(id)? && self.store.is_marked(id)? {
+            if there.is_some()
+                && there.map(Base::from) != self.store.base(id)?
+                && !self.store.is_hidden(id)?
+            {
                 due.push(id);
             }
         }
         match self.merge_some(&due, pass, self.merged_max).await {
             // It is part of something large, which is taken apart first.
-            Err(Error::OutOfMemory) => return Ok(false),
+            Err(Error::OutOfMemory | Error::Unconfirmed(_)) => return Ok(false),
             merged => merged?,
         }
         let has_come = due.iter().any(|id| !self.late.contains(id));
         if has_come {
             self.dirty.add(vec![IGNORE_FILE.to_vec()]);
         }
+        for id in due {
+            if self.store.local(id)?.is_some() {
+                self.in_force.files.add(&self.store.disk_names(id)?);
+            }
+        }
         Ok(has_come)
+    }
+
+    /// Whether a change on the server must wait, because an ignore file above it cannot be understood. It is listed as a
+    /// problem then.
+    pub(super) fn is_held_by_ignore_file(&mut self, step: &Step) -> bool {
+        let (id, trees) = (id_of(step), &self.state.trees);
+        let is_above = |rule: &&Rule| {
+            let is_inside =
+                |path: &Names| path.len() > rule.directory.len() && path.starts_with(&rule.directory);
+            [disk_names(&trees.local, id), server_names(&trees.remote, id)].iter().any(is_inside)
+        };
+        let Some(error) = self.in_force.ignored.errors().find(is_above) else { return false };
+        self.state
+            .problems
+            .insert(id, format!("not uploaded until the ignore file is corrected: {}", error.text));
+        true
     }
 
     /// Takes ignored files out of a merge that would bring their bytes to the server, or hold them until somebody decides: they
@@ -190,7 +211,8 @@ impl Engine {
     /// count, or by those that are about to.
     pub(super) fn would_show(&self, here: &Names, goal: &Names) -> bool {
         self.by_any_patterns(|ignored| {
-            (ignored.by_path || ignored.has(here, true)) && shows(&self.means.disk, ignored, here, goal)
+            (ignored.by_path || ignored.has(here, true))
+                && shows(&self.means.disk, (ignored, here), (&ignored.after_move(here, goal), goal))
         })
     }
 
@@ -204,13 +226,29 @@ impl Engine {
         !is_public && self.by_any_patterns(|ignored| ignored.has(here, false) && !ignored.has(goal, false))
     }
 
+    /// Whether a file is the ignore file of a subdirectory, and files there would be uploaded without it. Deleting a folder on
+    /// another device must not have that effect.
+    pub(super) fn hides_files(&self, path: &Names) -> bool {
+        let Some((_, directory)) =
+            path.split_last().filter(|(name, above)| *name == IGNORE_FILE && !above.is_empty())
+        else {
+            return false;
+        };
+        let directory = &directory.to_vec();
+        self.by_any_patterns(|ignored| {
+            let others = ignored.rules.iter().filter(|rule| rule.directory != *directory).cloned().collect();
+            shows(&self.means.disk, (ignored, directory), (&Ignored::new(others), directory))
+        })
+    }
+
     fn by_any_patterns(&self, holds: impl Fn(&Ignored) -> bool) -> bool {
         let others = self.in_force.others(&self.means.disk).ok().flatten();
-        holds(&self.in_force.ignored) || others.is_some_and(|others| holds(&Ignored::by_lines(others.lines)))
+        holds(&self.in_force.ignored) || others.is_some_and(|others| holds(&Ignored::new(others.rules)))
     }
 }
 
-fn shows(disk: &Disk, ignored: &Ignored, here: &Names, goal: &Names) -> bool {
+/// Whether a directory holds an ignored file that would be synced under other rules, at another path.
+fn shows(disk: &Disk, (ignored, here): (&Ignored, &Names), (moved, goal): (&Ignored, &Names)) -> bool {
     let below = |top: &Names, inside: &Names| [top.as_slice(), inside].concat();
     let mut open = vec![Names::new()];
     while let Some(inside) = open.pop() {
@@ -218,7 +256,7 @@ fn shows(disk: &Disk, ignored: &Ignored, here: &Names, goal: &Names) -> bool {
         for (name, stat) in entries.into_iter().flatten().map_while(io::Result::ok) {
             let (path, is_directory) = (below(&inside, &vec![name]), stat.class == Class::Directory);
             match ignored.has(&below(here, &path), is_directory) {
-                true if !ignored.has(&below(goal, &path), is_directory) => return true,
+                true if !moved.has(&below(goal, &path), is_directory) => return true,
                 false if is_directory => open.push(path),
                 true | false => {}
             }

@@ -5,6 +5,7 @@ use crate::{
     databases::check_closed,
     disk::{ALONE, Temporary},
     error::{Error, Result, plain},
+    git,
     names::Rules,
     scan::MOUNTED,
     state::{Info, aside_names, disk_names, shown},
@@ -25,6 +26,11 @@ const UNNAMEABLE: &str = "this disk takes only names that Windows takes: rename 
 
 /// Why something does not come whose name something has that is not synced.
 const OCCUPIED: &str = "something that is ignored, or not synced, has its name here: rename or remove one of them, or ignore it no more";
+
+/// Why a directory that was deleted on the server stays. The first is a problem, and the second is only a note.
+const HOLDS_UNSENT: &str = "was deleted elsewhere, and stays for what is in it that is not synced";
+pub(super) const HOLDS_IGNORED: &str =
+    "was deleted elsewhere, and stays on this computer for the ignored files there";
 
 /// Bytes of files that are prepared together.
 const WINDOW_BYTES: u64 = 256 << 20;
@@ -229,6 +235,12 @@ impl Engine {
         if let Some(left) = ready {
             self.means.disk.leave(&left);
         }
+        if done.is_ok() {
+            self.report(Side::Local, step);
+            if git::is_copy_of_reference(&about) {
+                self.dirty.add(about.clone());
+            }
+        }
         match done {
             Ok(Some(info)) => {
                 if let Some(replaced) = replaced.filter(|id| self.state.trees.local.remove(*id).is_ok()) {
@@ -265,20 +277,60 @@ impl Engine {
         stat.class == Class::Other || self.in_force.ignored.has(names, stat.class == Class::Directory)
     }
 
-    /// Whether nothing is in a directory but what is not synced.
-    fn has_unsynced_alone(&self, names: &Names) -> bool {
+    /// Whether a directory holds only what is not synced, and the subdirectories and ignore files that stay for it.
+    fn has_unsynced_alone(&self, id: Id, names: &Names) -> bool {
         let ignored = &self.in_force.ignored;
         let device = self.means.disk.device().ok();
+        let stays = |name: Vec<u8>| {
+            let (inside, _) = self.store.local_at(&Place { parent: id, name }).ok()??;
+            self.state.problems.get(&inside).cloned().or(self.store.why(inside).ok()?)
+        };
         let is_unsynced = |(name, stat): (Vec<u8>, Stat)| {
-            let path = [names.as_slice(), &[name]].concat();
+            let path = [names.as_slice(), std::slice::from_ref(&name)].concat();
             let is_directory = stat.class == Class::Directory;
             let is_mounted = is_directory && device.is_some_and(|device| device != stat.device);
-            stat.class == Class::Other || is_mounted || ignored.has(&path, is_directory)
+            stat.class == Class::Other
+                || is_mounted
+                || ignored.has(&path, is_directory)
+                || stays(name).is_some_and(|why| why.ends_with(HOLDS_IGNORED))
         };
         self.means
             .disk
             .entries(names)
             .is_ok_and(|mut entries| entries.all(|entry| entry.is_ok_and(is_unsynced)))
+    }
+
+    /// Removes a directory that was deleted on the server. The file manager's litter in it goes to the local trash.
+    fn remove_directory(&self, id: Id, here: &Names) -> Result<()> {
+        let (disk, is_occupied) =
+            (&self.means.disk, |error: &io::Error| error.kind() == io::ErrorKind::DirectoryNotEmpty);
+        let mut removed = disk.remove_directory(here);
+        if removed.as_ref().is_err_and(is_occupied) && self.discard_litter(here) {
+            removed = disk.remove_directory(here);
+        }
+        match removed {
+            Err(error) if is_occupied(&error) && self.has_leftovers(id)? => {
+                plain(format!("{} {HOLDS_UNSENT}", shown(here)))
+            }
+            Err(error) if is_occupied(&error) && self.has_unsynced_alone(id, here) => {
+                plain(format!("{} {HOLDS_IGNORED}", shown(here)))
+            }
+            removed => removed.map_err(|error| self.explain(error, Some(here), here)),
+        }
+    }
+
+    /// Moves the disposable files of a directory to the local trash. Returns whether there were any.
+    fn discard_litter(&self, directory: &Names) -> bool {
+        let (disk, mut any) = (&self.means.disk, false);
+        let entries = disk.entries(directory).into_iter().flatten().map_while(io::Result::ok);
+        let files = entries.filter(|(_, stat)| stat.class == Class::File);
+        let paths = files.map(|(name, stat)| ([directory.as_slice(), &[name]].concat(), stat));
+        for (path, stat) in
+            paths.filter(|(path, _)| self.in_force.ignored.is_disposable(path)).collect::<Vec<_>>()
+        {
+            any |= disk.remove_file(&path, &Info::of(&stat), false).unwrap_or(false);
+        }
+        any
     }
 
     /// Says in people's words why a change of what is `about` to have a path has failed, which may have come `from` another.
@@ -403,18 +455,10 @@ impl Engine {
             }
             (Step::Remove { .. }, Some(here), _) => {
                 if self.state.trees.local.is_directory(id) {
-                    return match self.means.disk.remove_directory(&here) {
-                        Ok(()) => Ok(None),
-                        Err(error)
-                            if error.kind() == io::ErrorKind::DirectoryNotEmpty
-                                && (self.has_unsynced_alone(&here) || self.has_leftovers(id)?) =>
-                        {
-                            let text =
-                                "was deleted elsewhere, and stays for what is in it that is not synced";
-                            plain(format!("{} {text}", shown(&here)))
-                        }
-                        Err(error) => Err(failed(error)),
-                    };
+                    return self.remove_directory(id, &here).map(|()| None);
+                }
+                if self.hides_files(&here) {
+                    return plain(format!("{} {HOLDS_IGNORED}", shown(&here)));
                 }
                 match self.means.disk.remove_file(&here, expected()?, self.versioned).map_err(failed)? {
                     true => Ok(None),

@@ -36,7 +36,10 @@ impl Engine {
     fn look_at(&mut self, dirty: &Dirty, can_wait: bool) -> Result<bool> {
         let disk = &self.means.disk;
         disk.look_anew();
-        let Scanned { again, gone } = scan(disk, &self.in_force.ignored, &self.store, dirty)?;
+        self.recently_deleted.expire(disk.now_ns());
+        let Scanned { again, gone, deleted, ignore_files, git_copies } =
+            scan(disk, &self.in_force.ignored, &self.recently_deleted, &self.store, dirty)?;
+        ignore_files.iter().for_each(|path| self.in_force.files.add(path));
         if self.in_force.others(disk)?.is_some() {
             self.dirty = Dirty::All;
             return Ok(false);
@@ -46,6 +49,8 @@ impl Engine {
             return Ok(false);
         }
         self.taken_back = 0;
+        self.recently_deleted.add(deleted, disk.now_ns());
+        git_copies.into_iter().for_each(|path| self.rename_git_copy(path));
         again.into_iter().for_each(|names| self.dirty.add(names));
         Ok(true)
     }
@@ -73,7 +78,7 @@ impl Engine {
 
 /// Whether what is ignored may be something else after this.
 fn may_touch_patterns(dirty: &Dirty) -> bool {
-    let is_of_patterns = |names: &Names| matches!(names.as_slice(), [name] if has_patterns(name));
+    let is_of_patterns = |names: &Names| names.last().is_some_and(|name| has_patterns(name));
     match dirty {
         Dirty::Nothing => false,
         Dirty::Some { names, directories } => {

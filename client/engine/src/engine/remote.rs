@@ -155,6 +155,9 @@ impl Engine {
         let (mut coming, mut is_kept) = (BTreeSet::new(), false);
         let mut steps = steps.into_iter();
         while let Some(step) = steps.next() {
+            if self.is_held_by_ignore_file(&step) {
+                continue;
+            }
             let place = match &step {
                 Step::Create { node, .. } => Some(node.place.clone()),
                 Step::Edit { id, .. } | Step::Remove { id } => {
@@ -417,6 +420,7 @@ impl Engine {
         };
         for ((step, change), outcome) in steps.iter().zip(&changes).zip(&outcomes) {
             tracing::debug!(?step, ?outcome, "a step on the server");
+            self.report(Side::Remote, step);
             self.committed(step, change, outcome, becoming);
         }
         steps.iter().try_for_each(|step| self.agree_if_aside(id_of(step)))?;

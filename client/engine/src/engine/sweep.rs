@@ -16,6 +16,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Times that a part is halved to find what makes it too large: each takes as long as a merge, and all of its nodes may.
 const HALVINGS: usize = 64;
 
+/// The same to find the changes that need a deletion, while a question waits. The others may have to wait for days.
+const HALVINGS_WHILE_ASKING: usize = 512;
+
 impl Engine {
     /// Takes back the deletion of directories that the other side has moved, and of what they hold, as a merge would: it is all
     /// new on the side that has it, and goes to the other some at a time.
@@ -89,26 +92,39 @@ impl Engine {
         if !self.confirmed {
             return self.store.has_deletions_alone();
         }
-        let (mut after, mut halvings) = (Id::Root, 0);
+        self.merge_beside_deletions(pass).await?;
+        // Files that take long have been merged with what has their names. Nobody knows yet what a file is that is being read.
+        Ok(!self.transfers.ways().reads())
+    }
+
+    /// Merges the open nodes that are more than deletions. Returns those that have to wait for the deletions.
+    pub(super) async fn merge_beside_deletions(&mut self, pass: i64) -> Result<BTreeSet<Id>> {
+        let (mut after, mut halvings, mut held) = (Id::Root, 0, BTreeSet::new());
         loop {
             let others = self.store.due_beside_deletions(pass, after, self.pace.part)?;
-            let Some(last) = others.last() else { break };
+            let Some(last) = others.last() else { return Ok(held) };
             after = *last;
             let mut open = vec![others.as_slice()];
             while let Some(some) = open.pop() {
                 match self.merge_some(some, pass, self.pace.beside_deletions).await {
-                    // One has left a directory that goes, or is in it, or has its name: it is merged when that is empty.
-                    Err(Error::OutOfMemory) if some.len() == 1 || halvings == HALVINGS => {}
-                    Err(Error::OutOfMemory) => {
-                        open.extend(some.chunks(some.len().div_ceil(2)).rev());
-                        halvings += 1;
+                    Err(error @ (Error::OutOfMemory | Error::Unconfirmed(_))) => {
+                        let most = if matches!(error, Error::OutOfMemory) {
+                            HALVINGS
+                        } else {
+                            HALVINGS_WHILE_ASKING
+                        };
+                        // One has left a directory that goes, or is in it, or has its name: it is merged when that is empty.
+                        if some.len() == 1 || halvings >= most {
+                            held.extend(some);
+                        } else {
+                            open.extend(some.chunks(some.len().div_ceil(2)).rev());
+                            halvings += 1;
+                        }
                     }
                     merged => merged?,
                 }
             }
         }
-        // Files that take long have been merged with what has their names. Nobody knows yet what a file is that is being read.
-        Ok(!self.transfers.ways().reads())
     }
 
     /// Removes nodes from a side in which nothing is.

@@ -6,8 +6,15 @@ use holdfast_client_sync::{Content, Id, Place, Step};
 use holdfast_proto::sync::failure::Code;
 use std::{collections::BTreeMap, io::ErrorKind};
 
-/// What one side did not take, when, and why.
-pub(super) type Vain = BTreeMap<(Goes, Brought), (i64, String)>;
+/// The changes that one side has refused.
+pub(super) type Vain = BTreeMap<(Goes, Brought), Refusal>;
+
+pub(super) struct Refusal {
+    at_ns: i64,
+    /// The time until the next attempt.
+    pause_ns: u64,
+    why: String,
+}
 
 /// What a step brings: to which file, where, and what it holds then.
 type Brought = (Id, Option<Place>, Content);
@@ -19,8 +26,13 @@ pub(super) enum Goes {
     Here,
 }
 
-/// For how long. To read all of it, or to send it, only to be refused again, costs more than to wait.
-const AGAIN_NS: u64 = 3600 * 1_000_000_000;
+/// The pause after a refusal doubles from the first to the second. A permission or a quota may be corrected at any time.
+const PAUSE_MIN_NS: u64 = 10 * 1_000_000_000;
+const PAUSE_MAX_NS: u64 = 120 * 1_000_000_000;
+
+/// Each attempt reads or fetches the file, so a large one waits longer: a second for each megabyte, and an hour at most.
+const PAUSE_NS_PER_BYTE: u64 = 1000;
+const PAUSE_LARGE_MAX_NS: u64 = 3600 * 1_000_000_000;
 
 /// A pass that is called away to look at everything works for so many times as long as it took to do that before.
 const LOOKING_SHARE: u64 = 2;
@@ -43,8 +55,9 @@ impl Engine {
     pub(super) fn is_in_vain(&mut self, goes: Goes, step: &Step) -> bool {
         let Some(brought) = self.brought(step) else { return false };
         let (id, now) = (brought.0, self.means.disk.now_ns());
-        let known = self.vain.get(&(goes, brought)).filter(|(since, _)| now.abs_diff(*since) < AGAIN_NS);
-        let Some((_, why)) = known else { return false };
+        let known =
+            self.vain.get(&(goes, brought)).filter(|known| now.abs_diff(known.at_ns) < known.pause_ns);
+        let Some(Refusal { why, .. }) = known else { return false };
         self.state.problems.insert(id, why.clone());
         true
     }
@@ -63,7 +76,17 @@ impl Engine {
             matches!(error.code(), Some(Code::Quota | Code::Malformed | Code::Invalid))
         };
         if lasts && let Some(brought) = self.brought(step) {
-            self.vain.insert((goes, brought), (self.means.disk.now_ns(), error.to_string()));
+            let bytes = match goes {
+                Goes::There => self.state.infos.get(&brought.0).map(|info| info.size),
+                Goes::Here => self.state.file(brought.0).map(|file| file.bytes),
+            };
+            let for_size =
+                bytes.unwrap_or_default().saturating_mul(PAUSE_NS_PER_BYTE).min(PAUSE_LARGE_MAX_NS);
+            let key = (goes, brought);
+            let doubled =
+                self.vain.get(&key).map_or(PAUSE_MIN_NS, |last| (last.pause_ns * 2).min(PAUSE_MAX_NS));
+            let (at_ns, pause_ns) = (self.means.disk.now_ns(), doubled.max(for_size));
+            self.vain.insert(key, Refusal { at_ns, pause_ns, why: error.to_string() });
         }
     }
 

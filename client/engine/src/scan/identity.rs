@@ -1,7 +1,7 @@
 //! Which node something on the disk is, whose name none had or another: one that was moved there, one that was written anew, or a
 //! new one.
 
-use super::{Scan, is_same};
+use super::{Scan, is_same, replaced};
 use crate::{
     error::Result,
     state::{Info, Local},
@@ -16,7 +16,7 @@ use std::io;
 const REPLACED_NS: u64 = 3_000_000_000;
 
 /// A file that is moved over another so soon after it was written is that one's next version.
-const SAVED_NS: u64 = 60_000_000_000;
+pub(super) const SAVED_NS: u64 = 60_000_000_000;
 
 /// Which node something is that has a name which none had, or another.
 pub(super) enum Owner {
@@ -228,6 +228,9 @@ impl Scan<'_> {
                 self.store.put_local(id, &Local { info: Info::of(stat), executable, unread, ..local })?;
                 self.store.mark(id)?;
                 if unread { Ok(()) } else { self.scratch.ask(Look::Directory { id, deep: true }) }
+            }
+            Some((before, local)) if self.is_link_for_directory(before, &local, stat)? => {
+                self.store.skip(&place, replaced::LINK_FOR_DIRECTORY)
             }
             Some((before, _)) => {
                 self.store.detach(before)?;

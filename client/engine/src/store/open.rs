@@ -157,12 +157,19 @@ impl Store {
     }
 
     /// How many nodes are open that one side has and the other has deleted: on the server, in the directory.
+    /// Loose objects of a git repository that has a pack are not counted: `git gc` deletes them after it has packed them.
     pub fn deletions(&self) -> Result<(i64, i64)> {
         // Few are open, which SQLite does not know: a cross join is taken in the order that it has here.
         let count = |has: &str, lacks: &str| {
             let sql = format!(
                 "SELECT count(*) FROM open CROSS JOIN synced USING (id) CROSS JOIN {has} USING (id)
-                LEFT JOIN {lacks} ON {lacks}.id = open.id WHERE {lacks}.id IS NULL"
+                LEFT JOIN {lacks} ON {lacks}.id = open.id WHERE {lacks}.id IS NULL AND NOT EXISTS (
+                    SELECT 1 FROM {lacks} AS objects CROSS JOIN {lacks} AS git ON git.id = objects.parent
+                    CROSS JOIN {lacks} AS packs ON packs.parent = objects.id AND packs.name = CAST('pack' AS BLOB)
+                    CROSS JOIN {lacks} AS pack ON pack.parent = packs.id AND substr(pack.name, -5) = CAST('.pack' AS BLOB)
+                    WHERE objects.id IN (synced.parent, (SELECT up.parent FROM synced AS up WHERE up.id = synced.parent))
+                        AND objects.name = CAST('objects' AS BLOB) AND substr(git.name, -4) = CAST('.git' AS BLOB)
+                        AND packs.id != synced.parent)"
             );
             self.database.value(&sql, &[])
         };
@@ -211,6 +218,11 @@ impl Store {
     pub fn why(&self, id: Id) -> Result<Option<String>> {
         let sql = "SELECT why FROM open WHERE id = ? AND why IS NOT NULL";
         self.database.first(sql, params![number(id)], |row| row.get(0))
+    }
+
+    /// Counts the open nodes whose reason contains a text.
+    pub fn problems_with(&self, text: &str) -> Result<usize> {
+        self.database.value("SELECT count(*) FROM open WHERE instr(why, ?)", params![text])
     }
 
     /// How many things are not synced, of which it is known why.

@@ -62,6 +62,9 @@ pub const SCHEMA: &str = "
         there INTEGER PRIMARY KEY, leftovers INTEGER NOT NULL, holds INTEGER NOT NULL DEFAULT 0
     ) STRICT;
     CREATE TABLE IF NOT EXISTS patterns (number INTEGER PRIMARY KEY, line TEXT NOT NULL) STRICT;
+    CREATE TABLE IF NOT EXISTS rules (
+        number INTEGER PRIMARY KEY, directory BLOB NOT NULL, line TEXT NOT NULL, is_error INTEGER NOT NULL
+    ) STRICT;
     PRAGMA user_version = 6;
 ";
 

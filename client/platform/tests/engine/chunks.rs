@@ -1,7 +1,7 @@
 //! Files on a disk as chunks.
 
 use holdfast_client_engine::chunks::{Cut, cut};
-use holdfast_client_platform::linux::OpenFile;
+use holdfast_client_platform::OpenFile;
 use holdfast_client_sync::Content;
 use holdfast_core::{chunker::ChunkerProfile, ids::ChunkId, manifest::content_of};
 

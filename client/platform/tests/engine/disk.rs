@@ -1,14 +1,14 @@
 //! What is done in a directory on a disk.
 
 use holdfast_client_engine::{disk::Disk, state::Info, system::System};
-use holdfast_client_platform::linux::Linux;
+use holdfast_client_platform::Folder;
 use std::{io, sync::Arc};
 
 #[test]
 fn who_begins_anew_meets_no_name_of_before() {
     let root = tempfile::tempdir().expect("a temporary directory");
     for _ in 0..2 {
-        let disk = Disk::new(Arc::new(Linux::open(root.path()).expect("a directory")));
+        let disk = Disk::new(Arc::new(Folder::open(root.path()).expect("a directory")));
         disk.prepare("mark").expect("it is ours");
         std::fs::write(root.path().join("a"), "text").expect("it is written");
         let expected = Info::of(&disk.glance(&[b"a".to_vec()]).expect("it is there"));
@@ -22,7 +22,7 @@ fn who_begins_anew_meets_no_name_of_before() {
 #[test]
 fn a_file_that_was_begun_goes_on_behind_what_is_right() {
     let root = tempfile::tempdir().expect("a temporary directory");
-    let disk = Disk::new(Arc::new(Linux::open(root.path()).expect("a directory")));
+    let disk = Disk::new(Arc::new(Folder::open(root.path()).expect("a directory")));
     disk.prepare("mark").expect("it is ours");
     let begun = disk.go_on(b"partial-1-2", |_| panic!("nothing is there")).expect("it is made");
     begun.append(b"right, wrong").expect("it is written");
@@ -37,9 +37,9 @@ fn a_file_that_was_begun_goes_on_behind_what_is_right() {
 #[test]
 fn what_does_not_fit_beside_what_others_write_is_not_begun() {
     let root = tempfile::tempdir().expect("a temporary directory");
-    let open = || Disk::new(Arc::new(Linux::open(root.path()).expect("a directory")));
+    let open = || Disk::new(Arc::new(Folder::open(root.path()).expect("a directory")));
     let (disk, other) = (open(), open());
-    let free = Linux::open(root.path()).and_then(|linux| linux.free()).expect("it is known");
+    let free = Folder::open(root.path()).and_then(|linux| linux.free()).expect("it is known");
     let mut most = disk.reserve(free / 4 * 3).expect("there is room");
     for disk in [&disk, &other] {
         let error = disk.reserve(free / 2).err().expect("it does not fit");
@@ -54,7 +54,7 @@ fn what_does_not_fit_beside_what_others_write_is_not_begun() {
 #[test]
 fn only_the_servers_clock_empties_the_trash() {
     let root = tempfile::tempdir().expect("a temporary directory");
-    let disk = Disk::new(Arc::new(Linux::open(root.path()).expect("a directory")));
+    let disk = Disk::new(Arc::new(Folder::open(root.path()).expect("a directory")));
     disk.prepare("mark").expect("it is ours");
     let days = root.path().join(".holdfast/trash");
     for day in ["2026-01-01", "2026-03-01", "no day"] {

@@ -1,6 +1,11 @@
 //! End-to-end tests of file sync: the `hf` client, the sync protocol, shares and links.
 
+mod command_line;
+mod desktop;
+mod ignore_files;
 mod links;
+mod ordinary_programs;
+mod self_repair;
 mod sync;
 mod sync_bytes;
 mod sync_cases;

@@ -272,13 +272,10 @@ fn files_are_kept_without_a_directory_too() {
     a.run(&["mv", "box/dir/file", "box/dir/moved"]);
     a.run(&["mv", "box/dir", "box/other"]);
     assert_eq!(a.run(&["cat", "box/other/moved"]), "second");
-    let listed =
-        |place: &str| a.run(&["ls", place]).split_whitespace().map(str::to_owned).collect::<Vec<_>>();
-    assert_eq!(listed("box/other"), ["6", "moved"]);
-    assert_eq!(
-        (listed("box"), listed("box/other/moved")),
-        (vec!["-".into(), "other/".into()], listed("box/other"))
-    );
+    let listed = |place: &str| a.run(&["ls", place]).trim().to_owned();
+    assert!(listed("box/other").starts_with("6 B ") && listed("box/other").ends_with(" moved"));
+    assert!(listed("box").ends_with(" other/"));
+    assert_eq!(listed("box/other/moved"), listed("box/other"));
     assert!(a.refused(&["ls", "box/nowhere"]).contains("there is no box/nowhere"));
     let versions = a.run(&["versions", "box/other/moved"]);
     assert_eq!(versions.lines().count(), 2, "history goes with the file: {versions}");
@@ -394,7 +391,7 @@ fn a_revoked_device_and_a_stranger_get_nothing() {
             .status
             .success()
     );
-    assert_eq!(bob.run(&["spaces"]).trim(), "0 bytes are used");
+    assert_eq!(bob.run(&["spaces"]).trim(), "0 B used");
     assert!(bob.refused(&["ls", "docs"]).contains("there is no space docs"));
     assert!(bob.refused(&["cat", "docs/file"]).contains("there is no space docs"));
     // A device that was lost.
@@ -478,8 +475,8 @@ fn what_goes_beyond_a_quota_waits_on_its_device() {
     fs::write(a.root.join("large"), common::noise(9, 2_000_000)).expect("it is written");
     assert!(a.refused(&["sync", "wait", "--timeout", "60"]).contains("not synced"));
     let status = a.run(&["sync", "status"]);
-    assert!(status.contains("large: the owner of the bucket may not store more"), "{status}");
-    assert!(a.run(&["spaces"]).contains("of 1000000 bytes"));
+    assert!(status.contains("large: the owner of the space may not store more"), "{status}");
+    assert!(a.run(&["spaces"]).contains("of 1.0 MB"));
     b.wait();
     assert_eq!(b.tree(), ["small=fits"]);
     // It keeps no other from being synced.

@@ -118,9 +118,8 @@ fn a_directory_that_is_deleted_elsewhere_stays_for_what_is_not_synced() {
     b.wait();
     fs::remove_dir_all(a.root.join("app")).expect("it is removed");
     a.wait();
-    eventually("it says why", || {
-        b.run(&["sync", "status"]).contains("stays for what is in it that is not synced")
-    });
+    b.wait();
+    assert!(b.run(&["sync", "status"]).contains("stays on this computer for the ignored files"));
     assert!(!b.has("app/main.js") && b.has("app/node_modules/left-pad/index.js"));
     fs::remove_dir_all(b.root.join("app/node_modules")).expect("it is removed");
     agree(&[&a, &b]);

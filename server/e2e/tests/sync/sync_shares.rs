@@ -207,7 +207,7 @@ fn who_only_looks_restores_nothing_and_what_editors_write_is_the_owners() {
     fs::write(editor.root.join("large"), common::noise(1, 300_000)).expect("it is written");
     assert!(editor.refused(&["sync", "wait", "--timeout", "60"]).contains("not synced"));
     let status = editor.run(&["sync", "status"]);
-    assert!(status.contains("the owner of the bucket may not store more"), "{status}");
+    assert!(status.contains("the owner of the space may not store more"), "{status}");
     assert!(!team.alice.has("team/large"));
 }
 

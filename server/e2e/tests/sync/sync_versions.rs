@@ -263,7 +263,7 @@ fn a_directory_and_a_space_become_what_they_were() {
     assert!(a.run(&["restore", "docs", "--at", &moment]).starts_with("0 files"), "they are");
     assert!(a.refused(&["restore", "docs", "--at", "1d"]).contains("did not exist then"));
     assert!(a.refused(&["restore", "docs/taem", "--at", &moment]).contains("no file is there"));
-    assert!(a.refused(&["restore", "docs", "--at", "yesterday"]).contains("no moment"));
+    assert!(a.refused(&["restore", "docs", "--at", "soon"]).contains("not a time"));
     // A directory that was deleted and made again is another one.
     let moment = a_moment_between();
     fs::remove_dir_all(a.root.join("team")).expect("it is deleted");

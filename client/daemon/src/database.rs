@@ -1,18 +1,18 @@
 //! Which directories are synced, how fast, and what the server has given for uploads that are not committed yet.
 
-use crate::{
-    home::Home,
+use crate::home::Home;
+use holdfast_client_api::{
+    ReceiptStore,
     limits::{Rate, Rates},
 };
 use holdfast_client_engine::{
     error::{Result, plain},
     params, sql, strategy,
 };
-use holdfast_client_platform::sqlite;
+use holdfast_client_platform::{paths, sqlite};
 use holdfast_core::ids::ChunkId;
 use std::{
     collections::HashMap,
-    os::unix::ffi::{OsStrExt, OsStringExt},
     path::{Path, PathBuf},
 };
 
@@ -39,6 +39,13 @@ pub struct Root {
     pub synced: holdfast_client_engine::Root,
     /// The database of what is known of it.
     pub trees: PathBuf,
+}
+
+impl Root {
+    /// The folder's path without links. It differs if the folder was moved and a link was left.
+    pub fn real_directory(&self) -> PathBuf {
+        paths::canonical(&self.directory).unwrap_or_else(|_| self.directory.clone())
+    }
 }
 
 /// The list of the directories.
@@ -75,7 +82,7 @@ impl Database {
     pub fn roots(&self) -> Result<Vec<Root>> {
         let sql = "SELECT space, directory, mark, conflicts, paused FROM roots ORDER BY id";
         self.connection.all(sql, &[], |row| {
-            let directory = PathBuf::from(std::ffi::OsString::from_vec(row.get(1)?));
+            let directory = PathBuf::from(paths::from_bytes(&row.get::<Vec<u8>>(1)?));
             let (mark, conflicts): (String, String) = (row.get(2)?, row.get(3)?);
             let trees = self.trees.join(format!("{mark}.db"));
             let conflicts = (!conflicts.is_empty()).then(|| strategy(&conflicts)).transpose()?;
@@ -85,14 +92,44 @@ impl Database {
     }
 
     /// # Errors
-    /// Where a directory is synced already, is in one that is, or has one in it.
-    pub fn refuse_known(&self, directory: &Path) -> Result<()> {
-        for root in self.roots()? {
-            if root.directory.starts_with(directory) || directory.starts_with(&root.directory) {
-                return plain(format!("{} is synced already", root.directory.display()));
+    /// If a directory is synced already, is in a synced folder, or has one in it. The folder with the mark `but` is left out.
+    pub fn refuse_known(&self, directory: &Path, but: &str) -> Result<()> {
+        for root in self.roots()?.into_iter().filter(|root| root.synced.mark != but) {
+            let (new, known) = (directory.display(), root.directory.display());
+            for path in [root.real_directory(), root.directory.clone()] {
+                if path == directory {
+                    return plain(format!("{known} is synced already: see \"hf status\""));
+                } else if directory.starts_with(&path) {
+                    return plain(format!(
+                        "{new} is inside {known}, which is synced already: choose a folder outside it"
+                    ));
+                } else if path.starts_with(directory) {
+                    return plain(format!(
+                        "{new} contains {known}, which is synced already: choose another folder"
+                    ));
+                }
             }
         }
         Ok(())
+    }
+
+    /// Records the new path of a synced folder.
+    ///
+    /// # Errors
+    /// As [`Database::refuse_known`].
+    pub fn set_directory(&self, root: &Root, directory: &Path) -> Result<()> {
+        self.refuse_known(directory, &root.synced.mark)?;
+        let values = params![paths::to_bytes(directory), root.synced.mark];
+        self.connection.execute("UPDATE roots SET directory = ? WHERE mark = ?", values).map(drop)
+    }
+
+    /// Pauses or resumes one folder.
+    ///
+    /// # Errors
+    /// If it cannot be written.
+    pub fn pause_one(&self, root: &Root, paused: bool) -> Result<()> {
+        let values = params![paused, root.synced.mark];
+        self.connection.execute("UPDATE roots SET paused = ? WHERE mark = ?", values).map(drop)
     }
 
     /// Takes a directory in, with its own strategy for conflicts, or an empty one for the space's. Where what is known of it is
@@ -101,10 +138,10 @@ impl Database {
     /// # Errors
     /// As [`Database::refuse_known`].
     pub fn add(&self, space: &str, directory: &Path, mark: &str, conflicts: &str) -> Result<PathBuf> {
-        self.refuse_known(directory)?;
+        self.refuse_known(directory, mark)?;
         self.connection.execute(
             "INSERT INTO roots (space, directory, mark, conflicts) VALUES (?, ?, ?, ?)",
-            params![space, directory.as_os_str().as_bytes(), mark, conflicts],
+            params![space, paths::to_bytes(directory), mark, conflicts],
         )?;
         Ok(self.trees.join(format!("{mark}.db")))
     }
@@ -116,11 +153,10 @@ impl Database {
     pub fn remove(&self, directory: &Path) -> Result<()> {
         let sql = "DELETE FROM roots WHERE directory = ? RETURNING mark";
         // Who stops at the first row does not hear whether it was committed.
-        let marks = self
-            .connection
-            .all(sql, params![directory.as_os_str().as_bytes()], |row| row.get::<String>(0))?;
+        let marks =
+            self.connection.all(sql, params![paths::to_bytes(directory)], |row| row.get::<String>(0))?;
         let Some(mark) = marks.first() else {
-            return plain(format!("{} is not synced", directory.display()));
+            return plain(format!("{} is not synced: see \"hf status\"", directory.display()));
         };
         for ending in ["db", "db-wal", "db-shm"] {
             let _absent = std::fs::remove_file(self.trees.join(format!("{mark}.{ending}")));
@@ -162,13 +198,15 @@ impl Database {
         self.connection.execute("UPDATE roots SET paused = ?", params![paused])?;
         Ok(())
     }
+}
 
+impl ReceiptStore for Database {
     /// The receipts that were written down, but for those that are too old. From now on this connection does not wait for the
     /// disk: a receipt that is lost costs a chunk.
     ///
     /// # Errors
     /// Where they cannot be read.
-    pub fn receipts(&self) -> Result<HashMap<ChunkId, Box<[u8]>>> {
+    fn receipts(&self) -> Result<HashMap<ChunkId, Box<[u8]>>> {
         self.connection.batch("PRAGMA synchronous = NORMAL")?;
         self.connection
             .execute("DELETE FROM receipts WHERE abs(unixepoch() - given) > ?", params![RECEIPTS_KEPT])?;
@@ -180,7 +218,7 @@ impl Database {
     ///
     /// # Errors
     /// Where they cannot be written.
-    pub fn keep_receipts(&self, changes: &[(ChunkId, Option<&[u8]>)]) -> Result<()> {
+    fn keep_receipts(&self, changes: &[(ChunkId, Option<&[u8]>)]) -> Result<()> {
         let write = |(chunk, receipt): &(ChunkId, Option<&[u8]>)| match receipt {
             Some(receipt) => self.connection.execute(
                 "INSERT OR REPLACE INTO receipts (chunk, receipt) VALUES (?, ?)",

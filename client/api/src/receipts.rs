@@ -1,7 +1,7 @@
 //! What a server has given for chunks of large files. Whichever gateway is shown them, as after a restart, takes these chunks for
 //! sent. A daemon writes them down, for whoever pulls the plug on both.
 
-use crate::database::Database;
+use holdfast_client_engine::error::Result;
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{Done, NameChange, name_change};
 use std::{
@@ -12,16 +12,29 @@ use std::{
 /// Receipts that are kept: of more, the last ones are missing, and their chunks are sent again.
 const KEPT_MAX: usize = 1 << 20;
 
+/// Keeps receipts beyond the end of the process.
+pub trait ReceiptStore: Send {
+    /// # Errors
+    /// If they cannot be read.
+    fn receipts(&self) -> Result<HashMap<ChunkId, Box<[u8]>>>;
+
+    /// Stores the receipts of chunks, and removes those given as `None`.
+    ///
+    /// # Errors
+    /// If they cannot be written.
+    fn keep_receipts(&self, changes: &[(ChunkId, Option<&[u8]>)]) -> Result<()>;
+}
+
 #[derive(Default)]
 pub struct Receipts {
     kept: Mutex<HashMap<ChunkId, Box<[u8]>>>,
     /// Where they outlast the process.
-    database: Option<Mutex<Database>>,
+    database: Option<Mutex<Box<dyn ReceiptStore>>>,
 }
 
 impl Receipts {
     /// Those that are written down in a database, as all further ones will be.
-    pub fn lasting(database: Database) -> Self {
+    pub fn lasting(database: Box<dyn ReceiptStore>) -> Self {
         let kept = database.receipts().inspect_err(|error| tracing::warn!(%error, "receipts cannot be read"));
         Self { kept: Mutex::new(kept.unwrap_or_default()), database: Some(Mutex::new(database)) }
     }

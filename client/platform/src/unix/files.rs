@@ -1,38 +1,36 @@
-//! Linux's file systems, its clock and its threads.
+//! The files of a synced folder on Linux and macOS.
 
-use futures::{FutureExt, future::BoxFuture};
+use super::calls;
+use crate::common;
+use futures::future::BoxFuture;
 use holdfast_client_engine::system::{self, Class, Directory, Listing, Rename, Stat, System};
 use rustix::{
     fs::{
-        Advice, AtFlags, Dir, FileType, Mode, OFlags, RenameFlags, ResolveFlags, Stat as RawStat,
-        StatxAttributes, StatxFlags, Timespec, Timestamps, UTIME_OMIT, fadvise, fchmod, fchown, fsync,
-        futimens, linkat, mkdirat, openat, openat2, readlinkat, renameat, renameat_with, statat, statx,
-        symlinkat, syncfs, unlinkat, utimensat,
+        AtFlags, Dir, FileType, Mode, OFlags, RenameFlags, Stat as RawStat, Timespec, Timestamps, UTIME_OMIT,
+        XattrFlags, fchmod, fchown, fgetxattr, flistxattr, fsetxattr, futimens, linkat, mkdirat, openat,
+        readlinkat, renameat, renameat_with, statat, symlinkat, unlinkat, utimensat,
     },
     io::Errno,
     process::Gid,
 };
 use std::{
     any::Any,
-    collections::BTreeMap,
     fs::File,
     io::{self, Seek, SeekFrom, Write},
-    num::NonZeroU64,
-    os::{
-        fd::{AsFd, AsRawFd, OwnedFd},
-        unix::fs::FileExt,
-    },
+    os::{fd::OwnedFd, unix::fs::FileExt},
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, PoisonError, atomic::AtomicU64},
-    time::{SystemTime, UNIX_EPOCH},
+    sync::{Arc, atomic::AtomicU64},
 };
-use tokio::task::{JoinError, spawn_blocking};
-
-/// Bytes of a file that the disk is given to write while more of them come: whoever waits for all has less to wait for.
-const EARLY: u64 = 8 << 20;
 
 const DIRECTORY: OFlags =
     OFlags::DIRECTORY.union(OFlags::NOFOLLOW).union(OFlags::RDONLY).union(OFlags::CLOEXEC);
+
+/// Linux's limit for the value of an extended attribute, and for the list of their names.
+const ATTRIBUTE_BYTES_MAX: usize = 64 << 10;
+
+/// Extended attributes that vouch for a file's bytes or hold them, and so must not pass to other bytes.
+const ATTRIBUTES_OF_CONTENT: [&[u8]; 5] =
+    [b"security.capability", b"security.ima", b"security.evm", b"com.apple.decmpfs", b"com.apple.cs."];
 
 fn stat_of(raw: &RawStat) -> Stat {
     let ns = |seconds: i64, nanos: i64| seconds.saturating_mul(1_000_000_000).saturating_add(nanos);
@@ -49,7 +47,7 @@ fn stat_of(raw: &RawStat) -> Stat {
     Stat {
         class,
         inode: raw.st_ino,
-        device: raw.st_dev,
+        device: raw.st_dev as _,
         size: raw.st_size as u64,
         mtime_ns: ns(raw.st_mtime, raw.st_mtime_nsec as i64),
         born_ns: 0,
@@ -58,29 +56,28 @@ fn stat_of(raw: &RawStat) -> Stat {
     }
 }
 
-/// A synced directory on this machine.
-pub struct Linux {
+/// A synced folder on this computer.
+pub struct Folder {
     root: Arc<Opened>,
     path: PathBuf,
     promised: Arc<AtomicU64>,
+    can_sync_all: bool,
 }
 
-/// What is going to be written to each file system, by its number.
-static PROMISED: Mutex<BTreeMap<u64, Arc<AtomicU64>>> = Mutex::new(BTreeMap::new());
-
-impl Linux {
+impl Folder {
+    /// The path itself may be a link, as after the folder was moved to another disk.
+    ///
     /// # Errors
-    /// Where it is not there.
+    /// If it is no directory.
     pub fn open(path: &Path) -> io::Result<Self> {
-        let root = rustix::fs::open(path, DIRECTORY, Mode::empty())?;
-        let device = rustix::fs::fstat(&root)?.st_dev;
-        let promised =
-            PROMISED.lock().unwrap_or_else(PoisonError::into_inner).entry(device).or_default().clone();
-        Ok(Self { root: Arc::new(Opened(root)), path: path.to_owned(), promised })
+        let root = rustix::fs::open(path, DIRECTORY.difference(OFlags::NOFOLLOW), Mode::empty())?;
+        let promised = common::reserved_on(stat_of(&rustix::fs::fstat(&root)?).device);
+        let can_sync_all = calls::can_sync_all(&root);
+        Ok(Self { root: Arc::new(Opened(root)), path: path.to_owned(), promised, can_sync_all })
     }
 }
 
-impl System for Linux {
+impl System for Folder {
     fn root(&self) -> Arc<dyn Directory> {
         self.root.clone()
     }
@@ -96,7 +93,11 @@ impl System for Linux {
     }
 
     fn sync(&self) -> io::Result<()> {
-        Ok(syncfs(&self.root.0)?)
+        calls::sync_all(&self.root.0)
+    }
+
+    fn can_sync_all(&self) -> bool {
+        self.can_sync_all
     }
 
     fn free(&self) -> io::Result<u64> {
@@ -106,7 +107,7 @@ impl System for Linux {
     }
 
     fn now_ns(&self) -> i64 {
-        SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_nanos() as i64)
+        common::now_ns()
     }
 
     fn promised(&self) -> Arc<AtomicU64> {
@@ -114,48 +115,11 @@ impl System for Linux {
     }
 
     fn elsewhere(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {
-        let ended = |done: Result<(), JoinError>| {
-            if let Err(Ok(panic)) = done.map_err(JoinError::try_into_panic) {
-                std::panic::resume_unwind(panic);
-            }
-        };
-        spawn_blocking(work).map(ended).boxed()
+        common::run_blocking(work)
     }
 }
 
 struct Opened(OwnedFd);
-
-/// When a directory was made, in nanoseconds since 1970, or 0 where the file system does not know; and whether something is
-/// mounted there.
-fn origin(directory: impl AsFd, name: &[u8]) -> (i64, bool) {
-    let Ok(found) = statx(directory, name, AtFlags::SYMLINK_NOFOLLOW, StatxFlags::BTIME) else {
-        return (0, false);
-    };
-    let is_known = found.stx_mask & StatxFlags::BTIME.bits() != 0;
-    let born = found.stx_btime;
-    let born_ns = born.tv_sec.saturating_mul(1_000_000_000).saturating_add(born.tv_nsec.into());
-    (if is_known { born_ns } else { 0 }, found.stx_attributes.contains(StatxAttributes::MOUNT_ROOT))
-}
-
-/// Sets the signal by which a lease's holder is told that it ends (`asm-generic/fcntl.h`): `libc` lacks it.
-const F_SETSIG: libc::c_int = 10;
-
-/// Whether a file is open for writing somewhere: a read lease is given only where it is not (fcntl(2)). Where the file system
-/// has no leases, or the file is another user's, nobody knows, and it counts as closed.
-#[expect(unsafe_code, reason = "no library has leases; these calls touch no memory")]
-fn has_writers(file: &File) -> bool {
-    let file = file.as_raw_fd();
-    // SAFETY: the descriptor is open for as long as the file is borrowed, and integers are all that is given.
-    unsafe {
-        // Whoever opens it for writing in between is told of to us, by a signal that ends no process.
-        libc::fcntl(file, F_SETSIG, libc::SIGURG);
-        if libc::fcntl(file, libc::F_SETLEASE, libc::F_RDLCK) != 0 {
-            return io::Error::last_os_error().kind() == io::ErrorKind::WouldBlock;
-        }
-        libc::fcntl(file, libc::F_SETLEASE, libc::F_UNLCK);
-        false
-    }
-}
 
 impl Opened {
     /// Renames where nothing is. Of a directory, and where there are no hard links, somebody may come in between: an empty
@@ -197,6 +161,27 @@ impl Opened {
     }
 }
 
+/// Copies extended attributes, such as tags and ACLs. One that cannot be copied does not fail the download.
+fn copy_attributes(from: &OwnedFd, to: &OwnedFd) {
+    if !flistxattr(from, &mut [0u8; 0][..]).is_ok_and(|length| length > 0) {
+        return;
+    }
+    let mut names = vec![0u8; ATTRIBUTE_BYTES_MAX];
+    let length = flistxattr(from, &mut names[..]).unwrap_or_default();
+    let is_copied =
+        |name: &&[u8]| !name.is_empty() && !ATTRIBUTES_OF_CONTENT.iter().any(|of| name.starts_with(of));
+    for name in names[..length].split(|byte| *byte == 0).filter(is_copied) {
+        let copied = fgetxattr(from, name, &mut [0u8; 0][..]).and_then(|length| {
+            let mut value = vec![0u8; length];
+            let length = fgetxattr(from, name, &mut value[..])?;
+            fsetxattr(to, name, &value[..length.min(value.len())], XattrFlags::empty())
+        });
+        if let Err(error) = copied {
+            tracing::debug!(%error, name = %String::from_utf8_lossy(name), "extended attribute not kept");
+        }
+    }
+}
+
 fn times_at(ns: i64) -> Timestamps {
     let time = Timespec { tv_sec: ns.div_euclid(1_000_000_000), tv_nsec: ns.rem_euclid(1_000_000_000) as _ };
     Timestamps { last_access: time, last_modification: time }
@@ -204,24 +189,22 @@ fn times_at(ns: i64) -> Timestamps {
 
 impl Directory for Opened {
     fn enter(&self, name: &[u8]) -> io::Result<Arc<dyn Directory>> {
-        let opened = match openat2(&self.0, name, DIRECTORY, Mode::empty(), ResolveFlags::NO_XDEV) {
-            // An older kernel, or a guard that does not know it.
-            Err(Errno::NOSYS | Errno::PERM) => openat(&self.0, name, DIRECTORY, Mode::empty()),
-            opened => opened,
-        };
-        Ok(Arc::new(Self(opened?)))
+        Ok(Arc::new(Self(calls::enter(&self.0, name, DIRECTORY)?)))
     }
 
     fn names(&self) -> io::Result<Listing> {
         let names = Dir::read_from(&self.0)?.map(|entry| Ok(entry?.file_name().to_bytes().to_vec()));
-        Ok(Box::new(names.filter(|name| !matches!(name.as_deref(), Ok(b"." | b"..")))))
+        calls::normalized(
+            &self.0,
+            Box::new(names.filter(|name| !matches!(name.as_deref(), Ok(b"." | b"..")))),
+        )
     }
 
     fn stat(&self, name: &[u8]) -> io::Result<Stat> {
         let stat = stat_of(&statat(&self.0, name, AtFlags::SYMLINK_NOFOLLOW)?);
         Ok(match stat.class {
             Class::Directory => {
-                let (born_ns, is_mounted) = origin(&self.0, name);
+                let (born_ns, is_mounted) = calls::origin(&self.0, name);
                 // What is mounted is elsewhere, though it be of the same file system.
                 let device = if is_mounted { !stat.device } else { stat.device };
                 Stat { born_ns, device, ..stat }
@@ -270,7 +253,7 @@ impl Directory for Opened {
         };
         match renameat_with(&self.0, name, &to.0, goal, flags) {
             // NFS, SSHFS and others take no flags.
-            Err(Errno::INVAL | Errno::NOSYS | Errno::OPNOTSUPP) => {
+            Err(error) if [Errno::INVAL, Errno::NOSYS, Errno::OPNOTSUPP, Errno::NOTSUP].contains(&error) => {
                 let done = match how {
                     Rename::Alone => self.rename_by_link(name, to, goal),
                     Rename::Exchange => self.exchange_by_link(name, to, goal),
@@ -290,6 +273,10 @@ impl Directory for Opened {
         }
         let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
         let file = openat(&self.0, name, flags, Mode::empty())?;
+        // Before the mode changes: writing an attribute needs write permission.
+        if let Ok(replaced) = openat(&of.0, other, flags, Mode::empty()) {
+            copy_attributes(&replaced, &file);
+        }
         let same_group = fchown(&file, None, Some(Gid::from_raw(old.st_gid))).is_ok();
         // What the old one's group may do is not for another group.
         let wanted = old.st_mode & if same_group { 0o666 } else { 0o606 };
@@ -312,7 +299,7 @@ impl Directory for Opened {
     }
 
     fn sync(&self) -> io::Result<()> {
-        Ok(fsync(&self.0)?)
+        calls::sync(&self.0)
     }
 }
 
@@ -341,12 +328,7 @@ impl system::File for OpenFile {
     fn append(&self, bytes: &[u8]) -> io::Result<()> {
         let mut file = &self.0;
         file.write_all(bytes)?;
-        let end = file.stream_position()?;
-        let (from, to) = ((end - bytes.len() as u64) / EARLY * EARLY, end / EARLY * EARLY);
-        // It is a hint: the system begins to write what is not needed in memory.
-        let _may_fail =
-            NonZeroU64::new(to - from).map(|length| fadvise(&self.0, from, Some(length), Advice::DontNeed));
-        Ok(())
+        calls::start_writeback(file, bytes.len() as u64)
     }
 
     fn skip(&self, bytes: u64) -> io::Result<()> {
@@ -366,11 +348,15 @@ impl system::File for OpenFile {
     }
 
     fn has_writers(&self) -> bool {
-        has_writers(&self.0)
+        calls::has_writers(&self.0)
+    }
+
+    fn knows_writers(&self) -> bool {
+        calls::knows_writers(&self.0)
     }
 
     fn sync(&self) -> io::Result<()> {
-        Ok(fsync(&self.0)?)
+        calls::sync(&self.0)
     }
 }
 

@@ -1,38 +1,47 @@
 //! The daemon: watches directories and spaces, and has the engines work when something changes.
 
-use crate::{
-    api::Api,
-    database::{Database, Root},
-    home::{Account, Home},
-    hub::Hub,
-};
 use futures::future::{AbortHandle, Abortable, Aborted};
+use holdfast_client_api::{Account, Api};
 use holdfast_client_engine::{
     engine,
     error::{Result, at, plain},
 };
-use holdfast_client_platform::{linux::Linux, sqlite};
+use holdfast_client_platform::{Folder, ipc::Listener, process, sqlite};
 use std::{
     collections::HashMap,
     fs::{File, TryLockError},
     io::Write,
+    ops::ControlFlow,
     path::{Path, PathBuf},
+    pin::pin,
     sync::Arc,
     time::Duration,
 };
 use tokio::{
-    net::UnixListener,
     runtime::Handle,
     sync::watch,
     task::{JoinHandle, spawn_blocking},
-    time::{interval, timeout},
+    time::{interval, sleep, timeout},
 };
 
+pub mod activity;
+pub mod control;
+pub mod database;
+pub mod folders;
+pub mod home;
+mod hub;
+mod moved;
 mod orders;
 mod work;
 
+use database::{Database, Root};
+use home::Home;
+use hub::Hub;
 pub use orders::{Order, Shown, order};
 use work::{PAUSE_MAX, work};
+
+/// How often the daemon checks whether a synced folder was moved.
+const MOVE_CHECK: Duration = Duration::from_secs(5);
 
 /// How long a worker may take to end.
 const ENDING: Duration = Duration::from_secs(5);
@@ -56,23 +65,27 @@ type Turn = Arc<tokio::sync::Mutex<()>>;
 /// # Errors
 /// Where another daemon runs, or there is no account.
 pub async fn run(home: &Home) -> Result<()> {
-    let lock = std::fs::File::create(home.lock()).map_err(at(home.lock()))?;
-    if rustix::fs::flock(&lock, rustix::fs::FlockOperation::NonBlockingLockExclusive).is_err() {
-        return plain("another daemon runs already");
+    let mut lock = home.lock("daemon")?;
+    if lock.is_none() {
+        // A command that checks for a daemon holds the lock for a moment.
+        sleep(Duration::from_millis(200)).await;
+        lock = home.lock("daemon")?;
     }
+    let Some(lock) = lock else {
+        return plain("another daemon runs already: see \"hf status\", or end it with \"hf daemon stop\"");
+    };
     let account = home.account()?;
-    let (api, database) = (Api::lasting(account.clone(), Database::open(home)?), Database::open(home)?);
+    let (api, database) =
+        (Api::lasting(account.clone(), Box::new(Database::open(home)?)), Database::open(home)?);
     database.keep_temporary_files_at_home()?;
     let mut daemon = Daemon { home: home.clone(), account, api, database, workers: HashMap::new() };
-    // What is left of a daemon that was killed.
-    let _none = std::fs::remove_file(home.socket());
-    let listener = UnixListener::bind(&*home.reach_socket()?).map_err(at(home.socket()))?;
+    let mut stop = pin!(process::stop_signal().map_err(at("signals"))?);
+    let mut listener = Listener::bind(home.path()).map_err(at(home.path()))?;
     let _none_ends = daemon.reload()?;
     // Nobody may listen.
     let _unheard = writeln!(std::io::stdout(), "ready");
-    let mut terminate =
-        tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate()).map_err(at("signals"))?;
-    let mut ticks = interval(PAUSE_MAX);
+    let (mut ticks, mut move_checks) = (interval(PAUSE_MAX), interval(MOVE_CHECK));
+    let mut finder = moved::Finder::default();
     loop {
         tokio::select! {
             _ = ticks.tick() => {
@@ -83,16 +96,20 @@ pub async fn run(home: &Home) -> Result<()> {
                     tracing::error!(%error, "a directory is not synced any more");
                 }
             }
-            accepted = listener.accept() => match accepted {
-                Ok((stream, _)) => {
-                    if let Err(error) = daemon.answer(stream).await {
-                        tracing::debug!(%error, "an order was not answered");
-                    }
+            _ = move_checks.tick() => {
+                if let Err(error) = daemon.follow_moved_folders(&mut finder).await {
+                    tracing::warn!(%error, "cannot follow a moved folder");
                 }
+            }
+            accepted = listener.accept() => match accepted {
+                Ok(stream) => match daemon.answer(stream).await {
+                    Ok(ControlFlow::Break(())) => break,
+                    Ok(ControlFlow::Continue(())) => {}
+                    Err(error) => tracing::debug!(%error, "an order was not answered"),
+                },
                 Err(error) => tracing::warn!(%error, "an order was not taken"),
             },
-            _ = terminate.recv() => break,
-            _ = tokio::signal::ctrl_c() => break,
+            () = &mut stop => break,
         }
     }
     // A pass that is under way is as if it were killed, but that nobody takes its work for the user's.
@@ -102,7 +119,7 @@ pub async fn run(home: &Home) -> Result<()> {
             put_down(&root, &worker.turn).await;
         }
     }
-    let _gone = std::fs::remove_file(home.socket());
+    drop(listener);
     drop(lock);
     Ok(())
 }
@@ -123,7 +140,8 @@ impl Daemon {
         let (account, roots) = (self.home.account()?, self.database.roots()?);
         let is_same = account == self.account;
         if !is_same {
-            (self.api, self.account) = (Api::lasting(account.clone(), Database::open(&self.home)?), account);
+            (self.api, self.account) =
+                (Api::lasting(account.clone(), Box::new(Database::open(&self.home)?)), account);
         }
         self.api.limits().set(&self.database.limits()?);
         let goes = |directory: &PathBuf, worker: &mut Worker| {
@@ -137,7 +155,7 @@ impl Daemon {
         for root in roots {
             self.workers.entry(root.directory.clone()).or_insert_with(|| {
                 let turn = gone.remove(&root.directory).map(|worker| worker.turn).unwrap_or_default();
-                start(root, self.api.clone(), turn)
+                start(root, self.api.clone(), self.home.clone(), turn)
             });
         }
         ending
@@ -150,7 +168,7 @@ impl Daemon {
     }
 }
 
-fn start(root: Root, api: Api, turn: Turn) -> Worker {
+fn start(root: Root, api: Api, home: Home, turn: Turn) -> Worker {
     let paused = root.paused;
     let shown = Shown {
         space: root.synced.space.clone(),
@@ -174,7 +192,7 @@ fn start(root: Root, api: Api, turn: Turn) -> Worker {
             tokio::spawn(Abortable::new(rest, stopped))
         }
         false => {
-            let work = work(root, api, hub.clone(), tasks, show);
+            let work = work(root, api, home, hub.clone(), tasks, show);
             let work = async move {
                 let _turn = own_turn.lock().await;
                 work.await;
@@ -193,8 +211,8 @@ async fn put_down(root: &Root, turn: &Turn) {
         return;
     }
     let done = hold(&root.directory).and_then(|_held| {
-        let linux = Linux::open(&root.directory).map_err(at(&root.directory))?;
-        engine::put_down(&root.synced, Arc::new(linux), sqlite::open(&root.trees)?)
+        let folder = Folder::open(&root.directory).map_err(at(&root.directory))?;
+        engine::put_down(&root.synced, Arc::new(folder), sqlite::open(&root.trees)?)
     });
     if let Err(error) = done {
         tracing::warn!(directory = %root.directory.display(), %error, "what was under way is looked at later");

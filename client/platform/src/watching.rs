@@ -1,37 +1,27 @@
 //! Hearing of what changes in a directory.
 
+use crate::paths;
 use holdfast_client_engine::{disk::INTERNAL, engine::ITSELF, system::Names};
 use notify::{
     ErrorKind, Event, EventKind, RecommendedWatcher, RecursiveMode, Watcher,
     event::{AccessKind, AccessMode, CreateKind, ModifyKind, RenameMode},
 };
 use std::{
-    ffi::OsStr,
     fs::{self, File, FileTimes},
     io,
-    os::unix::ffi::OsStrExt,
     path::{Path, PathBuf},
-    sync::{Arc, Condvar, Mutex, PoisonError},
+    sync::{
+        Arc, Condvar, Mutex, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
     time::{Duration, SystemTime},
 };
 
-/// File systems that other hosts or processes change without the kernel's knowing, by their numbers in `statfs(2)`: NFS, three of
-/// SMB, FUSE, 9p, Ceph, two of AFS, Lustre, GFS2, OCFS2 and VirtualBox's shared folders. They take watches all the same.
-const SHARED: [u32; 13] = [
-    0x6969,
-    0x517b,
-    0xff53_4d42,
-    0xfe53_4d42,
-    0x6573_5546,
-    0x0102_1997,
-    0x00c3_6400,
-    0x5346_414f,
-    0x6b41_4653,
-    0x0bd0_0bd0,
-    0x0116_1970,
-    0x7461_636f,
-    0x786f_4256,
-];
+/// FSEvents and `ReadDirectoryChangesW` watch a whole tree. inotify watches one directory.
+const IS_RECURSIVE: bool = !cfg!(target_os = "linux");
+
+/// The file in `.holdfast` that an [`Echo`] writes where the whole tree is watched.
+const ECHO_FILE: &str = "echo";
 
 /// What is heard of a directory.
 pub enum Heard {
@@ -58,7 +48,7 @@ impl Echo {
 
     pub fn new(directory: &Path) -> Self {
         let is_heard = Arc::new((Mutex::new(true), Condvar::new()));
-        Self { internal: directory.join(OsStr::from_bytes(INTERNAL)), is_heard }
+        Self { internal: directory.join(paths::from_bytes(INTERNAL)), is_heard }
     }
 
     pub fn wait(&self) {
@@ -67,7 +57,11 @@ impl Echo {
         let patience = if std::mem::take(&mut *is_heard) { Self::PATIENCE } else { Self::PATIENCE_UNHEARD };
         let now = SystemTime::now();
         let times = FileTimes::new().set_accessed(now).set_modified(now);
-        if File::open(&self.internal).and_then(|internal| internal.set_times(times)).is_ok() {
+        let sent = match IS_RECURSIVE {
+            true => fs::write(self.internal.join(ECHO_FILE), "."),
+            false => File::open(&self.internal).and_then(|internal| internal.set_times(times)),
+        };
+        if sent.is_ok() {
             drop(changed.wait_timeout_while(is_heard, patience, |is_heard| !*is_heard));
         }
     }
@@ -95,7 +89,7 @@ impl Unwatched {
 
 /// Watches a directory, as far as the system lets it be watched.
 ///
-/// Each directory in it is watched by itself, one after another: while notify watches a tree, it hears nothing, and the
+/// On Linux each directory in it is watched by itself, one after another: while notify watches a tree, it hears nothing, and the
 /// walk through a large one is more than the system remembers for it.
 pub struct Watching {
     directory: PathBuf,
@@ -105,19 +99,23 @@ pub struct Watching {
     /// All its directories are watched.
     is_whole: bool,
     is_shared: bool,
+    /// An event has come since the last look at everything.
+    has_events: Arc<AtomicBool>,
 }
 
 impl Watching {
     /// Has `tell` be called with all that happens in a directory from now on.
     pub fn new(directory: &Path, tell: impl Fn(Heard) + Send + Sync + 'static) -> Self {
+        // Events carry the real path.
+        let directory = paths::canonical(directory).unwrap_or_else(|_| directory.to_owned());
         let mut watching = Self {
-            directory: directory.to_owned(),
+            is_shared: crate::fs::is_shared(&directory),
+            directory,
             tell: Arc::new(tell),
             watcher: None,
             unwatched: Unwatched::default(),
             is_whole: true,
-            is_shared: rustix::fs::statfs(directory)
-                .is_ok_and(|found| SHARED.contains(&(found.f_type as u32))),
+            has_events: Arc::default(),
         };
         watching.start_over();
         watching
@@ -128,12 +126,30 @@ impl Watching {
         self.is_whole && !self.is_shared
     }
 
+    /// Whether events may have been dropped without notice. Windows drops them when many come at once, and notify does not
+    /// report that.
+    pub fn may_have_missed(&self) -> bool {
+        cfg!(windows) && self.has_events.load(Ordering::Relaxed)
+    }
+
+    /// Notes that a look at everything begins.
+    pub fn begin_full_scan(&mut self) {
+        self.has_events.store(false, Ordering::Relaxed);
+        if !self.is_whole() {
+            self.start_over();
+        }
+    }
+
     /// Forgets what was watched, which may have moved unheard, and watches all there is. Who looks at everything then misses
     /// nothing.
-    pub fn start_over(&mut self) {
+    fn start_over(&mut self) {
         let (root, unwatched, tell) = (self.directory.clone(), self.unwatched.clone(), self.tell.clone());
+        let has_events = self.has_events.clone();
         let handler = move |event: notify::Result<Event>| match event {
-            Ok(event) if !event.need_rescan() => hear(&root, &event, &unwatched, &*tell),
+            Ok(event) if !event.need_rescan() => hear(&root, &event, &unwatched, &|heard| {
+                has_events.fetch_or(!matches!(heard, Heard::Echo), Ordering::Relaxed);
+                tell(heard);
+            }),
             // More happened than the system remembers.
             other => {
                 tracing::warn!(error = ?other.err(), "not all was heard: the whole directory is looked at");
@@ -162,13 +178,15 @@ impl Watching {
     /// Watches directories and all that are in them, and says so where it cannot and could before.
     fn watch(&mut self, left: Vec<PathBuf>, was_whole: bool) {
         if let Some(watcher) = &mut self.watcher {
-            let internal = self.directory.join(OsStr::from_bytes(INTERNAL));
-            self.is_whole &= watch_all(watcher, left, &internal);
+            let internal = self.directory.join(paths::from_bytes(INTERNAL));
+            self.is_whole &= match IS_RECURSIVE {
+                true => left.iter().all(|root| watcher.watch(root, RecursiveMode::Recursive).is_ok()),
+                false => watch_all(watcher, left, &internal),
+            };
         }
         if was_whole && !self.is_whole {
-            tracing::warn!(
-                "not all of the directory is watched: it is looked at again and again; raising fs.inotify.max_user_watches may help"
-            );
+            let hint = if IS_RECURSIVE { "" } else { "; raising fs.inotify.max_user_watches may help" };
+            tracing::warn!("not all of the directory is watched: it is looked at again and again{hint}");
         }
     }
 }
@@ -215,23 +233,32 @@ fn hear(root: &Path, event: &Event, unwatched: &Unwatched, tell: &dyn Fn(Heard))
     );
     for path in &event.paths {
         let Ok(inside) = path.strip_prefix(root) else { continue };
-        let mut names: Names = inside.iter().map(|name| name.as_bytes().to_vec()).collect();
+        let mut names = paths::names(inside);
         match names.first() {
             None => tell(Heard::Anything),
             Some(first) if first == INTERNAL => {
-                if matches!(event.kind, EventKind::Modify(ModifyKind::Metadata(_))) {
+                let is_echo = match IS_RECURSIVE {
+                    true => matches!(names.as_slice(), [_, name] if name == ECHO_FILE.as_bytes()),
+                    false => matches!(event.kind, EventKind::Modify(ModifyKind::Metadata(_))),
+                };
+                if is_echo {
                     tell(Heard::Echo);
                 }
             }
             Some(_) => {
-                if may_be_new {
+                if may_be_new && !IS_RECURSIVE {
                     unwatched.add(path);
                 }
                 // Only its time is another, as after each change that has come to it: what is in it may be a million files.
                 let is_directory = || fs::symlink_metadata(path).is_ok_and(|found| found.is_dir());
-                if matches!(event.kind, EventKind::Modify(ModifyKind::Data(_))) && is_directory() {
+                if matches!(event.kind, EventKind::Modify(ModifyKind::Data(_) | ModifyKind::Any))
+                    && is_directory()
+                {
                     names.push(ITSELF.to_vec());
                 }
+                // FSEvents may spell accented letters otherwise than a listing does.
+                #[cfg(target_os = "macos")]
+                tell(Heard::Changed(names.iter().map(|name| crate::unix::calls::composed(name)).collect()));
                 tell(Heard::Changed(names));
             }
         }
@@ -245,7 +272,7 @@ mod tests {
     #[test]
     fn after_an_echo_all_is_heard_that_happened_before() {
         let root = tempfile::tempdir().expect("a directory");
-        fs::create_dir(root.path().join(OsStr::from_bytes(INTERNAL))).expect("it is made");
+        fs::create_dir(root.path().join(paths::from_bytes(INTERNAL))).expect("it is made");
         let (echo, (tell, heard)) = (Echo::new(root.path()), std::sync::mpsc::channel());
         let answer = echo.clone();
         let _watching = Watching::new(root.path(), move |what| match what {

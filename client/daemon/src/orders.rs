@@ -12,16 +12,18 @@ use holdfast_client_engine::{
     system::Names,
 };
 use holdfast_client_link::traffic;
+use holdfast_client_platform::ipc::{self, Stream};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::BTreeMap,
+    io::ErrorKind,
+    ops::ControlFlow,
     path::PathBuf,
     sync::{Arc, atomic::Ordering},
     time::Duration,
 };
 use tokio::{
     io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
-    net::UnixStream,
     time::timeout,
 };
 
@@ -39,6 +41,9 @@ pub struct Shown {
     pub asks: bool,
     /// Files that are not synced, and why; of very many, some.
     pub problems: BTreeMap<String, String>,
+    /// Folders that stay for their ignored files, which needs no action.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub notes: BTreeMap<String, String>,
     pub files: usize,
     /// Files, directories and links that are not synced yet, and bytes that have to come or go for them, at most.
     pub files_left: u64,
@@ -63,6 +68,8 @@ pub struct Shown {
 #[serde(rename_all = "kebab-case")]
 pub enum Order {
     Status,
+    /// Ends the daemon.
+    Stop,
     /// Directories were added, removed, paused. It is answered when those are left alone that are not synced any more.
     Reload,
     /// Looks at everything now.
@@ -98,7 +105,8 @@ enum Said {
 }
 
 impl Daemon {
-    pub(super) async fn answer(&mut self, stream: UnixStream) -> Result<()> {
+    /// Breaks if the daemon is to end.
+    pub(super) async fn answer(&mut self, stream: Stream) -> Result<ControlFlow<()>> {
         let mut stream = BufReader::new(stream);
         let mut line = String::new();
         let read = timeout(Duration::from_secs(1), stream.read_line(&mut line)).await;
@@ -108,13 +116,17 @@ impl Daemon {
         let order: Order = serde_json::from_str(&line).or_else(|_| plain("an order that is none"))?;
         match order {
             Order::Status => {}
+            Order::Stop => {
+                let _client_gone = say(&mut stream, &Said::Shown(Vec::new())).await;
+                return Ok(ControlFlow::Break(()));
+            }
             Order::Reload => {
                 let ended = self.reload()?;
                 tokio::spawn(async move {
                     ended.await;
                     say(&mut stream, &Said::Shown(Vec::new())).await
                 });
-                return Ok(());
+                return Ok(ControlFlow::Continue(()));
             }
             Order::Look => self.workers.values().for_each(|worker| worker.hub.ask()),
             order @ (Order::Conflicts
@@ -124,7 +136,7 @@ impl Daemon {
                 // An engine may be busy with a pass for a while: meanwhile others are answered.
                 let hubs = self.hubs(&order);
                 tokio::spawn(async move { say(&mut stream, &have(hubs, &order).await).await });
-                return Ok(());
+                return Ok(ControlFlow::Continue(()));
             }
         }
         let show = |worker: &Worker| {
@@ -138,7 +150,7 @@ impl Daemon {
         };
         let mut shown: Vec<Shown> = self.workers.values().map(show).collect();
         shown.sort_by(|a, b| a.directory.cmp(&b.directory));
-        say(&mut stream, &Said::Shown(shown)).await
+        say(&mut stream, &Said::Shown(shown)).await.map(ControlFlow::Continue)
     }
 
     /// Whom an order is for.
@@ -151,7 +163,7 @@ impl Daemon {
             Order::Resolve { directory: wanted, .. } | Order::Select { directory: wanted, .. } => {
                 wanted == directory
             }
-            Order::Status | Order::Reload | Order::Look => false,
+            Order::Status | Order::Stop | Order::Reload | Order::Look => false,
         };
         let meant =
             self.workers.iter().filter(|(directory, worker)| !worker.paused && is_meant(directory, worker));
@@ -159,7 +171,7 @@ impl Daemon {
     }
 }
 
-async fn say(stream: &mut BufReader<UnixStream>, said: &Said) -> Result<()> {
+async fn say(stream: &mut BufReader<Stream>, said: &Said) -> Result<()> {
     let text = serde_json::to_string(said).or_else(|error| plain(error.to_string()))?;
     stream.write_all(format!("{text}\n").as_bytes()).await.map_err(at("the daemon's socket"))
 }
@@ -167,9 +179,11 @@ async fn say(stream: &mut BufReader<UnixStream>, said: &Said) -> Result<()> {
 /// Has engines do what was ordered.
 async fn have(hubs: Vec<(PathBuf, Arc<Hub>)>, order: &Order) -> Said {
     let refused = match (order, hubs.len()) {
-        (Order::Confirm { .. }, 0) => Some("nothing is to be confirmed"),
+        (Order::Confirm { .. }, 0) => Some("nothing is to be confirmed: see \"hf status\""),
         (Order::Confirm { .. }, 2..) => Some("more than one directory asks: say which one is meant"),
-        (Order::Resolve { .. } | Order::Select { .. }, 0) => Some("the directory is not synced, or paused"),
+        (Order::Resolve { .. } | Order::Select { .. }, 0) => {
+            Some("the folder is paused: run \"hf sync resume\" first")
+        }
         _ => None,
     };
     if let Some(why) = refused {
@@ -180,7 +194,7 @@ async fn have(hubs: Vec<(PathBuf, Arc<Hub>)>, order: &Order) -> Said {
             Order::Resolve { path, keep, .. } => Work::Resolve(path.clone(), *keep),
             Order::Select { path, selected, .. } => Work::Select(path.clone(), *selected),
             Order::Confirm { undo, .. } => Work::Confirm { undo: *undo },
-            Order::Conflicts | Order::Status | Order::Reload | Order::Look => Work::Conflicts,
+            Order::Conflicts | Order::Status | Order::Stop | Order::Reload | Order::Look => Work::Conflicts,
         };
         let directory = directory.display().to_string();
         match hub.have(work).await {
@@ -197,7 +211,15 @@ async fn have(hubs: Vec<(PathBuf, Arc<Hub>)>, order: &Order) -> Said {
 /// # Errors
 /// Where it does not answer, or refuses.
 pub async fn order(home: &Home, order: &Order) -> Result<Option<Vec<Shown>>> {
-    let Ok(stream) = UnixStream::connect(&*home.reach_socket()?).await else { return Ok(None) };
+    let stream = match ipc::connect(home.path()).await {
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+            return plain(
+                "the daemon runs as another user or as administrator: run hf that way too, or restart the daemon",
+            );
+        }
+        Err(_) => return Ok(None),
+        Ok(stream) => stream,
+    };
     let mut stream = BufReader::new(stream);
     let text = serde_json::to_string(order).or_else(|error| plain(error.to_string()))?;
     stream.write_all(format!("{text}\n").as_bytes()).await.map_err(at("the daemon's socket"))?;
@@ -206,6 +228,8 @@ pub async fn order(home: &Home, order: &Order) -> Result<Option<Vec<Shown>>> {
     match serde_json::from_str(&line) {
         Ok(Said::Shown(shown)) => Ok(Some(shown)),
         Ok(Said::Refused(why)) => plain(why),
-        Err(_) => plain("the daemon's answer is none"),
+        Err(_) => plain(
+            "the daemon did not answer. If hf was upgraded, restart the daemon or log in to this computer again",
+        ),
     }
 }

@@ -2,21 +2,26 @@
 
 use super::{Shown, hold};
 use crate::{
-    api::Api,
+    activity::{Log, Pending},
     database::Root,
+    home::Home,
     hub::{Hub, Tasks},
-    watching::{Echo, Heard, Watching},
 };
 use async_trait::async_trait;
+use holdfast_client_api::Api;
 use holdfast_client_engine::{
-    driver::Driver,
-    engine::{self, Called, Dirty, Engine, Passed},
+    driver::{Activity, Driver},
+    engine::{self, Called, Dirty, Engine, Passed, Problems},
     error::{Error, Result, at, plain},
     server::Server,
     store::{Left, Store},
 };
-use holdfast_client_platform::{linux::Linux, sqlite};
+use holdfast_client_platform::{
+    Folder, process, sqlite,
+    watching::{Echo, Heard, Watching},
+};
 use std::{
+    io::ErrorKind,
     path::Path,
     pin::pin,
     sync::{Arc, atomic::Ordering},
@@ -46,11 +51,18 @@ const AGAIN_MAX: u32 = 8;
 const WHOLE: Duration = Duration::from_secs(10 * 60);
 
 /// Works until it is aborted, and begins anew after what failed.
-pub async fn work(root: Root, api: Api, hub: Arc<Hub>, mut tasks: Tasks, show: watch::Sender<Shown>) {
-    let mut pause = PAUSE_MIN;
+pub async fn work(
+    root: Root,
+    api: Api,
+    home: Home,
+    hub: Arc<Hub>,
+    mut tasks: Tasks,
+    show: watch::Sender<Shown>,
+) {
+    let (mut pause, activity) = (PAUSE_MIN, Arc::new(Pending::new(Log::open(&home).ok(), &root.directory)));
     loop {
         let mut asked = hub.asked.load(Ordering::Acquire);
-        let ended = keep_in_sync(&root, &api, (&hub, &mut tasks), &show, &mut pause).await;
+        let ended = keep_in_sync(&root, &api, (&hub, &mut tasks), (&show, &activity), &mut pause).await;
         let Err(error) = ended else { return };
         let mut goes_on = error.is_passing();
         if error.is_of_damaged_database() {
@@ -60,7 +72,7 @@ pub async fn work(root: Root, api: Api, hub: Arc<Hub>, mut tasks: Tasks, show: w
                 Err(error) => tracing::error!(%error, "the damaged database is in the way"),
             }
         }
-        tell(&error, &root, &show);
+        tell(&error, &root, &show, &activity);
         loop {
             if !goes_on {
                 // That is the answer, for whoever waits.
@@ -95,6 +107,7 @@ struct Attending {
     echo: Echo,
     cursor: watch::Sender<Option<u64>>,
     show: watch::Sender<Shown>,
+    activity: Arc<Pending>,
 }
 
 #[async_trait]
@@ -120,11 +133,16 @@ impl Driver for Attending {
     fn left(&self, Left { nodes, bytes }: Left) {
         self.show.send_modify(|shown| (shown.files_left, shown.bytes_left) = (nodes, bytes));
     }
+
+    fn report(&self, activity: Activity) {
+        self.activity.add(&activity);
+    }
 }
 
 /// Says why a directory is not synced for now.
-fn tell(error: &Error, root: &Root, show: &watch::Sender<Shown>) {
+fn tell(error: &Error, root: &Root, show: &watch::Sender<Shown>, activity: &Pending) {
     tracing::warn!(directory = %root.directory.display(), %error, "not synced for now");
+    activity.add_failure(error);
     show.send_modify(|shown| {
         shown.state = if error.is_passing() { "offline" } else { "stopped" }.to_owned();
         shown.reason = Some(error.to_string());
@@ -148,17 +166,29 @@ async fn keep_in_sync(
     root: &Root,
     api: &Api,
     (hub, tasks): (&Arc<Hub>, &mut Tasks),
-    show: &watch::Sender<Shown>,
+    (show, activity): (&watch::Sender<Shown>, &Arc<Pending>),
     pause: &mut Duration,
 ) -> Result<()> {
     // For as long as it works here; the engine begins with tidying up.
     let _held = hold(&root.directory)?;
-    let linux = Linux::open(&root.directory).map_err(at(&root.directory))?;
+    let folder = Folder::open(&root.directory).or_else(|error| match error.kind() == ErrorKind::NotFound {
+        true => plain(format!(
+            "the folder is missing, and nothing is deleted. Mount its disk; or, if you moved it, run \"hf sync move '{}' NEW_FOLDER\"",
+            root.directory.display()
+        )),
+        false => Err(at(&root.directory)(error)),
+    })?;
     let (cursor, read_to) = watch::channel(None);
     let echo = Echo::new(&root.directory);
-    let driver = Arc::new(Attending { hub: hub.clone(), echo: echo.clone(), cursor, show: show.clone() });
+    let driver = Arc::new(Attending {
+        hub: hub.clone(),
+        echo: echo.clone(),
+        cursor,
+        show: show.clone(),
+        activity: activity.clone(),
+    });
     let (trees, server) = (sqlite::open(&root.trees)?, Arc::new(api.clone()));
-    let mut engine = Engine::open(root.synced.clone(), Arc::new(linux), trees, server, driver)?;
+    let mut engine = Engine::open(root.synced.clone(), Arc::new(folder), trees, server, driver)?;
     engine.limit_memory(memory_mib()?)?;
     let heard = hub.clone();
     let mut watching = Watching::new(engine.path(), move |what| match what {
@@ -177,10 +207,11 @@ async fn keep_in_sync(
             watching.catch_up();
         }
         // Where a file system cannot be watched, or so much of it, it is looked at again and again.
-        let look_every = if watching.is_whole() { WHOLE } else { between_looks(engine.files()) };
+        let is_watched = watching.is_whole() && !watching.may_have_missed();
+        let look_every = if is_watched { WHOLE } else { between_looks(engine.files()) };
         engine.dirty.join(dirty);
         // While large files are on their way, too; what was never tried has its turn before that.
-        let is_idle = done || engine.waits;
+        let is_idle = done || engine.waits || engine.question().is_some();
         if is_idle && tried.elapsed() >= PAUSE_MAX {
             engine.retry(false)?;
             tried = Instant::now();
@@ -188,9 +219,7 @@ async fn keep_in_sync(
         if is_idle && looked.elapsed() >= look_every {
             engine.dirty = Dirty::All;
             looked = Instant::now();
-            if !watching.is_whole() {
-                watching.start_over();
-            }
+            watching.begin_full_scan();
         }
         if asked > retried {
             // Whoever asks wants to know how it is now.
@@ -213,7 +242,7 @@ async fn keep_in_sync(
             match life {
                 Ok(_) => goes_on = true,
                 Err(error) if error.is_passing() && engine.dirty == Dirty::Nothing => {
-                    tell(&error, root, show);
+                    tell(&error, root, show, activity);
                     rest(hub, pause).await;
                     continue;
                 }
@@ -227,28 +256,42 @@ async fn keep_in_sync(
             });
         }
         let began = Instant::now();
-        let passed = match engine.pass().await {
+        let passed = engine.pass().await;
+        activity.write();
+        let passed = match passed {
             Ok(passed) => passed,
             // What is known and what is watched stays good.
             Err(error) if error.is_waited_for() => {
                 is_offline = error.is_passing();
-                tell(&error, root, show);
+                tell(&error, root, show, activity);
                 if !is_offline {
-                    // What is missing may have come back unheard. Whoever waits has this for an answer.
-                    (engine.dirty, answered) = (Dirty::All, asked);
-                    show.send_modify(|shown| shown.answered = asked);
+                    // Whoever waits has this for an answer.
+                    let Problems { listed, notes, .. } = engine.problems()?;
+                    answered = asked;
+                    show.send_modify(|shown| {
+                        (shown.answered, shown.problems, shown.notes) = (asked, listed, notes)
+                    });
                 }
-                rest(hub, pause).await;
+                tokio::select! {
+                    () = rest(hub, pause) => {}
+                    // Changes on the server are synced while a question waits.
+                    () = hub.hears.notified(), if !is_offline => continue,
+                }
+                if !is_offline {
+                    // What is missing may have come back unheard.
+                    engine.dirty = Dirty::All;
+                }
                 continue;
             }
             Err(error) => return Err(error),
         };
         (*pause, is_offline) = (PAUSE_MIN, false);
-        let (count, problems) = engine.problems()?;
+        activity.clear_failure(engine.question().is_some());
+        let Problems { count, listed, notes } = engine.problems()?;
         let unselected = engine.unselected()?;
         done = passed == Passed::Done && engine.dirty == Dirty::Nothing;
         show.send_modify(|shown| {
-            (shown.files, shown.asks) = (engine.files(), false);
+            (shown.files, shown.asks) = (engine.files(), engine.question().is_some());
             shown.unselected = unselected.clone();
             if done {
                 (shown.answered, answered) = (asked, asked);
@@ -266,9 +309,9 @@ async fn keep_in_sync(
                 )),
                 (true, 1) => Some("1 file is not synced".to_owned()),
                 (true, 2..) => Some(format!("{count} files are not synced")),
-                _ => None,
+                _ => engine.question().map(str::to_owned),
             };
-            shown.problems = problems.clone();
+            (shown.problems, shown.notes) = (listed, notes);
         });
         if !done {
             // Who works does not run in a circle.
@@ -280,7 +323,11 @@ async fn keep_in_sync(
         }
         again = 0;
         // What is young is to be older soon than a copy that somebody may put back.
-        let retry = if count == 0 && !engine.is_young { look_every } else { PAUSE_MAX };
+        let retry = if count == 0 && !engine.is_young && !watching.may_have_missed() {
+            look_every
+        } else {
+            PAUSE_MAX
+        };
         tokio::select! {
             () = hub.wake.notified() => settle(hub).await,
             // What has changed elsewhere may take long to come.
@@ -293,8 +340,7 @@ async fn keep_in_sync(
 /// MiB that one directory may take: half of the machine's, unless somebody has said otherwise.
 fn memory_mib() -> Result<u32> {
     let Ok(said) = std::env::var("HF_MEMORY_MIB") else {
-        let machine = rustix::system::sysinfo();
-        let mib = (machine.totalram as u64 * u64::from(machine.mem_unit)) >> 20;
+        let mib = process::memory_bytes().unwrap_or_default() >> 20;
         return Ok(u32::try_from(mib / 2).unwrap_or(u32::MAX).max(engine::LEAST_MIB));
     };
     let mib = holdfast_core::size::parse_in(&said, holdfast_core::size::MIB).ok();

@@ -1,10 +1,13 @@
 //! The server, as this device calls it: one connection that is made again where it ends.
 
+mod account;
 mod bulk;
 mod downward;
+pub mod limits;
+mod receipts;
 mod upward;
 
-use crate::{database::Database, home::Account, limits::Limits, receipts::Receipts};
+pub use account::Account;
 use async_trait::async_trait;
 use bytes::Bytes;
 use downward::Downward;
@@ -15,13 +18,16 @@ use holdfast_client_engine::{
 use holdfast_client_link::{Connection, Fingerprint, LinkError, PATIENCE, Stream, Transport, failure};
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{
-    Call, Changes, ChunkRef, Commit, CommitChunks, Device, Emptied, EmptyTrash, Fetch, Have, KeepSegments,
-    Link, ListDevices, ListDirectory, ListLinks, ListNames, ListShares, ListSpaces, ListTrash, ListVersions,
-    MadeLink, MakeCode, MakeLink, MakeSpace, Manifest, NameChange, NameVersion, NamedVersion, Names, Outcome,
-    Pair, Paired, PairingCode, Range, ReadChanges, ReadManifest, ReadSignatures, RemoveLink, RemoveSpace,
-    Restore, RestoreTo, Restored, RevokeDevice, Share, ShareFolder, SignIn, SignedIn, Spaces, Stage, Trash,
-    Version, VersionOf, call::Call as Asked, failure::Code, name_change, reply::Reply,
+    Call, ChangePassword, Changes, ChunkRef, Commit, CommitChunks, Device, Emptied, EmptyTrash, Fetch, Have,
+    KeepSegments, Link, ListDevices, ListDirectory, ListLinks, ListNames, ListShares, ListSpaces, ListTrash,
+    ListVersions, MadeLink, MakeCode, MakeLink, MakeSpace, Manifest, NameChange, NameVersion, NamedVersion,
+    Names, Outcome, Pair, Paired, PairingCode, Range, ReadChanges, ReadManifest, ReadSignatures, RemoveLink,
+    RemoveSpace, Restore, RestoreTo, Restored, RevokeDevice, Share, ShareFolder, SignIn, SignedIn, Spaces,
+    Stage, Trash, Version, VersionOf, call::Call as Asked, failure::Code, name_change, reply::Reply,
 };
+use limits::Limits;
+pub use receipts::ReceiptStore;
+use receipts::Receipts;
 use std::{
     sync::Arc,
     time::{Duration, Instant},
@@ -107,6 +113,16 @@ fn transport() -> Result<Option<Transport>> {
     Ok(set.map(|set| set.parse()).transpose()?)
 }
 
+/// The fingerprint of the certificate that a server shows.
+///
+/// # Errors
+/// If the server cannot be reached.
+pub async fn fingerprint_of(server: &str) -> Result<Fingerprint> {
+    let connection = Connection::open(server, None, transport()?).await?;
+    connection.close();
+    Ok(connection.fingerprint)
+}
+
 /// Makes this device one of a user's.
 ///
 /// # Errors
@@ -144,8 +160,8 @@ impl Api {
     }
 
     /// The same with receipts that outlast the process.
-    pub fn lasting(account: Account, database: Database) -> Self {
-        Self { receipts: Arc::new(Receipts::lasting(database)), ..Self::new(account) }
+    pub fn lasting(account: Account, store: Box<dyn ReceiptStore>) -> Self {
+        Self { receipts: Arc::new(Receipts::lasting(store)), ..Self::new(account) }
     }
 
     /// How fast bytes of files go.
@@ -375,6 +391,15 @@ impl Api {
     pub async fn make_code(&self) -> Result<PairingCode> {
         let Reply::Code(made) = self.call(Asked::MakeCode(MakeCode {})).await? else { return unexpected() };
         Ok(made)
+    }
+
+    pub async fn change_password(&self, current: String, new: String) -> Result<()> {
+        match self.call(Asked::ChangePassword(ChangePassword { current, new })).await {
+            Err(error) if error.code() == Some(Code::Malformed) => {
+                plain("the server is older than this hf, and cannot change a password: ask its administrator")
+            }
+            done => done.map(drop),
+        }
     }
 
     pub async fn revoke(&self, id: &str) -> Result<()> {

@@ -1,0 +1,211 @@
+//! `hf login`, `logout`, `whoami`, `passwd` and `devices`.
+
+use crate::{
+    args::{DevicesCommand, LoginOptions},
+    asking,
+    listing::Listing,
+    saying::{confirm, say},
+    spaces, times,
+};
+use holdfast_client_api::{Api, Secret, fingerprint_of};
+use holdfast_client_daemon::{control, home::Home};
+use holdfast_client_desktop::{
+    browser,
+    login::{self, Endpoint, LoggedIn},
+    tray,
+};
+use holdfast_client_engine::error::{Result, at, plain};
+use holdfast_client_platform::{autostart, process};
+use holdfast_proto::sync::{Device, failure::Code};
+use serde_json::json;
+use std::io::IsTerminal;
+
+pub async fn login(home: &Home, server: &str, options: LoginOptions) -> Result<()> {
+    let device = options.device.clone().unwrap_or_else(process::host_name);
+    let (mut endpoint, user, secret) = match (&options.user, login::is_sync_address(server)) {
+        (Some(user), is_sync_address) => {
+            let mut endpoint = match is_sync_address {
+                true => Endpoint { address: server.to_owned(), fingerprint: None, web: None },
+                false => discover(home, server, &options).await?,
+            };
+            endpoint.fingerprint = options.fingerprint.clone().or(endpoint.fingerprint);
+            let secret = read_secret(home, &mut endpoint, user, &options).await?;
+            (endpoint, user.clone(), secret)
+        }
+        (None, false) if !options.password_stdin && !options.code_stdin => {
+            let show = |url: &str| {
+                say!("Open this address in a browser on this computer, and confirm there:\n  {url}")
+            };
+            let grant = browser::sign_in(&login::web_origin(server)?, &device, show).await?;
+            (grant.endpoint, grant.user, Secret::Code(grant.code))
+        }
+        (None, _) => {
+            return plain("add --user NAME, or give the URL of the web app to sign in with a browser");
+        }
+    };
+    endpoint.fingerprint = options.fingerprint.or(endpoint.fingerprint);
+    let LoggedIn { account, is_paused, earlier } =
+        login::log_in(home, &endpoint, &user, secret, &device).await?;
+    if is_paused {
+        say!(
+            "This is another server or user: syncing is paused. \"hf sync resume\" joins the folders here with its spaces of the same names"
+        );
+    }
+    say!("This device is now one of {}'s, as {}", account.user, account.name);
+    say!("The server's fingerprint is {}", account.fingerprint()?);
+    if let Some(old) = earlier {
+        say!(
+            "The key that it had before, as {}, is good until \"hf devices revoke {}\"",
+            old.name,
+            old.device
+        );
+    }
+    Ok(())
+}
+
+/// Finds the sync port of a web app. An answer over plain HTTP does not replace the fingerprint of an earlier login.
+async fn discover(home: &Home, server: &str, options: &LoginOptions) -> Result<Endpoint> {
+    let web = login::web_origin(server)?;
+    let mut endpoint = login::discover(&web).await?;
+    let last = home.last_account().ok().flatten();
+    let same = last.filter(|last| last.server == endpoint.address || last.web.as_ref() == Some(&web));
+    if web.starts_with("http://") && options.fingerprint.is_none() {
+        endpoint.fingerprint =
+            same.map(|last| last.fingerprint()).transpose()?.map(|known| known.to_string());
+    }
+    Ok(endpoint)
+}
+
+/// Reads the password or the code. A person sees the fingerprint of an unknown server before typing a password.
+async fn read_secret(
+    home: &Home,
+    endpoint: &mut Endpoint,
+    user: &str,
+    options: &LoginOptions,
+) -> Result<Secret> {
+    if options.code_stdin {
+        return asking::line().map(Secret::Code);
+    } else if options.password_stdin {
+        return asking::line().map(Secret::Password);
+    }
+    if login::expected_fingerprint(home, endpoint)?.is_none() {
+        let shown = fingerprint_of(&endpoint.address)
+            .await
+            .or_else(|error| plain(login::unreachable(&error, endpoint)))?;
+        confirm!(
+            "This server is new to this computer. Go on only if this is the fingerprint that it prints at startup:"
+        );
+        confirm!("  {shown}");
+        endpoint.fingerprint = Some(shown.to_string());
+    }
+    asking::secret(&format!("Password of {user}: ")).map(Secret::Password)
+}
+
+pub async fn logout(home: &Home, offline: bool) -> Result<()> {
+    let account = home.account()?;
+    if !offline {
+        match Api::new(account.clone()).revoke(&account.device).await {
+            // The device may have been revoked before.
+            Err(error) if error.code() != Some(Code::NotSignedIn) => {
+                return plain(format!(
+                    "{error}. Try again later, or run \"hf logout --offline\" and revoke this device in the web app"
+                ));
+            }
+            Ok(()) | Err(_) => {}
+        }
+    }
+    home.keep(&account.clone().without_secret())?;
+    if autostart::is_enabled(&home.program()?) {
+        autostart::disable().map_err(at("cannot turn off the start at login"))?;
+    }
+    tray::quit(home).await?;
+    control::stop(home).await?;
+    confirm!(
+        "Logged out {}. The files stay on this computer; \"hf setup\" starts syncing them again",
+        account.user
+    );
+    if offline {
+        confirm!(
+            "The device {} is not revoked yet: do that on the Account page of the web app",
+            account.name
+        );
+    }
+    Ok(())
+}
+
+pub async fn whoami(home: &Home, json: bool) -> Result<()> {
+    let account = home.account()?;
+    let (spaces, fingerprint) =
+        (Api::new(account.clone()).spaces().await, account.fingerprint()?.to_string());
+    if json {
+        let known = spaces.as_ref().ok();
+        let value = json!({
+            "user": account.user, "device": account.name, "device_id": account.device, "server": account.server,
+            "web": account.web, "fingerprint": fingerprint, "used_bytes": known.map(|spaces| spaces.used),
+            "quota_bytes": known.and_then(|spaces| spaces.quota),
+        });
+        say!("{value:#}");
+    } else {
+        say!("User         {}", account.user);
+        say!("Device       {} ({})", account.name, account.device);
+        say!("Server       {}", account.server);
+        account.web.iter().for_each(|web| say!("Web app      {web}"));
+        say!("Fingerprint  {fingerprint}");
+        spaces.iter().for_each(|spaces| say!("Storage      {}", spaces::usage(spaces)));
+    }
+    spaces.map(drop)
+}
+
+pub async fn change_password(api: &Api) -> Result<()> {
+    let (current, new) = (asking::secret("Current password: ")?, asking::secret("New password: ")?);
+    if std::io::stdin().is_terminal() && asking::secret("New password again: ")? != new {
+        return plain("the new passwords differ, and nothing was changed: run \"hf passwd\" again");
+    }
+    api.change_password(current, new).await?;
+    confirm!("Changed the password. Browsers must sign in again. Devices stay logged in: see \"hf devices\"");
+    Ok(())
+}
+
+pub async fn devices(api: &Api, command: Option<DevicesCommand>, json: bool) -> Result<()> {
+    match command {
+        None | Some(DevicesCommand::List) => list_devices(&api.devices().await?, json),
+        Some(DevicesCommand::Code) => {
+            let made = api.make_code().await?;
+            say!("{}", made.code);
+            confirm!("It is good once, for {} minutes.", made.seconds / 60);
+        }
+        Some(DevicesCommand::Revoke { device }) => {
+            let mut named = api.devices().await?;
+            named.retain(|known| known.id == device || known.name == device);
+            match named.as_slice() {
+                [one] => api.revoke(&one.id).await?,
+                [] => return plain(format!("there is no device {device}: see \"hf devices\"")),
+                _ => {
+                    return plain(format!(
+                        "there are several called {device}: say which by its id, as in \"hf devices\""
+                    ));
+                }
+            }
+            confirm!("Revoked {device}. Its files stay on it");
+        }
+    }
+    Ok(())
+}
+
+fn list_devices(devices: &[Device], json: bool) {
+    let width = devices.iter().map(|device| device.id.len()).max().unwrap_or_default();
+    let mut listing = Listing::new(json, format!("{:<width$}  {:<19}  NAME", "ID", "LOGGED IN"));
+    for Device { id, name, paired_ms, this } in devices {
+        let has_later = devices.iter().any(|other| other.name == *name && other.paired_ms > *paired_ms);
+        let note = match (this, has_later) {
+            (true, _) => " (this one)",
+            (false, true) => " (an earlier login under this name: revoke it if it is not in use)",
+            (false, false) => "",
+        };
+        listing.row(
+            &format!("{id}  {}  {name}{note}", times::show(*paired_ms)),
+            json!({ "id": id, "name": name, "paired_ms": paired_ms, "this": this }),
+        );
+    }
+    listing.finish("You have no devices");
+}

@@ -1,0 +1,76 @@
+//! The options for setting up a computer and for its background programs. The doc comments in this file are help text.
+
+use clap::{Args, Subcommand};
+
+#[derive(Debug, Clone, Args)]
+pub struct LoginOptions {
+    /// Log in with this user name and a password, without a browser
+    #[arg(long, value_name = "NAME")]
+    pub user: Option<String>,
+    /// Read the password from standard input instead of asking for it
+    #[arg(long)]
+    pub password_stdin: bool,
+    /// Log in with a pairing code from standard input (see "hf devices code")
+    #[arg(long, conflicts_with = "password_stdin")]
+    pub code_stdin: bool,
+    /// Name of this device, also used in the names of conflicted copies. Defaults to the host name
+    #[arg(long, value_name = "NAME")]
+    pub device: Option<String>,
+    /// Certificate fingerprint that the server must have, as it prints it at startup. Without this
+    /// option, the first login trusts the server that answers and prints its fingerprint
+    #[arg(long, value_name = "HEX")]
+    pub fingerprint: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub struct SetupOptions {
+    /// URL of the web app, or the server's sync address as HOST:PORT. Without it, a set-up page opens in your browser
+    #[arg(value_name = "SERVER")]
+    pub server: Option<String>,
+    /// Space or shared folder to sync; created if you have no space yet. Defaults to your only space
+    #[arg(long, requires = "server", value_name = "SPACE[/FOLDER]")]
+    pub space: Option<String>,
+    /// Local folder; created if it does not exist. Defaults to ~/Holdfast/SPACE
+    #[arg(long, requires = "server", value_name = "LOCAL_FOLDER")]
+    pub folder: Option<String>,
+    /// Do not download this folder, given as a path in the space. Can be repeated
+    #[arg(long, requires = "server", value_name = "FOLDER")]
+    pub without: Vec<String>,
+    /// Do not start hf when you log in
+    #[arg(long)]
+    pub no_autostart: bool,
+    /// Do not show the tray icon now
+    #[arg(long)]
+    pub no_tray: bool,
+    #[command(flatten)]
+    pub login: LoginOptions,
+}
+
+#[derive(Debug, Subcommand)]
+pub enum DaemonCommand {
+    /// Start the daemon in the background
+    Start,
+    /// Stop the daemon
+    Stop,
+}
+
+#[derive(Debug, Subcommand)]
+pub enum AutostartCommand {
+    /// Start the daemon and the tray icon when you log in
+    Enable,
+    /// Do not start them when you log in
+    Disable,
+}
+
+#[derive(Debug, Args)]
+pub struct TrayOptions {
+    /// Run in the background
+    #[arg(long)]
+    pub detach: bool,
+    /// Close the tray icon and keep syncing
+    #[arg(long, conflicts_with = "detach")]
+    pub quit: bool,
+    /// Open neither the set-up page nor a folder
+    #[arg(long, conflicts_with = "quit")]
+    pub at_login: bool,
+}

@@ -1,0 +1,56 @@
+//! `hf daemon`, `hf autostart` and `hf tray`: the programs that run in the background.
+
+use crate::{
+    args::{AutostartCommand, DaemonCommand, TrayOptions},
+    saying::{confirm, say},
+};
+use holdfast_client_daemon::{control, home::Home};
+use holdfast_client_desktop::{setup, tray};
+use holdfast_client_engine::error::{Result, at};
+use holdfast_client_platform::autostart;
+
+pub async fn daemon(home: &Home, command: Option<DaemonCommand>) -> Result<()> {
+    let said = match command {
+        None => return holdfast_client_daemon::run(home).await,
+        Some(DaemonCommand::Start) if control::start(home).await? => "Started the daemon. See \"hf status\"",
+        Some(DaemonCommand::Start) => "The daemon runs already",
+        Some(DaemonCommand::Stop) if control::stop(home).await? => {
+            "Stopped the daemon. Files are not synced until \"hf daemon start\""
+        }
+        Some(DaemonCommand::Stop) => "The daemon was not running",
+    };
+    confirm!("{said}");
+    Ok(())
+}
+
+pub fn autostart(home: &Home, command: Option<AutostartCommand>) -> Result<()> {
+    match command {
+        None => say!("{}", if autostart::is_enabled(&home.program()?) { "enabled" } else { "disabled" }),
+        Some(AutostartCommand::Enable) => {
+            home.account()?;
+            setup::enable_autostart(home)?;
+            confirm!("hf starts when you log in. To start it now, run \"hf daemon start\"");
+        }
+        Some(AutostartCommand::Disable) => {
+            autostart::disable().map_err(at("cannot turn off the start at login"))?;
+            confirm!("hf no longer starts when you log in. To stop it now, run \"hf daemon stop\"");
+        }
+    }
+    Ok(())
+}
+
+pub async fn tray(home: &Home, TrayOptions { detach, quit, at_login }: TrayOptions) -> Result<()> {
+    if quit {
+        confirm!(
+            "{}",
+            if tray::quit(home).await? { "Closed the tray icon" } else { "The tray icon was not running" }
+        );
+    } else if detach {
+        control::spawn(home, "tray", if at_login { &["--at-login"] } else { &[] })?;
+        confirm!("Holdfast is starting in the background");
+    } else {
+        confirm!("Holdfast shows its tray icon, or its set-up page if this computer is not set up");
+        tray::run(home, at_login).await?;
+    }
+    Ok(())
+}

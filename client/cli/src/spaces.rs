@@ -1,0 +1,99 @@
+//! `hf spaces`, `hf share` and `hf shares`.
+
+use crate::{
+    args::{CreateSpace, SpacesCommand},
+    listing::Listing,
+    place::{Remote, whole},
+    saying::{confirm, say, size},
+    trees,
+};
+use holdfast_client_api::Api;
+use holdfast_client_engine::{
+    error::{Result, plain},
+    server::Server,
+};
+use holdfast_proto::sync::{MakeSpace, Share, Space, Spaces, failure::Code};
+use serde_json::json;
+
+pub async fn run(api: &Api, command: Option<SpacesCommand>, json: bool) -> Result<()> {
+    match command {
+        None | Some(SpacesCommand::List) => return list(api, json).await,
+        Some(SpacesCommand::Create(CreateSpace { name, versions, days, spacing, encrypted, conflicts })) => {
+            api.make_space(MakeSpace { name: name.clone(), versions, days, spacing, encrypted, conflicts })
+                .await?;
+            confirm!("Created the space {name}. Sync it with \"hf sync add {name} LOCAL_FOLDER\"");
+        }
+        Some(SpacesCommand::Delete { name, with_files }) => {
+            trees::remove_space(api, whole(&name), with_files).await?;
+            confirm!("Deleted the space {}", whole(&name));
+        }
+    }
+    Ok(())
+}
+
+/// The storage that a user has taken, and the quota.
+pub fn usage(spaces: &Spaces) -> String {
+    let quota = spaces.quota.map(|quota| format!(" of {}", size(quota))).unwrap_or_default();
+    format!("{}{quota} used", size(spaces.used))
+}
+
+pub async fn list(api: &Api, json: bool) -> Result<()> {
+    let spaces = api.spaces().await?;
+    let mut listing =
+        Listing::new(json, format!("{:<32} {:<8} {:>10} {:>10}", "NAME", "ROLE", "SIZE", "VERSIONS"));
+    for Space { name, role, bytes, files, .. } in &spaces.spaces {
+        // A shared folder counts for its owner.
+        let [bytes, versions] = [bytes, files].map(|number| (role == "owner").then_some(*number));
+        let shown = |number: Option<String>| number.unwrap_or_else(|| "-".to_owned());
+        listing.row(
+            &format!(
+                "{name:<32} {role:<8} {:>10} {:>10}",
+                shown(bytes.map(size)),
+                shown(versions.map(|count| count.to_string()))
+            ),
+            json!({ "name": name, "role": role, "bytes": bytes, "versions": versions }),
+        );
+    }
+    listing.finish("You have no spaces. Make one with \"hf spaces create NAME\"");
+    if !json {
+        say!("{}", usage(&spaces));
+    }
+    Ok(())
+}
+
+/// Shares a folder, or ends that if `role` is empty.
+pub async fn share(remote: &Remote<'_>, text: &str, user: &str, role: &str) -> Result<()> {
+    let (api, place) = (&remote.api, remote.any(text).await?);
+    match api.share(&place.space, &place.path, user, role).await {
+        Err(error)
+            if error.code() == Some(Code::NotFound)
+                && api.manifest(&place.space, place.bytes(), None).await.is_ok() =>
+        {
+            return plain(format!(
+                "{place} is a file, and hf shares only folders. Share its folder, make a link with \"hf link create\", or share the \
+                 file in the web app"
+            ));
+        }
+        done => done?,
+    }
+    match role {
+        "" => confirm!("{place} is no longer shared with {user}"),
+        _ => confirm!("Shared {place} with {user} as {role}"),
+    }
+    Ok(())
+}
+
+pub async fn shares(remote: &Remote<'_>, space: Option<&str>, json: bool) -> Result<()> {
+    let mut listing = Listing::new(json, format!("{:<8} {:<20} PATH", "ROLE", "USER"));
+    for space in remote.given_or_own(space).await? {
+        for Share { path, user, role } in remote.api.shares(&space).await? {
+            let path = String::from_utf8_lossy(&path);
+            listing.row(
+                &format!("{role:<8} {user:<20} {space}/{path}"),
+                json!({ "space": space, "path": path, "user": user, "role": role }),
+            );
+        }
+    }
+    listing.finish("Nothing is shared. Share a folder with \"hf share\"");
+    Ok(())
+}

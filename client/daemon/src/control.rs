@@ -1,0 +1,144 @@
+//! Starts, stops and queries the daemon from another process.
+
+use crate::{Order, Shown, database::Database, home::Home, order};
+use holdfast_client_engine::error::{Result, at, plain};
+use holdfast_client_platform::{autostart, process};
+use std::{
+    fs::{self, File},
+    path::PathBuf,
+    process::{Child, Command, Stdio},
+    time::Duration,
+};
+use tokio::time::{Instant, sleep};
+
+pub const NO_DAEMON: &str = "no daemon runs: start it with \"hf daemon start\"";
+
+const TIMEOUT: Duration = Duration::from_secs(30);
+const POLL: Duration = Duration::from_millis(50);
+
+/// A larger log is set aside when its program starts again.
+const LOG_BYTES_MAX: u64 = 1 << 20;
+
+fn log_path(home: &Home, command: &str) -> PathBuf {
+    home.path().join(format!("{command}.log"))
+}
+
+/// Runs an `hf` command in the background. Its messages go to `COMMAND.log` in the state directory.
+///
+/// # Errors
+/// If it cannot be started.
+pub fn spawn(home: &Home, command: &str, options: &[&str]) -> Result<Child> {
+    let (program, path) = (home.program()?, log_path(home, command));
+    if fs::metadata(&path).is_ok_and(|log| log.len() > LOG_BYTES_MAX) {
+        let _may_be_in_use = fs::rename(&path, path.with_extension("log.old"));
+    }
+    let log = File::options().create(true).append(true).open(&path).map_err(at(&path))?;
+    let mut child = Command::new(&program.executable);
+    child.arg("--home").arg(home.path()).arg(command).args(options).current_dir(home.path());
+    child.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
+    process::detach(&mut child).spawn().map_err(at(&program.executable))
+}
+
+/// Starts the daemon in the background, and waits until it answers. Returns false if it was running.
+///
+/// # Errors
+/// If the user is not logged in, or the daemon does not start.
+pub async fn start(home: &Home) -> Result<bool> {
+    home.account()?;
+    if order(home, &Order::Status).await?.is_some() {
+        return Ok(false);
+    }
+    let is_service = autostart::start_service(&home.program()?);
+    let mut child = if is_service { None } else { Some(spawn(home, "daemon", &[])?) };
+    let deadline = Instant::now() + TIMEOUT;
+    while order(home, &Order::Status).await?.is_none() {
+        let has_ended = child.as_mut().is_some_and(|child| !matches!(child.try_wait(), Ok(None)));
+        // Another process may have started a daemon first.
+        if Instant::now() > deadline || has_ended && home.lock("daemon")?.is_some() {
+            return plain("the daemon did not start: run \"hf daemon\" to see why");
+        }
+        sleep(POLL).await;
+    }
+    Ok(true)
+}
+
+/// Stops the daemon, and waits until it has ended. Returns false if none was running.
+///
+/// # Errors
+/// If it does not end.
+pub async fn stop(home: &Home) -> Result<bool> {
+    if order(home, &Order::Stop).await?.is_none() {
+        return Ok(false);
+    }
+    wait_for_end(home, "daemon").await.map(|()| true)
+}
+
+/// Waits until the `daemon` or the `tray` has released its lock.
+///
+/// # Errors
+/// If that takes too long.
+pub async fn wait_for_end(home: &Home, role: &str) -> Result<()> {
+    let deadline = Instant::now() + TIMEOUT;
+    while home.lock(role)?.is_none() {
+        if Instant::now() > deadline {
+            return plain(format!("the {role} has not ended yet: try again, or end the process hf"));
+        }
+        sleep(POLL).await;
+    }
+    Ok(())
+}
+
+/// Makes a running daemon read its settings again. Returns whether one runs.
+///
+/// # Errors
+/// If it does not answer.
+pub async fn reload(home: &Home) -> Result<bool> {
+    Ok(order(home, &Order::Reload).await?.is_some())
+}
+
+/// Sends an order that only a daemon can carry out.
+///
+/// # Errors
+/// If none runs, or it refuses.
+pub async fn demand(home: &Home, wanted: &Order) -> Result<Vec<Shown>> {
+    order(home, wanted).await?.map_or_else(|| plain(NO_DAEMON), Ok)
+}
+
+/// Pauses or resumes all folders. Returns whether a daemon runs.
+///
+/// # Errors
+/// If the setting cannot be stored.
+pub async fn pause(home: &Home, paused: bool) -> Result<bool> {
+    Database::open(home)?.pause(paused)?;
+    reload(home).await
+}
+
+/// The state of all synced folders.
+pub struct Status {
+    pub is_running: bool,
+    pub folders: Vec<Shown>,
+}
+
+/// # Errors
+/// If the daemon does not answer, or the database cannot be read.
+pub async fn status(home: &Home) -> Result<Status> {
+    let shown = order(home, &Order::Status).await?;
+    let stopped = |root: crate::database::Root| Shown {
+        space: root.synced.space,
+        directory: root.directory.display().to_string(),
+        state: "stopped".to_owned(),
+        reason: Some(NO_DAEMON.to_owned()),
+        ..Shown::default()
+    };
+    let mut status = match shown {
+        Some(folders) => Status { is_running: true, folders },
+        None => Status {
+            is_running: false,
+            folders: Database::open(home)?.roots()?.into_iter().map(stopped).collect(),
+        },
+    };
+    for folder in &mut status.folders {
+        folder.space.truncate(crate::folders::without_pin(&folder.space).len());
+    }
+    Ok(status)
+}

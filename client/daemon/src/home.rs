@@ -1,0 +1,119 @@
+//! The state directory: the account, the databases, the daemon's lock and its log.
+
+use holdfast_client_api::Account;
+use holdfast_client_engine::error::{Error, Result, at, plain};
+use holdfast_client_platform::{autostart::Program, fs as private, paths};
+use std::{
+    fs,
+    io::{ErrorKind::NotFound, Write},
+    path::{Path, PathBuf},
+};
+
+const ACCOUNT: &str = "account.json";
+
+#[derive(Debug, Clone)]
+pub struct Home(PathBuf);
+
+impl Home {
+    /// Opens or creates the `chosen` directory, or the platform's default.
+    ///
+    /// # Errors
+    /// If there is no default, or the directory cannot be created.
+    pub fn open(chosen: Option<PathBuf>) -> Result<Self> {
+        let Some(directory) = chosen.or_else(paths::default_state) else {
+            return plain("there is no home directory: set HF_HOME");
+        };
+        let directory = std::path::absolute(&directory).map_err(at(&directory))?;
+        private::create_private_directory(&directory).map_err(at(&directory))?;
+        Ok(Self(directory))
+    }
+
+    pub fn path(&self) -> &Path {
+        &self.0
+    }
+
+    /// Whether this is in a directory, with the device's key.
+    pub fn is_in(&self, directory: &Path) -> bool {
+        paths::canonical(&self.0).is_ok_and(|home| home.starts_with(directory))
+    }
+
+    /// This program with this state directory, for starting it again.
+    ///
+    /// # Errors
+    /// If the system does not tell where the program is.
+    pub fn program(&self) -> Result<Program> {
+        let executable = std::env::current_exe().map_err(at("the path of hf"))?;
+        // After an upgrade, Linux marks the path of the running program.
+        let current = paths::to_bytes(&executable).strip_suffix(b" (deleted)").map(paths::from_bytes);
+        let state = Some(self.0.clone()).filter(|state| paths::default_state().as_ref() != Some(state));
+        Ok(Program { executable: current.map_or(executable, PathBuf::from), state })
+    }
+
+    pub fn database(&self) -> PathBuf {
+        self.0.join("sync.db")
+    }
+
+    /// The directory with one database for each synced folder.
+    ///
+    /// # Errors
+    /// If it cannot be created.
+    pub fn trees(&self) -> Result<PathBuf> {
+        let directory = self.0.join("trees");
+        private::create_private_directory(&directory).map_err(at(&directory))?;
+        Ok(directory)
+    }
+
+    /// Takes the lock of the `daemon` or the `tray` until the file is dropped. `None` if another process has it.
+    ///
+    /// # Errors
+    /// If the lock file cannot be opened.
+    pub fn lock(&self, role: &str) -> Result<Option<fs::File>> {
+        let path = self.0.join(format!("{role}.lock"));
+        let file =
+            fs::File::options().create(true).truncate(false).write(true).open(&path).map_err(at(&path))?;
+        match file.try_lock() {
+            Ok(()) => Ok(Some(file)),
+            Err(fs::TryLockError::WouldBlock) => Ok(None),
+            Err(fs::TryLockError::Error(error)) => Err(at(&path)(error)),
+        }
+    }
+
+    /// The account that is logged in.
+    ///
+    /// # Errors
+    /// If there is none.
+    pub fn account(&self) -> Result<Account> {
+        let logged_in = self.last_account()?.filter(Account::has_secret);
+        logged_in.map_or_else(|| plain(NOT_LOGGED_IN), Ok)
+    }
+
+    /// The account that is logged in, or was last.
+    ///
+    /// # Errors
+    /// If its file is damaged.
+    pub fn last_account(&self) -> Result<Option<Account>> {
+        let path = self.0.join(ACCOUNT);
+        match fs::read_to_string(&path) {
+            Err(error) if error.kind() == NotFound => Ok(None),
+            text => serde_json::from_str(&text.map_err(at(&path))?).map_err(|_| {
+                Error::Plain(format!("{} is damaged: run \"hf login SERVER\" again", path.display()))
+            }),
+        }
+    }
+
+    /// Stores an account, readable by this user alone.
+    ///
+    /// # Errors
+    /// If it cannot be written.
+    pub fn keep(&self, account: &Account) -> Result<()> {
+        let (path, part) = (self.0.join(ACCOUNT), self.0.join("account.json.part"));
+        let text = serde_json::to_vec_pretty(account).map_err(|error| Error::Plain(error.to_string()))?;
+        let mut file = private::create_private_file(&part).map_err(at(&part))?;
+        file.write_all(&text).and_then(|()| file.sync_all()).map_err(at(&part))?;
+        drop(file);
+        fs::rename(&part, &path).and_then(|()| private::sync_directory(&self.0)).map_err(at(&path))
+    }
+}
+
+pub const NOT_LOGGED_IN: &str =
+    "this computer is not logged in: run \"hf setup SERVER\", or \"hf login SERVER\"";

@@ -1,0 +1,158 @@
+//! Finds a server's sync port, and registers this computer as a device.
+
+use holdfast_client_api::{Account, Secret, pair};
+use holdfast_client_daemon::{control, database::Database, home::Home};
+use holdfast_client_engine::error::{Result, plain};
+use holdfast_client_link::Fingerprint;
+use serde::Deserialize;
+use std::{error::Error, time::Duration};
+use url::Url;
+
+const DISCOVERY_TIMEOUT: Duration = Duration::from_secs(15);
+const DISCOVERY_BYTES_MAX: usize = 4096;
+
+/// Where a device connects.
+#[derive(Debug, Clone, Deserialize)]
+pub struct Endpoint {
+    /// HOST:PORT
+    pub address: String,
+    pub fingerprint: Option<String>,
+    /// The origin of the web app.
+    #[serde(skip)]
+    pub web: Option<String>,
+}
+
+/// The origin of a web address. Any page of the web app will do, and `https://` may be left out.
+///
+/// # Errors
+/// If the text is no web address.
+pub fn web_origin(text: &str) -> Result<String> {
+    let text = text.trim();
+    let url = if text.contains("://") { Url::parse(text) } else { Url::parse(&format!("https://{text}")) };
+    match url {
+        Ok(url) if ["http", "https"].contains(&url.scheme()) => Ok(url.origin().ascii_serialization()),
+        Ok(_) | Err(_) => {
+            plain(format!("{text:?} is not a web address. Write it like https://files.example.org"))
+        }
+    }
+}
+
+/// Whether a server is given by its sync port, as HOST:PORT, and not by its web app.
+pub fn is_sync_address(server: &str) -> bool {
+    !server.contains('/') && server.rsplit_once(':').is_some_and(|(_, port)| !port.ends_with(']'))
+}
+
+/// Asks the web app for the sync port.
+///
+/// # Errors
+/// If it does not answer, or is not Holdfast's.
+pub async fn discover(web: &str) -> Result<Endpoint> {
+    let fetch = async {
+        let client = reqwest::Client::builder().timeout(DISCOVERY_TIMEOUT).build()?;
+        let mut response = client.get(format!("{web}/api/v1/sync")).send().await?;
+        let mut body = Vec::new();
+        while let Some(chunk) = response.chunk().await?.filter(|_| body.len() < DISCOVERY_BYTES_MAX) {
+            body.extend_from_slice(&chunk);
+        }
+        Ok::<_, reqwest::Error>(body)
+    };
+    let body = fetch.await.or_else(|error| {
+        let cause = std::iter::successors(Some(&error as &dyn Error), |error| (*error).source()).last();
+        let cause = cause.map(ToString::to_string).unwrap_or_default();
+        plain(format!(
+            "cannot reach {web}: {cause}. Check the address at which you open Holdfast in a browser"
+        ))
+    })?;
+    match serde_json::from_slice::<Endpoint>(&body) {
+        Ok(endpoint) => Ok(Endpoint { web: Some(web.to_owned()), ..endpoint }),
+        Err(_) => plain(format!(
+            "{web} is not a Holdfast web app with syncing turned on. Use the address at which you open Holdfast in a browser"
+        )),
+    }
+}
+
+/// The fingerprint that a server must have: the given one, or the one that it had at the last login.
+///
+/// # Errors
+/// If the fingerprint is malformed.
+pub fn expected_fingerprint(home: &Home, endpoint: &Endpoint) -> Result<Option<Fingerprint>> {
+    match &endpoint.fingerprint {
+        Some(given) => Ok(Some(given.parse()?)),
+        None => last_at(home, &endpoint.address).map(|last| last.fingerprint()).transpose(),
+    }
+}
+
+/// The last account, if it was at this address.
+pub fn last_at(home: &Home, address: &str) -> Option<Account> {
+    home.last_account().ok().flatten().filter(|last| last.server == address)
+}
+
+pub struct LoggedIn {
+    pub account: Account,
+    /// The synced folders belong to another server or user, and were paused.
+    pub is_paused: bool,
+    /// The same user's earlier login on this server. Its key stays valid, because the state may have been copied from another
+    /// computer.
+    pub earlier: Option<Account>,
+}
+
+/// Registers this computer as a device of `user`, and stores its key.
+///
+/// # Errors
+/// If the server cannot be reached, is another one than expected, or refuses the secret.
+pub async fn log_in(
+    home: &Home,
+    endpoint: &Endpoint,
+    user: &str,
+    secret: Secret,
+    device: &str,
+) -> Result<LoggedIn> {
+    let mut account =
+        match pair(&endpoint.address, user, secret, device, expected_fingerprint(home, endpoint)?).await {
+            Err(error) if error.is_broken_link() => return plain(unreachable(&error, endpoint)),
+            paired => paired?,
+        };
+    let last = home.last_account().ok().flatten();
+    let last = last.filter(|last| last.fingerprint().ok() == account.fingerprint().ok());
+    account.web = endpoint.web.clone().or_else(|| last.as_ref()?.web.clone());
+    // Spaces have the same names on many servers. Local files go to another server only when the user says so.
+    let is_other = last.as_ref().is_none_or(|last| !last.has_secret() && last.user != user);
+    let is_paused = is_other && !Database::open(home)?.roots()?.is_empty();
+    if is_paused {
+        Database::open(home)?.pause(true)?;
+    }
+    home.keep(&account)?;
+    let _none_runs = control::reload(home).await;
+    Ok(LoggedIn { account, is_paused, earlier: last.filter(|last| last.has_secret() && last.user == user) })
+}
+
+/// Explains a failed connection to the sync port.
+pub fn unreachable(error: &impl Error, endpoint: &Endpoint) -> String {
+    match endpoint.web {
+        Some(_) => format!(
+            "{error}. The server's sync port, {}, must be reachable from this computer",
+            endpoint.address
+        ),
+        None => format!(
+            "{error}. Devices sync at a port of their own, which the server says when it starts. You can also give the URL \
+             of the web app, with https:// or http://"
+        ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn addresses_are_read_as_people_paste_them() {
+        for text in
+            ["files.example.org", " HTTPS://Files.example.org/files?space=docs ", "files.example.org/"]
+        {
+            assert_eq!(web_origin(text).ok().as_deref(), Some("https://files.example.org"), "{text}");
+            assert!(!is_sync_address(text), "{text}");
+        }
+        assert!(web_origin("").is_err() && web_origin("file:///etc").is_err() && web_origin("a b").is_err());
+        assert!(is_sync_address("files.example.org:9002") && is_sync_address("[::1]:9002"));
+    }
+}

@@ -1,0 +1,152 @@
+//! The form of the set-up page that chooses spaces and their folders.
+
+use crate::setup;
+use futures::future::join_all;
+use holdfast_client_api::{Account, Api};
+use holdfast_client_daemon::{
+    database::Database,
+    folders::{self, NewFolder, without_pin},
+    home::Home,
+};
+use holdfast_client_engine::error::{Result, plain};
+use std::collections::BTreeMap;
+
+/// Subfolders are offered for this many spaces, and this many of each. `hf sync unselect` reaches the others.
+const SPACES_WITH_SUBFOLDERS: usize = 30;
+const SUBFOLDERS_MAX: usize = 100;
+
+#[derive(Debug, Clone, Default)]
+pub struct SpaceChoice {
+    pub name: String,
+    /// The space does not exist yet.
+    pub is_new: bool,
+    /// The size of the user's own space, or the role in a share.
+    pub summary: String,
+    /// The folder that is synced with it already.
+    pub synced_at: Option<String>,
+    pub is_chosen: bool,
+    pub folder: String,
+    /// Each subfolder, and whether it is downloaded.
+    pub subfolders: BTreeMap<String, bool>,
+}
+
+#[derive(Debug, Default)]
+pub struct Choices {
+    pub spaces: Vec<SpaceChoice>,
+    pub autostart: bool,
+}
+
+impl Choices {
+    /// The user's spaces with the default choices, or a new space if there is none.
+    pub async fn offer(home: &Home, account: &Account, autostart: bool) -> Result<Self> {
+        let (api, roots) = (&Api::new(account.clone()), &Database::open(home)?.roots()?);
+        let offer = async |(index, space): (usize, holdfast_proto::sync::Space)| {
+            let synced = roots.iter().find(|root| without_pin(&root.synced.space) == space.name);
+            let is_own = space.role == "owner";
+            let size = || format!("{}, with old versions", bytesize::ByteSize(space.bytes).display().si());
+            SpaceChoice {
+                is_new: false,
+                summary: if is_own { size() } else { format!("Shared with you as {}", space.role) },
+                synced_at: synced.map(|root| root.directory.display().to_string()),
+                is_chosen: is_own && roots.is_empty(),
+                folder: setup::default_folder(&space.name).display().to_string(),
+                subfolders: match synced.is_none() && index < SPACES_WITH_SUBFOLDERS {
+                    true => subfolders(api, &space.name).await,
+                    false => BTreeMap::new(),
+                },
+                name: space.name,
+            }
+        };
+        let mut spaces = join_all(api.spaces().await?.spaces.into_iter().enumerate().map(offer)).await;
+        if spaces.is_empty() {
+            let name = setup::first_space_name(&account.user);
+            let folder = setup::default_folder(&name).display().to_string();
+            spaces.push(SpaceChoice {
+                name,
+                folder,
+                is_new: true,
+                is_chosen: true,
+                ..SpaceChoice::default()
+            });
+        }
+        Ok(Self { spaces, autostart })
+    }
+
+    /// Keeps the entries of a form that was refused.
+    pub fn with_entries_of(mut self, earlier: Option<&Self>) -> Self {
+        let Some(earlier) = earlier else { return self };
+        for space in &mut self.spaces {
+            if let Some(entry) =
+                earlier.spaces.iter().find(|entry| entry.name == space.name || entry.is_new && space.is_new)
+            {
+                (space.name, space.is_chosen, space.folder) =
+                    (entry.name.clone(), entry.is_chosen, entry.folder.clone());
+                space.subfolders.extend(entry.subfolders.clone());
+            }
+        }
+        Self { autostart: earlier.autostart, ..self }
+    }
+
+    /// Reads a submitted form. Its fields are called `FIELD.INDEX`.
+    pub fn parse(body: &str) -> Self {
+        let (mut spaces, mut autostart) = (BTreeMap::<usize, SpaceChoice>::new(), false);
+        for (field, value) in form_urlencoded::parse(body.as_bytes()) {
+            autostart |= field == "autostart";
+            let Some((field, Ok(index))) = field.split_once('.').map(|(field, index)| (field, index.parse()))
+            else {
+                continue;
+            };
+            let (space, value) = (spaces.entry(index).or_default(), value.into_owned());
+            match field {
+                "name" => space.name = value,
+                "new" => (space.name, space.is_new, space.is_chosen) = (value.trim().to_owned(), true, true),
+                "sync" => space.is_chosen = true,
+                "folder" => space.folder = value,
+                "subfolder" => drop(space.subfolders.entry(value).or_insert(false)),
+                "download" => drop(space.subfolders.insert(value, true)),
+                _ => {}
+            }
+        }
+        Self { spaces: spaces.into_values().collect(), autostart }
+    }
+
+    /// Creates and adds the chosen spaces.
+    pub async fn apply(&self, home: &Home, api: &Api) -> Result<()> {
+        let chosen: Vec<&SpaceChoice> = self.spaces.iter().filter(|space| space.is_chosen).collect();
+        if chosen.is_empty() && Database::open(home)?.roots()?.is_empty() {
+            return plain("Choose at least one space.");
+        }
+        if let Some(space) = chosen.iter().find(|space| !setup::typed_folder(&space.folder).is_absolute()) {
+            let example = setup::default_folder(&space.name);
+            return plain(format!(
+                "Give the whole path of the folder for {}, such as {}",
+                space.name,
+                example.display()
+            ));
+        }
+        for space in chosen {
+            if space.is_new {
+                setup::create_space(api, &space.name).await?;
+            }
+            let without =
+                space.subfolders.iter().filter(|(_, is_kept)| !**is_kept).map(|(name, _)| name.clone());
+            let (directory, without) = (setup::typed_folder(&space.folder), without.collect());
+            folders::add(
+                home,
+                api,
+                &NewFolder { space: space.name.clone(), directory, conflicts: None, without },
+            )
+            .await?;
+        }
+        Ok(())
+    }
+}
+
+async fn subfolders(api: &Api, space: &str) -> BTreeMap<String, bool> {
+    let names = api.directory(space, "", Vec::new()).await.map(|page| page.names).unwrap_or_default();
+    let folders = names
+        .into_iter()
+        .filter(|name| name.file.is_none())
+        .filter_map(|name| String::from_utf8(name.name).ok());
+    folders.take(SUBFOLDERS_MAX).map(|name| (name, true)).collect()
+}

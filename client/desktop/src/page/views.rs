@@ -1,0 +1,128 @@
+//! The HTML of the set-up page. It has no scripts.
+
+use super::choices::{Choices, SpaceChoice};
+use holdfast_client_api::Account;
+use holdfast_client_daemon::Shown;
+use maud::{DOCTYPE, Markup, html};
+
+const STEPS: [&str; 4] = ["Server", "Sign in", "Folders", "Done"];
+
+fn frame(title: &str, step: Option<usize>, error: Option<String>, content: &Markup) -> Markup {
+    html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                title { (title) " – Holdfast" }
+                link rel="stylesheet" href="/style.css";
+            }
+            body {
+                main {
+                    p.brand { "Holdfast" }
+                    @if let Some(current) = step {
+                        ol.steps aria-label="Steps" {
+                            @for (index, name) in STEPS.iter().enumerate() {
+                                li aria-current=[(index == current).then_some("step")] { (name) }
+                            }
+                        }
+                    }
+                    h1 { (title) }
+                    @if let Some(error) = error { p.error role="alert" { (error) } }
+                    (content)
+                }
+            }
+        }
+    }
+}
+
+pub fn expired() -> Markup {
+    let content =
+        html! { p { "Start Holdfast again from your applications, or run " code { "hf setup" } "." } };
+    frame("This address no longer works", None, None, &content)
+}
+
+pub fn server(session: &str, address: &str, error: Option<String>) -> Markup {
+    let content = html! {
+        form method="post" action={ "/" (session) "/server" } {
+            label for="address" { "Server address" }
+            input #address name="address" type="text" inputmode="url" value=(address) required autofocus
+                placeholder="https://files.example.org" spellcheck="false" aria-describedby="hint";
+            p #hint .muted { "The address at which you open Holdfast in a browser. You sign in there next." }
+            button { "Continue" }
+        }
+    };
+    frame("Set up this computer", Some(0), error, &content)
+}
+
+pub fn folders(session: &str, account: &Account, choices: &Choices, error: Option<String>) -> Markup {
+    let content = html! {
+        p.muted {
+            "Signed in as " b { (account.user) } " at " (account.web.as_deref().unwrap_or(&account.server)) ". "
+            a href={ "/" (session) "/server" } { "Change" }
+        }
+        form method="post" action={ "/" (session) "/folders" } {
+            @for (index, space) in choices.spaces.iter().enumerate() { (space_card(index, space)) }
+            p.muted { "Files that are already in a folder are kept and uploaded." }
+            label.check { input type="checkbox" name="autostart" checked[choices.autostart]; "Start Holdfast when I log in" }
+            button { "Start syncing" }
+        }
+    };
+    frame("Choose what to sync", Some(2), error, &content)
+}
+
+fn space_card(index: usize, space: &SpaceChoice) -> Markup {
+    let field = |name: &str| format!("{name}.{index}");
+    html! {
+        div.card role="group" aria-label=(space.name) {
+            @if let Some(folder) = &space.synced_at {
+                b { (space.name) }
+                p.muted { "Synced with " (folder) }
+            } @else {
+                @if space.is_new {
+                    label for=(field("new")) { "Name of your first space" }
+                    input id=(field("new")) name=(field("new")) type="text" value=(space.name) required spellcheck="false";
+                    p.muted { "A space is a top-level folder on the server. Use lowercase letters, digits and hyphens." }
+                } @else {
+                    input type="hidden" name=(field("name")) value=(space.name);
+                    label.check {
+                        input type="checkbox" name=(field("sync")) checked[space.is_chosen];
+                        b { (space.name) } span.muted { (space.summary) }
+                    }
+                }
+                div.settings {
+                    label for=(field("folder")) { "Folder on this computer" }
+                    input id=(field("folder")) name=(field("folder")) type="text" value=(space.folder) spellcheck="false";
+                    @if !space.subfolders.is_empty() {
+                        details open[space.subfolders.values().any(|is_kept| !is_kept)] {
+                            summary { "Choose subfolders" }
+                            @for (name, is_kept) in &space.subfolders {
+                                input type="hidden" name=(field("subfolder")) value=(name);
+                                label.check { input type="checkbox" name=(field("download")) value=(name) checked[*is_kept]; (name) }
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+pub fn done(account: &Account, folders: &[Shown], autostart: bool) -> Markup {
+    let content = html! {
+        @for folder in folders {
+            div.card {
+                b { (folder.space) }
+                p.muted { (folder.directory) }
+                @if folder.state == "paused" { p { "This folder is paused. Resume it from the tray icon." } }
+            }
+        }
+        p {
+            "Files in these folders are synced in the background"
+            @if autostart { ", also after you log in again" }
+            ". The tray icon shows how that stands. You can close this page."
+        }
+        @if let Some(web) = &account.web { p { a href=(web) { "Open the web app" } } }
+    };
+    frame("This computer is set up", Some(3), None, &content)
+}

@@ -1,0 +1,87 @@
+//! The steps of setting up a computer that follow the login.
+
+use crate::tray;
+use holdfast_client_api::Api;
+use holdfast_client_daemon::{control, home::Home};
+use holdfast_client_engine::error::{Result, at};
+use holdfast_client_platform::{autostart, paths};
+use holdfast_proto::sync::MakeSpace;
+use std::path::PathBuf;
+
+/// The settings of a new space, unless the user chooses others.
+pub const DEFAULT_VERSIONS: u32 = 30;
+pub const DEFAULT_SPACING_SECONDS: u32 = 60;
+
+/// `~/Holdfast/NAME`, with the last name of a space or shared folder.
+pub fn default_folder(space: &str) -> PathBuf {
+    // Another user has chosen the name of a shared folder.
+    let name = space.rsplit('/').next().unwrap_or_default().replace(['\\', ':'], "_");
+    let name = name.trim_matches('.');
+    paths::home().unwrap_or_default().join("Holdfast").join(if name.is_empty() { "shared" } else { name })
+}
+
+/// Reads a folder as people type or paste it: in quotation marks, or beginning with `~`.
+pub fn typed_folder(text: &str) -> PathBuf {
+    let text = text.trim().trim_matches('"');
+    let rest =
+        text.strip_prefix('~').filter(|rest| rest.is_empty() || rest.starts_with(std::path::is_separator));
+    match rest.zip(paths::home()) {
+        Some((rest, home)) => home.join(rest.trim_start_matches(std::path::is_separator)),
+        None => text.into(),
+    }
+}
+
+/// A valid name for a user's first space.
+pub fn first_space_name(user: &str) -> String {
+    let lowercase = user.to_ascii_lowercase();
+    let words: Vec<&str> =
+        lowercase.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
+    let name: String = words.join("-").chars().take(50).collect();
+    format!("{name}-files").trim_start_matches('-').to_owned()
+}
+
+/// # Errors
+/// If the name is invalid or taken.
+pub async fn create_space(api: &Api, name: &str) -> Result<()> {
+    let (versions, spacing) = (DEFAULT_VERSIONS, DEFAULT_SPACING_SECONDS);
+    let (name, conflicts) = (name.to_owned(), "copy".to_owned());
+    api.make_space(MakeSpace { name, versions, spacing, conflicts, ..MakeSpace::default() }).await
+}
+
+/// # Errors
+/// If the system's start-up settings cannot be written.
+pub fn enable_autostart(home: &Home) -> Result<()> {
+    autostart::enable(&home.program()?).map_err(at("cannot set up the start at login"))
+}
+
+/// Starts syncing now: also at every login if `at_login`, and with the tray icon if `with_tray` and there is a desktop.
+///
+/// # Errors
+/// If the daemon does not start.
+pub async fn start(home: &Home, at_login: bool, with_tray: bool) -> Result<()> {
+    if at_login {
+        enable_autostart(home)?;
+    }
+    if !control::start(home).await? {
+        control::reload(home).await?;
+    }
+    if with_tray && tray::has_desktop() {
+        control::spawn(home, "tray", &["--at-login"])?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn default_names_are_valid_and_stay_in_the_holdfast_folder() {
+        assert_eq!(first_space_name("Ada.Lovelace@example.org"), "ada-lovelace-example-org-files");
+        for (space, name) in
+            [("docs", "docs"), ("docs/team", "team"), ("docs/..", "shared"), ("a/C:\\x", "C__x")]
+        {
+            assert!(default_folder(space).ends_with(PathBuf::from("Holdfast").join(name)), "{space}");
+        }
+    }
+}

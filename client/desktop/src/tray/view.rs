@@ -1,0 +1,317 @@
+//! Decides what the tray icon, its menu and its notifications say.
+
+use holdfast_client_api::Account;
+use holdfast_client_daemon::{
+    Shown,
+    activity::{CONFLICT, DOWNLOADED, Entry, UPLOADED},
+    control::Status,
+};
+use holdfast_client_platform::paths;
+use holdfast_core::text::in_one_line;
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
+
+const RECENT_MAX: usize = 8;
+const PROBLEMS_MAX: usize = 10;
+const LABEL_CHARS_MAX: usize = 110;
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum State {
+    Synced,
+    #[default]
+    Syncing,
+    Paused,
+    Offline,
+    Attention,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Action {
+    OpenFolder(PathBuf),
+    OpenWeb(String),
+    Pause(bool),
+    Confirm { directory: PathBuf, undo: bool },
+    StartDaemon,
+    SetUp,
+    Quit,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Item {
+    /// Without an action it is plain text.
+    Entry(String, Option<Action>),
+    Submenu(String, Vec<Item>),
+    Separator,
+}
+
+fn label(text: &str) -> String {
+    let line = in_one_line(text);
+    let cut = line.char_indices().nth(LABEL_CHARS_MAX).map(|(end, _)| format!("{}…", &line[..end]));
+    cut.unwrap_or(line)
+}
+
+fn text(text: &str) -> Item {
+    Item::Entry(label(text), None)
+}
+
+fn button(text: &str, action: Action) -> Item {
+    Item::Entry(label(text), Some(action))
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct View {
+    pub state: State,
+    pub headline: String,
+    pub menu: Vec<Item>,
+}
+
+impl View {
+    pub fn of_failure(error: &str) -> Self {
+        let menu = vec![text(error), Item::Separator, button("Quit Holdfast", Action::Quit)];
+        Self { state: State::Attention, headline: label(error), menu }
+    }
+
+    pub fn of(account: Option<&Account>, status: &Status, entries: &[Entry]) -> Self {
+        let (state, headline) = summary(account.is_some(), status);
+        let mut menu = vec![text(&headline)];
+        menu.extend(status.folders.iter().filter(|_| status.is_running).flat_map(troubles));
+        menu.push(Item::Separator);
+        let open = |folder: &Shown| Action::OpenFolder(folder.directory.clone().into());
+        match status.folders.as_slice() {
+            [] => {}
+            [only] => menu.push(button("Open folder", open(only))),
+            all => {
+                let items = all.iter().map(|folder| button(&folder.space, open(folder)));
+                menu.push(Item::Submenu("Open folder".to_owned(), items.collect()));
+            }
+        }
+        menu.extend(
+            account
+                .and_then(|account| account.web.clone())
+                .map(|web| button("Open web app", Action::OpenWeb(web))),
+        );
+        menu.extend([Item::Submenu("Recent files".to_owned(), recent(entries)), Item::Separator]);
+        if account.is_some() && !status.folders.is_empty() {
+            menu.push(
+                match (status.is_running, status.folders.iter().any(|folder| folder.state == "paused")) {
+                    (false, _) => button("Start syncing", Action::StartDaemon),
+                    (true, true) => button("Resume syncing", Action::Pause(false)),
+                    (true, false) => button("Pause syncing", Action::Pause(true)),
+                },
+            );
+        }
+        menu.push(button(if account.is_some() { "Add a folder…" } else { "Set up…" }, Action::SetUp));
+        menu.extend([Item::Separator, button("Quit Holdfast", Action::Quit)]);
+        Self { state, headline, menu }
+    }
+}
+
+fn summary(is_logged_in: bool, status: &Status) -> (State, String) {
+    let any = |state: &str| status.folders.iter().any(|folder| folder.state == state);
+    let (state, headline) = if !is_logged_in || status.folders.is_empty() {
+        (State::Attention, "Not set up")
+    } else if !status.is_running {
+        (State::Attention, "Syncing is off")
+    } else if status.folders.iter().any(|folder| folder.asks) {
+        (State::Attention, "Waiting for your answer")
+    } else if any("stopped") {
+        (State::Attention, "A folder is not syncing")
+    } else if any("paused") {
+        (State::Paused, "Paused")
+    } else if any("offline") {
+        (State::Offline, "Cannot reach the server")
+    } else if any("syncing") {
+        let (files, bytes) = status
+            .folders
+            .iter()
+            .fold((0, 0), |sum, folder| (sum.0 + folder.files_left, sum.1 + folder.bytes_left));
+        let left = format!("Syncing {files} files, {} to go", bytesize::ByteSize(bytes).display().si());
+        return (State::Syncing, if files > 1 { left } else { "Syncing".to_owned() });
+    } else if any("problems") {
+        (State::Attention, "Some files are not synced")
+    } else {
+        (State::Synced, "Up to date")
+    };
+    (state, headline.to_owned())
+}
+
+/// A question without its advice for the command line.
+fn question(folder: &Shown) -> String {
+    format!(
+        "{}: {}",
+        folder.space,
+        folder.reason.as_deref().and_then(|reason| reason.split(':').next()).unwrap_or_default()
+    )
+}
+
+/// The menu items for the question, the failure or the unsynced files of a folder.
+fn troubles(folder: &Shown) -> Vec<Item> {
+    let directory = PathBuf::from(&folder.directory);
+    if folder.asks {
+        let answer = |undo| Action::Confirm { directory: directory.clone(), undo };
+        let answers = vec![button("Restore them", answer(true)), button("Delete them", answer(false))];
+        return vec![Item::Submenu(label(&question(folder)), answers)];
+    }
+    if let Some(reason) =
+        folder.reason.as_ref().filter(|_| ["stopped", "offline"].contains(&folder.state.as_str()))
+    {
+        return vec![text(&format!("{}: {reason}", folder.space))];
+    }
+    let problems = folder.problems.iter().take(PROBLEMS_MAX);
+    let items: Vec<Item> =
+        problems.map(|(path, why)| button(&format!("{path}: {why}"), show_file(&directory, path))).collect();
+    Vec::from_iter(
+        (!items.is_empty()).then(|| Item::Submenu(label(&format!("Not synced in {}", folder.space)), items)),
+    )
+}
+
+/// Opens the nearest folder around a file. The file itself is never opened, because another user may have made it a program.
+fn show_file(directory: &Path, path: &str) -> Action {
+    // On macOS, a folder with an extension may be an application.
+    let is_plain = |name: &&str| !name.contains(['.', '\\', ':']);
+    let above = path.rsplit_once('/').map_or("", |(above, _)| above);
+    let plain: Vec<&str> = above.split('/').take_while(is_plain).collect();
+    let folder = paths::below(directory, &plain.join("/"));
+    let is_folder =
+        |path: &&Path| *path == directory || path.symlink_metadata().is_ok_and(|found| found.is_dir());
+    Action::OpenFolder(folder.ancestors().find(is_folder).unwrap_or(directory).to_owned())
+}
+
+fn file_name(entry: &Entry) -> &str {
+    entry.path.rsplit('/').next().unwrap_or_default()
+}
+
+fn recent(entries: &[Entry]) -> Vec<Item> {
+    let mut seen = BTreeSet::new();
+    let files =
+        entries.iter().filter(|entry| !entry.path.is_empty() && seen.insert((&entry.directory, &entry.path)));
+    let files = files.filter(|entry| [UPLOADED, DOWNLOADED, CONFLICT].contains(&entry.action.as_str()));
+    let item = |entry: &Entry| button(file_name(entry), show_file(Path::new(&entry.directory), &entry.path));
+    let items: Vec<Item> = files.take(RECENT_MAX).map(item).collect();
+    if items.is_empty() { vec![text("None yet")] } else { items }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Notification {
+    pub title: &'static str,
+    pub body: String,
+}
+
+impl Notification {
+    pub fn new(title: &'static str, body: String) -> Self {
+        Self { title, body: in_one_line(&body) }
+    }
+}
+
+/// Remembers what the user was told, so that each conflict and question is reported once.
+#[derive(Default)]
+pub struct Notifier {
+    /// The newest log entry at the last call.
+    last_entry: Option<i64>,
+    asking: BTreeSet<String>,
+    /// The files that wait for a decision, each with its folder.
+    undecided: BTreeSet<(String, String)>,
+}
+
+impl Notifier {
+    pub fn news(&mut self, folders: &[Shown], entries: &[Entry]) -> Vec<Notification> {
+        let mut news = Vec::new();
+        let last = self.last_entry.replace(entries.first().map_or(0, |entry| entry.id)).unwrap_or(i64::MAX);
+        let copies: Vec<&Entry> =
+            entries.iter().filter(|entry| entry.id > last && entry.action == CONFLICT).collect();
+        if let Some(first) = copies.first() {
+            let more =
+                if copies.len() > 1 { format!(" and {} more", copies.len() - 1) } else { String::new() };
+            let body = format!("Both versions were kept. See {}{more}.", file_name(first));
+            news.push(Notification::new("Two devices changed the same file", body));
+        }
+        for folder in folders {
+            if folder.asks && self.asking.insert(folder.directory.clone()) {
+                let body = format!("{}. Answer in the Holdfast menu.", question(folder));
+                news.push(Notification::new("Delete these files?", body));
+            } else if ["synced", "problems"].contains(&folder.state.as_str()) {
+                self.asking.remove(&folder.directory);
+                self.undecided.retain(|(directory, path)| {
+                    *directory != folder.directory || folder.problems.contains_key(path)
+                });
+            }
+            let held = folder.problems.iter().filter(|(_, why)| *why == holdfast_client_engine::engine::HELD);
+            let new: Vec<_> = held
+                .filter(|(path, _)| self.undecided.insert((folder.directory.clone(), (*path).clone())))
+                .collect();
+            if let Some((path, _)) = new.first() {
+                let body =
+                    format!("{path} is not synced until you choose a version with \"hf conflicts resolve\".");
+                news.push(Notification::new("Two devices changed the same file", body));
+            }
+        }
+        news
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn folder(state: &str, asks: bool) -> Shown {
+        let reason = Some(
+            "60 of 61 files and directories would be deleted on the server: if that is meant".to_owned(),
+        );
+        Shown {
+            space: "docs".into(),
+            directory: "/d".into(),
+            state: state.into(),
+            asks,
+            reason,
+            ..Shown::default()
+        }
+    }
+
+    fn entry(id: i64, action: &str, path: &str) -> Entry {
+        Entry {
+            id,
+            time_ms: 0,
+            action: action.into(),
+            directory: "/d".into(),
+            path: path.into(),
+            detail: String::new(),
+        }
+    }
+
+    #[test]
+    fn the_icon_shows_the_worst_state_and_is_never_green_without_a_daemon() {
+        let state = |is_running, states: &[&str]| {
+            summary(
+                true,
+                &Status { is_running, folders: states.iter().map(|state| folder(state, false)).collect() },
+            )
+            .0
+        };
+        assert_eq!(state(true, &["synced", "synced"]), State::Synced);
+        assert_eq!(state(true, &["synced", "offline"]), State::Offline);
+        assert_eq!(state(true, &["syncing", "stopped"]), State::Attention);
+        assert_eq!(state(true, &["synced", "problems"]), State::Attention);
+        assert_eq!((state(false, &["synced"]), state(true, &[])), (State::Attention, State::Attention));
+    }
+
+    #[test]
+    fn conflicts_and_questions_are_reported_once() {
+        let (mut notifier, old) = (Notifier::default(), entry(1, CONFLICT, "old"));
+        assert_eq!(notifier.news(&[], std::slice::from_ref(&old)), []);
+        let (folders, entries) = ([folder("stopped", true)], [entry(2, CONFLICT, "a/new"), old]);
+        let bodies: Vec<String> =
+            notifier.news(&folders, &entries).into_iter().map(|told| told.body).collect();
+        let question = "docs: 60 of 61 files and directories would be deleted on the server. Answer in the Holdfast menu.";
+        assert_eq!(bodies, ["Both versions were kept. See new.", question]);
+        assert_eq!(notifier.news(&folders, &entries), []);
+    }
+
+    #[test]
+    fn recent_files_leave_out_deleted_ones_and_open_only_folders() {
+        let entries =
+            [entry(3, "deleted-here", "gone"), entry(2, DOWNLOADED, "x.app/run"), entry(1, UPLOADED, "gone")];
+        assert_eq!(recent(&entries), [button("run", Action::OpenFolder("/d".into()))]);
+    }
+}

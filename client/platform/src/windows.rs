@@ -1,0 +1,7 @@
+//! Windows.
+
+pub mod files;
+pub mod fs;
+pub mod ipc;
+pub mod process;
+mod win32;
