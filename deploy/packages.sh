@@ -37,6 +37,7 @@ test)
     want chromium "command -v chromium || command -v chromium-browser || command -v google-chrome"
     want fonts-liberation "fc-list | grep -q ."
     want curl "command -v curl"
+    want git "command -v git"
     want procps "type -P kill"
     want mount "command -v mount"
     want xz-utils "command -v xz"
@@ -47,6 +48,8 @@ test)
     want oathtool "command -v oathtool"
     want slapd "test -x /usr/sbin/slapd"
     wish bindfs
+    wish dbus-bin dbus-send
+    wish dbus-daemon
     wish exfat-fuse mount.exfat-fuse
     wish exfatprogs mkfs.exfat
     wish fuse3 fusermount3

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path, PureWindowsPath
 
 from sandbox import eventually, expect, run, spawn
-from windows_devices import Device, Result, execute, output
+from sync_devices import Device, Result, execute, output
 
 # Wine 8 lacks this library, without which Rust programs do not start. Windows has it.
 BCRYPTPRIMITIVES = """

@@ -143,8 +143,8 @@ fn unselecting_refusals_backups_and_emptied_directories_lose_nothing() {
 #[test]
 fn devices_that_only_follow_change_nothing_and_directories_keep_their_nodes() {
     let (mut kills, mut upheavals) = (0, 0);
-    // Those beyond have found faults in what leaves a disk when it is not selected.
-    for seed in seeds(60).chain([217, 254, 335, 450, 898]) {
+    // The fixed seeds have found faults in unselecting, and in scans that renames overtake.
+    for seed in seeds(60).chain([217, 254, 335, 450, 768, 898]) {
         let report = devices::alone::run(seed);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
         assert_eq!(report, devices::alone::run(seed), "seed {seed} is not deterministic");

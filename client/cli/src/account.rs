@@ -40,7 +40,9 @@ pub async fn login(home: &Home, server: &str, options: LoginOptions) -> Result<(
             (grant.endpoint, grant.user, Secret::Code(grant.code))
         }
         (None, _) => {
-            return plain("add --user NAME, or give the URL of the web app to sign in with a browser");
+            return plain(
+                "add --user NAME, or give the URL of the web app, with https:// or http://, to sign in with a browser",
+            );
         }
     };
     endpoint.fingerprint = options.fingerprint.or(endpoint.fingerprint);

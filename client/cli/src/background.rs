@@ -6,7 +6,7 @@ use crate::{
 };
 use holdfast_client_daemon::{control, home::Home};
 use holdfast_client_desktop::{setup, tray};
-use holdfast_client_engine::error::{Result, at};
+use holdfast_client_engine::error::{Result, at, plain};
 use holdfast_client_platform::autostart;
 
 pub async fn daemon(home: &Home, command: Option<DaemonCommand>) -> Result<()> {
@@ -44,6 +44,10 @@ pub async fn tray(home: &Home, TrayOptions { detach, quit, at_login }: TrayOptio
         confirm!(
             "{}",
             if tray::quit(home).await? { "Closed the tray icon" } else { "The tray icon was not running" }
+        );
+    } else if !at_login && !tray::has_desktop() {
+        return plain(
+            "the tray icon needs a desktop session. Use \"hf setup SERVER\" and \"hf status\" instead",
         );
     } else if detach {
         control::spawn(home, "tray", if at_login { &["--at-login"] } else { &[] })?;

@@ -5,7 +5,7 @@ use crate::{
     listing::Listing,
     place::{Place, Remote, is_local},
     progress,
-    saying::{confirm, size},
+    saying::{advise, confirm, size},
     spaces, times, trees,
 };
 use holdfast_client_api::Api;
@@ -59,7 +59,7 @@ pub async fn list(remote: &Remote<'_>, text: Option<&str>, json: bool) -> Result
                 let name = place.path.rsplit('/').next().unwrap_or_default();
                 list_entry(&mut listing, name.as_bytes(), Some(&listed.file));
             }
-            Err(error) => return Err(error),
+            Err(error) => return Err(advise(&place.to_string(), "See \"hf spaces\"")(error)),
         }
     }
     listing.finish(&format!("{place} is empty"));

@@ -4,7 +4,7 @@ use crate::{
     files::missing,
     listing::Listing,
     place::{Place, Remote},
-    saying::{confirm, count, name_of, say, size},
+    saying::{advise, confirm, count, name_of, say, size},
     times,
 };
 use futures::{StreamExt, stream};
@@ -96,6 +96,9 @@ pub async fn restore(remote: &Remote<'_>, text: &str, version: Option<u64>) -> R
         (Err(error), None) if error.code() == Some(Code::NotFound) => {
             return restore_folder(&remote.api, &place).await;
         }
+        (Err(error), None) if !error.is_passing() => {
+            return plain(format!("{place}: {error}. \"hf versions\" lists the numbers for --version"));
+        }
         (Err(error), _) => return Err(error),
         (Ok(()), Some(version)) => confirm!("Restored version {version} of {place} as its newest version"),
         (Ok(()), None) => confirm!("Restored {place}"),
@@ -162,11 +165,12 @@ async fn restore_folder(api: &Api, place: &Place) -> Result<()> {
 /// Makes all that is below a place what it was.
 pub async fn restore_to(remote: &Remote<'_>, text: &str, at: &str) -> Result<()> {
     let (api, place) = (&remote.api, remote.any(text).await?);
+    let name = place.to_string();
     let at_ms = times::parse_past(at, api.now_ms().await?)?;
     let mut asked =
         RestoreTo { path: place.bytes().to_vec(), space: place.space, at_ms, ..RestoreTo::default() };
     let (mut all, so_far) = (Restored::default(), ProgressBar::new_spinner());
-    let mut count = |done: Restored| {
+    let mut tally = |done: Restored| {
         (all.files, all.removed) = (all.files + done.files, all.removed + done.removed);
         (all.unknown, all.earlier) = (all.unknown + done.unknown, all.earlier + done.earlier);
         (all.names, all.is_cut) = (all.names + done.names, all.is_cut || done.is_cut);
@@ -175,18 +179,22 @@ pub async fn restore_to(remote: &Remote<'_>, text: &str, at: &str) -> Result<()>
         so_far.tick();
     };
     loop {
-        let mut done = api.restore_to(asked.clone()).await?;
+        let mut done = api
+            .restore_to(asked.clone())
+            .await
+            .map_err(advise(&name, "Check the path with \"hf ls\", and the time with \"hf versions\""))?;
         let after = done.after.take();
-        count(done);
+        tally(done);
         let Some(after) = after else { break };
         asked.after = after;
     }
-    api.restore_names(asked, count).await?;
+    api.restore_names(asked, tally).await?;
     let Restored { files, removed, unknown, earlier, names, taken, is_cut, .. } = all;
     so_far.finish_and_clear();
     let time = times::show_with_zone(at_ms);
     match files + names + unknown == 0 && taken.is_empty() {
         true => say!("Nothing to restore: everything is as it was at {time}"),
+        false if files == 1 => say!("1 file is as it was at {time}"),
         false => say!("{files} files are as they were at {time}"),
     }
     if removed > 0 {

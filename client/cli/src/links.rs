@@ -5,7 +5,7 @@ use crate::{
     asking,
     listing::Listing,
     place::{Place, Remote},
-    saying::{confirm, say},
+    saying::{advise, confirm, say},
     times,
 };
 use holdfast_client_engine::error::{Result, plain};
@@ -39,7 +39,7 @@ pub async fn run(remote: &Remote<'_>, command: LinkCommand) -> Result<()> {
                 Some(name) => (remote.whole_space(&space).await?, name),
                 None => (space_of_url(&space)?, space),
             };
-            api.remove_link(&space, &name).await?;
+            api.remove_link(&space, &name).await.map_err(advise(&space, "See \"hf link list\""))?;
             confirm!("Removed the link");
             Ok(())
         }

@@ -1,6 +1,6 @@
 //! How far long work is, for whoever looks: nothing is drawn where standard error is no terminal.
 
-use crate::saying::{count, size};
+use crate::saying::{count, name_of, size};
 use holdfast_client_daemon::Shown;
 use indicatif::{ProgressBar, ProgressStyle};
 
@@ -48,12 +48,13 @@ impl Waiting {
 
 /// What is still to be synced of a directory; nothing where that is nothing.
 pub fn to_go(root: &Shown) -> String {
-    match root.files_left {
-        0 => String::new(),
-        _ if root.state != "syncing" => String::new(),
-        files if root.bytes_left == 0 => format!(", {} to go", count(files, "file")),
-        files => format!(", {} with {} to go", count(files, "file"), size(root.bytes_left)),
+    if root.files_left == 0 || root.state != "syncing" {
+        return String::new();
     }
+    let bytes = if root.bytes_left > 0 { format!(" with {}", size(root.bytes_left)) } else { String::new() };
+    let others = if root.files_left > 1 { " and others" } else { "" };
+    let names = root.pending_file.as_ref().map(|path| format!(" ({}{others})", name_of(path.as_bytes())));
+    format!(", {}{bytes} to go{}", count(root.files_left, "file"), names.unwrap_or_default())
 }
 
 /// What is still to be done, in a line.
@@ -79,10 +80,14 @@ mod tests {
             state: state.to_owned(),
             sent: 1_500_000,
             files_left: 12,
+            pending_file: Some("film".to_owned()),
             bytes_left: 3_000_000,
             ..Shown::default()
         };
         let line = line(&[root("/a", "synced"), root("/b", "syncing")]);
-        assert_eq!(line, "/b is syncing, 12 files with 3.0 MB to go; 1.5 MB sent, 0 B received");
+        assert_eq!(
+            line,
+            "/b is syncing, 12 files with 3.0 MB to go (film and others); 1.5 MB sent, 0 B received"
+        );
     }
 }

@@ -1,6 +1,8 @@
 //! What commands say.
 
+use holdfast_client_engine::error::Error;
 use holdfast_core::text::in_one_line;
+use holdfast_proto::sync::failure::Code;
 use std::{fmt::Arguments, io::Write};
 
 /// Prints a line on standard output. Whoever reads them may have seen enough, and ends that way.
@@ -29,6 +31,14 @@ pub fn size(bytes: u64) -> String {
 pub fn count(number: impl Into<u64>, noun: &str) -> String {
     let number = number.into();
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
+/// Adds the subject and the next step to the server's answer that something is missing or invalid.
+pub fn advise(subject: &str, next_step: &str) -> impl FnOnce(Error) -> Error {
+    move |error| match error.code() {
+        Some(Code::NotFound | Code::Invalid) => Error::Plain(format!("{subject}: {error}. {next_step}")),
+        _ => error,
+    }
 }
 
 /// Confirms that a command has worked. Standard output stays free for data, and a closed standard error is no failure.

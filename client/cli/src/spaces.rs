@@ -4,7 +4,7 @@ use crate::{
     args::{CreateSpace, SpacesCommand},
     listing::Listing,
     place::{Remote, whole},
-    saying::{confirm, say, size},
+    saying::{advise, confirm, say, size},
     trees,
 };
 use holdfast_client_api::Api;
@@ -66,7 +66,7 @@ pub async fn share(remote: &Remote<'_>, text: &str, user: &str, role: &str) -> R
     let (api, place) = (&remote.api, remote.any(text).await?);
     match api.share(&place.space, &place.path, user, role).await {
         Err(error)
-            if error.code() == Some(Code::NotFound)
+            if matches!(error.code(), Some(Code::NotFound | Code::Invalid))
                 && api.manifest(&place.space, place.bytes(), None).await.is_ok() =>
         {
             return plain(format!(
@@ -74,7 +74,7 @@ pub async fn share(remote: &Remote<'_>, text: &str, user: &str, role: &str) -> R
                  file in the web app"
             ));
         }
-        done => done?,
+        done => done.map_err(advise(&place.to_string(), "See \"hf ls\" and \"hf shares\""))?,
     }
     match role {
         "" => confirm!("{place} is no longer shared with {user}"),

@@ -60,7 +60,7 @@ pub async fn run(home: &Home, command: SyncCommand) -> Result<()> {
         }
         SyncCommand::Select { folder } => {
             select(home, &folder, true).await?;
-            confirm!("{} is synced again", folder.display());
+            confirm!("{} is synced on this computer", folder.display());
         }
         SyncCommand::Limit { up, down } => limit(home, up, down).await?,
         SyncCommand::Pause => {
@@ -135,9 +135,7 @@ fn ignored(home: &Home, directory: &Path, json: bool) -> Result<()> {
 /// Waits until everything is synced that is there now.
 async fn wait(home: &Home, patience: Duration) -> Result<()> {
     let until = Instant::now() + patience;
-    let Some(asked) = order(home, &Order::Look).await? else {
-        return plain(NO_DAEMON);
-    };
+    let asked = control::demand(home, &Order::Look).await?;
     let wanted = |shown: &Shown| {
         let before = asked.iter().find(|root| root.directory == shown.directory);
         before.map_or(1, |root| root.asked)

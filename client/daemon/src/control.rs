@@ -101,7 +101,7 @@ pub async fn reload(home: &Home) -> Result<bool> {
 /// # Errors
 /// If none runs, or it refuses.
 pub async fn demand(home: &Home, wanted: &Order) -> Result<Vec<Shown>> {
-    order(home, wanted).await?.map_or_else(|| plain(NO_DAEMON), Ok)
+    order(home, wanted).await?.map_or_else(|| home.account().and_then(|_| plain(NO_DAEMON)), Ok)
 }
 
 /// Pauses or resumes all folders. Returns whether a daemon runs.

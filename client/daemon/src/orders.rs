@@ -48,6 +48,9 @@ pub struct Shown {
     /// Files, directories and links that are not synced yet, and bytes that have to come or go for them, at most.
     pub files_left: u64,
     pub bytes_left: u64,
+    /// One of them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pending_file: Option<String>,
     /// Bytes that the daemon has sent and received since it was started, for all directories.
     pub sent: u64,
     pub received: u64,

@@ -134,6 +134,10 @@ impl Driver for Attending {
         self.show.send_modify(|shown| (shown.files_left, shown.bytes_left) = (nodes, bytes));
     }
 
+    fn pending(&self, path: Option<String>) {
+        self.show.send_modify(|shown| shown.pending_file = path);
+    }
+
     fn report(&self, activity: Activity) {
         self.activity.add(&activity);
     }
@@ -190,7 +194,7 @@ async fn keep_in_sync(
     let (trees, server) = (sqlite::open(&root.trees)?, Arc::new(api.clone()));
     let mut engine = Engine::open(root.synced.clone(), Arc::new(folder), trees, server, driver)?;
     engine.limit_memory(memory_mib()?)?;
-    let heard = hub.clone();
+    let (heard, probe) = (hub.clone(), echo.clone());
     let mut watching = Watching::new(engine.path(), move |what| match what {
         Heard::Changed(names) => heard.touch(names),
         Heard::Anything => heard.all(),
@@ -212,11 +216,13 @@ async fn keep_in_sync(
         engine.dirty.join(dirty);
         // While large files are on their way, too; what was never tried has its turn before that.
         let is_idle = done || engine.waits || engine.question().is_some();
+        let mut has_lost_watch = false;
         if is_idle && tried.elapsed() >= PAUSE_MAX {
+            has_lost_watch = Watching::IS_FRAGILE && is_watched && !probe.wait();
             engine.retry(false)?;
             tried = Instant::now();
         }
-        if is_idle && looked.elapsed() >= look_every {
+        if has_lost_watch || is_idle && looked.elapsed() >= look_every {
             engine.dirty = Dirty::All;
             looked = Instant::now();
             watching.begin_full_scan();
@@ -294,7 +300,7 @@ async fn keep_in_sync(
             (shown.files, shown.asks) = (engine.files(), engine.question().is_some());
             shown.unselected = unselected.clone();
             if done {
-                (shown.answered, answered) = (asked, asked);
+                (shown.answered, answered, shown.pending_file) = (asked, asked, None);
             }
             shown.state = match (done, count) {
                 (true, 0) => "synced",
@@ -323,11 +329,8 @@ async fn keep_in_sync(
         }
         again = 0;
         // What is young is to be older soon than a copy that somebody may put back.
-        let retry = if count == 0 && !engine.is_young && !watching.may_have_missed() {
-            look_every
-        } else {
-            PAUSE_MAX
-        };
+        let retry =
+            if count == 0 && !engine.is_young && !Watching::IS_FRAGILE { look_every } else { PAUSE_MAX };
         tokio::select! {
             () = hub.wake.notified() => settle(hub).await,
             // What has changed elsewhere may take long to come.

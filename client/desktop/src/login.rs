@@ -66,7 +66,8 @@ pub async fn discover(web: &str) -> Result<Endpoint> {
     match serde_json::from_slice::<Endpoint>(&body) {
         Ok(endpoint) => Ok(Endpoint { web: Some(web.to_owned()), ..endpoint }),
         Err(_) => plain(format!(
-            "{web} is not a Holdfast web app with syncing turned on. Use the address at which you open Holdfast in a browser"
+            "{web} is not a Holdfast web app with syncing turned on. Use the address at which you open Holdfast in a browser, \
+             or run \"hf setup HOST:PORT --user NAME\" with the server's sync address"
         )),
     }
 }

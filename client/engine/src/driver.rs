@@ -42,6 +42,9 @@ pub trait Driver: Send + Sync {
     /// Is told what is still to be synced, as it becomes less.
     fn left(&self, left: Left);
 
+    /// Receives the path of one of the files that are still to be synced, when a pass begins.
+    fn pending(&self, _path: Option<String>) {}
+
     /// Receives each change after it was carried out.
     fn report(&self, _activity: Activity) {}
 }

@@ -447,6 +447,8 @@ impl Engine {
         self.store.set_life(&life)?;
         self.set_left(self.store.to_do()?);
         self.counted_ns = self.means.disk.now_ns().abs_diff(self.began_ns);
+        let first = self.store.due(life.pass, 1)?.first().map(|id| self.called(*id));
+        self.driver.pending(first.and_then(Result::ok).filter(|path| !path.is_empty()));
         Ok(life.pass)
     }
 

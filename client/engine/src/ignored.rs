@@ -17,8 +17,8 @@ use ignore::{
 use std::{borrow::Cow, collections::BTreeMap, io::ErrorKind, path::Path};
 
 /// Files in which file managers keep view settings and thumbnails. They go when their folder is deleted on another device.
-const DISPOSABLE: [&str; 7] =
-    [".DS_Store", "._*", "Icon[\r]", "Thumbs.db", "ehthumbs.db", "[Dd]esktop.ini", ".directory"];
+const DISPOSABLE: [&str; 6] =
+    [".DS_Store", "Icon[\r]", "Thumbs.db", "ehthumbs.db", "[Dd]esktop.ini", ".directory"];
 
 /// Other litter, which may hold a user's data or be in use.
 const LITTER: [&str; 20] = [

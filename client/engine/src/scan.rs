@@ -359,7 +359,7 @@ impl<'a> Scan<'a> {
         let Some((id, local)) = self.store.local_at(&place)? else {
             return match self.owner(&stat, path)? {
                 // The deleted file's history and links go on. The temporary file is deleted.
-                Owner::Moved(id, _) if self.is_saved_after_deletion(&place, &stat) => {
+                Owner::Moved(id, local) if self.is_saved_after_deletion(&local.place, &place, &stat) => {
                     self.scratch.note_missing(id, None)?;
                     self.made(place, &stat)
                 }

@@ -75,9 +75,12 @@ fn failed(error: tungstenite::Error) -> io::Error {
 
 /// Has the system notice soon that the other side is gone.
 pub(crate) fn prepare(socket: &TcpStream) -> io::Result<()> {
-    let keepalive = TcpKeepalive::new().with_time(TRANSIT).with_interval(TRANSIT).with_retries(2);
+    let keepalive = TcpKeepalive::new().with_time(TRANSIT).with_interval(TRANSIT);
     let known = SockRef::from(socket);
-    known.set_tcp_keepalive(&keepalive)?;
+    // Older versions of Windows, and Wine, have a fixed number of probes.
+    known
+        .set_tcp_keepalive(&keepalive.clone().with_retries(2))
+        .or_else(|_| known.set_tcp_keepalive(&keepalive))?;
     known.set_tcp_nodelay(true)?;
     #[cfg(target_os = "linux")]
     known.set_tcp_user_timeout(Some(3 * TRANSIT))?;

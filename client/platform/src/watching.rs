@@ -51,7 +51,8 @@ impl Echo {
         Self { internal: directory.join(paths::from_bytes(INTERNAL)), is_heard }
     }
 
-    pub fn wait(&self) {
+    /// Returns whether the echo has come.
+    pub fn wait(&self) -> bool {
         let (is_heard, changed) = &*self.is_heard;
         let mut is_heard = is_heard.lock().unwrap_or_else(PoisonError::into_inner);
         let patience = if std::mem::take(&mut *is_heard) { Self::PATIENCE } else { Self::PATIENCE_UNHEARD };
@@ -61,9 +62,10 @@ impl Echo {
             true => fs::write(self.internal.join(ECHO_FILE), "."),
             false => File::open(&self.internal).and_then(|internal| internal.set_times(times)),
         };
-        if sent.is_ok() {
-            drop(changed.wait_timeout_while(is_heard, patience, |is_heard| !*is_heard));
-        }
+        sent.is_ok()
+            && changed
+                .wait_timeout_while(is_heard, patience, |is_heard| !*is_heard)
+                .is_ok_and(|(is_heard, _)| *is_heard)
     }
 
     pub fn hear(&self) {
@@ -126,16 +128,19 @@ impl Watching {
         self.is_whole && !self.is_shared
     }
 
-    /// Whether events may have been dropped without notice. Windows drops them when many come at once, and notify does not
-    /// report that.
+    /// Whether the watch can end without notice, which only an [`Echo`] shows. Windows drops events when many come at once, and
+    /// notify then stops watching and reports nothing.
+    pub const IS_FRAGILE: bool = cfg!(windows);
+
+    /// Whether events may have been dropped since the last look at everything.
     pub fn may_have_missed(&self) -> bool {
-        cfg!(windows) && self.has_events.load(Ordering::Relaxed)
+        Self::IS_FRAGILE && self.has_events.load(Ordering::Relaxed)
     }
 
     /// Notes that a look at everything begins.
     pub fn begin_full_scan(&mut self) {
         self.has_events.store(false, Ordering::Relaxed);
-        if !self.is_whole() {
+        if Self::IS_FRAGILE || !self.is_whole() {
             self.start_over();
         }
     }

@@ -8,7 +8,7 @@ Examples:
 
 A space is a top-level folder on the server, and also an S3 bucket.
 Paths on the server are written SPACE/PATH or SPACE:PATH.
-Except in \"hf cp\", a local path in a synced folder stands for its path on the server.
+A local path in a synced folder stands for its path on the server, except in cp, setup and sync add.
 
 Environment:
   HF_HOME        Directory for credentials and sync state [default on Linux: ~/.local/share/hf]

@@ -5,7 +5,7 @@ use super::{
     view::{Action, Item, Notification, View},
 };
 use holdfast_client_engine::error::{Result, plain};
-use std::error::Error;
+use std::{error::Error, sync::Arc};
 use tokio::{sync::mpsc::Sender, task::JoinHandle};
 use tray_icon::{
     Icon, TrayIcon, TrayIconBuilder,
@@ -124,7 +124,7 @@ fn run_event_loop(actions: Sender<Action>, start: impl FnOnce(Show) -> JoinHandl
     );
     let event_loop = builder.build()?;
     let (clicks, views) = (event_loop.create_proxy(), event_loop.create_proxy());
-    MenuEvent::set_event_handler(Some(move |click| drop(clicks.send_event(Event::Click(click)))));
+    MenuEvent::set_event_handler(Some(Arc::new(move |click| drop(clicks.send_event(Event::Click(click))))));
     start(Box::new(move |view| drop(views.send_event(Event::Show(view)))));
     let mut app = App { icon: None, offered: Vec::new(), actions, failure: None };
     event_loop.run_app(&mut app)?;

@@ -90,7 +90,7 @@ impl Engine {
         let (all, place) = match side {
             // What the space has beside what was here says nothing of how much is deleted here.
             Side::Remote => (count + self.files() as i64, "on the server"),
-            Side::Local => (before + self.store.count(side)?, "in the directory"),
+            Side::Local => (before + self.store.count(side)?, "on this computer"),
         };
         let is_much = count >= all || count > BRAKE_MOST || count > BRAKE_FILES && count * BRAKE_SHARE > all;
         if !in_any_case && !is_much {

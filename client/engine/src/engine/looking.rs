@@ -20,6 +20,10 @@ impl Engine {
             return Ok(false);
         }
         self.store.keep()?;
+        if self.taken_back > 0 {
+            // Renames that happened while the server was asked would take this look back too.
+            self.dirty.join(self.driver.touched());
+        }
         let dirty = std::mem::take(&mut self.dirty);
         let looked = self.look_at(&dirty, can_wait);
         match &looked {

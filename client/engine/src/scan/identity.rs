@@ -27,7 +27,7 @@ pub(super) enum Owner {
 }
 
 /// Whether a name is such as editors give to what they replace: `~name`, `name~`, `name.bak`, `~WRL0001.tmp`.
-fn is_of_replaced(name: &[u8]) -> bool {
+pub(super) fn is_of_replaced(name: &[u8]) -> bool {
     let ends =
         |end: &[u8]| name.len() > end.len() && name[name.len() - end.len()..].eq_ignore_ascii_case(end);
     name.starts_with(b"~") || [&b"~"[..], b".bak", b".tmp"].into_iter().any(ends)

@@ -1,6 +1,9 @@
 //! Recognizes a new file or link as the replacement of one that was deleted or moved away.
 
-use super::{GONE_MAX, Scan, identity::SAVED_NS};
+use super::{
+    GONE_MAX, Scan,
+    identity::{SAVED_NS, is_of_replaced},
+};
 use crate::{
     error::Result,
     state::Local,
@@ -43,9 +46,14 @@ impl RecentlyDeleted {
 }
 
 impl Scan<'_> {
-    /// Whether a program has saved a file by writing a temporary one, deleting the original, and renaming.
-    pub(super) fn is_saved_after_deletion(&self, place: &Place, stat: &Stat) -> bool {
+    /// Whether a program has saved a file by writing a temporary one, deleting the original, and renaming. Any other
+    /// file must not inherit the original's public links, so the first name has to look like a temporary one.
+    pub(super) fn is_saved_after_deletion(&self, from: &Place, place: &Place, stat: &Stat) -> bool {
+        let is_extended =
+            from.name.strip_prefix(b".").unwrap_or(&from.name).starts_with(&[&place.name[..], b"."].concat());
         stat.class == Class::File
+            && from.parent == place.parent
+            && (is_extended || is_of_replaced(&from.name))
             && stat.ctime_ns.abs_diff(stat.mtime_ns) < SAVED_NS
             && self.recently_deleted.has(place, Class::File)
     }

@@ -7,8 +7,9 @@ use holdfast_client_engine::system::{self, Class, Directory, Listing, Rename, St
 use rustix::{
     fs::{
         AtFlags, Dir, FileType, Mode, OFlags, RenameFlags, Stat as RawStat, Timespec, Timestamps, UTIME_OMIT,
-        XattrFlags, fchmod, fchown, fgetxattr, flistxattr, fsetxattr, futimens, linkat, mkdirat, openat,
-        readlinkat, renameat, renameat_with, statat, symlinkat, unlinkat, utimensat,
+        XattrFlags, fchmod, fchown, fgetxattr, fgetxattr_query, flistxattr, flistxattr_query, fsetxattr,
+        futimens, linkat, mkdirat, openat, readlinkat, renameat, renameat_with, statat, symlinkat, unlinkat,
+        utimensat,
     },
     io::Errno,
     process::Gid,
@@ -163,7 +164,7 @@ impl Opened {
 
 /// Copies extended attributes, such as tags and ACLs. One that cannot be copied does not fail the download.
 fn copy_attributes(from: &OwnedFd, to: &OwnedFd) {
-    if !flistxattr(from, &mut [0u8; 0][..]).is_ok_and(|length| length > 0) {
+    if !flistxattr_query(from).is_ok_and(|length| length > 0) {
         return;
     }
     let mut names = vec![0u8; ATTRIBUTE_BYTES_MAX];
@@ -171,7 +172,7 @@ fn copy_attributes(from: &OwnedFd, to: &OwnedFd) {
     let is_copied =
         |name: &&[u8]| !name.is_empty() && !ATTRIBUTES_OF_CONTENT.iter().any(|of| name.starts_with(of));
     for name in names[..length].split(|byte| *byte == 0).filter(is_copied) {
-        let copied = fgetxattr(from, name, &mut [0u8; 0][..]).and_then(|length| {
+        let copied = fgetxattr_query(from, name).and_then(|length| {
             let mut value = vec![0u8; length];
             let length = fgetxattr(from, name, &mut value[..])?;
             fsetxattr(to, name, &value[..length.min(value.len())], XattrFlags::empty())

@@ -312,7 +312,12 @@ impl Directory for Opened {
 
     fn rename(&self, name: &[u8], to: &dyn Directory, goal: &[u8], how: Rename) -> io::Result<()> {
         let (from, goal) = (self.child(name)?, Self::of(to)?.child(goal)?);
+        let folded = |path: &Path| path.to_string_lossy().to_uppercase();
         let renamed = match how {
+            // Some file systems ignore a change of case alone. The engine then renames in two steps.
+            Rename::Alone if folded(&from) == folded(&goal) && goal.exists() => {
+                Err(ErrorKind::AlreadyExists.into())
+            }
             Rename::Alone => retrying(|| win32::rename(&from, &goal)),
             Rename::Exchange => exchange(&from, &goal),
         };

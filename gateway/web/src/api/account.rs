@@ -17,7 +17,6 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 pub(super) fn routes() -> OpenApiRouter<App> {
     OpenApiRouter::new()
         .routes(routes!(get_account))
-        .routes(routes!(get_sync_endpoint))
         .routes(routes!(change_password))
         .routes(routes!(list_credentials))
         .routes(routes!(revoke_credential))
@@ -25,6 +24,10 @@ pub(super) fn routes() -> OpenApiRouter<App> {
         .routes(routes!(create_pairing_code))
         .routes(routes!(list_keys, create_key))
         .routes(routes!(delete_key))
+}
+
+pub(super) fn public_routes() -> OpenApiRouter<App> {
+    OpenApiRouter::new().routes(routes!(get_sync_endpoint))
 }
 
 #[derive(Serialize, ToSchema)]

@@ -34,7 +34,11 @@ use utoipa_axum::router::OpenApiRouter;
 
 const PREFIX: &str = "/api/v1";
 
-/// The routes that need a signed-in user: all but those of [`session::public_routes`].
+fn public_routes() -> OpenApiRouter<App> {
+    session::public_routes().merge(account::public_routes())
+}
+
+/// The routes that need a signed-in user.
 fn protected_routes() -> OpenApiRouter<App> {
     OpenApiRouter::new()
         .merge(account::routes())
@@ -53,7 +57,7 @@ fn protected_routes() -> OpenApiRouter<App> {
 }
 
 static DOCUMENT: LazyLock<String> = LazyLock::new(|| {
-    let all = OpenApiRouter::new().nest(PREFIX, protected_routes().merge(session::public_routes()));
+    let all = OpenApiRouter::new().nest(PREFIX, protected_routes().merge(public_routes()));
     openapi::render(all.into_openapi())
 });
 
@@ -67,7 +71,7 @@ pub(crate) fn router(app: &App) -> Router<App> {
     };
     let routes = Router::from(protected_routes())
         .route_layer(middleware::from_fn_with_state(app.clone(), auth::require_user))
-        .merge(session::public_routes())
+        .merge(public_routes())
         .route("/openapi.json", get(document))
         .method_not_allowed_fallback(wrong_method)
         .route_layer(middleware::from_fn(auth::refuse_cross_site));

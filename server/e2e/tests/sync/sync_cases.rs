@@ -69,7 +69,8 @@ fn nothing_is_written_or_deleted_outside() {
     a.write("dir/new", "new");
     a.wait();
     b.start();
-    agree(&[&a, &b]);
+    assert!(b.refused(&["sync", "wait", "--timeout", "60"]).contains("not synced"));
+    assert!(b.run(&["sync", "status"]).contains("a symbolic link has replaced this folder"));
     assert_eq!(fs::read_dir(&outside).expect("it is read").count(), 1);
     assert_eq!(fs::read_to_string(outside.join("precious")).expect("it is read"), "not yours");
 }
@@ -246,7 +247,7 @@ fn a_root_that_is_renamed_or_gone_deletes_nothing() {
     let moved = world.dir.path().join("renamed");
     fs::rename(&a.root, &moved).expect("it is renamed");
     let answer = a.refused(&["sync", "wait", "--timeout", "60"]);
-    assert!(answer.contains("is its disk mounted") || answer.contains("No such file"), "{answer}");
+    assert!(answer.contains("is its disk mounted") || answer.contains("the folder is missing"), "{answer}");
     // An empty one stands where it was, as under a disk that is not mounted.
     fs::create_dir(&a.root).expect("it is made");
     assert!(a.refused(&["sync", "wait", "--timeout", "60"]).contains("is its disk mounted"));

@@ -103,7 +103,7 @@ fn what_was_saved_so_often_that_nobody_knows_what_it_was_is_not_taken_away() {
     save(&a, &["2", "3", "4"]);
     eventually("two are left", || versions(&a).len() == 2);
     let said = a.run(&["restore", "docs", "--at", &moment]);
-    assert!(said.starts_with("0 files") && said.contains("1 others stay"), "{said}");
+    assert!(said.starts_with("Nothing to restore") && said.contains("1 others stay"), "{said}");
     a.wait();
     assert_eq!(a.read("file"), "4");
 }
@@ -260,7 +260,7 @@ fn a_directory_and_a_space_become_what_they_were() {
     assert!(a.run(&["restore", "docs", "--at", &moment]).starts_with("251 files"));
     agree(&[&a, &b]);
     assert_eq!(b.tree(), then);
-    assert!(a.run(&["restore", "docs", "--at", &moment]).starts_with("0 files"), "they are");
+    assert!(a.run(&["restore", "docs", "--at", &moment]).starts_with("Nothing to restore"), "they are");
     assert!(a.refused(&["restore", "docs", "--at", "1d"]).contains("did not exist then"));
     assert!(a.refused(&["restore", "docs/taem", "--at", &moment]).contains("no file is there"));
     assert!(a.refused(&["restore", "docs", "--at", "soon"]).contains("not a time"));
