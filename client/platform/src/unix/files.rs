@@ -50,9 +50,9 @@ fn stat_of(raw: &RawStat) -> Stat {
         inode: raw.st_ino,
         device: raw.st_dev as _,
         size: raw.st_size as u64,
-        mtime_ns: ns(raw.st_mtime, raw.st_mtime_nsec as i64),
+        mtime_ns: ns(raw.st_mtime, raw.st_mtime_nsec as _),
         born_ns: 0,
-        ctime_ns: ns(raw.st_ctime, raw.st_ctime_nsec as i64),
+        ctime_ns: ns(raw.st_ctime, raw.st_ctime_nsec as _),
         executable: class == Class::File && raw.st_mode & 0o100 != 0,
     }
 }
