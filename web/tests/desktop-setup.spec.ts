@@ -7,8 +7,8 @@ import { createInterface } from 'node:readline';
 import { button, checkScreen, expect, field, signIn, test } from './fixtures.ts';
 import { BIN_DIR } from './support/server.ts';
 
-test('the set-up page of hf leads to a synced folder @desktop', async ({ api, user, server, otherPage }) => {
-  for (const path of ['plans/summer.txt', 'films/long.txt']) await api.put(user.space, path, 'text');
+test('the set-up page of hf leads to a synced folder @desktop', async ({ user, server, otherPage }) => {
+  for (const path of ['plans/summer.txt', 'films/long.txt']) await user.api.put(user.space, path, 'text');
   const home = join(server.directory, `computer-of-${user.name}`);
   // Without the variables of a desktop session, hf touches nothing of the user who runs the test.
   const env = { PATH: process.env.PATH, HOME: home, XDG_RUNTIME_DIR: home, BROWSER: 'true' };
@@ -35,12 +35,13 @@ test('the set-up page of hf leads to a synced folder @desktop', async ({ api, us
     await signIn(page, user.name);
     await button(page, 'Connect').click();
 
+    const folder = page.getByRole('group', { name: user.space }).getByRole('textbox');
     await page.getByText('Choose subfolders').click();
     await page.getByRole('checkbox', { name: 'films' }).uncheck();
-    await field(page, 'Folder on this computer').fill('Work');
+    await folder.fill('Work');
     await button(page, 'Start syncing').click();
     await expect(page.getByRole('alert')).toContainText('Give the whole path');
-    await field(page, 'Folder on this computer').fill('~/Work');
+    await folder.fill('~/Work');
     await checkScreen(page, 'hf-folders');
     await button(page, 'Start syncing').click();
     await expect(page.getByRole('heading', { name: 'This computer is set up' })).toBeVisible();
