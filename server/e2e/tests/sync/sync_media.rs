@@ -139,6 +139,9 @@ fn names_that_a_memory_card_does_not_tell_apart_are_not_mixed_up() {
     for path in ["Plan", "what?"] {
         fs::remove_file(a.root.join(path)).expect("it is there");
     }
+    a.wait();
+    // For a second after a removal, the kernel's cache may still find the other spelling on FUSE. A later attempt succeeds.
+    eventually("the other spelling has room", || card.output(&["sync", "wait"]).status.success());
     agree_but_in_modes(&a, card);
     assert_eq!(a.tree(), ["ROLL/", "ROLL/in=of the other", "plan=second"]);
     for (device, names) in

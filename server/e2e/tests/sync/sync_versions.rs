@@ -103,7 +103,7 @@ fn what_was_saved_so_often_that_nobody_knows_what_it_was_is_not_taken_away() {
     save(&a, &["2", "3", "4"]);
     eventually("two are left", || versions(&a).len() == 2);
     let said = a.run(&["restore", "docs", "--at", &moment]);
-    assert!(said.starts_with("Nothing to restore") && said.contains("1 others stay"), "{said}");
+    assert!(said.starts_with("0 files") && said.contains("1 others stay"), "{said}");
     a.wait();
     assert_eq!(a.read("file"), "4");
 }
