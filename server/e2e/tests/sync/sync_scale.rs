@@ -453,7 +453,7 @@ fn a_merge_that_would_take_more_memory_than_it_may_waits_for_more() {
     };
     let refused = sync_with("192");
     assert!(refused.contains("HF_MEMORY_MIB"), "{refused}");
-    assert_eq!(sync_with("4096"), "");
+    assert_eq!(sync_with("4096"), "Everything is synced\n");
     assert_eq!(b.tree().len(), 20_002);
 }
 
