@@ -243,7 +243,7 @@ pub async fn trash(remote: &Remote<'_>, text: &str, json: bool) -> Result<()> {
     Ok(())
 }
 
-/// Removes for good what was deleted.
+/// Permanently removes deleted files.
 pub async fn empty_trash(api: &Api, space: &str) -> Result<()> {
     let (mut after, mut removed, mut kept) = (Vec::new(), 0u64, 0u64);
     loop {

@@ -14,7 +14,7 @@ use std::{
     path::{Component, Path},
 };
 
-/// A space, or a directory that somebody shares, and a path in it.
+/// A path in a space or in a shared directory.
 pub struct Place {
     pub space: String,
     pub path: String,

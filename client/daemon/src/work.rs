@@ -284,7 +284,7 @@ async fn keep_in_sync(
                     () = hub.hears.notified(), if !is_offline => continue,
                 }
                 if !is_offline {
-                    // What is missing may have come back unheard.
+                    // A missing directory may have returned without a watcher event.
                     engine.dirty = Dirty::All;
                 }
                 continue;

@@ -123,8 +123,8 @@ pub trait Directory: Any + Send + Sync {
     /// there.
     fn rename(&self, name: &[u8], to: &dyn Directory, goal: &[u8], how: Rename) -> io::Result<()>;
 
-    /// Lets those read and write a file who may do so with another, whoever may run it. The other's extended attributes are
-    /// copied too.
+    /// Copies the read and write permissions and the extended attributes of the file `other` to the file `name`. The
+    /// executable setting of `name` is kept.
     fn admit_as(&self, name: &[u8], of: &dyn Directory, other: &[u8]) -> io::Result<()>;
 
     fn remove_file(&self, name: &[u8]) -> io::Result<()>;

@@ -20,8 +20,8 @@ const BRAKE_MOST: i64 = 10_000;
 const BRAKE_ALL: i64 = 10;
 
 impl Engine {
-    /// Holds all deletions where much would be deleted, or all there is, until somebody has said that it is meant: at once, or by and by.
-    /// How much is to be deleted on the server and here.
+    /// Holds all deletions until the user confirms them, if many or all files would be deleted, at once or gradually.
+    /// Returns the number of deletions on the server and on this device.
     pub(super) fn brake(&mut self) -> Result<(i64, i64)> {
         let (there, here) = self.store.deletions()?;
         let mut question = None;
