@@ -34,6 +34,7 @@ pub struct Family {
 pub struct Snapshot<'a> {
     family: &'a Family,
     snapshot: SnapshotWithThreadMode<'a, DB>,
+    fills_cache: bool,
 }
 
 fn failed(what: &str) -> impl FnOnce(rocksdb::Error) -> KvError + '_ {
@@ -144,7 +145,12 @@ impl Family {
 
     /// The family as it is now, unmoved by later writes.
     pub fn snapshot(&self) -> Snapshot<'_> {
-        Snapshot { family: self, snapshot: self.db.snapshot() }
+        Snapshot { family: self, snapshot: self.db.snapshot(), fills_cache: true }
+    }
+
+    /// A snapshot for reading everything once. It does not evict what requests need from the cache.
+    pub fn uncached_snapshot(&self) -> Snapshot<'_> {
+        Snapshot { fills_cache: false, ..self.snapshot() }
     }
 
     /// Removes everything. Durable with the next synced write.
@@ -234,6 +240,7 @@ impl Snapshot<'_> {
     fn options(&self) -> ReadOptions {
         let mut options = ReadOptions::default();
         options.set_snapshot(&self.snapshot);
+        options.fill_cache(self.fills_cache);
         options
     }
 }

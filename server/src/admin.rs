@@ -44,7 +44,7 @@ impl Cluster {
     /// # Errors
     /// Where its metadata cannot be reached.
     pub async fn look(meta: RemoteMeta, name: String) -> Result<Self, SystemError> {
-        let topology = meta.refresh().await?;
+        let topology = Topology::clone(&*meta.refresh().await?);
         Ok(Self { meta, name, topology })
     }
 

@@ -4,6 +4,7 @@ pub mod disk_map;
 pub mod formation;
 pub mod found;
 pub mod identity;
+mod opener;
 mod ports;
 mod renewal;
 mod roles;

@@ -152,7 +152,7 @@ impl Operator {
         let probes = new.map(|(id, host)| {
             let remote = Remote::new(tls.clone(), Target::Host(id), host.address.clone(), BufferPool::new(0));
             async move {
-                let answer = remote.call(Method::Health(proto::Health {}), Bytes::new(), PROBE).await;
+                let answer = remote.call(Method::Health(proto::Health::default()), Bytes::new(), PROBE).await;
                 answer.ok().map(|_| host.address.clone())
             }
         });

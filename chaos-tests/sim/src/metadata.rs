@@ -437,7 +437,7 @@ impl Group {
                 self.violate(format!("write {value} was acknowledged and is lost"));
             }
         }
-        if let Err(mismatch) = audit(&self.members[0].state, 3).expect("memory reads") {
+        if let Err(mismatch) = audit(&self.members[0].state).expect("memory reads") {
             self.violate(mismatch.0);
         }
     }

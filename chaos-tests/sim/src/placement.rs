@@ -680,7 +680,7 @@ impl World {
         for key in self.objects.keys().copied().collect::<Vec<_>>() {
             self.check_object(key);
         }
-        if let Err(mismatch) = audit(&self.state, 3).expect("memory reads") {
+        if let Err(mismatch) = audit(&self.state).expect("memory reads") {
             self.violate(mismatch.0);
         }
     }

@@ -1,8 +1,11 @@
-//! Where the journals of spaces end that somebody waits for: one task looks at all of them, however many there are and
-//! whoever waits, and at none where nothing at all has changed.
+//! Where the journals of spaces end that somebody waits for. One task asks the metadata which buckets changed, and reads
+//! only those.
 
 use holdfast_core::ids::BucketId;
-use holdfast_meta_raft_machine::ask::{HeaderNow, JournalHeads, UsageOf};
+use holdfast_meta_raft_machine::{
+    ask::{JournalHeads, UsageOf},
+    changes::ChangeCursor,
+};
 use holdfast_meta_raft_server::{Meta, MetaError};
 use std::{
     collections::HashMap,
@@ -11,11 +14,14 @@ use std::{
 };
 use tokio::{
     sync::watch,
-    time::{MissedTickBehavior, interval},
+    time::{Instant, MissedTickBehavior, interval},
 };
 
 /// How often it is looked whether anything has changed.
 const LOOK_EVERY: Duration = Duration::from_millis(40);
+
+/// How often spaces are forgotten for which nobody waits any more.
+const FORGET_EVERY: Duration = Duration::from_secs(5);
 
 /// Spaces that are asked about at once.
 const AT_ONCE: usize = 1000;
@@ -64,8 +70,14 @@ impl Heads {
     async fn look(self: Arc<Self>) {
         let mut ticks = interval(LOOK_EVERY);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut seen = None;
-        while self.is_waited_for() {
+        let (mut seen, mut forgot) = (ChangeCursor::default(), Instant::now());
+        loop {
+            if forgot.elapsed() >= FORGET_EVERY {
+                forgot = Instant::now();
+                if !self.is_waited_for() {
+                    return;
+                }
+            }
             match self.look_once(&mut seen).await {
                 Ok(()) => {}
                 Err(error) => tracing::debug!(%error, "journals are looked at later"),
@@ -98,16 +110,21 @@ impl Heads {
         }
     }
 
-    /// Looks at what is new, or at all where something has changed since `seen`.
-    async fn look_once(&self, seen: &mut Option<u64>) -> Result<(), MetaError> {
-        let now = self.meta.ask(HeaderNow {}).await?.map(|header| header.applied_index);
+    /// Looks at the spaces that are new, or that changed since `seen`.
+    async fn look_once(&self, seen: &mut ChangeCursor) -> Result<(), MetaError> {
+        let changes = self.meta.changed_buckets(*seen).await?;
         let due: Vec<BucketId> = {
             let mut followed = self.followed();
             let new = std::mem::take(&mut followed.new);
-            if now == *seen { new } else { followed.heads.keys().copied().collect() }
+            match changes.buckets {
+                Some(changed) => {
+                    changed.into_iter().filter(|id| followed.heads.contains_key(id)).chain(new).collect()
+                }
+                None => followed.heads.keys().copied().collect(),
+            }
         };
         for some in due.chunks(AT_ONCE) {
-            let heads = self.heads_of(some).await.inspect_err(|_| *seen = None)?;
+            let heads = self.heads_of(some).await.inspect_err(|_| *seen = ChangeCursor::default())?;
             let followed = self.followed();
             for (bucket, next) in some.iter().zip(heads) {
                 // Of a space that is gone, those who wait are told so when they look.
@@ -117,7 +134,7 @@ impl Heads {
                 }
             }
         }
-        *seen = now;
+        *seen = changes.cursor;
         Ok(())
     }
 }

@@ -17,7 +17,6 @@ use holdfast_meta_raft_machine::{
     command::{Command, Rejection},
     records::{Share, Shares},
 };
-use std::collections::BTreeMap;
 
 /// Bytes of a user's name, or of `group:NAME`.
 const NAME_MAX: usize = 70;
@@ -273,12 +272,8 @@ impl Files {
         Ok(None)
     }
 
-    /// The directories that are shared with a user, as spaces. `names` has the name and the owner of each bucket.
-    pub(crate) async fn shared_with(
-        &self,
-        user: &str,
-        names: &BTreeMap<BucketId, (String, String)>,
-    ) -> Result<Vec<SpaceInfo>> {
+    /// The directories that are shared with a user, as spaces.
+    pub(crate) async fn shared_with(&self, user: &str) -> Result<Vec<SpaceInfo>> {
         let (identities, mut found) = (self.gateway().identities.directory.now(), Vec::new());
         let subjects = identities.subjects_of(user);
         for subject in &subjects {
@@ -286,6 +281,7 @@ impl Files {
                 self.gateway().meta().ask(SharesOf { bucket: None, user: Some(subject.clone()) }).await?,
             );
         }
+        let names = self.bucket_owners(found.iter().map(|(bucket, ..)| *bucket).collect()).await?;
         let mut spaces: Vec<SpaceInfo> = Vec::new();
         for (bucket, subject, Shares(shares)) in found {
             let Some((name, owner)) = names.get(&bucket) else { continue };

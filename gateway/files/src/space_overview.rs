@@ -7,7 +7,7 @@ use crate::{
 };
 use holdfast_gateway_bucket::Result;
 use holdfast_gateway_identity::shown;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SpaceOverview {
@@ -49,12 +49,7 @@ impl Files {
         for subject in self.gateway().identities.directory.now().subjects_of(&caller.user) {
             shares.extend(self.file_shares(None, Some(&subject)).await?);
         }
-        if shares.is_empty() {
-            return Ok(spaces);
-        }
-        let buckets = self.gateway().meta().buckets(None).await?;
-        let buckets: BTreeMap<_, _> =
-            buckets.into_iter().map(|(bucket, config)| (bucket.id, (bucket.name, config.owner))).collect();
+        let buckets = self.bucket_owners(shares.iter().map(|(bucket, ..)| *bucket).collect()).await?;
         for (bucket, number, share) in shares.into_iter().take(SHOWN_MAX) {
             let Some((bucket, owner)) = buckets.get(&bucket) else { continue };
             if !self.gateway().identities.directory.now().is_enabled(owner) || *owner == caller.user {

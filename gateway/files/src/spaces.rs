@@ -1,21 +1,28 @@
 //! Lists, creates and removes the spaces of a user.
 
 use crate::{Caller, Files, Role, Space, fail};
-use holdfast_core::{chunker::ChunkerProfile, ids::PoolId};
+use holdfast_core::{
+    chunker::ChunkerProfile,
+    ids::{BucketId, PoolId},
+};
 use holdfast_gateway_bucket::{
     Action, AuthContext, ErrorKind, Result, buckets,
     encryption::BY_SYSTEM,
     lifecycle::{KEPT_MAX, SPACING},
 };
-use holdfast_gateway_identity::shown;
+use holdfast_gateway_identity::{Who, shown};
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
-    ask::{AccountOf, UsageOf},
+    ask::{AccountOf, BucketOwners, GrantingBuckets, UsageOf},
+    cluster_version::BUCKET_INDEXES,
     command::{Command, Rejection, Request},
-    records::{BucketConfig, ENCRYPTION, Versioning},
+    records::{Bucket, BucketConfig, ENCRYPTION, Versioning},
 };
 use holdfast_meta_raft_server::Meta;
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 /// Versions that a space keeps of each file, at most.
 const VERSIONS_MAX: u32 = KEPT_MAX as u32;
@@ -144,10 +151,7 @@ impl Files {
     /// If the caller is no longer valid.
     pub async fn list_spaces(&self, caller: &Caller) -> Result<SpaceList> {
         let (who, meta) = (self.identify(caller).await?, self.gateway().meta());
-        let buckets = meta.buckets(None).await?;
-        let names =
-            buckets.iter().map(|(bucket, config)| (bucket.id, (bucket.name.clone(), config.owner.clone())));
-        let names = names.collect();
+        let buckets = self.reachable_buckets(&who).await?;
         let mut spaces = Vec::new();
         for (bucket, config) in buckets {
             let (id, name, owner) = (bucket.id, bucket.name.clone(), shown(&config.owner).to_owned());
@@ -164,11 +168,50 @@ impl Files {
             };
             spaces.push(SpaceInfo { name, id: id.0, owner, role, bytes: usage.bytes, files: usage.objects });
         }
-        spaces.extend(self.shared_with(&caller.user, &names).await?);
+        spaces.extend(self.shared_with(&caller.user).await?);
         let account = meta.ask(AccountOf { owner: who.canonical().unwrap_or_default().to_owned() }).await?;
         let stored = spaces.iter().filter(|space| space.owner == caller.user).map(|space| space.bytes).sum();
         let (used, quota) = account.map(|account| (account.used, account.quota)).unzip();
         Ok(SpaceList { spaces, used: used.unwrap_or(stored), quota })
+    }
+
+    /// The buckets that `who` may be able to list, by name: its account's, its groups', and those that have a policy or an
+    /// access control list.
+    async fn reachable_buckets(&self, who: &Who) -> Result<Vec<(Bucket, BucketConfig)>> {
+        let meta = self.gateway().meta();
+        let Who::User(principal) = who else { return Ok(meta.buckets(None).await?) };
+        if self.gateway().is_before(BUCKET_INDEXES).await? {
+            return Ok(meta.buckets(None).await?);
+        }
+        let (mut buckets, mut more) = (Vec::<(Bucket, BucketConfig)>::new(), true);
+        while more {
+            let after = buckets.last().map(|(bucket, _)| bucket.name.clone()).unwrap_or_default();
+            let page = meta.ask(GrantingBuckets { after }).await?;
+            buckets.extend(page.0);
+            more = page.1;
+        }
+        for owner in principal.groups.iter().chain([&principal.canonical]) {
+            buckets.extend(meta.buckets(Some(owner)).await?);
+        }
+        buckets.sort_by(|(one, _), (other, _)| one.name.cmp(&other.name));
+        buckets.dedup_by(|(one, _), (other, _)| one.name == other.name);
+        Ok(buckets)
+    }
+
+    /// The name and the owner of each of these buckets that exists.
+    pub(crate) async fn bucket_owners(
+        &self,
+        ids: BTreeSet<BucketId>,
+    ) -> Result<BTreeMap<BucketId, (String, String)>> {
+        let meta = self.gateway().meta();
+        if ids.is_empty() {
+            return Ok(BTreeMap::new());
+        }
+        if !self.gateway().is_before(BUCKET_INDEXES).await? {
+            return Ok(meta.ask(BucketOwners { ids }).await?);
+        }
+        let all = meta.buckets(None).await?;
+        Ok(all.into_iter().map(|(bucket, config)| (bucket.id, (bucket.name, config.owner))).collect())
     }
 
     /// Creates a versioned bucket that the caller owns.

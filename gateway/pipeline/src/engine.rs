@@ -1,7 +1,7 @@
 //! What all doors share: metadata, devices, budgets.
 
 use crate::{
-    latency::{Latency, Stragglers},
+    latency::{HedgeBudget, Latency, Stragglers},
     md5_lanes::Md5Lanes,
     metrics::GatewayMetrics,
     packer::Packer,
@@ -142,6 +142,7 @@ pub struct Shared {
     pub clock: MetaClock,
     pub latency: Latency,
     pub stragglers: Stragglers,
+    pub hedges: HedgeBudget,
     pub started: Stopwatch,
     pub buffers: BufferPool,
     pub md5: Md5Lanes,
@@ -178,6 +179,7 @@ impl Engine {
             clock: MetaClock::default(),
             latency: Latency::default(),
             stragglers: Stragglers::default(),
+            hedges: HedgeBudget::default(),
             started: Stopwatch::start(),
             meta,
             placement,
@@ -236,7 +238,7 @@ impl Engine {
     }
 
     /// Takes note of a topology that was just read.
-    pub fn take_topology(&self, topology: &Topology) {
+    pub fn take_topology(&self, topology: &Arc<Topology>) {
         self.shared.placement.take(topology);
     }
 

@@ -72,6 +72,35 @@ impl Latency {
     }
 }
 
+/// One read in so many may be hedged.
+const READS_PER_HEDGE: u64 = 20;
+
+/// Hedges that can be saved up, and the time in which one more is allowed without any reads.
+const HEDGE_BURST: u64 = 64;
+const HEDGE_EVERY: Duration = Duration::from_millis(250);
+
+/// Limits hedged reads. A hedge asks k more disks, so without a limit an overload of the disks would feed itself.
+#[derive(Debug, Default)]
+pub struct HedgeBudget {
+    reads: AtomicU64,
+    /// Hedges that were taken or lapsed.
+    spent: AtomicU64,
+}
+
+impl HedgeBudget {
+    pub fn count_read(&self) {
+        self.reads.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Takes a hedge, if there is one left at `now`.
+    pub fn take(&self, now: Duration) -> bool {
+        let by_time = (now.as_millis() / HEDGE_EVERY.as_millis()) as u64;
+        let earned = HEDGE_BURST + by_time + self.reads.load(Ordering::Relaxed) / READS_PER_HEDGE;
+        let take = |spent: u64| (spent < earned).then(|| spent.max(earned - HEDGE_BURST) + 1);
+        self.spent.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).is_ok()
+    }
+}
+
 /// A device that was late so often, without being in time once, is a straggler.
 const LATE_MAX: u32 = 3;
 
@@ -169,6 +198,16 @@ mod tests {
         stragglers.prompt(device);
         late(105_000);
         assert!(!stragglers.is_one(device, ms(105_010)), "a prompt answer resets the count");
+    }
+
+    #[test]
+    fn a_twentieth_of_the_reads_is_hedged_when_all_are_late() {
+        let (budget, now) = (HedgeBudget::default(), Duration::from_secs(3600));
+        let hedged = |reads: usize| (0..reads).filter(|_| (budget.count_read(), budget.take(now)).1).count();
+        assert_eq!(hedged(10), 10);
+        assert!((100..=100 + HEDGE_BURST as usize).contains(&hedged(2000)));
+        assert_eq!(hedged(2000), 100);
+        assert!(budget.take(now + HEDGE_EVERY) && !budget.take(now + HEDGE_EVERY));
     }
 
     #[test]

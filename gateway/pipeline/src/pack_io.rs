@@ -33,6 +33,9 @@ pub const PLACEMENT_RETRIES: usize = 3;
 /// The pause before devices that were busy are looked at again.
 const BUSY_PAUSE: Duration = Duration::from_millis(50);
 
+/// A read that takes this long is hedged whatever the budget says.
+const HUNG_AFTER: Duration = Duration::from_secs(2);
+
 /// Between the shards of a pack and its registration there are seconds, where nothing stops the process.
 const WRITTEN_MAX: Duration = Duration::from_secs(30 * 60);
 
@@ -349,6 +352,7 @@ impl Shared {
         let mut gone = true;
         let mut late_at: Option<tokio::time::Instant> = None;
         let began = self.started.now();
+        self.hedges.count_read();
         loop {
             while let Some(fetch) = session.poll_fetch() {
                 let device = devices.get(fetch.shard).and_then(|device| self.placement.devices.get(*device));
@@ -393,9 +397,13 @@ impl Shared {
                     session.handle_fetched(fetch, bytes);
                 }
                 () = tokio::time::sleep_until(late_at.unwrap_or_else(tokio::time::Instant::now)) => {
-                    let late = session.pending().filter_map(|shard| devices.get(shard));
-                    late.for_each(|device| self.stragglers.late(*device, began, self.started.now()));
+                    let now = self.started.now();
                     late_at = Some(tokio::time::Instant::now() + self.config.hedge_after);
+                    if now < began + HUNG_AFTER && !self.hedges.take(now) {
+                        continue;
+                    }
+                    let late = session.pending().filter_map(|shard| devices.get(shard));
+                    late.for_each(|device| self.stragglers.late(*device, began, now));
                     self.metrics.hedged_reads.inc();
                     session.handle_late();
                 }

@@ -15,7 +15,11 @@ use holdfast_storage_node_server::{Device, DeviceAccess, RemoteDevice};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex, PoisonError},
+    time::{Duration, Instant},
 };
+
+/// Every upload asks whether a device is missing. Heartbeats are older than this anyway.
+const LACKING_KEPT: Duration = Duration::from_millis(20);
 
 type Slot = Arc<ArcSwapOption<Device>>;
 
@@ -159,8 +163,11 @@ pub struct Placement {
     given_up: ArcSwap<BTreeMap<DeviceId, Duty>>,
     /// Devices that have shards of a group, or may have them yet.
     holders: ArcSwap<BTreeSet<DeviceId>>,
-    /// Held while a topology is taken over: two that are taken at once lose none of each other's pools.
-    taking: Mutex<()>,
+    /// Held while a topology is taken over: two that are taken at once lose none of each other's pools. It holds the last
+    /// one.
+    taking: Mutex<Option<Arc<Topology>>>,
+    /// When [`Placement::lacks_devices`] last looked at the devices, and what it found.
+    lacking: ArcSwapOption<(Instant, bool)>,
 }
 
 impl Placement {
@@ -170,7 +177,8 @@ impl Placement {
         let table = ArcSwap::default();
         let (given_up, holders) = (ArcSwap::default(), ArcSwap::default());
         let taking = Mutex::default();
-        let placement = Self { meta, devices, table, given_up, holders, taking };
+        let placement =
+            Self { meta, devices, table, given_up, holders, taking, lacking: ArcSwapOption::empty() };
         placement.refresh().await?;
         Ok(placement)
     }
@@ -180,13 +188,16 @@ impl Placement {
     /// # Errors
     /// Where it cannot be read.
     pub async fn refresh(&self) -> Result<(), MetaError> {
-        self.take(&self.meta.topology().await?);
+        self.take(&self.meta.shared_topology().await?);
         Ok(())
     }
 
     /// Takes the table of a topology that was just read, unless a newer one came first.
-    pub fn take(&self, topology: &Topology) {
-        let _taking = self.taking.lock().unwrap_or_else(PoisonError::into_inner);
+    pub fn take(&self, topology: &Arc<Topology>) {
+        let mut taken = self.taking.lock().unwrap_or_else(PoisonError::into_inner);
+        if taken.as_ref().is_some_and(|taken| Arc::ptr_eq(taken, topology)) {
+            return;
+        }
         let is_passed = |(id, pg): &(PgId, Pg)| self.pg(*id).is_some_and(|known| known.epoch > pg.epoch);
         let is_fresh = |(id, pg): &(PgId, Pg)| self.pg(*id).is_some_and(|known| known.epoch < pg.epoch);
         let known = self.table.load();
@@ -198,6 +209,7 @@ impl Placement {
         if topology.pgs.iter().any(is_passed) || is_older {
             return;
         }
+        *taken = Some(topology.clone());
         let given_up = topology.devices.iter().filter(|(_, device)| device.duty.is_gone());
         self.given_up.store(Arc::new(given_up.map(|(id, device)| (*id, device.duty)).collect()));
         let holders = topology.pgs.iter().flat_map(|(_, pg)| {
@@ -295,11 +307,17 @@ impl Placement {
 
     /// Whether this process looks after a group: its first device that is in service is here.
     pub fn is_mine(&self, id: PgId) -> bool {
-        let Some(pg) = self.pg(id) else { return false };
+        let table = self.table.load();
+        let Some(pg) = table.pg(id) else { return false };
         // A device that was given up has no host that would look after the group.
         let serves = |device: &&DeviceId| !self.is_given_up(**device) && self.devices.get(**device).is_some();
         let first = pg.devices.iter().find(serves);
         first.is_some_and(|device| self.devices.local(*device).is_some())
+    }
+
+    /// The groups that this process looks after.
+    pub fn my_groups(&self) -> BTreeSet<PgId> {
+        self.table().iter().map(|(id, _)| *id).filter(|id| self.is_mine(*id)).collect()
     }
 
     /// The group of a pool with the fewest devices that are out of service or full, by chance among equals; and the mask
@@ -330,15 +348,20 @@ impl Placement {
 
     /// Whether shards may be on devices that are not there.
     pub fn lacks_devices(&self) -> bool {
-        self.holders.load().iter().any(|id| self.devices.get(*id).is_none())
+        if let Some((_, lacks)) = self.lacking.load().as_deref().filter(|(at, _)| at.elapsed() < LACKING_KEPT)
+        {
+            return *lacks;
+        }
+        let lacks = self.holders.load().iter().any(|id| self.devices.get(*id).is_none());
+        self.lacking.store(Some(Arc::new((Instant::now(), lacks))));
+        lacks
     }
 
     /// Whether devices are away that may come back.
     pub fn awaits_devices(&self) -> bool {
-        let table = self.table.load();
-        let mut devices = table.groups.iter().flat_map(|(_, pg)| &pg.devices);
-        let is_away = |id: &DeviceId| self.devices.get(*id).is_none() && !self.is_given_up(*id);
-        devices.any(is_away)
+        let is_away = |id: &&DeviceId| self.devices.get(**id).is_none() && !self.is_given_up(**id);
+        let is_in_a_group = |id: &DeviceId| self.table().iter().any(|(_, pg)| pg.devices.contains(id));
+        self.holders.load().iter().filter(is_away).any(is_in_a_group)
     }
 
     /// Whether a pool has devices that take no new data.

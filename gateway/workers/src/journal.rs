@@ -10,11 +10,12 @@ pub use renamed::{Ahead, Moved, Part, Renamed, parts};
 use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::BucketId;
 use holdfast_meta_raft_machine::{
-    ask::{ConfiguredBuckets, CursorOf, HeaderNow, JournalHeads, JournalLines, LookAt, VersionsOf},
+    ask::{BucketById, CursorOf, HeaderNow, JournalHeads, JournalLines, LookAt, VersionsOf},
+    changes::ChangeCursor,
     command::{Command, ConfigChange, Request},
     records::{Bucket, BucketConfig, Extra, JournalLine, JournalRecord, Made, READERS, Version},
 };
-use holdfast_meta_raft_server::{MetaError, MetaHandle};
+use holdfast_meta_raft_server::{BucketChange, Meta, MetaError, MetaHandle};
 use prometheus::IntGaugeVec;
 use std::{
     collections::{BTreeMap, BTreeSet, hash_map::DefaultHasher},
@@ -150,8 +151,6 @@ struct News {
 #[derive(Default)]
 struct Running {
     news: watch::Sender<News>,
-    /// The number of the bucket's configuration, once all that it asks for runs.
-    complete: Option<u64>,
     followers: BTreeMap<String, JoinHandle<()>>,
 }
 
@@ -160,11 +159,7 @@ impl Running {
     fn reap(&mut self) -> bool {
         let before = self.followers.len();
         self.followers.retain(|_, follower| !follower.is_finished());
-        let ended = self.followers.len() != before;
-        if ended {
-            self.complete = None;
-        }
-        ended
+        self.followers.len() != before
     }
 
     fn tell(&self, news: News) {
@@ -176,6 +171,23 @@ impl Drop for Running {
     fn drop(&mut self) {
         self.followers.values().for_each(JoinHandle::abort);
     }
+}
+
+/// What the leader keeps between looks.
+#[derive(Default)]
+struct LeaderState {
+    /// The buckets that have followers.
+    running: BTreeMap<BucketId, Running>,
+    /// Buckets whose followers are to be started.
+    pending: BTreeSet<BucketId>,
+    /// How far changes of configurations, and new lines, have been noticed.
+    configured: ChangeCursor,
+    heard: ChangeCursor,
+}
+
+enum Step {
+    Buckets,
+    Lines,
 }
 
 impl Journals {
@@ -193,29 +205,21 @@ impl Journals {
         let (mut ticks, mut lines) = (interval(PACE_OF_BUCKETS), interval(PACE));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         lines.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut running: BTreeMap<BucketId, Running> = BTreeMap::new();
-        let mut seen = 0;
+        let mut state = LeaderState::default();
         loop {
-            tokio::select! {
-                _ = ticks.tick() => {}
-                _ = lines.tick() => {
-                    if self.meta.status().leads {
-                        self.hear(&running).await?;
-                    }
-                    continue;
-                }
-            }
-            if !self.meta.status().leads {
-                running.clear();
-                seen = 0;
+            let step = tokio::select! {
+                _ = ticks.tick() => Step::Buckets,
+                _ = lines.tick() => Step::Lines,
+            };
+            if !self.meta.leads() {
+                state = LeaderState::default();
                 continue;
             }
-            for of_bucket in running.values_mut() {
-                if of_bucket.reap() {
-                    seen = 0;
-                }
-            }
-            match self.look(&mut seen, &mut running).await {
+            let done = match step {
+                Step::Buckets => self.look(&mut state).await,
+                Step::Lines => self.hear(&mut state).await,
+            };
+            match done {
                 Ok(()) => {}
                 Err(MetaError::Stopped) => return Err(MetaError::Stopped),
                 Err(error) => tracing::warn!(%error, "journals are followed later"),
@@ -223,84 +227,84 @@ impl Journals {
         }
     }
 
-    /// Wakes the followers of journals that have new lines: one question for all who only wait.
-    async fn hear(&self, running: &BTreeMap<BucketId, Running>) -> Result<(), MetaError> {
-        let followed: Vec<(&BucketId, &Running)> =
-            running.iter().filter(|(_, of_bucket)| !of_bucket.followers.is_empty()).collect();
-        if followed.is_empty() {
+    /// Wakes the followers of journals that have new lines.
+    async fn hear(&self, LeaderState { running, heard, .. }: &mut LeaderState) -> Result<(), MetaError> {
+        if running.is_empty() {
             return Ok(());
         }
-        match self.meta.ask(JournalHeads { buckets: followed.iter().map(|(id, _)| **id).collect() }).await {
-            Ok(heads) => {
-                for ((_, of_bucket), next) in followed.into_iter().zip(heads) {
-                    let config = of_bucket.news.borrow().config;
-                    of_bucket.tell(News { next, config });
-                }
-                Ok(())
+        let changes = self.meta.changed_buckets(BucketChange::Any, *heard).await?;
+        let mut buckets = changes.buckets.unwrap_or_else(|| running.keys().copied().collect());
+        buckets.retain(|id| running.contains_key(id));
+        if !buckets.is_empty() {
+            let heads = self.meta.ask(JournalHeads { buckets: buckets.clone() }).await?;
+            for (of_bucket, next) in buckets.iter().filter_map(|id| running.get(id)).zip(heads) {
+                let config = of_bucket.news.borrow().config;
+                of_bucket.tell(News { next, config });
             }
-            Err(MetaError::Stopped) => Err(MetaError::Stopped),
-            // It is asked again soon.
-            Err(_) => Ok(()),
         }
-    }
-
-    /// Starts the followers that are asked for and do not run.
-    async fn look(&self, seen: &mut u64, running: &mut BTreeMap<BucketId, Running>) -> Result<(), MetaError> {
-        let index = self.meta.ask(HeaderNow {}).await?.map_or(0, |header| header.applied_index);
-        if index == *seen {
-            return Ok(());
-        }
-        let buckets = self.meta.ask(ConfiguredBuckets {}).await?;
-        let named = self.name_readers(&buckets, running);
-        if !named.is_empty() {
-            // Of buckets that are gone meanwhile it is refused. All are looked at again: others may have changed.
-            let _outcomes = self.meta.submit(named).await?;
-            return Ok(());
-        }
-        let ids: BTreeSet<BucketId> = buckets.iter().map(|(bucket, _)| bucket.id).collect();
-        running.retain(|id, of_bucket| ids.contains(id) || !of_bucket.followers.is_empty());
-        for (bucket, config) in buckets {
-            let of_bucket = running.entry(bucket.id).or_default();
-            if of_bucket.complete == Some(config.number) {
-                continue;
-            }
-            let next = of_bucket.news.borrow().next;
-            of_bucket.tell(News { next, config: config.number });
-            for follower in self.kinds.iter().flat_map(|kind| kind.followers(&bucket, &config)) {
-                of_bucket.followers.entry(follower.cursor().to_owned()).or_insert_with(|| {
-                    let (meta, bucket, news) =
-                        (self.meta.clone(), bucket.clone(), of_bucket.news.subscribe());
-                    let labels = [bucket.name.clone(), follower.title()];
-                    let unread = Unread { all: self.unread.clone(), labels };
-                    tokio::spawn(Reader { meta, bucket, news, config: config.number, follower, unread }.run())
-                });
-            }
-            of_bucket.complete = Some(config.number);
-        }
-        *seen = index;
+        *heard = changes.cursor;
         Ok(())
     }
 
-    /// What has journals keep what their followers have not read, and nothing for those that are no longer asked for: it is
-    /// said in the buckets' configurations, where it is not yet.
-    fn name_readers(
+    /// Starts the followers of buckets whose configuration changed, and those that have ended.
+    async fn look(
         &self,
-        buckets: &[(Bucket, BucketConfig)],
-        running: &BTreeMap<BucketId, Running>,
-    ) -> Vec<Request> {
-        let is_known = |bucket: &Bucket, config: &BucketConfig| {
-            running.get(&bucket.id).is_some_and(|of_bucket| of_bucket.complete == Some(config.number))
-        };
-        let changed = buckets.iter().filter(|(bucket, config)| !is_known(bucket, config));
-        let named = changed.filter_map(|(bucket, config)| {
-            let followers = self.kinds.iter().flat_map(|kind| kind.followers(bucket, config));
-            let cursors: Vec<String> = followers.map(|follower| follower.cursor().to_owned()).collect();
-            let readers = (!cursors.is_empty()).then(|| cursors.join("\n"));
+        LeaderState { running, pending, configured, .. }: &mut LeaderState,
+    ) -> Result<(), MetaError> {
+        pending.extend(running.iter_mut().filter_map(|(id, of_bucket)| of_bucket.reap().then_some(*id)));
+        let changes = self.meta.changed_buckets(BucketChange::Configuration, *configured).await?;
+        match changes.buckets {
+            Some(buckets) => pending.extend(buckets),
+            None => pending
+                .extend(running.keys().copied().chain(Meta::Local(self.meta.clone()).bucket_ids().await?)),
+        }
+        *configured = changes.cursor;
+        for id in pending.clone() {
+            match self.meta.glance(&BucketById { id })? {
+                Some((bucket, config)) if !self.start_followers(&bucket, &config, running).await? => continue,
+                Some(_) => {}
+                // Its followers end when they look.
+                None => running.get(&id).into_iter().for_each(|of_bucket| of_bucket.tell(News::default())),
+            }
+            if running.get(&id).is_some_and(|of_bucket| of_bucket.followers.is_empty()) {
+                running.remove(&id);
+            }
+            pending.remove(&id);
+            tokio::task::coop::consume_budget().await;
+        }
+        Ok(())
+    }
+
+    /// Starts the followers that a bucket asks for and that do not run. Returns `false` if the bucket must be looked at again.
+    async fn start_followers(
+        &self,
+        bucket: &Bucket,
+        config: &BucketConfig,
+        running: &mut BTreeMap<BucketId, Running>,
+    ) -> Result<bool, MetaError> {
+        let followers: Vec<_> = self.kinds.iter().flat_map(|kind| kind.followers(bucket, config)).collect();
+        // The configuration names the cursors, so that the journal keeps what they have not read.
+        let cursors: Vec<&str> = followers.iter().map(|follower| follower.cursor()).collect();
+        let readers = (!cursors.is_empty()).then(|| cursors.join("\n"));
+        if config.documents.get(READERS) != readers.as_ref() {
             let change = ConfigChange::Document(READERS.to_owned(), readers.clone());
-            let command = Command::ConfigureBucket { bucket: bucket.id, change };
-            (config.documents.get(READERS) != readers.as_ref()).then(|| Request::idempotent(command))
-        });
-        named.collect()
+            let request = Request::idempotent(Command::ConfigureBucket { bucket: bucket.id, change });
+            // It is rejected if the bucket is gone meanwhile.
+            let _outcome = self.meta.request(request).await?;
+            return Ok(false);
+        }
+        let next = self.meta.glance(&JournalHeads { buckets: vec![bucket.id] })?.pop().flatten();
+        let of_bucket = running.entry(bucket.id).or_default();
+        of_bucket.tell(News { next, config: config.number });
+        for follower in followers {
+            of_bucket.followers.entry(follower.cursor().to_owned()).or_insert_with(|| {
+                let (meta, bucket, news) = (self.meta.clone(), bucket.clone(), of_bucket.news.subscribe());
+                let unread =
+                    Unread { all: self.unread.clone(), labels: [bucket.name.clone(), follower.title()] };
+                tokio::spawn(Reader { meta, bucket, news, config: config.number, follower, unread }.run())
+            });
+        }
+        Ok(true)
     }
 }
 

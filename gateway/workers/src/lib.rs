@@ -3,6 +3,7 @@
 pub mod access_log;
 pub mod journal;
 mod lifecycle;
+mod lifecycle_schedule;
 pub mod notify;
 pub mod replicate;
 

@@ -1,8 +1,11 @@
 //! Lifecycle rules, carried out: every member runs this, and the one that leads does it.
 //!
-//! Each pass walks the buckets that have rules. What it removes or moves, the metadata checks again: a current version goes
+//! Each pass walks the buckets that changed, or in which a rule has come due.
+//!
+//! What it removes or moves, the metadata checks again: a current version goes
 //! only if it is still the one that was looked at, and what is locked stays.
 
+use crate::lifecycle_schedule::{Outlook, Schedule};
 use async_recursion::async_recursion as boxed;
 use futures::future::join_all;
 use holdfast_core::ids::{PoolId, VersionId};
@@ -20,14 +23,13 @@ use holdfast_gateway_bucket::{
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_pipeline::engine::{Engine, EngineError};
 use holdfast_meta_raft_machine::{
-    ask::{
-        ConfiguredBuckets, DocumentsOf, HeaderNow, LookAt, LookedUp, UploadWith, UploadsAfter, VersionListing,
-    },
+    ask::{BucketById, DocumentsOf, HeaderNow, LookAt, LookedUp, UploadWith, UploadsAfter, VersionListing},
+    changes::ChangeCursor,
     command::{Command, Condition, Demand, Precondition, Rejection, Request, VersionChange},
     list::{ListRequest, VersionItem, VersionShown},
     records::{Bucket, BucketConfig, Content, VersionName},
 };
-use holdfast_meta_raft_server::{MetaError, MetaHandle};
+use holdfast_meta_raft_server::{BucketChange, Meta, MetaError, MetaHandle};
 use std::{
     collections::{BTreeMap, BTreeSet, btree_map::Entry},
     time::Duration,
@@ -60,6 +62,13 @@ enum Task {
 /// The numbers of names that were given away, by what is before the number, of directories and of others.
 type Beside = BTreeMap<(Vec<u8>, bool), Vec<u64>>;
 
+/// What the leader keeps between passes.
+struct LeaderState {
+    term: u64,
+    cursor: ChangeCursor,
+    schedule: Schedule,
+}
+
 /// Carries out the lifecycle rules of all buckets, while the member in this process leads.
 pub struct Lifecycle {
     meta: MetaHandle,
@@ -83,12 +92,20 @@ impl Lifecycle {
         // A host that was just started may not have been told the time yet.
         let mut ticks = interval_at(Instant::now() + self.pace.min(SETTLE), self.pace);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut known: Option<LeaderState> = None;
         loop {
             ticks.tick().await;
-            if !self.meta.status().leads {
+            let status = self.meta.status();
+            known = known.filter(|state| status.leads && state.term == status.term);
+            if !status.leads {
                 continue;
             }
-            match self.pass().await {
+            let state = known.get_or_insert_with(|| LeaderState {
+                term: status.term,
+                cursor: ChangeCursor::default(),
+                schedule: Schedule::new(self.day, self.pace.as_millis() as u64),
+            });
+            match self.pass(state).await {
                 Ok(0) => {}
                 Ok(done) => tracing::info!(done, "lifecycle rules removed or moved versions and uploads"),
                 Err(MetaError::Stopped) => return Err(MetaError::Stopped),
@@ -97,35 +114,67 @@ impl Lifecycle {
         }
     }
 
-    async fn pass(&self) -> Result<u64, MetaError> {
+    /// Tells the schedule of the buckets that changed since the last pass.
+    async fn follow_changes(&self, state: &mut LeaderState) -> Result<(), MetaError> {
+        let any = self.meta.changed_buckets(BucketChange::Any, state.cursor).await?;
+        let configured = self.meta.changed_buckets(BucketChange::Configuration, state.cursor).await?;
+        match any.buckets.zip(configured.buckets) {
+            Some((changed, configured)) => {
+                changed.into_iter().for_each(|bucket| state.schedule.changed(bucket));
+                configured.into_iter().for_each(|bucket| state.schedule.configured(bucket));
+            }
+            None => {
+                let all = Meta::Local(self.meta.clone()).bucket_ids().await?;
+                all.into_iter().for_each(|bucket| state.schedule.configured(bucket));
+            }
+        }
+        state.cursor = any.cursor;
+        Ok(())
+    }
+
+    async fn pass(&self, state: &mut LeaderState) -> Result<u64, MetaError> {
+        self.follow_changes(state).await?;
         let mut done = 0;
-        for (bucket, config) in self.meta.ask(ConfiguredBuckets {}).await? {
-            let rules = lifecycle_of(&config);
-            let result = async {
-                if rules.is_empty() {
-                    return self.uploads(&bucket, &config, &rules).await;
-                }
-                if rules.iter().any(Rule::moves) {
-                    // A pool that was made a moment ago is where its class goes: a label alone would stay one.
-                    self.engine.refresh_placement().await?;
-                }
-                let removed = self.versions(&bucket, &config, &rules, Task::Remove).await?;
-                // Apart, for moving takes long: meanwhile, tags may change by which rules are judged.
-                let moved = match rules.iter().any(Rule::moves) {
-                    true => self.versions(&bucket, &config, &rules, Task::Move).await?,
-                    false => 0,
-                };
-                Ok(removed + moved + self.uploads(&bucket, &config, &rules).await?)
+        for id in state.schedule.due(unix_ms()) {
+            tokio::task::yield_now().await;
+            let Some((bucket, config)) = self.meta.ask(BucketById { id }).await? else {
+                state.schedule.remove(id);
+                continue;
             };
-            match result.await {
+            let mut outlook = state.schedule.outlook(unix_ms());
+            match self.apply_rules(&bucket, &config, &mut outlook).await {
                 Ok(removed) => done += removed,
                 Err(MetaError::Stopped) => return Err(MetaError::Stopped),
                 Err(error) => {
-                    tracing::warn!(bucket = bucket.name, %error, "its lifecycle rules wait for the next pass")
+                    tracing::warn!(bucket = bucket.name, %error, "its lifecycle rules wait for the next pass");
+                    continue;
                 }
             }
+            if !self.meta.leads() {
+                break;
+            }
+            state.schedule.looked(id, outlook);
         }
         Ok(done)
+    }
+
+    async fn apply_rules(
+        &self,
+        bucket: &Bucket,
+        config: &BucketConfig,
+        outlook: &mut Outlook,
+    ) -> Result<u64, MetaError> {
+        let (rules, mut done) = (lifecycle_of(config), 0);
+        if !rules.is_empty() {
+            done += self.versions(bucket, config, &rules, Task::Remove, outlook).await?;
+        }
+        // Apart, for moving takes long: meanwhile, tags may change by which rules are judged.
+        if rules.iter().any(Rule::moves) {
+            // A pool that was made a moment ago is where its class goes: a label alone would stay one.
+            self.engine.refresh_placement().await?;
+            done += self.versions(bucket, config, &rules, Task::Move, outlook).await?;
+        }
+        Ok(done + self.uploads(bucket, config, &rules, outlook).await?)
     }
 
     /// Whether a bucket's rules are still those that were read, and this member still leads.
@@ -141,6 +190,7 @@ impl Lifecycle {
         config: &BucketConfig,
         rules: &[Rule],
         task: Task,
+        outlook: &mut Outlook,
     ) -> Result<u64, MetaError> {
         let version = self.meta.ask(HeaderNow {}).await?.map_or(0, |header| header.cluster_version);
         // While members of the version before take part, what a rule deletes is a deletion as any other.
@@ -153,7 +203,9 @@ impl Lifecycle {
         loop {
             let wanted = ListRequest { after: after.clone(), max: PAGE, ..ListRequest::default() };
             let question = VersionListing { bucket: bucket.id, wanted, after: marker };
+            let began = Instant::now();
             let page = self.meta.ask(question).await?;
+            let listing_took = began.elapsed();
             let mut whole = Vec::new();
             for item in page.items {
                 let VersionItem::Version(shown) = item else { continue };
@@ -182,9 +234,14 @@ impl Lifecycle {
                 return Ok(done);
             }
             done += match task {
-                Task::Move => self.move_versions((bucket, config), rules, whole, &held).await?,
+                Task::Move => self.move_versions((bucket, config), rules, whole, &held, outlook).await?,
                 Task::Remove => {
                     let keeping = self.keeping(bucket, config, &whole, &mut beside).await?;
+                    for history in &whole {
+                        outlook.add(history.len(), |at| {
+                            !actions(rules, &keeping, history, at, self.day).is_empty()
+                        });
+                    }
                     let decide = |history: &Vec<VersionShown>| {
                         self.decide(bucket, expiring, (rules, &keeping), history, &held)
                     };
@@ -194,6 +251,8 @@ impl Lifecycle {
             if !page.truncated {
                 return Ok(done);
             }
+            // Leaves time to requests.
+            tokio::time::sleep(listing_took).await;
             if is_part {
                 judged = history.iter().map(|shown| shown.id).collect();
             }
@@ -308,11 +367,13 @@ impl Lifecycle {
         rules: &[Rule],
         histories: Vec<Vec<VersionShown>>,
         held: &BTreeSet<VersionId>,
+        outlook: &mut Outlook,
     ) -> Result<u64, MetaError> {
         let mut classes = self.documents(bucket, &histories, STORAGE_CLASS).await?.into_iter();
         let mut due = Vec::new();
         for history in &histories {
             let classes: Vec<_> = classes.by_ref().take(history.len()).collect();
+            outlook.add(history.len(), |at| !moves(rules, history, &classes, at, self.day).is_empty());
             let moves = moves(rules, history, &classes, unix_ms(), self.day);
             let moves = moves.into_iter().filter(|to| !held.contains(&history[to.at].id));
             due.extend(moves.map(|to| (&history[to.at], classes[to.at].clone(), to.class)));
@@ -437,6 +498,7 @@ impl Lifecycle {
         bucket: &Bucket,
         config: &BucketConfig,
         rules: &[Rule],
+        outlook: &mut Outlook,
     ) -> Result<u64, MetaError> {
         let (mut done, mut after) = (0, None);
         loop {
@@ -449,9 +511,14 @@ impl Lifecycle {
             after = Some((key.clone(), *id));
             let mut aborts = Vec::new();
             for (key, id, upload) in page {
-                let mut is_due =
-                    given_up(rules, &key, upload.created_ms, self.day).is_some_and(|(at, _)| at <= unix_ms());
-                if !is_due && self.day.after(upload.created_ms, RESUMABLE_UPLOAD_DAYS) <= unix_ms() {
+                let by_rule = given_up(rules, &key, upload.created_ms, self.day).map(|(at, _)| at);
+                let (now, if_resumable) =
+                    (unix_ms(), self.day.after(upload.created_ms, RESUMABLE_UPLOAD_DAYS));
+                outlook.add(1, |at| {
+                    by_rule.is_some_and(|due| due <= at) || (now < if_resumable && if_resumable <= at)
+                });
+                let mut is_due = by_rule.is_some_and(|at| at <= now);
+                if !is_due && if_resumable <= now {
                     let found = self.meta.ask(UploadWith { bucket: bucket.id, key: key.clone(), id }).await?;
                     is_due = found.is_some_and(|(_, extra)| extra.documents.contains_key(RESUMABLE_UPLOAD));
                 }

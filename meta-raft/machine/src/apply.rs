@@ -13,6 +13,7 @@ mod file_shares;
 mod hosts;
 mod identities;
 mod imports;
+mod indexes;
 mod journal;
 mod layout;
 mod links;
@@ -100,6 +101,7 @@ pub fn apply<V: View + ?Sized>(view: &V, index: u64, entry: Option<LogEntry>) ->
     for request in entry.into_iter().flat_map(|entry| entry.requests) {
         outcomes.push(tx.request(request)?);
     }
+    tx.index_shares(view)?;
     let Tx { mut kv, mut header, audit_entries, .. } = tx;
     header.state_hash = chain(&header.state_hash, &kv);
     kv.put(keys::header(), header.to_bytes());
@@ -248,7 +250,11 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
                     known,
                     "the cluster was raised to version {version}, which this binary does not know: upgrade it"
                 );
+                let had_indexes = self.has_indexes();
                 self.header.cluster_version = self.header.cluster_version.max(version);
+                if self.has_indexes() && !had_indexes {
+                    self.build_indexes()?;
+                }
                 Ok(Outcome::Done)
             }
             Command::FoundCluster { authority, host, key } => self.found_cluster(&authority, &host, &key),

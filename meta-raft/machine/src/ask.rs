@@ -6,6 +6,8 @@
 use crate::{
     activity::{self, EventPage},
     audit_log::{self, AuditFilter, AuditPage},
+    buckets::{self, BucketPage},
+    changes::{self, BucketChanges, ChangeCursor, TopologyDigest},
     expiring,
     health::{self, DamageCursor, DamagePage, PackDamage},
     identities::{self, IdentityPage},
@@ -15,6 +17,7 @@ use crate::{
     people,
     prefetch::{Prefetched, prefetch},
     query,
+    queues::{self, Queue},
     records::{
         AccessKey, Account, AdminToken, Archive, AuditState, Authority, Bucket, BucketConfig, BucketUsage,
         ChecksumAlgorithm, Chunk, ClassPool, Device, Extra, FileShare, Header, Host, JournalLine,
@@ -35,7 +38,7 @@ use holdfast_core::{
     roles::Role,
 };
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A question with an answer of one type.
 pub trait Question: Into<Ask> + Send + Sync {
@@ -324,28 +327,6 @@ fn look(view: &dyn View, question: &LookAt) -> Result<Look, KvError> {
     Ok(Look { bucket: Some(bucket), config, identities, object })
 }
 
-/// Bytes of configurations from which on an answer has no more of them: a bucket may have megabytes, and an answer must fit a
-/// frame.
-const CONFIGURED_BYTES: usize = 2 << 20;
-
-fn buckets_after(
-    view: &dyn View,
-    BucketsAfter { owner, after }: &BucketsAfter,
-) -> Result<(Vec<(Bucket, BucketConfig)>, bool), KvError> {
-    let (mut found, mut bytes) = (Vec::new(), 0);
-    for bucket in query::buckets(view)?.into_iter().filter(|bucket| bucket.name > *after) {
-        if bytes > CONFIGURED_BYTES {
-            return Ok((found, true));
-        }
-        let config = query::bucket_config(view, bucket.id)?;
-        if owner.as_ref().is_none_or(|owner| config.owner == *owner) {
-            bytes += codec::encoded_len(&config);
-            found.push((bucket, config));
-        }
-    }
-    Ok((found, false))
-}
-
 // Whether it is a single lookup, its name, its fields, its answer.
 questions! {
     true HeaderNow {} => Option<Header>: |_question, view| query::header(view);
@@ -501,7 +482,7 @@ questions! {
     };
     /// Buckets with their configurations, by name, behind `after`: all, or one owner's. There are more where it says so.
     false BucketsAfter { owner: Option<String>, after: String } => (Vec<(Bucket, BucketConfig)>, bool):
-        |question, view| buckets_after(view, question);
+        |question, view| buckets::page(view, question.owner.as_deref(), &question.after);
     false UploadsShown { bucket: BucketId, after: Option<(Vec<u8>, UploadId)>, limit: u32 } => Vec<UploadShown>:
         |question, view| {
             let after = question.after.as_ref().map(|(key, id)| (key.as_slice(), *id));
@@ -589,6 +570,25 @@ questions! {
     false IdentityChanges { after: u64 } => Option<IdentityPage>: |question, view| identities::changes(view, question.after);
     /// See [`people::all_links`].
     false LinksAfter { after: Vec<u8> } => (Vec<people::PublicLink>, bool): |question, view| people::all_links(view, &question.after);
+    /// The topology with its digest, unless that is the `known` one. A running member answers from its cache.
+    false TopologyUnless { known: Option<TopologyDigest> } => Option<(TopologyDigest, Topology)>: |question, view| {
+        let topology = TopologyNow {}.answer(view)?;
+        let digest = changes::digest(&topology);
+        Ok((Some(digest) != question.known).then_some((digest, topology)))
+    };
+    /// The buckets that changed after a cursor. A running member answers from memory; the state alone cannot tell.
+    true BucketsChanged { after: ChangeCursor } => BucketChanges: |_question, _view| Ok(BucketChanges::default());
+    /// See [`queues::packs`].
+    false QueuedPacks { queue: Queue, groups: BTreeSet<PgId>, after: Option<(u8, PackId)>, limit: u32 } => Vec<(u8, PackId)>:
+        |question, view| queues::packs(view, question.queue, &question.groups, question.after, question.limit as usize);
+    /// See [`buckets::granting`].
+    false GrantingBuckets { after: String } => BucketPage: |question, view| buckets::granting(view, &question.after);
+    false BucketById { id: BucketId } => Option<(Bucket, BucketConfig)>: |question, view| buckets::by_id(view, question.id);
+    /// The name and the owner of each bucket that exists.
+    false BucketOwners { ids: BTreeSet<BucketId> } => BTreeMap<BucketId, (String, String)>: |question, view| {
+        let found = question.ids.iter().filter_map(|id| buckets::by_id(view, *id).transpose());
+        found.map(|found| found.map(|(bucket, config)| (bucket.id, (bucket.name, config.owner)))).collect()
+    };
 }
 
 #[cfg(test)]

@@ -1,7 +1,8 @@
-//! The reference auditor: recounts what the counters say, on one consistent view, in bounded memory.
+//! The reference audit: checks every counter against what it counts, in one pass over one view and in constant memory.
 //!
-//! Memory is bounded by auditing one slice of the ids at a time: each pass counts only the ids whose first byte falls
-//! into its slice. A mismatch means that garbage collection would delete something alive, or never delete something dead.
+//! Each reference adds a hash of its target to a sum, and each counter subtracts that hash times its value. If all counters
+//! are right, every sum ends at zero. Only the ids behind a sum that does not are recounted, to name the wrong counter.
+//! A mismatch means that garbage collection would delete something alive, or never delete something dead.
 
 use crate::{
     keys::{self, Table},
@@ -9,9 +10,12 @@ use crate::{
 };
 use holdfast_core::{
     ids::{ChunkId, DomainId, PackId, SegmentId},
-    kv::{KvError, View, prefix_end},
+    kv::{KvError, View},
 };
-use std::{collections::BTreeMap, ops::ControlFlow, ops::RangeInclusive};
+use std::{collections::BTreeMap, ops::ControlFlow};
+
+/// The number of sums. A recount holds one in so many counters in memory.
+const SUMS: usize = 1 << 16;
 
 /// A counter that does not count what is there.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,156 +29,155 @@ pub struct Audited {
     pub packs: u64,
 }
 
-/// Checks every counter in `passes` passes over the state, which divides the memory needed by as much.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Counter {
+    SegmentRefs(SegmentId),
+    ChunkRefs(DomainId, ChunkId),
+    PackChunks(PackId),
+    PackBytes(PackId),
+}
+
+impl Counter {
+    /// The index of its sum, and its hash. The hash is odd, so no single error cancels out.
+    fn hash(&self) -> (usize, u64) {
+        let (kind, domain, id): (u64, u64, &[u8]) = match self {
+            Self::SegmentRefs(id) => (1, 0, &id.0),
+            Self::ChunkRefs(domain, id) => (2, domain.0, &id.0),
+            Self::PackChunks(id) => (3, 0, &id.0),
+            Self::PackBytes(id) => (4, 0, &id.0),
+        };
+        let words = id.as_chunks().0.iter().map(|word| u64::from_le_bytes(*word));
+        let hash = words.fold(mix(mix(kind) ^ domain), |hash, word| mix(hash ^ word));
+        (hash as usize % SUMS, mix(hash) | 1)
+    }
+
+    fn mismatch(&self, recorded: Option<u64>, found: u64) -> Mismatch {
+        let (what, unit) = match self {
+            Self::SegmentRefs(id) => (format!("segment {id}"), "references"),
+            Self::ChunkRefs(_, id) => (format!("chunk {id}"), "references"),
+            Self::PackChunks(id) => (format!("pack {id}"), "chunks"),
+            Self::PackBytes(id) => (format!("pack {id}"), "live bytes"),
+        };
+        Mismatch(match recorded {
+            Some(recorded) => format!("{what} has {recorded} {unit} recorded and {found} found"),
+            None => format!("{what} has {found} {unit} and does not exist"),
+        })
+    }
+}
+
+/// One step of the `SplitMix64` generator.
+fn mix(word: u64) -> u64 {
+    let word = word.wrapping_add(0x9e37_79b9_7f4a_7c15);
+    let word = (word ^ (word >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let word = (word ^ (word >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    word ^ (word >> 31)
+}
+
+/// What a record says about a counter.
+#[derive(Clone, Copy)]
+enum Entry {
+    /// The counter's value.
+    Recorded(u64),
+    /// Something that it should count.
+    Found(u64),
+}
+
+/// Checks every counter. It reads every record of the state, so the store verifies all of its checksums on the way.
 ///
 /// # Errors
 /// Where the state cannot be read.
-pub fn audit<V: View + ?Sized>(view: &V, passes: u16) -> Result<Result<Audited, Mismatch>, KvError> {
-    let passes = passes.clamp(1, 256);
-    let mut audited = Audited::default();
-    for pass in 0..passes {
-        let bound = |i: u16| (u32::from(i) * 256 / u32::from(passes)) as u16;
-        let slice = bound(pass) as u8..=(bound(pass + 1) - 1) as u8;
-        for check in [segments::<V>, chunks::<V>, packs::<V>] {
-            match check(view, &slice, &mut audited)? {
-                Ok(()) => {}
-                Err(mismatch) => return Ok(Err(mismatch)),
-            }
+pub fn audit<V: View + ?Sized>(view: &V) -> Result<Result<Audited, Mismatch>, KvError> {
+    let (mut sums, mut audited) = (vec![0u64; SUMS], Audited::default());
+    let misplaced = walk(view, |counter, entry| {
+        let (at, hash) = counter.hash();
+        sums[at] = match entry {
+            Entry::Found(amount) => sums[at].wrapping_add(hash.wrapping_mul(amount)),
+            Entry::Recorded(value) => sums[at].wrapping_sub(hash.wrapping_mul(value)),
+        };
+        match (counter, entry) {
+            (Counter::SegmentRefs(_), Entry::Recorded(_)) => audited.segments += 1,
+            (Counter::ChunkRefs(..), Entry::Recorded(_)) => audited.chunks += 1,
+            (Counter::PackChunks(_), Entry::Recorded(_)) => audited.packs += 1,
+            (Counter::PackBytes(_), _) | (_, Entry::Found(_)) => {}
         }
+    })?;
+    match sums.iter().position(|sum| *sum != 0) {
+        Some(at) => Ok(Err(recount(view, at)?)),
+        None => Ok(misplaced.map_or(Ok(audited), Err)),
     }
-    Ok(Ok(audited))
 }
 
-type Checked = Result<Result<(), Mismatch>, KvError>;
+/// Names a wrong counter among those of one sum.
+fn recount<V: View + ?Sized>(view: &V, sum: usize) -> Result<Mismatch, KvError> {
+    let mut counters: BTreeMap<Counter, (Option<u64>, u64)> = BTreeMap::new();
+    walk(view, |counter, entry| {
+        if counter.hash().0 == sum {
+            let (recorded, found) = counters.entry(counter).or_default();
+            match entry {
+                Entry::Recorded(value) => *recorded = Some(value),
+                Entry::Found(amount) => *found += amount,
+            }
+        }
+    })?;
+    let wrong = counters.into_iter().find(|(_, (recorded, found))| recorded.unwrap_or(0) != *found);
+    let (counter, (recorded, found)) =
+        wrong.ok_or_else(|| KvError::Storage("two reads of one snapshot differ".to_owned()))?;
+    Ok(counter.mismatch(recorded, found))
+}
 
-/// Shows each record of a table.
-fn each<R: Record>(
-    view: &(impl View + ?Sized),
-    table: Table,
-    mut visit: impl FnMut(&[u8], R) -> Result<(), KvError>,
+/// Shows `visit` all entries of the state. Returns a chunk whose place in the queue of unreferenced chunks contradicts its
+/// counter, if there is one.
+fn walk<V: View + ?Sized>(
+    view: &V,
+    mut visit: impl FnMut(Counter, Entry),
+) -> Result<Option<Mismatch>, KvError> {
+    let (mut misplaced, mut result) = (None, Ok(()));
+    view.scan(&[], &[0xff], &mut |key, value| {
+        result = read_record(key, value, &mut visit, &mut misplaced);
+        if result.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    })?;
+    result.map(|()| misplaced)
+}
+
+fn read_record(
+    key: &[u8],
+    value: &[u8],
+    visit: &mut impl FnMut(Counter, Entry),
+    misplaced: &mut Option<Mismatch>,
 ) -> Result<(), KvError> {
-    let start = keys::table(table);
-    let mut failure = None;
-    view.scan(&start, &prefix_end(&start), &mut |key, value| match R::from_bytes(value)
-        .and_then(|record| visit(&key[start.len()..], record))
-    {
-        Ok(()) => ControlFlow::Continue(()),
-        Err(error) => {
-            failure = Some(error);
-            ControlFlow::Break(())
+    let (is_in, id) = (|table| keys::is_in(table, key), key.get(keys::TABLE_LEN..).unwrap_or_default());
+    let bad_key = |what: &str| KvError::Storage(format!("a key of {what} has the wrong length"));
+    let mut refer = |segment: SegmentId| visit(Counter::SegmentRefs(segment), Entry::Found(1));
+    if is_in(Table::Version) {
+        if let Content::Segments(segments) = Version::from_bytes(value)?.content {
+            segments.iter().for_each(|segment| refer(segment.id));
         }
-    })?;
-    failure.map_or(Ok(()), Err)
-}
-
-fn bad_key(what: &str) -> KvError {
-    KvError::Storage(format!("a key of {what} has the wrong length"))
-}
-
-/// References to segments: from versions, parts, and releases that are still to be done.
-fn segments<V: View + ?Sized>(view: &V, slice: &RangeInclusive<u8>, audited: &mut Audited) -> Checked {
-    let mut counts: BTreeMap<SegmentId, u64> = BTreeMap::new();
-    let mut count = |id: SegmentId| {
-        if slice.contains(&id.0[0]) {
-            *counts.entry(id).or_default() += 1;
+    } else if is_in(Table::Part) {
+        Part::from_bytes(value)?.segments.iter().for_each(|segment| refer(segment.id));
+    } else if is_in(Table::Release) {
+        keys::parse_release(key).into_iter().for_each(refer);
+    } else if is_in(Table::SegmentUse) {
+        let id = SegmentId::from_slice(id).ok_or_else(|| bad_key("segments"))?;
+        visit(Counter::SegmentRefs(id), Entry::Recorded(SegmentUse::from_bytes(value)?.refs));
+    } else if is_in(Table::Segment) {
+        let Segment { domain, chunks } = Segment::from_bytes(value)?;
+        chunks.iter().for_each(|chunk| visit(Counter::ChunkRefs(domain, chunk.id), Entry::Found(1)));
+    } else if is_in(Table::Chunk) {
+        let (domain, id) = id.split_first_chunk().ok_or_else(|| bad_key("chunks"))?;
+        let (id, chunk) =
+            (ChunkId::from_slice(id).ok_or_else(|| bad_key("chunks"))?, Chunk::from_bytes(value)?);
+        visit(Counter::ChunkRefs(DomainId(u64::from_be_bytes(*domain)), id), Entry::Recorded(chunk.refs));
+        visit(Counter::PackChunks(chunk.pack), Entry::Found(1));
+        visit(Counter::PackBytes(chunk.pack), Entry::Found(u64::from(chunk.stored)));
+        if (chunk.refs == 0) != chunk.zero_since_ms.is_some() {
+            let queued = if chunk.refs == 0 { "is not" } else { "is" };
+            let text = format!("chunk {id} has {} references and {queued} queued for collection", chunk.refs);
+            *misplaced = Some(Mismatch(text));
         }
-    };
-    each(view, Table::Version, |_, version: Version| {
-        if let Content::Segments(segments) = &version.content {
-            segments.iter().for_each(|segment| count(segment.id));
-        }
-        Ok(())
-    })?;
-    each(view, Table::Part, |_, part: Part| {
-        part.segments.iter().for_each(|segment| count(segment.id));
-        Ok(())
-    })?;
-    let releases = keys::table(Table::Release);
-    view.scan(&releases, &prefix_end(&releases), &mut |key, _| {
-        keys::parse_release(key).into_iter().for_each(&mut count);
-        ControlFlow::Continue(())
-    })?;
-    let mut mismatch = None;
-    each(view, Table::SegmentUse, |key, usage: SegmentUse| {
-        let id = SegmentId::from_slice(key).ok_or_else(|| bad_key("segments"))?;
-        if slice.contains(&id.0[0]) {
-            audited.segments += 1;
-            let counted = counts.remove(&id).unwrap_or(0);
-            if counted != usage.refs {
-                mismatch =
-                    Some(format!("segment {id} has {} references recorded and {counted} found", usage.refs));
-            }
-        }
-        Ok(())
-    })?;
-    if let Some((id, counted)) = counts.first_key_value() {
-        mismatch = Some(format!("segment {id} is referenced {counted} times and does not exist"));
+    } else if is_in(Table::Pack) {
+        let (id, pack) = (PackId::from_slice(id).ok_or_else(|| bad_key("packs"))?, Pack::from_bytes(value)?);
+        visit(Counter::PackChunks(id), Entry::Recorded(u64::from(pack.entries)));
+        visit(Counter::PackBytes(id), Entry::Recorded(pack.live));
     }
-    Ok(mismatch.map_or(Ok(()), |text| Err(Mismatch(text))))
-}
-
-/// References to chunks: from segments.
-fn chunks<V: View + ?Sized>(view: &V, slice: &RangeInclusive<u8>, audited: &mut Audited) -> Checked {
-    let mut counts: BTreeMap<(DomainId, ChunkId), u64> = BTreeMap::new();
-    each(view, Table::Segment, |_, segment: Segment| {
-        for chunk in &segment.chunks {
-            if slice.contains(&chunk.id.0[0]) {
-                *counts.entry((segment.domain, chunk.id)).or_default() += 1;
-            }
-        }
-        Ok(())
-    })?;
-    let mut mismatch = None;
-    each(view, Table::Chunk, |key, chunk: Chunk| {
-        let domain = key.first_chunk().map(|bytes| DomainId(u64::from_be_bytes(*bytes)));
-        let id = key.get(8..).and_then(ChunkId::from_slice);
-        let (Some(domain), Some(id)) = (domain, id) else { return Err(bad_key("chunks")) };
-        if slice.contains(&id.0[0]) {
-            audited.chunks += 1;
-            let counted = counts.remove(&(domain, id)).unwrap_or(0);
-            if counted != chunk.refs || (counted == 0) != chunk.zero_since_ms.is_some() {
-                mismatch =
-                    Some(format!("chunk {id} has {} references recorded and {counted} found", chunk.refs));
-            }
-        }
-        Ok(())
-    })?;
-    if let Some(((_, id), counted)) = counts.first_key_value() {
-        mismatch = Some(format!("chunk {id} is referenced {counted} times and does not exist"));
-    }
-    Ok(mismatch.map_or(Ok(()), |text| Err(Mismatch(text))))
-}
-
-/// What packs hold: from the chunk index.
-fn packs<V: View + ?Sized>(view: &V, slice: &RangeInclusive<u8>, audited: &mut Audited) -> Checked {
-    // A pack's first bytes are its placement group; the last one is random.
-    let in_slice = |id: &PackId| slice.contains(&id.0[15]);
-    let mut held: BTreeMap<PackId, (u32, u64)> = BTreeMap::new();
-    each(view, Table::Chunk, |_, chunk: Chunk| {
-        if in_slice(&chunk.pack) {
-            let (entries, live) = held.entry(chunk.pack).or_default();
-            *entries += 1;
-            *live += u64::from(chunk.stored);
-        }
-        Ok(())
-    })?;
-    let mut mismatch = None;
-    each(view, Table::Pack, |key, pack: Pack| {
-        let id = PackId::from_slice(key).ok_or_else(|| bad_key("packs"))?;
-        if in_slice(&id) {
-            audited.packs += 1;
-            let (entries, live) = held.remove(&id).unwrap_or_default();
-            if (entries, live) != (pack.entries, pack.live) {
-                mismatch = Some(format!(
-                    "pack {id} has {} chunks of {} bytes recorded, and {entries} of {live} found",
-                    pack.entries, pack.live
-                ));
-            }
-        }
-        Ok(())
-    })?;
-    if let Some((id, (entries, _))) = held.first_key_value() {
-        mismatch = Some(format!("pack {id} is named by {entries} chunks and does not exist"));
-    }
-    Ok(mismatch.map_or(Ok(()), |text| Err(Mismatch(text))))
+    Ok(())
 }

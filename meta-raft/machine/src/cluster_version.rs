@@ -25,7 +25,7 @@
 //! 5. Add a row to `docs/formats/cluster-versions.md` and an entry to `CHANGELOG.md`.
 
 /// The newest cluster version that this binary can apply.
-pub const CLUSTER_VERSION: u32 = 21;
+pub const CLUSTER_VERSION: u32 = 22;
 
 /// The version of an empty state: buckets, objects, multipart uploads, packs, leases and garbage collection.
 pub const INITIAL: u32 = 1;
@@ -183,3 +183,6 @@ pub const IDENTITY_LOG: u32 = 21;
 
 /// Gateways know groups, one-time codes and single sign-on, and `ConfigChange::Owner` hands a bucket over.
 pub const ORGANIZATIONS: u32 = 21;
+
+/// Buckets are indexed by owner and by whether they grant access to other accounts, and shares by guest.
+pub const BUCKET_INDEXES: u32 = 22;

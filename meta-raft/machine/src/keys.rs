@@ -1,7 +1,6 @@
 //! The layout of the state: every key starts with its table and its partition.
 //!
-//! There is one partition today. Its number is in every key from the first day, so that the namespace can be split by
-//! bucket and the chunk index by hash without rewriting a record.
+//! The partition is always 0.
 
 use crate::records::AuditClass;
 use holdfast_core::ids::{
@@ -99,6 +98,12 @@ pub enum Table {
     Expiry = b'3',
     /// Changes of identities, by the number that each one follows.
     IdentityLog = b'4',
+    /// The names of buckets, by owner.
+    OwnedBucket = b'X',
+    /// The names of buckets that have a policy or an access control list.
+    GrantingBucket = b'Y',
+    /// Shares of folders and of files, by guest.
+    GuestShare = b'Z',
 }
 
 /// A tree of names. Each has directories of its own; a name with versions is in one of them.
@@ -117,6 +122,18 @@ impl Tree {
             Self::Hidden => Table::HiddenEntry,
         }
     }
+}
+
+/// Bytes of the table and the partition, with which every key begins.
+pub const TABLE_LEN: usize = 3;
+
+pub fn is_in(table: Table, key: &[u8]) -> bool {
+    key.first() == Some(&(table as u8))
+}
+
+/// The bucket of a key that begins with one.
+pub fn leading_bucket(key: &[u8]) -> Option<BucketId> {
+    Some(BucketId(u64::from_be_bytes(*key.get(TABLE_LEN..)?.first_chunk()?)))
 }
 
 pub fn table(table: Table) -> Vec<u8> {
@@ -168,6 +185,29 @@ pub fn shares_of(bucket: BucketId) -> Vec<u8> {
 
 pub fn share(bucket: BucketId, user: &str) -> Vec<u8> {
     key(Table::Share, &[&bucket.0.to_be_bytes(), user.as_bytes()])
+}
+
+pub fn parse_share(key: &[u8]) -> Option<(BucketId, String)> {
+    Some((leading_bucket(key)?, String::from_utf8_lossy(key.get(TABLE_LEN + 8..)?).into_owned()))
+}
+
+pub fn owned_bucket(owner: &str, name: &str) -> Vec<u8> {
+    key(Table::OwnedBucket, &[&(owner.len() as u32).to_be_bytes(), owner.as_bytes(), name.as_bytes()])
+}
+
+pub fn granting_bucket(name: &str) -> Vec<u8> {
+    key(Table::GrantingBucket, &[name.as_bytes()])
+}
+
+pub fn guest_shares_of(user: &str) -> Vec<u8> {
+    key(Table::GuestShare, &[&(user.len() as u32).to_be_bytes(), user.as_bytes()])
+}
+
+/// A guest's folder shares in a bucket, or with `file` the file share of that number.
+pub fn guest_share(user: &str, bucket: BucketId, file: Option<u64>) -> Vec<u8> {
+    let mut key = guest_shares_of(user);
+    key.extend([bucket.0].into_iter().chain(file).flat_map(u64::to_be_bytes));
+    key
 }
 
 pub fn links_of(bucket: BucketId) -> Vec<u8> {

@@ -1,6 +1,7 @@
 //! What people may have, and what they let others have, as it is asked for.
 
 use crate::{
+    buckets,
     keys::{self, LinkKey, Table},
     query,
     records::{Account, BucketUsage, FileShare, Link, Record, Shares},
@@ -53,6 +54,14 @@ pub fn shares<V: View + ?Sized>(
     bucket: Option<BucketId>,
     user: Option<&str>,
 ) -> Result<Vec<(BucketId, String, Shares)>, KvError> {
+    if let (None, Some(user)) = (bucket, user)
+        && buckets::has_indexes(view)?
+    {
+        let folders = shared_with(view, user)?.into_iter().filter(|(_, file)| file.is_none());
+        return folders
+            .map(|(bucket, _)| Ok((bucket, user.to_owned(), shares_for(view, bucket, user)?)))
+            .collect();
+    }
     let all = keys::table(Table::Share);
     let prefix = bucket.map_or_else(|| all.clone(), keys::shares_of);
     let mut found = Vec::new();
@@ -65,6 +74,16 @@ pub fn shares<V: View + ?Sized>(
         }
     }
     Ok(found)
+}
+
+/// The buckets that share something with a user, from the index. A file share comes with its number.
+fn shared_with<V: View + ?Sized>(view: &V, user: &str) -> Result<Vec<(BucketId, Option<u64>)>, KvError> {
+    let prefix = keys::guest_shares_of(user);
+    let parse = |(key, _): (Vec<u8>, Vec<u8>)| {
+        let mut numbers = key[prefix.len()..].as_chunks().0.iter().map(|number| u64::from_be_bytes(*number));
+        Some((BucketId(numbers.next()?), numbers.next()))
+    };
+    Ok(scan_prefix(view, &prefix, usize::MAX)?.into_iter().filter_map(parse).collect())
 }
 
 /// A link to what is in a bucket, by the hash of its secret.
@@ -172,8 +191,17 @@ pub fn file_shares<V: View + ?Sized>(
     bucket: Option<BucketId>,
     user: Option<&str>,
 ) -> Result<Vec<(BucketId, u64, FileShare)>, KvError> {
-    let prefix = bucket.map_or_else(|| keys::table(Table::Link), keys::links_of);
     let mut found = Vec::new();
+    if let (None, Some(user)) = (bucket, user)
+        && buckets::has_indexes(view)?
+    {
+        for (bucket, number) in shared_with(view, user)? {
+            let Some(number) = number else { continue };
+            found.extend(file_share(view, bucket, number)?.map(|share| (bucket, number, share)));
+        }
+        return Ok(found);
+    }
+    let prefix = bucket.map_or_else(|| keys::table(Table::Link), keys::links_of);
     for (key, value) in scan_prefix(view, &prefix, usize::MAX)? {
         let Some((bucket, LinkKey::FileShare(number))) = keys::parse_link(&key) else { continue };
         let share = FileShare::from_bytes(&value)?;

@@ -5,9 +5,11 @@
 //! Rates", 1998; weights as in Schindelhauer and Schomaker, 2005): a device's share is its weight's, and adding or losing
 //! one moves only that share.
 
+pub mod budget;
 mod change;
 mod defaults;
 pub mod durability;
+pub mod schedule;
 mod shares;
 
 pub use change::{Change, Plan, change, plan};

@@ -6,6 +6,7 @@
 
 mod log;
 mod pump;
+mod sizes;
 
 pub use log::{LogError, LoggedEntry, RaftLog, Watermark, begin_at, read_entries, survive_alone};
 pub use pump::{

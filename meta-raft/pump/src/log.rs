@@ -11,7 +11,10 @@
 //!
 //! An append removes what follows it in the same batch, so that a log has no holes and no stale tail.
 
-use crate::pump::{MemberId, SnapshotSource};
+use crate::{
+    pump::{MemberId, SnapshotSource},
+    sizes::Sizes,
+};
 use holdfast_core::kv::{Batch, Durability, KvError, Store, View, prefix_end};
 use prost::Message as _;
 use raft::{
@@ -71,6 +74,7 @@ pub struct RaftLog<S, N> {
     cut: Option<(u64, u64)>,
     /// The newest entries, contiguous up to `last`.
     recent: Recent,
+    sizes: Sizes,
 }
 
 #[derive(Default)]
@@ -122,6 +126,7 @@ impl<S: Store, N: SnapshotSource> RaftLog<S, N> {
             members_since: 0,
             cut: None,
             recent: Recent::default(),
+            sizes: Sizes::default(),
         };
         let found = log.store.get(b"t")?;
         match found {
@@ -167,13 +172,14 @@ impl<S: Store, N: SnapshotSource> RaftLog<S, N> {
             Some(_) | None => None,
         };
         self.last = self.truncated.0;
-        let Self { store, last, recent, .. } = self;
+        let Self { store, last, recent, sizes, .. } = self;
         let mut read = |bytes: &[u8]| {
             let entry: Entry = decode("an entry", bytes)?;
             if entry.index != *last + 1 {
                 return Err(LogError::Damaged(format!("entry {} follows entry {last}", entry.index)));
             }
             *last = entry.index;
+            sizes.add(entry.index, entry.data.len());
             recent.push(entry);
             Ok(())
         };
@@ -239,6 +245,7 @@ impl<S: Store, N: SnapshotSource> RaftLog<S, N> {
         for entry in entries {
             batch.put(entry_key(entry.index), entry.encode_to_vec());
             self.last = entry.index;
+            self.sizes.add(entry.index, entry.data.len());
             self.recent.push(entry);
         }
         if self.cut.is_some_and(|(from, _)| self.last > from) {
@@ -275,6 +282,7 @@ impl<S: Store, N: SnapshotSource> RaftLog<S, N> {
         self.truncated = (metadata.index, metadata.term);
         self.last = metadata.index;
         self.recent = Recent::default();
+        self.sizes = Sizes::default();
         self.put_frame(&mut batch);
         Ok(self.store.write(&batch, Durability::Synced)?)
     }
@@ -296,12 +304,18 @@ impl<S: Store, N: SnapshotSource> RaftLog<S, N> {
         self.truncated = (index, term);
         self.put_frame(&mut batch);
         self.recent.keep(index, u64::MAX);
+        self.sizes.compacted(index);
         Ok(self.store.write(&batch, Durability::Buffered)?)
     }
 
     /// The last entry, durable or about to be.
     pub fn last(&self) -> u64 {
         self.last
+    }
+
+    /// The last entry before the newest `bytes` of the log, roughly; 0 if the log is shorter.
+    pub fn older_than(&self, bytes: u64) -> u64 {
+        self.sizes.older_than(bytes)
     }
 
     /// The last entry that was compacted away.
@@ -473,10 +487,29 @@ impl<S: Store, N: SnapshotSource> Storage for RaftLog<S, N> {
         let limit = max_size.into().unwrap_or(u64::MAX);
         let mut entries = Vec::new();
         let mut bytes = 0;
-        for index in low..high {
-            let entry = self.entry(index)?;
+        let mut fits = |entry: &Entry| {
+            let is_first = bytes == 0;
             bytes += entry.encoded_len() as u64;
-            if bytes > limit && !entries.is_empty() {
+            is_first || bytes <= limit
+        };
+        // A member that catches up needs many entries from the store, and one scan is much faster than a lookup for each.
+        let stored = self.recent.entries.front().map_or(high, |first| first.index.clamp(low, high));
+        let mut is_full = false;
+        let scanned = self.store.scan(&entry_key(low), &entry_key(stored), &mut |_, value| {
+            let entry = Entry::decode(value).ok().filter(|entry| entry.index == low + entries.len() as u64);
+            let Some(entry) = entry else { return ControlFlow::Break(()) };
+            is_full = !fits(&entry);
+            if is_full {
+                return ControlFlow::Break(());
+            }
+            entries.push(entry);
+            ControlFlow::Continue(())
+        });
+        scanned.map_err(|error| raft::Error::Store(StorageError::Other(error.into())))?;
+        // The lookup also reports an entry at which the scan failed.
+        for index in (low + entries.len() as u64..high).take_while(|_| !is_full) {
+            let entry = self.entry(index)?;
+            if !fits(&entry) {
                 break;
             }
             entries.push(entry);

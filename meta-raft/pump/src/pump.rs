@@ -272,6 +272,11 @@ impl<S: Store, N: SnapshotSource> Pump<S, N> {
         learners.iter().filter(|id| self.leads() && near(id)).map(|id| MemberId(*id)).collect()
     }
 
+    /// The last entry that all members are known to have. Only the leader knows.
+    pub fn replicated_to_all(&self) -> Option<u64> {
+        self.node.raft.prs().iter().map(|(_, progress)| progress.matched).min().filter(|_| self.leads())
+    }
+
     /// Whether this member leads, as far as it knows.
     pub fn leads(&self) -> bool {
         self.node.raft.state == StateRole::Leader

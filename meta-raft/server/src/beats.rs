@@ -1,7 +1,8 @@
 //! Who was heard of, and when: kept in memory by every member, and believed by the leader.
 
 use holdfast_core::ids::{DeviceId, HostId};
-use holdfast_proto::{Beat, DeviceBeat, DeviceHealth, HostFacts, HostHealth, JobBytes};
+use holdfast_meta_raft_machine::ask::Topology;
+use holdfast_proto::{Beat, DeviceBeat, DeviceExceptions, DeviceHealth, HostFacts, HostHealth, JobBytes};
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
@@ -11,8 +12,12 @@ use std::{
 /// The time over which rates are averaged.
 const AVERAGED: Duration = Duration::from_secs(10);
 
+/// How long the list of exceptional devices is reused. Every host asks for it twice a second.
+const EXCEPTIONS_KEPT: Duration = Duration::from_millis(100);
+
 #[derive(Default)]
 struct Table {
+    exceptions: Option<(Instant, DeviceExceptions)>,
     hosts: BTreeMap<HostId, HostBeat>,
     devices: BTreeMap<DeviceId, (DeviceBeat, HostId, Instant)>,
 }
@@ -116,6 +121,19 @@ impl Beats {
         let sum = up.fold([0.0; 4], |sum, host| std::array::from_fn(|i| sum[i] + host.rates[i]));
         let [rebuild, rebalance, scrub, compaction] = sum.map(|rate| rate as u64);
         JobBytes { rebuild, rebalance, scrub, compaction }
+    }
+
+    /// See [`crate::conditions::exceptions`].
+    pub fn exceptions(&self, topology: &Topology) -> DeviceExceptions {
+        if let Some((_, known)) =
+            self.table().exceptions.as_ref().filter(|(at, _)| at.elapsed() < EXCEPTIONS_KEPT)
+        {
+            return known.clone();
+        }
+        let (now, (hosts, devices)) = (Instant::now(), self.report());
+        let found = crate::conditions::exceptions(topology, &hosts, &devices);
+        self.table().exceptions = Some((now, found.clone()));
+        found
     }
 
     /// All of it, for others.

@@ -1,6 +1,6 @@
 //! Garbage collection's clock, and the auditor that may stop it.
 
-use crate::{MetaError, MetaHandle};
+use crate::{MetaError, MetaHandle, paced::Paced};
 use async_recursion::async_recursion as boxed;
 use holdfast_core::limits::COLLECT_STEPS_MAX;
 use holdfast_meta_raft_machine::{
@@ -10,14 +10,17 @@ use holdfast_meta_raft_machine::{
 use std::time::Duration;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
 
-/// Records that one pass of the auditor holds in memory, roughly.
-const AUDIT_RECORDS_A_PASS: u64 = 1 << 20;
+/// The pause after an audit is this many times its duration, so a large state is not audited all the time.
+const AUDIT_PAUSE_FACTOR: u32 = 30;
+
+/// The longest pause between audits.
+const AUDIT_PAUSE_MAX: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 #[derive(Debug, Clone, Copy)]
 pub struct CollectorConfig {
     /// How long what was removed stays, from removal to reuse.
     pub grace: Duration,
-    /// How often all references are counted again.
+    /// The shortest pause between audits.
     pub audit_every: Duration,
 }
 
@@ -32,38 +35,27 @@ impl Collector {
         Self { meta, config }
     }
 
-    /// Audits once, then collects and audits for ever.
+    /// Collects and audits for ever. The first audit begins at once.
     ///
     /// # Errors
     /// Where the metadata service stops, or its store is damaged.
     #[boxed]
     pub async fn run(self) -> Result<(), MetaError> {
         let pace = (self.config.grace / 8).clamp(Duration::from_millis(200), Duration::from_secs(60));
-        // Nothing is deleted before that has ended. Meanwhile the metadata's clock must go on, by which requests are named.
-        let keeping_time = async {
-            let mut ticks = ticks(pace);
-            loop {
-                ticks.tick().await;
-                passing(self.collect(0).await)?;
-            }
-        };
-        tokio::select! {
-            audited = self.audit() => passing(audited)?,
-            ended = keeping_time => return ended,
-        }
         let collecting = async {
             let mut ticks = ticks(pace);
             loop {
                 ticks.tick().await;
-                passing(self.collect(COLLECT_STEPS_MAX).await)?;
+                passing(self.collect().await)?;
             }
         };
         // An audit of much metadata takes hours, and has a view of its own: nothing waits for it.
         let auditing = async {
-            let mut ticks = ticks(self.config.audit_every);
             loop {
-                ticks.tick().await;
+                let began = Instant::now();
                 passing(self.audit().await)?;
+                let pause = (began.elapsed() * AUDIT_PAUSE_FACTOR).min(AUDIT_PAUSE_MAX);
+                tokio::time::sleep(pause.max(self.config.audit_every)).await;
             }
         };
         tokio::select! {
@@ -72,8 +64,9 @@ impl Collector {
         }
     }
 
-    /// Does all garbage collection that is due, in commands of so many steps.
-    async fn collect(&self, steps: u32) -> Result<(), MetaError> {
+    /// Does all garbage collection that is due.
+    async fn collect(&self) -> Result<(), MetaError> {
+        let steps = COLLECT_STEPS_MAX;
         loop {
             let grace_ms = self.config.grace.as_millis() as u64;
             let command = Command::Collect { grace_ms, steps };
@@ -84,7 +77,7 @@ impl Collector {
             // Rejected where collection is stopped.
             let Outcome::Collected(done) = outcome else { return Ok(()) };
             self.meta.metrics().chunks_condemned.inc_by(u64::from(done.chunks_condemned));
-            if steps == 0 || done.steps < steps {
+            if done.steps < steps {
                 return Ok(());
             }
         }
@@ -95,13 +88,10 @@ impl Collector {
         if !self.meta.leads() {
             return Ok(());
         }
-        let meta = self.meta.clone();
-        let result = tokio::task::spawn_blocking(move || {
-            // Every byte of the store is read and verified on the way.
-            meta.database().verify()?;
-            let passes = meta.database().table_bytes() / (64 * AUDIT_RECORDS_A_PASS) + 1;
-            audit(&meta.state().snapshot(), u16::try_from(passes).unwrap_or(u16::MAX))
-        });
+        // The scan ends if this future is dropped.
+        let (state, (_running, stop)) = (self.meta.state(), crossbeam_channel::bounded(0));
+        let result =
+            tokio::task::spawn_blocking(move || audit(&Paced { view: state.uncached_snapshot(), stop }));
         match result.await.map_err(|_| MetaError::Stopped)?? {
             Ok(audited) => {
                 self.meta.metrics().audits.inc();

@@ -6,8 +6,9 @@ use crate::{
     node::Known,
     proposals::{Proposed, Submission, pack},
     reads::{Reader, Reads},
+    retention::{self, Needs},
     room::Room,
-    snapshots::{Page, Snapshots, Ticket},
+    snapshots::{Snapshots, Ticket, fetch},
     store::MetaStore,
     watermark,
 };
@@ -44,13 +45,6 @@ const TURN: usize = 4096;
 /// The log is compacted when so many bytes were appended since the last time: what goes soon enough is never written
 /// to a table file.
 const COMPACT_EVERY_BYTES: u64 = 4 << 20;
-
-/// Entries that stay behind a compaction for followers: those a little behind need no snapshot.
-const KEEP_FOR_FOLLOWERS: u64 = 20_000;
-
-/// Entries, and bytes of them, that are kept for the archive.
-const UNARCHIVED_MAX: u64 = 100_000;
-const UNARCHIVED_BYTES_MAX: u64 = 256 << 20;
 
 /// How other members are reached.
 pub trait Peers: Send + Sync + 'static {
@@ -123,8 +117,8 @@ pub struct Driver {
     pub reads: Reads,
     /// Since the log was compacted, or that was tried.
     pub appended_bytes: u64,
-    /// In the log since it was compacted.
-    pub held_bytes: u64,
+    /// See [`crate::MetaConfig::log_bytes`].
+    pub log_bytes: u64,
     pub applied: u64,
     /// Where the state's queues begin.
     pub heads: Heads,
@@ -242,16 +236,22 @@ impl Driver {
         let Some(runtime) = self.runtime.clone().filter(|_| !self.gathering && index > self.applied) else {
             return;
         };
-        let begun = Ticket::from_bytes(ticket).and_then(|ticket| Ok((ticket, self.store.begin_gathering()?)));
-        let (ticket, family) = match begun {
+        let begun =
+            Ticket::from_bytes(ticket).and_then(|ticket| Ok((ticket, self.store.begin_gathering(ticket)?)));
+        let (ticket, gathering) = match begun {
             Ok(begun) => begun,
             Err(error) => fail_stop("the metadata store, to take over a snapshot", &error),
         };
         self.gathering = true;
-        tracing::info!(index, from = ticket.member, "taking over the metadata from another member");
+        tracing::info!(
+            index,
+            from = ticket.member,
+            resumed = gathering.is_resumed(),
+            "taking over the metadata from another member"
+        );
         let (peers, back) = (self.peers.clone(), self.back.clone());
         runtime.spawn(async move {
-            let result = fetch(&*peers, ticket, &family, index).await.map(|()| index);
+            let result = fetch(&*peers, gathering, index).await.map(|()| index);
             // The thread may have stopped.
             let _stopped = back.send(Input::Gathered(message, result));
         });
@@ -293,25 +293,29 @@ impl Driver {
         self.metrics.log_entries.set((log.last() - log.compacted()) as i64);
         if self.appended_bytes >= COMPACT_EVERY_BYTES {
             self.appended_bytes = 0;
-            let alone = self.pump.leads_alone() && log.learners().is_empty();
-            let keep = if alone { 0 } else { KEEP_FOR_FOLLOWERS };
-            // Who fetches a snapshot goes on from there.
-            let needed = self.snapshots.needed().unwrap_or(u64::MAX);
-            let upto = self.applied.saturating_sub(keep).min(needed).min(self.archived());
-            if upto > log.compacted() {
-                self.pump.compact(upto)?;
-                self.held_bytes = 0;
-            }
+            self.compact()?;
         }
         Ok(())
     }
 
-    /// What is not in the archive yet stays, as long as that is not too much: then the archive begins anew.
-    fn archived(&self) -> u64 {
-        let archived = self.known.archived.load(Ordering::Acquire);
-        let behind = self.applied.saturating_sub(archived);
-        let too_much = behind > UNARCHIVED_MAX || self.held_bytes > UNARCHIVED_BYTES_MAX;
-        if too_much { u64::MAX } else { archived }
+    fn compact(&mut self) -> Result<(), MetaError> {
+        let log = self.pump.log();
+        // A follower keeps entries too, because it may lead when the other member returns.
+        let unknown = || if self.known.member_away.load(Ordering::Acquire) { 0 } else { u64::MAX };
+        let needs = Needs {
+            compacted: log.compacted(),
+            applied: self.applied,
+            is_alone: self.pump.leads_alone() && log.learners().is_empty(),
+            members: self.pump.replicated_to_all().unwrap_or_else(unknown),
+            snapshots: self.snapshots.needed().unwrap_or(u64::MAX),
+            archive: self.known.archived.load(Ordering::Acquire),
+        };
+        let limit = if self.known.rooms.of(HostId(self.me.0)) == Room::All { self.log_bytes } else { 0 };
+        let upto = retention::compact_to(needs, limit, |bytes| log.older_than(bytes));
+        if upto > needs.compacted {
+            self.pump.compact(upto)?;
+        }
+        Ok(())
     }
 
     fn ask_for_reads(&mut self) {
@@ -333,6 +337,7 @@ impl Driver {
                 return Err(MetaError::Version(version));
             }
             self.known.cluster_version.store(version, Ordering::Release);
+            self.known.changes.restart(snapshot.index);
             self.applied = snapshot.index;
             self.pump.applied(snapshot.index);
             self.last_entry = Instant::now();
@@ -359,7 +364,6 @@ impl Driver {
             [] => None,
             data => Some(LogEntry::from_bytes(data).map_err(KvError::from)?),
         };
-        self.held_bytes += committed.data.len() as u64;
         let proposed = self.proposed(&committed.context);
         if proposed.is_none() {
             self.last_entry = Instant::now();
@@ -374,6 +378,7 @@ impl Driver {
             let applied = apply(&self.heads.over(&*state, committed.index), committed.index, entry)?;
             state.write(&applied.batch, Durability::Buffered)?;
             self.heads.wrote(&applied.batch, committed.index);
+            self.known.changes.applied(committed.index, &applied.batch);
             applied
         };
         self.metrics.apply_seconds.observe(start.elapsed().as_secs_f64());
@@ -427,22 +432,4 @@ impl Driver {
             status.caught_up = self.pump.learners_within(100);
         }
     }
-}
-
-async fn fetch(peers: &dyn Peers, ticket: Ticket, family: &Family, index: u64) -> Result<(), MetaError> {
-    let mut after = Vec::new();
-    loop {
-        let bytes = peers.page(MemberId(ticket.member), ticket.snapshot, after).await;
-        let page = Page::from_bytes(&bytes.map_err(MetaError::Snapshot)?)?;
-        page.store(family)?;
-        match page.records.last() {
-            Some((key, _)) if !page.last => after = key.clone(),
-            Some(_) | None => break,
-        }
-    }
-    let found = query::header(family)?.map(|header| header.applied_index);
-    if found == Some(index) {
-        return Ok(());
-    }
-    Err(MetaError::Snapshot(format!("it is of entry {found:?}, and entry {index} was promised")))
 }

@@ -6,17 +6,21 @@
 
 pub mod audit_log;
 mod beats;
+mod changes;
 mod collector;
+mod conditions;
 mod driver;
 mod gate;
 mod heads;
 mod meta;
 mod metrics;
 mod node;
+mod paced;
 mod proposals;
 mod reads;
 mod remote;
 mod restore;
+mod retention;
 mod room;
 mod service;
 mod snapshots;
@@ -25,6 +29,7 @@ mod store;
 mod watermark;
 
 pub use beats::Beats;
+pub use changes::BucketChange;
 pub use collector::{Collector, CollectorConfig};
 pub use driver::{GroupStatus, NoPeers, Peers};
 pub use meta::Meta;
@@ -49,6 +54,8 @@ use thiserror::Error;
 pub struct MetaConfig {
     pub dir: PathBuf,
     pub tuning: Tuning,
+    /// Bytes of the raft log that are kept for members that are away. `None` for a share of the disk.
+    pub log_bytes: Option<u64>,
     pub member: MemberId,
     /// A fresh store is a group of its own, instead of waiting to be let into one.
     pub founds: bool,
@@ -62,10 +69,13 @@ impl MetaConfig {
         let tuning = Tuning {
             block_cache_bytes: 64 << 20,
             memtable_bytes: 16 << 20,
-            open_files: 512,
-            background_jobs: 2,
+            // Half of a terabyte in table files of 64 MiB. RocksDB lowers it to the process's limit.
+            open_files: 8192,
+            background_jobs: std::thread::available_parallelism()
+                .map_or(2, |cores| cores.get() / 4)
+                .clamp(2, 8) as i32,
         };
-        Self { dir, tuning, member, founds, boot }
+        Self { dir, tuning, log_bytes: None, member, founds, boot }
     }
 }
 

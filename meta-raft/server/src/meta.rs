@@ -1,13 +1,16 @@
 //! The metadata, wherever it is.
 
-use crate::{MetaError, MetaHandle, RemoteMeta};
+use crate::{BucketChange, MetaError, MetaHandle, RemoteMeta};
 use futures::future::Either;
+use holdfast_core::ids::BucketId;
 use holdfast_meta_raft_machine::{
-    ask::{BucketsAfter, ConfiguredBuckets, Question, Topology, TopologyNow},
+    ask::{BucketsAfter, ConfiguredBuckets, Question, Topology},
+    changes::{BucketChanges, ChangeCursor},
     command::{Outcome, Request},
     records::{Bucket, BucketConfig},
 };
 use holdfast_net::trace::{Span, SpanKind};
+use std::sync::Arc;
 
 /// The metadata as gateways and devices use it. Cheap to clone.
 #[derive(Clone)]
@@ -43,9 +46,9 @@ impl Meta {
     }
 
     /// The one value that all clones of a remote handle share, which is the identity cache. A local handle gets a new value.
-    pub fn shared<T: std::any::Any + Default + Send + Sync>(&self) -> std::sync::Arc<T> {
+    pub fn shared<T: std::any::Any + Default + Send + Sync>(&self) -> Arc<T> {
         match self {
-            Self::Local(_) => std::sync::Arc::default(),
+            Self::Local(_) => Arc::default(),
             Self::Remote(remote) => remote.shared(),
         }
     }
@@ -61,14 +64,33 @@ impl Meta {
         }
     }
 
-    /// Who belongs to the cluster, and what is where.
+    /// Who belongs to the cluster, and what is where. It is the same allocation for as long as it does not change.
     ///
     /// # Errors
     /// Where the state cannot be read or reached.
-    pub async fn topology(&self) -> Result<Topology, MetaError> {
+    pub async fn shared_topology(&self) -> Result<Arc<Topology>, MetaError> {
         match self {
-            Self::Local(handle) => handle.ask(TopologyNow {}).await,
+            Self::Local(handle) => handle.topology().await,
             Self::Remote(remote) => remote.topology().await,
+        }
+    }
+
+    /// A copy of [`Meta::shared_topology`].
+    ///
+    /// # Errors
+    /// As that.
+    pub async fn topology(&self) -> Result<Topology, MetaError> {
+        Ok(Arc::unwrap_or_clone(self.shared_topology().await?))
+    }
+
+    /// The buckets in which anything changed after a cursor.
+    ///
+    /// # Errors
+    /// If the metadata service does not answer.
+    pub async fn changed_buckets(&self, after: ChangeCursor) -> Result<BucketChanges, MetaError> {
+        match self {
+            Self::Local(handle) => handle.changed_buckets(BucketChange::Any, after).await,
+            Self::Remote(remote) => remote.changed_buckets(after).await,
         }
     }
 
@@ -94,6 +116,21 @@ impl Meta {
             if !more {
                 return Ok(buckets);
             }
+        }
+    }
+
+    /// The ids of all buckets. They are read in pages, and other tasks run in between.
+    ///
+    /// # Errors
+    /// If the metadata service does not answer.
+    pub async fn bucket_ids(&self) -> Result<Vec<BucketId>, MetaError> {
+        let (mut ids, mut after) = (Vec::new(), String::new());
+        loop {
+            let (page, more) = self.ask(BucketsAfter { owner: None, after }).await?;
+            ids.extend(page.iter().map(|(bucket, _)| bucket.id));
+            let Some((last, _)) = page.last().filter(|_| more) else { return Ok(ids) };
+            after = last.name.clone();
+            tokio::task::yield_now().await;
         }
     }
 

@@ -2,22 +2,25 @@
 
 use crate::{
     MetaConfig, MetaError, MetaMetrics,
+    changes::{BucketChange, Changes, SharedTopology},
     driver::{Driver, GroupStatus, Input, Peers},
     gate::Gated,
     heads::Heads,
     proposals::Submission,
     reads::Reads,
+    retention,
     room::{Room, Rooms},
     snapshots::{END, Snapshots},
     store::{MetaStore, State},
     watermark,
 };
 use crossbeam_channel::{Sender, TrySendError, bounded};
-use holdfast_core::{ids::HostId, kv::View};
-use holdfast_kv::{Database, Family, durable, fail_stop};
+use holdfast_core::{codec, ids::HostId, kv::View};
+use holdfast_kv::{Family, durable, fail_stop};
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
-    ask::{Ask, Question},
+    ask::{Ask, BucketsChanged, Question, Topology, TopologyNow, TopologyUnless},
+    changes::{BucketChanges, ChangeCursor},
     command::{Outcome, Request},
     query,
 };
@@ -57,7 +60,6 @@ pub struct MetaNode {
 #[derive(Clone)]
 pub struct MetaHandle {
     state: State,
-    database: Database,
     inputs: Sender<Input>,
     status: Arc<RwLock<GroupStatus>>,
     snapshots: Snapshots,
@@ -76,6 +78,9 @@ pub struct Known {
     /// The version that all members understand.
     pub cluster_version: AtomicU32,
     pub rooms: Rooms,
+    pub changes: Changes,
+    /// Another member is silent, or was a moment ago.
+    pub member_away: AtomicBool,
 }
 
 impl MetaNode {
@@ -132,11 +137,13 @@ impl MetaNode {
         let pump = Pump::new(&pump_config, log)?;
         let keeper = watermark::Keeper::start(&mark_path, mark).map_err(io)?;
 
+        let disk_bytes = durable::space(&config.dir).map_err(io)?.0;
+        let log_bytes = config.log_bytes.unwrap_or_else(|| retention::default_limit(disk_bytes));
+
         let (sender, receiver) = bounded(QUEUE);
         let status = Arc::new(RwLock::new(GroupStatus::default()));
         let handle = MetaHandle {
             state: store.state.clone(),
-            database: store.database.clone(),
             inputs: sender.clone(),
             status: status.clone(),
             snapshots,
@@ -148,6 +155,8 @@ impl MetaNode {
                 archived_until: AtomicU64::default(),
                 cluster_version: AtomicU32::new(version),
                 rooms: Rooms::default(),
+                changes: Changes::new(applied),
+                member_away: AtomicBool::new(true),
             }),
         };
         let stop = Arc::new(AtomicBool::new(false));
@@ -170,7 +179,7 @@ impl MetaNode {
             marks: 0,
             reads: Reads::default(),
             appended_bytes: 0,
-            held_bytes: 0,
+            log_bytes,
             applied,
             last_entry: Instant::now(),
             heads: Heads::default(),
@@ -296,7 +305,55 @@ impl MetaHandle {
     /// As [`MetaHandle::ask`].
     pub async fn ask_any(&self, ask: &Ask) -> Result<Vec<u8>, MetaError> {
         self.catch_up().await?;
+        if let Ask::TopologyUnless(TopologyUnless { known }) = ask {
+            let SharedTopology { digest, topology } = self.shared_topology()?;
+            return Ok(codec::encode(&(Some(digest) != *known).then_some((digest, &*topology))));
+        }
+        if let Ask::BucketsChanged(BucketsChanged { after }) = ask {
+            return Ok(codec::encode(&self.known.changes.buckets(BucketChange::Any, *after)));
+        }
         self.read(ask.is_single(), |view| ask.answer(view))
+    }
+
+    /// The topology, linearizable. It is the same allocation for as long as it does not change.
+    ///
+    /// # Errors
+    /// As [`MetaHandle::ask`].
+    pub async fn topology(&self) -> Result<Arc<Topology>, MetaError> {
+        self.catch_up().await?;
+        self.local_topology()
+    }
+
+    /// As [`MetaHandle::topology`], but what this member knows, which may be old.
+    ///
+    /// # Errors
+    /// If the state cannot be read.
+    pub fn local_topology(&self) -> Result<Arc<Topology>, MetaError> {
+        Ok(self.shared_topology()?.topology)
+    }
+
+    fn shared_topology(&self) -> Result<SharedTopology, MetaError> {
+        let read =
+            || TopologyNow {}.answer(&self.state.read().unwrap_or_else(PoisonError::into_inner).snapshot());
+        Ok(self.known.changes.topology(read)?)
+    }
+
+    /// The buckets that changed after a cursor, linearizable.
+    ///
+    /// # Errors
+    /// If the member stops.
+    pub async fn changed_buckets(
+        &self,
+        kind: BucketChange,
+        after: ChangeCursor,
+    ) -> Result<BucketChanges, MetaError> {
+        self.catch_up().await?;
+        Ok(self.known.changes.buckets(kind, after))
+    }
+
+    /// Tells the log whether to keep entries for a member that is away.
+    pub(crate) fn set_member_away(&self, is_away: bool) {
+        self.known.member_away.store(is_away, Ordering::Release);
     }
 
     /// What this member knows, which may be old.
@@ -412,7 +469,7 @@ impl MetaHandle {
         mut take: impl FnMut(Vec<(Vec<u8>, Vec<u8>)>) -> bool,
     ) -> Result<u64, MetaError> {
         let state = self.state();
-        let view = state.snapshot();
+        let view = state.uncached_snapshot();
         let index = query::header(&view)?.map_or(0, |header| header.applied_index);
         let (mut page, mut size, mut wanted) = (Vec::new(), 0, true);
         view.scan(&[], &END, &mut |key, value| {
@@ -433,10 +490,6 @@ impl MetaHandle {
     /// The state as it is here now.
     pub(crate) fn state(&self) -> Family {
         self.state.read().unwrap_or_else(PoisonError::into_inner).clone()
-    }
-
-    pub(crate) fn database(&self) -> &Database {
-        &self.database
     }
 
     pub(crate) fn metrics(&self) -> &MetaMetrics {

@@ -3,8 +3,10 @@
 //! Every request may be sent twice: those with a name are carried out once, and the others change nothing the second
 //! time. So a request goes on until it is answered or its patience ends, whoever leads meanwhile.
 
-use crate::{MetaError, MetaHandle, gate::Gated, room::Room};
-use arc_swap::ArcSwap;
+use crate::{
+    BucketChange, MetaError, MetaHandle, changes::SharedTopology, conditions, gate::Gated, room::Room,
+};
+use arc_swap::{ArcSwap, ArcSwapOption};
 use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use futures::future::Either;
@@ -12,12 +14,14 @@ use holdfast_core::{buffer::BufferPool, codec, ids::HostId, kv::KvError, roles::
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
     ask::{
-        Ask, HeaderNow, Question, Topology, TopologyBefore3, TopologyBefore6, TopologyBefore21, TopologyNow,
+        Ask, BucketsChanged, HeaderNow, Question, Topology, TopologyBefore3, TopologyBefore6,
+        TopologyBefore21, TopologyNow, TopologyUnless,
     },
+    changes::{BucketChanges, ChangeCursor},
     command::{self, Outcome, Request},
 };
 use holdfast_net::{NetError, Remote, RetryBudget, Target, Tls, trace::Span};
-use holdfast_proto::{self as proto, HealthNow, call::Method, failure::Code, reply};
+use holdfast_proto::{self as proto, DeviceExceptions, HealthNow, call::Method, failure::Code, reply};
 use std::{
     any::Any,
     collections::BTreeMap,
@@ -91,6 +95,8 @@ struct Inner {
     silent: ArcSwap<BTreeMap<String, Instant>>,
     /// The version that all members understand, as last heard; 0 where it is not known.
     version: AtomicU32,
+    /// As it was last read.
+    topology: ArcSwapOption<SharedTopology>,
     retries: RetryBudget,
     started: Instant,
     /// See [`crate::Meta::shared`].
@@ -121,6 +127,7 @@ impl RemoteMeta {
             turn: AtomicUsize::new(0),
             silent: ArcSwap::default(),
             version: AtomicU32::new(0),
+            topology: ArcSwapOption::empty(),
             retries: RetryBudget::default(),
             started: Instant::now(),
             shared: OnceLock::new(),
@@ -232,7 +239,7 @@ impl RemoteMeta {
     /// Where nobody answered in time.
     pub async fn health(&self) -> Result<HealthNow, MetaError> {
         let ask = async || {
-            let answer = self.call(Method::Health(proto::Health {}), Bytes::new()).await?;
+            let answer = self.call(Method::Health(proto::Health::default()), Bytes::new()).await?;
             let reply::Result::Health(health) = answer else {
                 return Err(MetaError::Refused("the metadata answered with something else".to_owned()));
             };
@@ -245,6 +252,34 @@ impl RemoteMeta {
         // What only the leader knows, it says, if it can be reached.
         self.inner.leader.store(health.leader, Ordering::Relaxed);
         ask().await
+    }
+
+    /// The devices of `topology` that are down, nearly full or backed up, as any member sees them.
+    ///
+    /// # Errors
+    /// If nobody answered in time.
+    pub async fn device_exceptions(&self, topology: &Topology) -> Result<DeviceExceptions, MetaError> {
+        let answer = self.call(Method::Health(proto::Health { exceptions_only: true }), Bytes::new()).await?;
+        let reply::Result::Health(HealthNow { exceptions, hosts, devices, .. }) = answer else {
+            return Err(MetaError::Refused("the metadata answered with something else".to_owned()));
+        };
+        Ok(exceptions.unwrap_or_else(|| conditions::exceptions(topology, &hosts, &devices)))
+    }
+
+    /// See [`crate::Meta::changed_buckets`].
+    pub(crate) async fn changed_buckets(&self, after: ChangeCursor) -> Result<BucketChanges, MetaError> {
+        if let Some(member) = self.only_voter() {
+            return member.changed_buckets(BucketChange::Any, after).await;
+        }
+        match self.ask(BucketsChanged { after }).await {
+            // A member of release 0.1.0 can only tell whether anything changed.
+            Err(MetaError::Refused(_)) => {
+                let index = self.ask(HeaderNow {}).await?.map_or(0, |header| header.applied_index);
+                let cursor = ChangeCursor { run: 0, index };
+                Ok(BucketChanges { cursor, buckets: (cursor == after).then(Vec::new) })
+            }
+            other => other,
+        }
     }
 
     /// Tells all members something that needs no answer.
@@ -263,11 +298,28 @@ impl RemoteMeta {
         let _heard = futures::future::join_all(heard).await;
     }
 
-    /// Who belongs to the cluster, and what is where.
+    /// Who belongs to the cluster, and what is where. It is fetched only if it has changed.
     ///
     /// # Errors
     /// Where nobody answered in time.
-    pub async fn topology(&self) -> Result<Topology, MetaError> {
+    pub async fn topology(&self) -> Result<Arc<Topology>, MetaError> {
+        if let Some(member) = self.only_voter() {
+            return member.topology().await;
+        }
+        let known = self.inner.topology.load_full();
+        let (digest, topology) =
+            match self.ask(TopologyUnless { known: known.as_ref().map(|known| known.digest) }).await {
+                Ok(Some(changed)) => changed,
+                Ok(None) if let Some(known) = &known => return Ok(known.topology.clone()),
+                Ok(None) | Err(MetaError::Refused(_)) => return Ok(Arc::new(self.whole_topology().await?)),
+                Err(error) => return Err(error),
+            };
+        let topology = Arc::new(topology);
+        self.inner.topology.store(Some(Arc::new(SharedTopology { digest, topology: topology.clone() })));
+        Ok(topology)
+    }
+
+    async fn whole_topology(&self) -> Result<Topology, MetaError> {
         // A member of a version before, in the middle of an upgrade, does not know the later questions.
         match self.ask(TopologyNow {}).await {
             Err(MetaError::Refused(_)) => {}
@@ -287,7 +339,7 @@ impl RemoteMeta {
     ///
     /// # Errors
     /// Where nobody answered in time.
-    pub async fn refresh(&self) -> Result<Topology, MetaError> {
+    pub async fn refresh(&self) -> Result<Arc<Topology>, MetaError> {
         let topology = self.topology().await?;
         if self.inner.version.load(Ordering::Acquire) < CLUSTER_VERSION {
             let version = self.ask(HeaderNow {}).await?.map_or(0, |header| header.cluster_version);
@@ -547,7 +599,8 @@ mod tests {
         let meta = RemoteMeta::start(tls(&authority, 9, Role::Gateway), &seeds, BufferPool::new(0));
         for _ in 0..3 {
             // An even number: each that fails makes it another member's turn.
-            let answers = join_all((0..4).map(|_| meta.call(Method::Health(proto::Health {}), Bytes::new())));
+            let answers =
+                join_all((0..4).map(|_| meta.call(Method::Health(proto::Health::default()), Bytes::new())));
             assert!(answers.await.into_iter().all(|answer| answer.is_ok()));
         }
         members.iter().map(|member| member.calls.load(Ordering::SeqCst)).collect()

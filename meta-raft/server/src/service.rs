@@ -314,6 +314,12 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::JournalFrom(_)
         | Ask::JournalLines(_)
         | Ask::CursorOf(_)
+        | Ask::TopologyUnless(_)
+        | Ask::BucketsChanged(_)
+        | Ask::QueuedPacks(_)
+        | Ask::GrantingBuckets(_)
+        | Ask::BucketById(_)
+        | Ask::BucketOwners(_)
         | Ask::VersionsOf(_) => true,
     }
 }
@@ -364,6 +370,12 @@ impl Handler for MetaService {
                     self.beats.heard(host, beat);
                 }
                 at_once(done(Vec::new()))
+            }
+            Method::Health(proto::Health { exceptions_only: true }) => {
+                let exceptions = handle.local_topology().map(|topology| self.beats.exceptions(&topology));
+                let health =
+                    exceptions.map(|found| HealthNow { exceptions: Some(found), ..HealthNow::default() });
+                at_once(health.map(|health| (reply::Result::Health(health), Bytes::new())).map_err(failure))
             }
             Method::Health(_) => {
                 let answer = reply::Result::Health(health(&handle, &self.beats));
@@ -466,6 +478,7 @@ fn health(handle: &MetaHandle, beats: &Beats) -> HealthNow {
         archived_until_ms: handle.known_archived_until(),
         leads: status.leads,
         rates: Some(beats.rates()),
+        exceptions: None,
     }
 }
 

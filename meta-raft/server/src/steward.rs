@@ -10,16 +10,19 @@ use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::{DeviceId, HostId};
 use holdfast_meta_raft_machine::{
     CLUSTER_VERSION,
-    ask::{HeaderNow, MaintenanceNow, Topology, TopologyNow},
+    ask::{HeaderNow, MaintenanceNow, Topology},
     cluster_version,
     command::{Command, Request},
-    records::{Device, Duty},
+    records::Duty,
 };
-use holdfast_meta_raft_planner::{Plan, plan};
+use holdfast_meta_raft_planner::{Plan, plan, schedule::changes_to_start};
 use holdfast_meta_raft_pump::{MemberChange, MemberId};
 use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
+    collections::BTreeSet,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::{Duration, Instant, UNIX_EPOCH},
 };
 use tokio::time::{MissedTickBehavior, interval};
@@ -27,8 +30,8 @@ use tokio::time::{MissedTickBehavior, interval};
 /// How often the leader looks.
 const PACE: Duration = Duration::from_millis(500);
 
-/// Groups that move for balance or draining at once; those that lost a device do not wait.
-const MOVING_MAX: usize = 4;
+/// The log is kept for a member that was silent, for this long after it is heard again.
+const CATCH_UP: Duration = Duration::from_secs(120);
 
 /// A host that was heard of within this time is up.
 const UP: Duration = Duration::from_secs(5);
@@ -45,11 +48,13 @@ pub struct Steward {
     beats: Beats,
     peers: Arc<NetPeers>,
     config: StewardConfig,
+    /// A command of this round was rejected, so the round must be repeated.
+    was_rejected: AtomicBool,
 }
 
 impl Steward {
     pub fn new(meta: MetaHandle, beats: Beats, peers: Arc<NetPeers>, config: StewardConfig) -> Self {
-        Self { meta, beats, peers, config }
+        Self { meta, beats, peers, config, was_rejected: AtomicBool::new(false) }
     }
 
     /// Works until the future is dropped.
@@ -60,17 +65,21 @@ impl Steward {
     pub async fn run(self) -> Result<(), MetaError> {
         let mut ticks = interval(PACE);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut leading_since = None;
+        let (mut leading_since, mut planned, mut all_heard_since) = (None, None, Instant::now());
         loop {
             ticks.tick().await;
-            let topology = self.meta.glance(&TopologyNow {})?;
+            let topology = self.meta.local_topology()?;
             self.introduce(&topology);
+            if topology.members().any(|(id, _)| self.beats.host(id) > UP / 2) {
+                all_heard_since = Instant::now();
+            }
+            self.meta.set_member_away(all_heard_since.elapsed() < CATCH_UP);
             if !self.meta.leads() {
-                leading_since = None;
+                (leading_since, planned) = (None, None);
                 continue;
             }
             let since = *leading_since.get_or_insert_with(Instant::now);
-            match self.round(&topology, since).await {
+            match self.round(&topology, since, &mut planned).await {
                 Ok(()) => {}
                 Err(error) if error.is_passing() => tracing::debug!(%error, "housekeeping is tried again"),
                 Err(error) => return Err(error),
@@ -88,7 +97,14 @@ impl Steward {
         }
     }
 
-    async fn round(&self, topology: &Topology, leading_since: Instant) -> Result<(), MetaError> {
+    /// `planned` is the topology and the cluster version that were last planned for. Planning is costly, and its result
+    /// depends on nothing else.
+    async fn round(
+        &self,
+        topology: &Arc<Topology>,
+        leading_since: Instant,
+        planned: &mut Option<(Arc<Topology>, u32)>,
+    ) -> Result<(), MetaError> {
         // A state without hosts is not this cluster's.
         if topology.hosts.is_empty() {
             return Ok(());
@@ -96,14 +112,24 @@ impl Steward {
         self.raise_version(topology).await?;
         self.members(topology).await?;
         self.devices(topology, leading_since).await?;
-        self.placement(topology).await?;
-        self.pools(topology).await
+        let version = self.meta.cluster_version();
+        let is_new =
+            planned.as_ref().is_none_or(|(known, at)| !Arc::ptr_eq(known, topology) || *at != version);
+        if is_new {
+            self.placement(topology).await?;
+        }
+        if is_new || topology.layouts.iter().any(|(_, layout)| !layout.retired.is_empty()) {
+            self.pools(topology).await?;
+        }
+        *planned = (!self.was_rejected.swap(false, Ordering::Relaxed)).then(|| (topology.clone(), version));
+        Ok(())
     }
 
     async fn command(&self, command: Command) -> Result<(), MetaError> {
         let outcome = self.meta.request(Request::idempotent(command)).await?;
         if let Err(rejection) = outcome.accepted() {
             tracing::debug!(%rejection, "a step of housekeeping came too late");
+            self.was_rejected.store(true, Ordering::Relaxed);
         }
         Ok(())
     }
@@ -204,21 +230,14 @@ impl Steward {
         .await
     }
 
-    async fn placement(&self, topology: &Topology) -> Result<(), MetaError> {
-        let devices: BTreeMap<DeviceId, Device> = topology.devices.iter().cloned().collect();
-        let Plan { changes, stuck } = plan(topology);
+    async fn placement(&self, topology: &Arc<Topology>) -> Result<(), MetaError> {
+        let planned = topology.clone();
+        let planning = tokio::task::spawn_blocking(move || plan(&planned));
+        let Plan { changes, stuck } = planning.await.map_err(|_| MetaError::Stopped)?;
         if let Some(text) = stuck.first() {
             tracing::debug!(%text, "a placement group cannot be whole");
         }
-        let mut moving = topology.pgs.iter().filter(|(_, pg)| pg.previous.is_some()).count();
-        for change in changes {
-            let Some((_, pg)) = topology.pgs.iter().find(|(id, _)| *id == change.pg) else { continue };
-            let gone = |id: &DeviceId| devices.get(id).is_none_or(|device| device.duty.is_gone());
-            let urgent = pg.devices.iter().any(gone);
-            if !urgent && moving >= MOVING_MAX {
-                continue;
-            }
-            moving += 1;
+        for (pg, change) in changes_to_start(topology, changes) {
             tracing::info!(pg = %change.pg, moves = change.reason, "a placement group moves");
             let command = Command::ReassignPg { pg: change.pg, epoch: pg.epoch, devices: change.devices };
             self.command(command).await?;

@@ -4,8 +4,11 @@
 //! When it is whole, that is noted durably, and only then is raft told of the snapshot. From the instant at which raft has
 //! moved its log there, the gathered family is the state: whoever starts after a crash sees from the log which it is.
 
-use crate::MetaError;
-use holdfast_core::kv::{Batch, Durability, Store, View};
+use crate::{MetaError, snapshots::Ticket};
+use holdfast_core::{
+    codec,
+    kv::{Batch, Durability, Record, Store, View},
+};
 use holdfast_kv::{Database, Family, Tuning};
 use holdfast_meta_raft_machine::query;
 use std::{
@@ -20,8 +23,50 @@ const LOG: &str = "log";
 const CURRENT: &[u8] = b"x";
 const GATHERED: &[u8] = b"y";
 
+/// The snapshot that is being gathered, and the last key that has arrived.
+const PROGRESS: &[u8] = b"z";
+
 /// The state in use. Readers hold it while they read, so that it is never cleared under them.
 pub type State = Arc<RwLock<Family>>;
+
+/// A snapshot that is being gathered.
+pub struct Gathering {
+    pub ticket: Ticket,
+    pub family: Family,
+    /// The last key that has arrived; empty at the start.
+    pub after: Vec<u8>,
+    log: Family,
+}
+
+impl Gathering {
+    pub fn is_resumed(&self) -> bool {
+        !self.after.is_empty()
+    }
+
+    /// Writes the next records. The progress follows them in the same write-ahead log, so it never survives a crash alone.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub fn add(&mut self, records: Vec<Record>) -> Result<(), MetaError> {
+        let Some((last, _)) = records.last() else { return Ok(()) };
+        self.after = last.clone();
+        let (mut page, mut progress) = (Batch::default(), Batch::default());
+        records.into_iter().for_each(|(key, value)| page.put(key, value));
+        self.family.write(&page, Durability::Buffered)?;
+        progress.put(PROGRESS.to_vec(), codec::encode(&(self.ticket, &self.after)));
+        Ok(self.log.write(&progress, Durability::Buffered)?)
+    }
+
+    /// Ends the transfer, so that nothing resumes it.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub fn end(&self) -> Result<(), MetaError> {
+        let mut batch = Batch::default();
+        batch.delete(PROGRESS.to_vec());
+        Ok(self.log.write(&batch, Durability::Buffered)?)
+    }
+}
 
 pub struct MetaStore {
     pub database: Database,
@@ -54,17 +99,29 @@ impl MetaStore {
         Ok(query::header(&*state)?.map(|header| header.applied_index))
     }
 
-    /// An empty family to gather a snapshot in.
+    /// The family to gather a snapshot in. It is emptied, unless it holds the first part of this snapshot.
     ///
     /// # Errors
     /// Where the disk fails.
-    pub fn begin_gathering(&self) -> Result<Family, MetaError> {
+    pub fn begin_gathering(&self, ticket: Ticket) -> Result<Gathering, MetaError> {
+        let family = self.other();
+        let progress = self.log.get(PROGRESS)?;
+        let progress = progress
+            .and_then(|bytes| codec::decode::<(Ticket, Vec<u8>)>("a snapshot's progress", &bytes).ok());
+        let after = match progress {
+            Some((begun, after)) if begun == ticket && family.get(&after)?.is_some() => after,
+            Some(_) | None => Vec::new(),
+        };
         let mut batch = Batch::default();
         batch.delete(GATHERED.to_vec());
+        if after.is_empty() {
+            batch.delete(PROGRESS.to_vec());
+        }
         self.log.write(&batch, Durability::Synced)?;
-        let other = self.other();
-        other.clear()?;
-        Ok(other)
+        if after.is_empty() {
+            family.clear()?;
+        }
+        Ok(Gathering { ticket, family, after, log: self.log.clone() })
     }
 
     /// The snapshot of entry `index` is whole in the other family, durably.

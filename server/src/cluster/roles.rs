@@ -4,6 +4,7 @@ use super::{
     formation::{self, Admission},
     found,
     identity::HostIdentity,
+    opener::Opener,
     ports::{Ports, listening},
     renewal::renew_for_ever,
     storage::{Disks, Seen, Shelf},
@@ -49,10 +50,19 @@ use std::{
     sync::{Arc, Mutex, OnceLock, atomic::AtomicBool},
     time::Duration,
 };
-use tokio::{net::TcpListener, sync::watch, task::JoinSet, time::interval};
+use tokio::{
+    net::TcpListener,
+    sync::watch,
+    task::JoinSet,
+    time::{Instant, interval},
+};
 
 /// Buffers for payloads that are kept for the next ones.
 const IDLE_BUFFERS: usize = 32;
+
+/// A host whose disks are not open this long after its start sends heartbeats without them. Until then the others could take
+/// its disks' last heartbeats for recent ones.
+const EARLY_HEARTBEATS_AFTER: Duration = Duration::from_secs(5);
 
 const RECONCILE_EVERY: Duration = Duration::from_secs(10 * 60);
 const AUDIT_EVERY: Duration = Duration::from_secs(60 * 60);
@@ -142,6 +152,7 @@ struct Host {
     admin: Arc<OnceLock<axum::Router>>,
     local_s3: Arc<OnceLock<LocalS3>>,
     stopped: watch::Receiver<bool>,
+    started: Instant,
 }
 
 async fn until(mut stopped: watch::Receiver<bool>) {
@@ -298,6 +309,7 @@ async fn start(
     single: Option<SingleHost>,
     stopped: watch::Receiver<bool>,
 ) -> Result<Running, SystemError> {
+    let started = Instant::now();
     let identity = HostIdentity::read(&config.data)?.ok_or_else(|| {
         SystemError::Cluster(
             "this host belongs to no cluster: make one with \"holdfast cluster init\", or join one with --join and --token"
@@ -315,6 +327,7 @@ async fn start(
         upload_mib = budgets.upload / MIB,
         download_mib = budgets.download / MIB,
         metadata_cache_mib = budgets.metadata_cache / MIB,
+        index_cache_mib = budgets.index_cache / MIB,
         read_cache_mib = budgets.read_cache.memory_bytes / MIB,
         "memory budgets"
     );
@@ -342,10 +355,10 @@ async fn start(
     // anything.
     let meta_service = keeps_metadata.then(MetaService::new);
     let revoked = Revoked::default();
-    let shelf = Arc::new(Shelf::default());
+    let shelf = Arc::new(Shelf::new(Opener::new(&config, &budgets, &identity.cluster, &registry)?));
     // A host without others is never read by a recovery while it runs.
     if config.roles.has(Role::Storage) && !any_port {
-        shelf.open_early(&config, &identity.cluster)?;
+        shelf.opener.open_early(&config).await?;
     }
     let foreground = Foreground::default();
     let shards = config
@@ -449,6 +462,7 @@ async fn start(
         admin,
         local_s3,
         stopped,
+        started,
     };
     let asked = remote.clone();
     let heartbeats = move || {
@@ -474,6 +488,7 @@ fn start_member(
     let member = MemberId(identity.host().0);
     let mut meta_config = MetaConfig::new(config.data.join("meta"), member, false, rand::random());
     meta_config.tuning.block_cache_bytes = budgets.metadata_cache as usize;
+    meta_config.log_bytes = budgets.metadata_log;
     let node = MetaNode::start(&meta_config, peers.clone(), MetaMetrics::new(registry)?)?;
     let handle = node.handle();
     service.open(handle.clone());
@@ -500,14 +515,17 @@ impl Host {
         self.introduce().await?;
         let mut opener = None;
         if self.config.roles.has(Role::Storage) {
-            self.shelf.close_early();
             let (config, seen) = (self.config.clone(), self.watch.seen.clone());
-            let (cluster, remote) = (self.cluster.clone(), self.remote.clone());
-            let disks = Arc::new(Disks::new(config, cluster, self.id, remote, seen, &self.registry)?);
+            let (remote, disk_opener) = (self.remote.clone(), self.shelf.opener.clone());
+            let disks = Arc::new(Disks::new(config, self.id, remote, seen, disk_opener)?);
             if self.single.as_ref().is_some_and(|single| single.accepts_lost()) {
                 disks.replace_empty().await?;
             }
-            self.shelf.serve(disks.open_all().await?, disks.clone());
+            let slots = tokio::select! {
+                opened = disks.open_all() => opened?,
+                never = self.watch.beat_from(self.started + EARLY_HEARTBEATS_AFTER) => match never {},
+            };
+            self.shelf.serve(slots, disks.clone());
             let open_device: OpenDevice = Arc::new(move |slot| disks.open(slot));
             opener = Some(open_device);
         }
@@ -539,7 +557,7 @@ impl Host {
         Ok(Assembled { engine, opener })
     }
 
-    async fn look(&self) -> Result<Topology, SystemError> {
+    async fn look(&self) -> Result<Arc<Topology>, SystemError> {
         loop {
             match self.remote.refresh().await {
                 Ok(topology) => {

@@ -1,12 +1,16 @@
 //! Opening, adding and adopting the devices of a storage node.
 
-use super::disk_map::{Added, DiskMap, absolute, assign, dirs_of, numbers_of, owned_by};
+use super::{
+    disk_map::{Added, DiskMap, absolute, assign, dirs_of, numbers_of, owned_by},
+    opener::Opener,
+};
 use crate::{
     config::host::HostConfig,
     system::{SystemError, io_at, refuse},
 };
 use arc_swap::ArcSwap;
-use holdfast_core::ids::{DeviceId, HostId, Incarnation};
+use futures::future::join_all;
+use holdfast_core::ids::{DeviceId, HostId};
 use holdfast_gateway_pipeline::DeviceSlots;
 use holdfast_meta_raft_machine::{
     ask::Topology,
@@ -14,29 +18,30 @@ use holdfast_meta_raft_machine::{
     records::{DeviceSpec, Duty},
 };
 use holdfast_meta_raft_server::RemoteMeta;
-use holdfast_storage_node_server::{Device, DeviceError, DeviceSeries, DeviceSet, Superblock};
-use prometheus::Registry;
+use holdfast_storage_node_server::{Device, DeviceError, DeviceSet, Superblock};
 use std::{
     collections::{BTreeMap, BTreeSet},
     path::{Path, PathBuf},
     sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError},
+    time::Duration,
 };
+
+/// How long the start waits for a known device. A slower one, such as one that rebuilds its index, joins when it is open.
+const OPEN_WAIT: Duration = Duration::from_secs(45);
 
 /// The topology as it was last read.
 pub type Seen = Arc<ArcSwap<Topology>>;
 
 /// The host's devices as others reach them.
-#[derive(Default)]
 pub struct Shelf {
     slots: OnceLock<DeviceSlots>,
     disks: OnceLock<Arc<Disks>>,
-    /// Opened before the metadata could say which disks are known: for recovery alone.
-    early: Mutex<BTreeMap<DeviceId, Device>>,
+    pub opener: Arc<Opener>,
 }
 
 impl Shelf {
-    fn early(&self) -> MutexGuard<'_, BTreeMap<DeviceId, Device>> {
-        self.early.lock().unwrap_or_else(PoisonError::into_inner)
+    pub fn new(opener: Opener) -> Self {
+        Self { slots: OnceLock::new(), disks: OnceLock::new(), opener: Arc::new(opener) }
     }
 
     /// The devices in service, once there are some.
@@ -47,29 +52,6 @@ impl Shelf {
     /// The directory of each device, in service or not.
     pub fn paths(&self) -> BTreeMap<DeviceId, PathBuf> {
         self.disks.get().map(|disks| disks.dirs().clone()).unwrap_or_default()
-    }
-
-    /// Opens the devices that say themselves which they are.
-    ///
-    /// # Errors
-    /// Where a directory cannot be read.
-    pub fn open_early(&self, config: &HostConfig, cluster: &str) -> Result<(), SystemError> {
-        let series = DeviceSeries::new(&Registry::new())?;
-        for dir in &dirs_of(config)? {
-            let found = Superblock::read(dir).ok().flatten();
-            let Some(found) = found.filter(|found| found.cluster == cluster) else { continue };
-            let metrics = series.of(found.slot);
-            match Device::open(dir, cluster, found.slot, found.incarnation, metrics) {
-                Ok((device, _)) => drop(self.early().insert(found.slot, device)),
-                Err(error) => tracing::error!(device = %found.slot, %error, "the device cannot be opened"),
-            }
-        }
-        Ok(())
-    }
-
-    /// Closes what was opened early, so that it can be opened for good.
-    pub fn close_early(&self) {
-        self.early().clear();
     }
 
     /// From now on these are in service.
@@ -97,7 +79,9 @@ impl DeviceSet for Shelf {
     fn find(&self, id: DeviceId, for_member: bool) -> Option<Arc<Device>> {
         match self.slots.get() {
             Some(slots) => slots.local(id),
-            None if for_member => self.early().get(&id).cloned().map(Arc::new),
+            None if for_member => {
+                self.opener.early().into_iter().find(|device| device.slot() == id).map(Arc::new)
+            }
             None => None,
         }
     }
@@ -105,7 +89,7 @@ impl DeviceSet for Shelf {
     fn all(&self) -> Vec<Arc<Device>> {
         match self.slots.get() {
             Some(slots) => slots.in_service(),
-            None => self.early().values().cloned().map(Arc::new).collect(),
+            None => self.opener.early().into_iter().map(Arc::new).collect(),
         }
     }
 }
@@ -113,11 +97,10 @@ impl DeviceSet for Shelf {
 /// The disks of a host: which directory is which device.
 pub struct Disks {
     config: Arc<HostConfig>,
-    cluster: String,
     host: HostId,
     meta: RemoteMeta,
     seen: Seen,
-    series: DeviceSeries,
+    opener: Arc<Opener>,
     dirs: Mutex<BTreeMap<DeviceId, PathBuf>>,
     /// Held while a disk is added.
     adding: tokio::sync::Mutex<()>,
@@ -130,15 +113,13 @@ impl Disks {
     /// If the host's lists of directories cannot be read.
     pub fn new(
         config: Arc<HostConfig>,
-        cluster: String,
         host: HostId,
         meta: RemoteMeta,
         seen: Seen,
-        registry: &Registry,
+        opener: Arc<Opener>,
     ) -> Result<Self, SystemError> {
-        let dirs = Mutex::new(assign(&config, &cluster, host, &seen.load())?);
-        let series = DeviceSeries::new(registry)?;
-        Ok(Self { config, cluster, host, meta, seen, series, dirs, adding: tokio::sync::Mutex::default() })
+        let dirs = Mutex::new(assign(&config, opener.cluster(), host, &seen.load())?);
+        Ok(Self { config, host, meta, seen, opener, dirs, adding: tokio::sync::Mutex::default() })
     }
 
     fn dirs(&self) -> MutexGuard<'_, BTreeMap<DeviceId, PathBuf>> {
@@ -151,6 +132,7 @@ impl Disks {
     /// Where it is another, or cannot be opened.
     pub fn open(&self, slot: DeviceId) -> Result<Device, DeviceError> {
         let dir = self.dirs().get(&slot).cloned().unwrap_or_default();
+        let early = self.opener.take_early(&dir);
         let topology = self.seen.load();
         let record = topology.devices.iter().find(|(id, _)| *id == slot).map(|(_, device)| device);
         // An empty directory in the place of a known device may be a disk that is not mounted.
@@ -159,7 +141,6 @@ impl Disks {
         {
             return Err(DeviceError::Empty { path: dir, slot });
         }
-        let fresh = Incarnation(rand::random());
         // A disk that was replaced, and comes back, is not the one that is known.
         if let (Some(record), Some(found)) = (record, Superblock::read(&dir)?)
             && record.incarnation != found.incarnation
@@ -167,9 +148,10 @@ impl Disks {
         {
             return Err(DeviceError::Another { path: dir, slot });
         }
-        let (device, recovered) = Device::open(&dir, &self.cluster, slot, fresh, self.series.of(slot))?;
-        tracing::info!(device = %slot, shards = recovered.shards, reindexed = recovered.reindexed, "device opened");
-        Ok(device)
+        match early.filter(|device| device.slot() == slot && device.is_in_place() && !device.has_failed()) {
+            Some(device) => Ok(device),
+            None => self.opener.open(&dir, slot),
+        }
     }
 
     /// Orders the replacement of every device whose directory is empty.
@@ -182,7 +164,7 @@ impl Disks {
         let orders = empty.map(|(id, _)| Request::idempotent(Command::AllowReplacement { id }));
         // A new device has no record yet, and needs no order.
         self.meta.submit(orders.collect()).await?;
-        self.seen.store(Arc::new(self.meta.topology().await?));
+        self.seen.store(self.meta.topology().await?);
         Ok(())
     }
 
@@ -203,7 +185,7 @@ impl Disks {
         Ok(())
     }
 
-    /// Opens all devices, and tells the metadata of new ones.
+    /// Opens all devices at the same time, and tells the metadata of new ones.
     ///
     /// # Errors
     /// Where the metadata refuses.
@@ -213,13 +195,21 @@ impl Disks {
         let mine = seen.devices.iter().filter(|(_, device)| device.host == self.host);
         let known: BTreeSet<DeviceId> = mine.map(|(id, _)| *id).collect();
         let ids: Vec<DeviceId> = self.dirs().keys().copied().collect();
+        let open = async |slot: &DeviceId| {
+            let patience = if known.contains(slot) { OPEN_WAIT } else { Duration::MAX };
+            let Ok(opened) = tokio::time::timeout(patience, self.open_blocking(*slot)).await else {
+                tracing::warn!(device = %slot, "the device is still being opened: the host starts without it");
+                return Ok(None);
+            };
+            let failed =
+                |error: &DeviceError| tracing::error!(device = %slot, %error, "the device is out of service");
+            Ok::<_, SystemError>(opened?.inspect_err(failed).ok())
+        };
+        let opened = join_all(ids.iter().map(open)).await;
+        self.opener.close_early();
         let mut slots = Vec::new();
-        for slot in ids {
-            let opened = self.open_blocking(slot).await?;
-            if let Err(error) = &opened {
-                tracing::error!(device = %slot, %error, "the device is out of service");
-            }
-            let device = opened.ok();
+        for (slot, device) in ids.into_iter().zip(opened) {
+            let device = device?;
             let has_record = seen.devices.iter().any(|(id, _)| *id == slot);
             let introduced = match &device {
                 Some(device) if !known.contains(&slot) => self.introduce(device).await,
@@ -245,6 +235,8 @@ impl Disks {
         self: &Arc<Self>,
         slot: DeviceId,
     ) -> Result<Result<Device, DeviceError>, SystemError> {
+        let dir = self.dirs().get(&slot).cloned().unwrap_or_default();
+        self.opener.wait_for_early(&dir).await;
         let this = self.clone();
         let opened = tokio::task::spawn_blocking(move || this.open(slot)).await;
         opened.map_err(|error| SystemError::Cluster(error.to_string()))
@@ -269,7 +261,7 @@ impl Disks {
             owned_by(self.host, &self.seen.load()).any(|(own, _)| own == id) && slots.local(id).is_none()
         };
         let ours = |found: &Superblock| {
-            found.cluster == self.cluster && (!known.contains(&found.slot) || forgotten(found.slot))
+            found.cluster == self.opener.cluster() && (!known.contains(&found.slot) || forgotten(found.slot))
         };
         if begun.as_ref().is_some_and(|found| !ours(found)) {
             return refuse(format!("{shown} is a device already"));

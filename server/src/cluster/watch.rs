@@ -16,6 +16,7 @@ use holdfast_storage_node_maintenance::Upkeep;
 use holdfast_storage_node_server::{Device, RemoteDevice, Revoked};
 use std::{
     collections::{BTreeMap, BTreeSet},
+    convert::Infallible,
     sync::{
         Arc, Mutex, MutexGuard, OnceLock, PoisonError,
         atomic::{AtomicBool, Ordering},
@@ -24,14 +25,11 @@ use std::{
 };
 use tokio::{
     task::JoinHandle,
-    time::{MissedTickBehavior, interval, timeout},
+    time::{Instant, MissedTickBehavior, interval, interval_at, timeout},
 };
 
 /// How often a host says that it is alive, and looks at the others.
 const PACE: Duration = Duration::from_millis(500);
-
-/// A device that was silent for so long is not asked.
-const SUSPECT: Duration = Duration::from_secs(3);
 
 /// How long a host that could not be reached may take to answer.
 const PROBE: Duration = Duration::from_secs(2);
@@ -68,8 +66,9 @@ impl Watch {
 
     /// Tells a pipeline of the other devices from now on.
     pub fn attach(&self, engine: Engine) {
+        let hosts = self.hosts();
         let _attached_before = self.engine.set(engine);
-        self.take(Topology::clone(&self.seen.load()));
+        self.take_with(hosts, self.seen.load_full());
     }
 
     /// Watches until the future is dropped. What cannot be read now is read later.
@@ -77,10 +76,15 @@ impl Watch {
         let mut ticks = interval(PACE);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let look = async {
+            let mut taken: Option<Arc<Topology>> = None;
             loop {
                 ticks.tick().await;
                 match self.meta.refresh().await {
-                    Ok(topology) => self.take(topology),
+                    // The pipeline also reads topologies itself, and may have taken an older one last.
+                    Ok(topology) if taken.as_ref().is_some_and(|taken| Arc::ptr_eq(taken, &topology)) => {
+                        self.engine.get().into_iter().for_each(|engine| engine.take_topology(&topology));
+                    }
+                    Ok(topology) => self.take(taken.insert(topology).clone()),
                     Err(error) => tracing::warn!(%error, "the cluster's state cannot be read"),
                 }
                 self.look_after_devices().await;
@@ -146,6 +150,16 @@ impl Watch {
         })
     }
 
+    /// Sends heartbeats without devices from `start` on, until the future is dropped.
+    pub async fn beat_from(&self, start: Instant) -> Infallible {
+        let mut ticks = interval_at(start, PACE);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            ticks.tick().await;
+            self.say_hello();
+        }
+    }
+
     /// Says where the host is, before its devices are in service.
     pub fn say_hello(&self) {
         self.meta.tell_all(&self.beat_with(Vec::new()));
@@ -159,14 +173,18 @@ impl Watch {
     }
 
     /// Takes note of a topology.
-    pub fn take(&self, topology: Topology) {
+    pub fn take(&self, topology: Arc<Topology>) {
+        self.take_with(self.hosts(), topology);
+    }
+
+    /// The lock on `hosts` orders the callers, so an older topology never replaces a newer one.
+    fn take_with(&self, mut hosts: MutexGuard<'_, BTreeMap<HostId, Remote>>, topology: Arc<Topology>) {
         let gone = topology.hosts.iter().filter(|(_, host)| host.revoked).map(|(id, _)| *id);
         self.revoked.store(Arc::new(gone.collect::<BTreeSet<_>>()));
         if let Some(engine) = self.engine.get() {
             engine.take_topology(&topology);
             let slots = engine.devices();
             let known = slots.remote();
-            let mut hosts = self.hosts();
             hosts.retain(|id, _| topology.host(*id).is_some_and(|host| !host.revoked));
             // A host that rejoins keeps its devices and its address, but has a new ID and certificate.
             let before: BTreeMap<_, _> =
@@ -183,7 +201,7 @@ impl Watch {
             }
             slots.set_remote(remote);
         }
-        self.seen.store(Arc::new(topology));
+        self.seen.store(topology);
     }
 
     /// The way to another host.
@@ -203,39 +221,18 @@ impl Watch {
         for remote in down {
             tokio::spawn(async move {
                 // Any answer is a sign of life, a refusal too.
-                let _alive = remote.call(Method::Health(proto::Health {}), Bytes::new(), PROBE).await;
+                let _alive = remote.call(Method::Health(proto::Health::default()), Bytes::new(), PROBE).await;
             });
         }
-        let health = match self.meta.call(Method::Health(proto::Health {}), Bytes::new()).await {
-            Ok(reply::Result::Health(health)) => health,
-            Ok(_) | Err(_) => return,
-        };
-        let heard: BTreeMap<u32, (&DeviceBeat, u64, bool)> = health
-            .devices
-            .iter()
-            .filter_map(|device| {
-                device.beat.as_ref().map(|beat| (beat.device, (beat, device.silent_ms, device.stopped)))
-            })
-            .collect();
-        let awake = |host: &&proto::HostHealth| {
-            !host.stopped && host.silent_ms.is_some_and(|ms| Duration::from_millis(ms) < SUSPECT)
-        };
-        let awake: BTreeSet<u64> = health.hosts.iter().filter(awake).map(|host| host.host).collect();
-        let topology = self.seen.load();
-        let host_of =
-            |id| topology.devices.iter().find(|(known, _)| *known == id).map(|(_, device)| device.host.0);
+        let Ok(exceptions) = self.meta.device_exceptions(&self.seen.load_full()).await else { return };
+        let exceptions: BTreeMap<u32, _> =
+            exceptions.devices.iter().map(|device| (device.device, device)).collect();
         for (id, device) in &*engine.devices().remote() {
-            match heard.get(&id.0) {
-                Some((beat, silent_ms, stopped)) => {
-                    let up = !stopped && Duration::from_millis(*silent_ms) < SUSPECT;
-                    device.set_condition(up, beat.nearly_full, beat.backed_up);
+            match exceptions.get(&id.0) {
+                Some(condition) => {
+                    device.set_condition(condition.up, condition.nearly_full, condition.backed_up)
                 }
-                // The member may have started a moment ago, and not have heard of its host yet. A host that says nothing of a
-                // device does not have it in service.
-                None => {
-                    let up = host_of(*id).is_none_or(|host| !awake.contains(&host));
-                    device.set_condition(up, false, false);
-                }
+                None => device.set_condition(true, false, false),
             }
         }
     }

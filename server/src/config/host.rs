@@ -70,8 +70,8 @@ pub struct HostConfig {
 
 /// Keys that only one role uses.
 const ROLE_KEYS: [(Role, &str, &[&str]); 3] = [
-    (Role::Meta, "meta", &["admin", "out_after", "lifecycle_day", "metadata_cache"]),
-    (Role::Storage, "storage", &["scrub_period"]),
+    (Role::Meta, "meta", &["admin", "out_after", "lifecycle_day", "metadata_cache", "metadata_log"]),
+    (Role::Storage, "storage", &["scrub_period", "index_cache", "index_dir"]),
     (
         Role::Gateway,
         "gateway",

@@ -1,4 +1,4 @@
-//! The settings for memory budgets, the read cache and SIMD kernels.
+//! The settings for memory budgets, the read cache, the disks' indexes, the metadata log and SIMD kernels.
 
 use super::{file::File, from_str, memory};
 use holdfast_core::{
@@ -27,8 +27,17 @@ pub struct Resources {
     #[arg(long, value_name = "SIZE", env = "HOLDFAST_DOWNLOAD_MEMORY", value_parser = budget)]
     download_memory: Option<u64>,
     /// Memory for the metadata database's cache [default: 1/32 of the host's or the cgroup's memory]
-    #[arg(long, value_name = "SIZE", env = "HOLDFAST_METADATA_CACHE", value_parser = metadata_cache)]
+    #[arg(long, value_name = "SIZE", env = "HOLDFAST_METADATA_CACHE", value_parser = cache_size)]
     metadata_cache: Option<u64>,
+    /// Raft log that is kept for metadata members that are away [default: 1/32 of the metadata disk, at most 8GiB]
+    #[arg(long, value_name = "SIZE", env = "HOLDFAST_METADATA_LOG", value_parser = cache_size)]
+    metadata_log: Option<u64>,
+    /// Memory for the caches of all devices' indexes [default: 1/16 of the memory]
+    #[arg(long, value_name = "SIZE", env = "HOLDFAST_INDEX_CACHE", value_parser = cache_size)]
+    index_cache: Option<u64>,
+    /// Directory on a local SSD for the devices' indexes [default: each on its device]
+    #[arg(long, value_name = "DIR", env = "HOLDFAST_INDEX_DIR")]
+    index_dir: Option<PathBuf>,
     /// Memory for the read cache; 0 turns it off [default: 1/16 of the memory]
     #[arg(long, value_name = "SIZE", env = "HOLDFAST_READ_CACHE", value_parser = read_cache)]
     read_cache: Option<u64>,
@@ -49,6 +58,11 @@ pub struct Budgets {
     pub upload: u64,
     pub download: u64,
     pub metadata_cache: u64,
+    /// `None` for the default, which follows the size of the metadata disk.
+    pub metadata_log: Option<u64>,
+    /// For all devices together.
+    pub index_cache: u64,
+    pub index_dir: Option<PathBuf>,
     pub read_cache: ReadCacheConfig,
     pub simd: SimdLevel,
 }
@@ -61,6 +75,9 @@ impl Resources {
             upload_memory: self.upload_memory.or(file.upload_memory),
             download_memory: self.download_memory.or(file.download_memory),
             metadata_cache: self.metadata_cache.or(file.metadata_cache),
+            metadata_log: self.metadata_log.or(file.metadata_log),
+            index_cache: self.index_cache.or(file.index_cache),
+            index_dir: self.index_dir.clone().or_else(|| file.index_dir.clone()),
             read_cache: self.read_cache.or(file.read_cache),
             read_cache_dir: self.read_cache_dir.clone().or_else(|| file.read_cache_dir.clone()),
             read_cache_dir_size: self.read_cache_dir_size.or(file.read_cache_dir_size),
@@ -82,6 +99,9 @@ impl Resources {
             upload: self.upload_memory.unwrap_or(transfers),
             download: self.download_memory.unwrap_or(transfers),
             metadata_cache: self.metadata_cache.unwrap_or(share(32, 8 * GIB)),
+            metadata_log: self.metadata_log,
+            index_cache: self.index_cache.unwrap_or((memory / 16).min(16 * GIB)),
+            index_dir: self.index_dir.clone(),
             read_cache: ReadCacheConfig {
                 memory_bytes: self.read_cache.unwrap_or((memory / 16).clamp(CACHE_MIN, 16 * GIB)),
                 disk: self.read_cache_dir.clone().map(|dir| (dir, dir_size)),
@@ -92,7 +112,7 @@ impl Resources {
 }
 
 impl File<'_> {
-    /// Reads the keys for memory, the read cache and SIMD kernels.
+    /// Reads the keys of [`Resources`].
     pub fn resources(&mut self) -> Resources {
         if self.has("read_cache_dir_size") && !self.has("read_cache_dir") {
             self.warn("read_cache_dir_size", "`read_cache_dir_size` has no effect without `read_cache_dir`");
@@ -100,7 +120,10 @@ impl File<'_> {
         Resources {
             upload_memory: self.size("upload_memory", budget),
             download_memory: self.size("download_memory", budget),
-            metadata_cache: self.size("metadata_cache", metadata_cache),
+            metadata_cache: self.size("metadata_cache", cache_size),
+            metadata_log: self.size("metadata_log", cache_size),
+            index_cache: self.size("index_cache", cache_size),
+            index_dir: self.path("index_dir"),
             read_cache: self.size("read_cache", read_cache),
             read_cache_dir: self.path("read_cache_dir"),
             read_cache_dir_size: self.size("read_cache_dir_size", cache_dir_size),
@@ -123,7 +146,7 @@ fn budget(text: &str) -> Result<u64, String> {
     size_between(text, BUDGET_MIN, MEMORY_MAX)
 }
 
-fn metadata_cache(text: &str) -> Result<u64, String> {
+fn cache_size(text: &str) -> Result<u64, String> {
     size_between(text, CACHE_MIN, MEMORY_MAX)
 }
 

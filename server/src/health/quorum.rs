@@ -72,7 +72,7 @@ pub async fn unless_lost<T>(
 /// A member's view, or why there is none.
 async fn probe(tls: &Tls, address: &str) -> Result<HealthNow, String> {
     let remote = Remote::new(tls.clone(), Target::Any(Role::Meta), address.to_owned(), BufferPool::new(0));
-    match remote.call(Method::Health(proto::Health {}), Bytes::new(), PROBE).await {
+    match remote.call(Method::Health(proto::Health::default()), Bytes::new(), PROBE).await {
         Ok((reply::Result::Health(health), _)) => Ok(health),
         Ok(_) => Err("unexpected answer".to_owned()),
         Err(NetError::Failed(failure)) => Err(failure.message),

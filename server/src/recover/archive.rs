@@ -2,9 +2,10 @@
 
 use crate::{cluster::identity::HostIdentity, system::SystemError};
 use bytes::Bytes;
+use futures::{Stream, StreamExt, TryStreamExt};
 use holdfast_core::{
     buffer::BufferPool,
-    ids::{DeviceId, HostId, Incarnation},
+    ids::{DeviceId, HostId, Incarnation, PgId},
     roles::{Role, Roles},
 };
 use holdfast_meta_raft_archive::{
@@ -17,20 +18,25 @@ use holdfast_meta_raft_machine::{
 use holdfast_meta_raft_server::{MetaConfig, MetaHandle, Restore};
 use holdfast_net::{Remote, Target, Tls, authority, transport};
 use holdfast_proto::{self as proto, call::Method};
-use holdfast_storage_node_maintenance::LooseDevices;
+use holdfast_storage_node_maintenance::{LooseDevices, LoosePack};
 use holdfast_storage_node_server::{
     Device, DeviceAccess, DeviceError, DeviceSeries, RemoteDevice, Superblock,
 };
 use prometheus::Registry;
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ops::Range,
     path::PathBuf,
-    sync::Arc,
+    pin::pin,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
 /// Pieces that are looked for behind one that is not there.
 const LOOKED_AHEAD: u64 = 3;
+
+/// Pieces that are read at the same time. Each takes a few megabytes.
+const PIECES_AT_ONCE: usize = 16;
 
 /// How long a storage node may take to say what it has.
 const PATIENCE: Duration = Duration::from_secs(20);
@@ -49,6 +55,8 @@ pub struct Found {
     pub devices: LooseDevices,
     key: ArchiveKey,
     version: RootVersion,
+    /// The devices on which pieces of each group were found.
+    holders: Mutex<BTreeMap<PgId, BTreeSet<DeviceId>>>,
 }
 
 impl Sources {
@@ -123,7 +131,14 @@ impl Sources {
         }
         let (root, key, contents) = best;
         let devices = self.those_there(&root.cluster, &contents).await?;
-        let found = Found { cluster: root.cluster, contents, devices, key, version: root.version };
+        let found = Found {
+            cluster: root.cluster,
+            contents,
+            devices,
+            key,
+            version: root.version,
+            holders: Mutex::default(),
+        };
         found.announce();
         Ok(found)
     }
@@ -212,6 +227,13 @@ impl Found {
         for attempt in 0..ATTEMPTS {
             let id =
                 self.key.name(stream, number, attempt, self.contents.pool.pg_count, self.contents.origin);
+            // The pieces of a group lie on the same devices, unless the group has moved.
+            let holders = self.holders().get(&id.pg()).cloned().unwrap_or_default();
+            if let Ok(pack) = self.devices.find_on(id, |device| holders.contains(&device)).await
+                && let Some(piece) = self.open(&pack, stream, number).await
+            {
+                return Ok(Some(piece));
+            }
             let pack = self.devices.find(id).await;
             let pack =
                 pack.map_err(|error| SystemError::Cluster(format!("a device cannot be asked: {error}")))?;
@@ -219,16 +241,12 @@ impl Found {
             let shards = pack.shards.iter().map(|shard| shard.index).collect::<BTreeSet<_>>().len();
             let unasked = self.contents.devices.len().saturating_sub(self.devices.ids().count());
             there |= shards > 0 && shards + unasked >= self.contents.pool.profile.write_quorum();
-            let Some((bytes, contents)) = self.devices.read(&pack, self.contents.pool.profile).await else {
-                continue;
-            };
-            let Some(entry) = contents.entries.first() else { continue };
-            let sealed = bytes.slice(entry.offset as usize..(entry.offset + entry.stored) as usize);
-            let plain = entry.plain as usize;
-            let sealed = holdfast_gateway_object::open_chunk(entry.chunk, entry.codec, sealed, plain);
-            match sealed.ok().and_then(|sealed| Piece::open(&self.key, stream, number, &sealed).ok()) {
-                Some(piece) => return Ok(Some(piece)),
-                None => tracing::warn!(pack = %id, "a piece of the archive cannot be opened"),
+            if let Some(piece) = self.open(&pack, stream, number).await {
+                self.holders()
+                    .entry(id.pg())
+                    .or_default()
+                    .extend(pack.shards.iter().map(|shard| shard.device));
+                return Ok(Some(piece));
             }
         }
         // The end of a stream is where nothing is, and not where too little is.
@@ -238,6 +256,37 @@ impl Found {
             ))),
             false => Ok(None),
         }
+    }
+
+    fn holders(&self) -> MutexGuard<'_, BTreeMap<PgId, BTreeSet<DeviceId>>> {
+        self.holders.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    async fn open(&self, pack: &LoosePack, stream: &StreamId, number: u64) -> Option<Piece> {
+        let (bytes, contents) = self.devices.read(pack, self.contents.pool.profile).await?;
+        let (entry, key, stream) = (*contents.entries.first()?, self.key.clone(), *stream);
+        let open = move || {
+            let stored = bytes.slice(entry.offset as usize..(entry.offset + entry.stored) as usize);
+            let sealed =
+                holdfast_gateway_object::open_chunk(entry.chunk, entry.codec, stored, entry.plain as usize);
+            Piece::open(&key, &stream, number, &sealed.ok()?).ok()
+        };
+        let piece = tokio::task::spawn_blocking(open).await.ok().flatten();
+        if piece.is_none() {
+            tracing::warn!(pack = %pack.id, "a piece of the archive cannot be opened");
+        }
+        piece
+    }
+
+    /// The pieces of a stream in order. Several are read at the same time.
+    fn pieces(
+        &self,
+        stream: StreamId,
+        numbers: Range<u64>,
+    ) -> impl Stream<Item = Result<Option<Piece>, SystemError>> {
+        futures::stream::iter(numbers)
+            .map(move |number| async move { self.piece(&stream, number).await })
+            .buffered(PIECES_AT_ONCE)
     }
 
     /// Whether anything is behind a piece that is not there: then it is lost, and not the end.
@@ -276,8 +325,9 @@ pub async fn restore(found: &Found, config: &MetaConfig) -> Result<Restore, Syst
     let missing =
         |text: String| SystemError::Cluster(format!("{text}: bring back more devices, and try again"));
     let mut restore = Restore::begin(config)?;
+    let mut pieces = pin!(found.pieces(state.stream, 0..state.pieces));
     for number in 0..state.pieces {
-        match found.piece(&state.stream, number).await? {
+        match pieces.try_next().await?.flatten() {
             Some(Piece::State(records)) => restore.records(records)?,
             Some(Piece::Log(_)) | None => {
                 return Err(missing(format!(
@@ -292,7 +342,8 @@ pub async fn restore(found: &Found, config: &MetaConfig) -> Result<Restore, Syst
     let mut last_ms = 0;
     for (at, log) in archive.logs.iter().enumerate() {
         let mut number = log.piece;
-        while let Some(Piece::Log(entries)) = found.piece(&log.stream, number).await? {
+        let mut pieces = Box::pin(found.pieces(log.stream, number..u64::MAX));
+        while let Some(Piece::Log(entries)) = pieces.try_next().await?.flatten() {
             for entry in entries {
                 if !restore.entry(entry.index, entry.term, &entry.data)? {
                     return Err(missing(format!(
@@ -304,6 +355,7 @@ pub async fn restore(found: &Found, config: &MetaConfig) -> Result<Restore, Syst
             }
             number += 1;
         }
+        drop(pieces);
         if found.goes_on(&log.stream, number).await? {
             return Err(missing(format!(
                 "the archived log cannot be read behind entry {}",

@@ -15,7 +15,7 @@ use holdfast_meta_raft_archive::{
     ArchiveKey, Contents, LoggedEntry, Origin, Piece, Root, RootVersion, StreamId, is_worth_archiving,
 };
 use holdfast_meta_raft_machine::{
-    ask::{ArchiveNow, AuthorityNow, KeyringNow, Topology, TopologyNow},
+    ask::{ArchiveNow, AuthorityNow, KeyringNow, Topology, UsageOf},
     command::{Command, LogEntry, PoolChange},
     records::{Archive, ArchivedState, Duty, Keyring, LogStream},
 };
@@ -46,8 +46,13 @@ const IDLE_ENTRIES: usize = 2000;
 /// A whole state is archived again once so much of the log is behind it, at least, and as much as the state itself.
 const STATE_AFTER_BYTES: u64 = 4 << 20;
 
-/// Streams behind one state.
-const STREAMS_MAX: usize = 16;
+/// Streams behind one state, of which each leader begins one. A larger state is written again less readily, up to the maximum.
+const STREAMS_MIN: u64 = 16;
+const STREAMS_MAX: u64 = 128;
+
+/// Pieces of the log after which a whole state is archived again, unless it has half as many itself. A trickle of changes
+/// makes so many in a day, and a recovery reads them all.
+const LOG_PIECES_MAX: u64 = 200_000;
 
 /// How often devices without the newest root are looked for, and changes of hosts.
 const ROOT_PACE: Duration = Duration::from_secs(10);
@@ -91,6 +96,8 @@ struct Run {
     /// Bytes of the log since the last whole state, and bytes of that.
     logged: u64,
     state_bytes: u64,
+    /// Pieces of the log since the last whole state.
+    log_pieces: u64,
     root: Option<CurrentRoot>,
     writer: Writer,
 }
@@ -137,7 +144,7 @@ impl Archivist {
                 continue;
             }
             // After a change of the first pool, a new archive begins in the new groups.
-            let topology = self.meta.glance(&TopologyNow {})?;
+            let topology = self.meta.local_topology()?;
             let origin = Origin::of(&topology);
             let current = run.take().filter(|run| {
                 run.term == status.term && run.keyring == keyring && run.writer.origin == origin
@@ -181,6 +188,9 @@ impl Archivist {
         // A stream that has nothing is not needed.
         archive.logs.retain(|log| log.index <= archive.upto);
         archive.logs.push(LogStream { stream, piece: 0, index: archive.upto + 1 });
+        // The state that an earlier leader wrote stays until the log has outgrown it.
+        let state_pieces = archive.state.map_or(0, |state| state.pieces);
+        let pieces = self.meta.ask(UsageOf { bucket: writer.bucket }).await?.map_or(0, |usage| usage.objects);
         let run = Run {
             term,
             keyring,
@@ -191,7 +201,8 @@ impl Archivist {
             whole,
             state: None,
             logged: 0,
-            state_bytes: 0,
+            state_bytes: state_pieces * writer::PAGE_BYTES as u64,
+            log_pieces: pieces.saturating_sub(state_pieces),
             root: None,
             writer,
         };
@@ -218,7 +229,10 @@ impl Archivist {
                 run.writer.commit(vec![Command::ChangePool { id: *id, change }]).await?;
             }
         }
-        let due = run.logged > STATE_AFTER_BYTES.max(run.state_bytes) || run.archive.logs.len() > STREAMS_MAX;
+        let state_pieces = run.archive.state.map_or(0, |state| state.pieces);
+        let due = run.logged > STATE_AFTER_BYTES.max(run.state_bytes)
+            || run.log_pieces > LOG_PIECES_MAX.max(2 * state_pieces)
+            || run.archive.logs.len() as u64 > state_pieces.clamp(STREAMS_MIN, STREAMS_MAX);
         if run.state.is_none() && (!run.whole || due) {
             let behind = LogStream { stream: run.stream, piece: run.piece, index: run.archive.upto + 1 };
             let (writer, stream) = (run.writer.clone(), rand::random());
@@ -251,8 +265,9 @@ impl Archivist {
         let piece = Piece::Log(entries.into_iter().map(logged).collect());
         let archive = Archive { upto: last, ..run.archive.clone() };
         let note = run.whole.then(|| Command::NoteArchive { archive: archive.clone() });
-        run.writer.write(&run.stream, run.piece, &piece, note).await?;
+        run.writer.write(&run.stream, run.piece, piece, note).await?;
         run.piece += 1;
+        run.log_pieces += 1;
         run.archive = archive;
         run.logged += bytes as u64;
         Ok(full)
@@ -265,7 +280,7 @@ impl Archivist {
         let (state, bytes) = (&mut finished.task).await.map_err(|_| EngineError::ShuttingDown)??;
         // It was taken in this run: of the log, what is behind it is in this run's stream.
         run.archive = Archive { state: Some(state), logs: vec![behind], upto: run.archive.upto };
-        (run.whole, run.logged, run.state_bytes) = (true, 0, bytes);
+        (run.whole, run.logged, run.state_bytes, run.log_pieces) = (true, 0, bytes, run.piece - behind.piece);
         run.writer.commit(vec![Command::NoteArchive { archive: run.archive.clone() }]).await?;
         tracing::info!(
             index = state.index,
@@ -286,7 +301,7 @@ impl Archivist {
         {
             return Ok(true);
         }
-        let topology = self.meta.glance(&TopologyNow {})?;
+        let topology = self.meta.local_topology()?;
         let (pool, origin) = (run.writer.pool.clone(), run.writer.origin);
         let authority = self.meta.glance(&AuthorityNow {})?;
         // Nobody waits for devices that are gone for good.
@@ -313,7 +328,7 @@ impl Archivist {
                 Some(CurrentRoot { version, contents, bytes, on, settled: false, looked: Instant::now() });
         }
         let Some(root) = run.root.as_mut() else { return Ok(false) };
-        let wanted: Vec<(DeviceId, Incarnation)> = topology
+        let wanted: BTreeSet<(DeviceId, Incarnation)> = topology
             .devices
             .iter()
             .filter(|(_, device)| !device.duty.is_gone())

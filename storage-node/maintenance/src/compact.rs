@@ -1,6 +1,6 @@
 //! Compaction: what is alive in packs that are partly dead moves to new ones, and the old ones are deleted.
 
-use super::Maintenance;
+use super::{Maintenance, queues::QueuePage};
 use bytes::Bytes;
 use holdfast_core::{
     ids::{ChunkId, DomainId, Epoch, PackId},
@@ -9,25 +9,24 @@ use holdfast_core::{
 use holdfast_gateway_object::PackBuilder;
 use holdfast_gateway_pipeline::engine::{EngineError, Shared};
 use holdfast_meta_raft_machine::{
-    ask::{ChunksOf, HeaderNow, PackOf, ReclaimablePacks},
+    ask::{ChunksOf, HeaderNow, PackOf},
     command::{Command, Request},
+    queues::Queue,
     records::{Job, Pack},
 };
+use holdfast_meta_raft_planner::budget::Work;
 use holdfast_storage_node_store::{ShardId, WriteClass};
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     sync::{Arc, PoisonError},
     time::{Duration, Instant},
 };
 
 /// Packs that are looked at together: their survivors fill new packs.
-const STEP: usize = 128;
+const STEP: u32 = 128;
 
 /// How long devices are waited for that are away.
 const AWAITED: Duration = Duration::from_secs(10 * 60);
-
-/// Packs among which those are looked for that this process looks after.
-const LOOK: u32 = 16 << 10;
 
 /// A pack that is being filled with survivors, and where each came from.
 struct Target {
@@ -38,24 +37,22 @@ struct Target {
 impl Maintenance {
     pub(super) async fn compact_some(self) -> Result<(), EngineError> {
         let shared = self.engine.shared.clone();
-        // One that cannot be moved now keeps no other from it.
-        let mut tried: BTreeSet<PackId> = BTreeSet::new();
+        // The cursor passes packs that cannot be moved now.
+        let mut after = None;
         loop {
             if !self.may_replace_packs().await? {
                 return Ok(());
             }
-            let mut candidates = shared.meta.ask(ReclaimablePacks { limit: LOOK }).await?;
-            candidates.retain(|pack| !tried.contains(pack) && shared.placement.is_mine(pack.pg()));
-            candidates.truncate(STEP);
-            tried.extend(&candidates);
-            if candidates.is_empty() {
-                return Ok(());
-            }
+            let QueuePage { packs: candidates, next } = self.queued(Queue::Reclaimable, after, STEP).await?;
             let mut packs = Vec::with_capacity(candidates.len());
             for id in candidates {
                 packs.extend(shared.meta.ask(PackOf { id }).await?.map(|pack| (id, pack)));
             }
-            self.empty(packs).await?;
+            if !packs.is_empty() {
+                self.empty(packs).await?;
+            }
+            let Some(next) = next else { return Ok(()) };
+            after = Some(next);
         }
     }
 
@@ -85,7 +82,7 @@ impl Maintenance {
         let shared = &self.engine.shared;
         let mut targets: BTreeMap<DomainId, Target> = BTreeMap::new();
         for (id, pack) in packs.iter().filter(|(_, pack)| pack.entries > 0 && !pack.is_lost()) {
-            self.upkeep.admit(pack.live, false).await;
+            self.upkeep.admit(pack.live, Work::Other).await;
             self.upkeep.count(Job::Compaction, pack.live);
             match move_out(shared, *id, pack, &mut targets).await {
                 Ok(()) => self.engine.metrics().compacted_packs.inc(),

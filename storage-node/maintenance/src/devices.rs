@@ -1,6 +1,6 @@
 //! Devices that fail, vanish, come back, or are replaced.
 
-use super::Maintenance;
+use super::{Maintenance, reconcile::Extent};
 use holdfast_core::ids::DeviceId;
 use holdfast_gateway_pipeline::engine::EngineError;
 use holdfast_meta_raft_machine::command::{Command, Request};
@@ -11,26 +11,38 @@ use std::sync::{Arc, PoisonError};
 pub type OpenDevice = Arc<dyn Fn(DeviceId) -> Result<Device, DeviceError> + Send + Sync>;
 
 impl Maintenance {
-    /// Takes devices out of service that are no longer what they were, and puts back those that can be opened.
-    pub(super) async fn watch_devices(self) -> Result<(), EngineError> {
-        let slots = &self.engine.shared.placement.devices;
-        let mut out = 0;
-        for slot in slots.ids() {
-            match slots.local(slot) {
-                Some(device) if device.is_in_place() => {}
-                Some(_) => {
-                    tracing::error!(device = %slot, "the device's directory was emptied or replaced: it is taken out of service");
-                    slots.set(slot, None);
-                    out += 1;
-                }
-                None => {
-                    slots.set(slot, None);
-                    out += u32::from(!self.put_back(slot).await?);
-                }
+    /// Takes a device out of service that is no longer what it was, and puts it back when it can be opened.
+    pub(super) async fn watch_device(self, slot: DeviceId) -> Result<(), EngineError> {
+        let slots = self.engine.devices();
+        let is_in_place = match slots.local(slot) {
+            Some(device) => {
+                let checked = tokio::task::spawn_blocking(move || device.is_in_place()).await;
+                Some(checked.map_err(|_| EngineError::ShuttingDown)?)
+            }
+            None => None,
+        };
+        if is_in_place == Some(false) {
+            tracing::error!(device = %slot, "the device's directory was emptied or replaced: it is taken out of service");
+        }
+        if is_in_place != Some(true) {
+            slots.set(slot, None);
+            self.note_out(slot, true);
+            if is_in_place.is_some() || !self.put_back(slot).await? {
+                return Ok(());
             }
         }
-        self.engine.metrics().devices_out.set(i64::from(out));
+        self.note_out(slot, false);
         Ok(())
+    }
+
+    fn note_out(&self, slot: DeviceId, is_out: bool) {
+        let mut out = self.out.lock().unwrap_or_else(PoisonError::into_inner);
+        if is_out {
+            out.insert(slot)
+        } else {
+            out.remove(&slot)
+        };
+        self.engine.metrics().devices_out.set(out.len() as i64);
     }
 
     async fn put_back(&self, slot: DeviceId) -> Result<bool, EngineError> {
@@ -45,7 +57,7 @@ impl Maintenance {
                 }
                 self.engine.shared.placement.devices.set(slot, Some(device.clone()));
                 tracing::warn!(device = %slot, "the device is in service again: what it lacks will be rebuilt");
-                self.reconcile(Arc::new(device)).await?;
+                self.reconcile(&Arc::new(device), Extent::Whole).await?;
                 Ok(true)
             }
             Err(error) => {
@@ -61,9 +73,10 @@ impl Maintenance {
 
     /// Tells the metadata if another disk stands in the slot; whether it may.
     async fn admit(&self, device: &Device) -> Result<bool, EngineError> {
-        let known = self.engine.meta().topology().await?.devices;
+        let known = self.engine.meta().shared_topology().await?;
         let (slot, incarnation) = (device.slot(), device.incarnation());
-        let replaced = known.iter().any(|(id, record)| *id == slot && record.incarnation != incarnation);
+        let replaced =
+            known.devices.iter().any(|(id, record)| *id == slot && record.incarnation != incarnation);
         if replaced {
             tracing::warn!(device = %slot, %incarnation, "a new disk counts as a replaced disk: everything that was on the old one is rebuilt");
             let command = Command::ReplaceDevice { id: slot, incarnation };

@@ -8,6 +8,7 @@ mod compact;
 mod devices;
 mod loose;
 mod merge;
+mod queues;
 mod rebuild_timer;
 mod reconcile;
 mod relocate;
@@ -29,7 +30,7 @@ use holdfast_gateway_pipeline::engine::{Engine, EngineError};
 use holdfast_meta_raft_machine::ask::SettingsNow;
 use holdfast_meta_raft_server::MetaError;
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex},
     time::{Duration, Instant},
 };
@@ -45,7 +46,7 @@ pub struct MaintenanceConfig {
     pub open_device: OpenDevice,
     /// Every shard is read from its medium once in this time.
     pub scrub_period: Duration,
-    /// Every device's inventory is compared with the metadata this often.
+    /// How often each device compares a part of its inventory with the metadata.
     pub reconcile_every: Duration,
 }
 
@@ -67,13 +68,17 @@ pub struct Maintenance {
     away_since: Arc<Mutex<Option<Instant>>>,
     /// Why devices cannot be opened, as it was said last.
     unopened: Arc<Mutex<BTreeMap<DeviceId, String>>>,
+    /// Devices that are out of service, or back and not yet compared with the metadata.
+    out: Arc<Mutex<BTreeSet<DeviceId>>>,
+    /// The pack after which the search for small packs continues.
+    merge_cursor: Arc<Mutex<Option<PackId>>>,
 }
 
 impl Maintenance {
     pub fn new(engine: Engine, config: MaintenanceConfig) -> Self {
         let upkeep = Upkeep::new(engine.foreground().clone());
-        let (later, away_since, unopened) = Default::default();
-        Self { engine, config: Arc::new(config), upkeep, later, away_since, unopened }
+        let (later, away_since, unopened, out, merge_cursor) = Default::default();
+        Self { engine, config: Arc::new(config), upkeep, later, away_since, unopened, out, merge_cursor }
     }
 
     /// Runs all duties until the future is dropped.
@@ -84,7 +89,7 @@ impl Maintenance {
     pub async fn run(self) -> Result<(), EngineError> {
         let mut duties = JoinSet::new();
         duties.spawn(self.clone().every(PACE, |this| async move { this.follow_settings().await }));
-        duties.spawn(self.clone().every(PACE, |this| async move { this.watch_devices().await }));
+        duties.spawn(self.clone().device_duties());
         duties.spawn(self.clone().every(PACE, |this| async move { this.repair_some().await }));
         duties.spawn(self.clone().every(PACE, |this| async move { this.relocate_some().await }));
         duties.spawn(self.clone().every(PACE, |this| async move { this.rewrite_some().await }));
@@ -93,13 +98,30 @@ impl Maintenance {
         duties.spawn(self.clone().every(compaction, |this| async move { this.compact_some().await }));
         duties.spawn(self.clone().every(grace.max(PACE), |this| async move { this.merge_some().await }));
         duties.spawn(self.clone().every(PACE, |this| async move { this.maintain_devices().await }));
-        duties.spawn(
-            self.clone().every(self.config.reconcile_every, |this| async move { this.reconcile_all().await }),
-        );
-        duties.spawn(self.clone().scrub_for_ever());
         match duties.join_next().await {
             Some(Ok(result)) => result,
             Some(Err(_)) | None => Err(EngineError::ShuttingDown),
+        }
+    }
+
+    /// Runs the duties of each device on their own, so that a slow disk holds up no other.
+    async fn device_duties(self) -> Result<(), EngineError> {
+        let (mut duties, mut known) = (JoinSet::new(), BTreeSet::new());
+        loop {
+            for slot in self.engine.devices().ids().into_iter().filter(|slot| known.insert(*slot)) {
+                duties.spawn(
+                    self.clone().every(PACE, move |this| async move { this.watch_device(slot).await }),
+                );
+                let pace = self.config.reconcile_every;
+                duties.spawn(
+                    self.clone().every(pace, move |this| async move { this.reconcile_some(slot).await }),
+                );
+                duties.spawn(self.clone().scrub_for_ever(slot));
+            }
+            tokio::select! {
+                Some(ended) = duties.join_next() => return ended.unwrap_or(Err(EngineError::ShuttingDown)),
+                () = tokio::time::sleep(PACE) => {}
+            }
         }
     }
 
@@ -147,6 +169,8 @@ impl Maintenance {
     /// Lets the devices give space back.
     async fn maintain_devices(self) -> Result<(), EngineError> {
         let devices = self.engine.shared.placement.devices.in_service();
+        let disks: BTreeSet<_> = devices.iter().map(|device| device.file_system()).collect();
+        self.upkeep.set_disks(disks.len());
         // Side by side: one that hangs keeps no other from it.
         join_all(devices.into_iter().map(async |device| {
             let slot = device.slot();

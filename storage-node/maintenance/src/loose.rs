@@ -10,7 +10,7 @@ use holdfast_erasure::ErasureCode;
 use holdfast_gateway_pipeline::pack_io::whole_pack;
 use holdfast_storage_node_server::DeviceAccess;
 use holdfast_storage_node_store::{Inventory, ShardError, ShardId};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Lines of an inventory that are read at a time.
 const PAGE: u32 = 8192;
@@ -59,13 +59,26 @@ impl LooseDevices {
     /// # Errors
     /// Where one cannot be asked: what it has is not known then.
     pub async fn find(&self, id: PackId) -> Result<LoosePack, ShardError> {
+        self.find_on(id, |_| true).await
+    }
+
+    /// As [`LooseDevices::find`], but asks only the devices that `is_asked` selects.
+    ///
+    /// # Errors
+    /// As that.
+    pub async fn find_on(
+        &self,
+        id: PackId,
+        is_asked: impl Fn(DeviceId) -> bool,
+    ) -> Result<LoosePack, ShardError> {
         let after = id.before().map(|pack| ShardId { pack, index: u8::MAX });
         let limit = holdfast_core::limits::SHARDS_MAX as u32;
-        let ask = self.devices.iter().map(async |(device, access)| {
-            let lines = access.inventory(after, limit).await?;
-            let mine = lines.into_iter().filter(|line| line.id.pack == id);
-            Ok::<_, ShardError>(mine.map(|line| shard_of(*device, &line)).collect::<Vec<_>>())
-        });
+        let ask =
+            self.devices.iter().filter(|(device, _)| is_asked(**device)).map(async |(device, access)| {
+                let lines = access.inventory(after, limit).await?;
+                let mine = lines.into_iter().filter(|line| line.id.pack == id);
+                Ok::<_, ShardError>(mine.map(|line| shard_of(*device, &line)).collect::<Vec<_>>())
+            });
         Ok(LoosePack { id, shards: futures::future::try_join_all(ask).await?.concat() })
     }
 
@@ -79,25 +92,33 @@ impl LooseDevices {
         let (len, mut shards) = by_len.into_iter().max_by_key(|(_, shards)| shards.len())?;
         shards.sort_by_key(|shard| shard.index);
         let mut present: Vec<(usize, Bytes)> = Vec::new();
-        for shard in shards {
-            if present.len() == k || present.iter().any(|(index, _)| *index == usize::from(shard.index)) {
-                continue;
-            }
-            let access = self.devices.get(&shard.device)?;
-            let name = ShardId { pack: pack.id, index: shard.index };
-            match access.read(name, 0, len).await {
-                Ok(bytes) => present.push((usize::from(shard.index), bytes)),
-                Err(error) => {
-                    tracing::warn!(pack = %pack.id, index = shard.index, %error, "a shard cannot be read")
-                }
-            }
+        while present.len() < k && !shards.is_empty() {
+            // As many different shards as are still needed, all at once.
+            let mut indexes: BTreeSet<usize> = present.iter().map(|(index, _)| *index).collect();
+            shards.retain(|shard| !indexes.contains(&usize::from(shard.index)));
+            let next =
+                shards.extract_if(.., |shard| indexes.len() < k && indexes.insert(usize::from(shard.index)));
+            let reads: Vec<_> = next.map(|shard| self.read_shard(pack.id, *shard)).collect();
+            present.extend(futures::future::join_all(reads).await.into_iter().flatten());
         }
+        present.sort_by_key(|(index, _)| *index);
         let inputs: Vec<(usize, &[u8])> = present.iter().map(|(index, bytes)| (*index, &bytes[..])).collect();
         let wanted: Vec<usize> = (0..k).collect();
         let mut whole = vec![0; k * len as usize];
         let mut out: Vec<&mut [u8]> = whole.chunks_exact_mut(len as usize).collect();
         ErasureCode::new(profile).reconstruct(&inputs, &wanted, &mut out).ok()?;
         whole_pack(pack.id, vec![Bytes::from(whole)])
+    }
+
+    async fn read_shard(
+        &self,
+        pack: PackId,
+        LooseShard { device, index, len }: LooseShard,
+    ) -> Option<(usize, Bytes)> {
+        let read = self.devices.get(&device)?.read(ShardId { pack, index }, 0, len).await;
+        let bytes =
+            read.inspect_err(|error| tracing::warn!(%pack, index, %error, "a shard cannot be read")).ok()?;
+        Some((usize::from(index), bytes))
     }
 
     /// All packs of all devices, in the order of their names.

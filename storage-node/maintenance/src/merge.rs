@@ -7,10 +7,16 @@ use holdfast_core::{
 };
 use holdfast_gateway_pipeline::engine::EngineError;
 use holdfast_meta_raft_machine::{ask::Packs, records::Pack};
-use std::collections::BTreeMap;
+use std::{
+    collections::BTreeMap,
+    sync::{MutexGuard, PoisonError},
+};
 
 /// Packs that are looked at together.
 const PAGE: u32 = 4096;
+
+/// Packs that one round looks at. At 2 PB on 50 hosts, hourly rounds reach each pack once a day.
+const PACKS_PER_ROUND: usize = 500_000;
 
 /// Small packs of one domain, whose chunks fit into one.
 #[derive(Default)]
@@ -32,9 +38,10 @@ impl Gathered {
     }
 }
 
-/// Less than a quarter full. Only such packs are merged, and only into one that is not: no chunk is moved for this twice.
+/// Less than half full. Only such packs are merged, and only into one that is not: no chunk is moved for this twice. A file
+/// of 1 MiB that is alone in its pack lies on all k data disks, and after the merge on three or four.
 fn is_small(bytes: u64, chunks: usize) -> bool {
-    bytes < PACK_BYTES as u64 / 4 && chunks < PACK_CHUNKS_MAX / 4
+    bytes < PACK_BYTES as u64 / 2 && chunks < PACK_CHUNKS_MAX / 4
 }
 
 /// The metadata's archive is found by the names of its packs: they stay what they are.
@@ -44,16 +51,30 @@ fn can_be_merged(pack: &Pack) -> bool {
 }
 
 impl Maintenance {
+    fn merge_cursor(&self) -> MutexGuard<'_, Option<PackId>> {
+        self.merge_cursor.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub(super) async fn merge_some(self) -> Result<(), EngineError> {
         let shared = self.engine.shared.clone();
         let mut gathered: BTreeMap<DomainId, Gathered> = BTreeMap::new();
-        for (pg, _) in shared.placement.table().iter().filter(|(pg, _)| shared.placement.is_mine(*pg)) {
-            let mut after = None;
+        // The end of the table sets the cursor back to the start.
+        let start = self.merge_cursor().take();
+        let mut budget = PACKS_PER_ROUND;
+        'groups: for pg in
+            shared.placement.my_groups().into_iter().filter(|pg| Some(*pg) >= start.map(|pack| pack.pg()))
+        {
+            let mut after = start.filter(|pack| pack.pg() == pg);
             loop {
+                *self.merge_cursor() = Some(after.unwrap_or(PackId::new(pg, [0; 12])));
+                if budget == 0 {
+                    break 'groups;
+                }
                 if !self.may_replace_packs().await? {
                     return Ok(());
                 }
-                let page = shared.meta.ask(Packs { pg: Some(*pg), after, limit: PAGE }).await?;
+                let page = shared.meta.ask(Packs { pg: Some(pg), after, limit: PAGE }).await?;
+                budget = budget.saturating_sub(page.len());
                 let is_last = page.len() < PAGE as usize;
                 after = page.last().map(|(id, _)| *id);
                 for (id, pack) in page.into_iter().filter(|(_, pack)| can_be_merged(pack)) {
@@ -64,6 +85,7 @@ impl Maintenance {
                     some.add(id, pack);
                 }
                 if is_last {
+                    *self.merge_cursor() = None;
                     break;
                 }
             }
@@ -89,6 +111,6 @@ mod tests {
         };
         assert!(can_be_merged(&pack(1, 0, 4000)));
         assert!(!can_be_merged(&pack(holdfast_meta_raft_archive::DOMAIN.0, 0, 4000)));
-        assert!(!can_be_merged(&pack(1, 1, 4000)) && !can_be_merged(&pack(1, 0, PACK_BYTES as u64 / 4)));
+        assert!(!can_be_merged(&pack(1, 1, 4000)) && !can_be_merged(&pack(1, 0, PACK_BYTES as u64 / 2)));
     }
 }

@@ -1,7 +1,13 @@
 //! Comparing what a device has with what the metadata says it should have, placement group by placement group.
+//!
+//! A device reads only the packs of its own groups, at a fixed rate and from a saved cursor, so the load on the metadata
+//! does not grow with the stored data.
 
 use super::Maintenance;
-use holdfast_core::ids::{DeviceId, Epoch, PackId, PgId};
+use holdfast_core::{
+    codec,
+    ids::{DeviceId, Epoch, PackId, PgId},
+};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_pipeline::engine::EngineError;
 use holdfast_meta_raft_machine::{
@@ -11,6 +17,7 @@ use holdfast_meta_raft_machine::{
 };
 use holdfast_storage_node_server::Device;
 use holdfast_storage_node_store::{Inventory, ShardError, ShardId};
+use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -24,7 +31,28 @@ const FUTURE_MS: u64 = 7 * 24 * 3600 * 1000;
 const PAGE: u32 = 1000;
 
 /// Shards of a device that are read from its index at a time.
-const INVENTORY_PAGE: usize = 4096;
+const INVENTORY_PAGE: usize = 1024;
+
+/// Packs that one device compares, averaged over its rounds. A disk with 16 TB takes three and a half days.
+const PACKS_PER_SECOND: usize = 100;
+
+const CURSOR_NOTE: &str = "reconcile";
+
+/// How much of a device is compared.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Extent {
+    /// One round's share, from the cursor on.
+    Next,
+    /// All of it, at full speed.
+    Whole,
+}
+
+/// How far a device has been compared. It is stored in the device's index.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+struct Cursor {
+    after: Option<PackId>,
+    is_paced: bool,
+}
 
 /// Some packs of one group, and the range of names that they cover.
 struct Span {
@@ -35,40 +63,84 @@ struct Span {
 }
 
 impl Maintenance {
-    pub(super) async fn reconcile_all(self) -> Result<(), EngineError> {
-        for device in self.engine.shared.placement.devices.in_service() {
-            self.reconcile(device).await?;
-        }
-        Ok(())
+    pub(super) async fn reconcile_some(self, slot: DeviceId) -> Result<(), EngineError> {
+        let Some(device) = self.engine.devices().local(slot) else { return Ok(()) };
+        self.reconcile(&device, Extent::Next).await
     }
 
     /// Reports shards that the device lacks, and removes those that nothing needs.
-    pub(super) async fn reconcile(&self, device: Arc<Device>) -> Result<(), EngineError> {
+    pub(super) async fn reconcile(&self, device: &Arc<Device>, extent: Extent) -> Result<(), EngineError> {
         self.engine.shared.placement.refresh().await?;
-        for (id, _) in &*self.engine.shared.placement.table() {
-            let mut after = None;
+        self.compare_own_groups(device, extent).await?;
+        self.clear_other_groups(device).await
+    }
+
+    /// Compares the groups that the device belongs to, from its cursor on.
+    async fn compare_own_groups(&self, device: &Arc<Device>, extent: Extent) -> Result<(), EngineError> {
+        let Ok(saved) = device.blocking(|device| device.index_note(CURSOR_NOTE)).await else { return Ok(()) };
+        let saved: Option<Cursor> =
+            saved.and_then(|bytes| codec::decode("a comparison's cursor", &bytes).ok());
+        // An index without a cursor is new or was rebuilt, and may lack much.
+        let from_start = Cursor { after: None, is_paced: false };
+        let mut cursor = saved.filter(|_| extent == Extent::Next).unwrap_or(from_start);
+        let mut budget = PACKS_PER_SECOND * self.config.reconcile_every.as_secs().max(1) as usize;
+        let placement = &self.engine.shared.placement;
+        let first = cursor.after.map(|pack| pack.pg());
+        let table = placement.table();
+        for (id, _) in table.iter().filter(|(id, pg)| Some(*id) >= first && pg.uses(device.slot())) {
             loop {
-                let span = self.span(*id, after).await?;
-                // As it is known now: the group may have moved since the last span.
-                let Some(pg) = self.engine.shared.placement.pg(*id) else { break };
-                if !self.compare(&device, &pg, &span).await? {
+                if cursor.is_paced && budget == 0 {
                     return Ok(());
+                }
+                let span = self.span(*id, cursor.after.filter(|pack| pack.pg() == *id)).await?;
+                // As it is known now: the group may have moved since the last span.
+                let Some(pg) = placement.pg(*id) else { break };
+                let Some(missing) = self.compare(device, &pg, &span).await? else { return Ok(()) };
+                // Where shards are missing, more may be, and the comparison does not wait.
+                if missing == 0 {
+                    budget = budget.saturating_sub(span.packs.len());
+                }
+                cursor.after = Some(span.upto);
+                if !span.packs.is_empty() {
+                    save_cursor(device, cursor).await;
                 }
                 if span.last {
                     break;
                 }
-                after = Some(span.upto);
             }
         }
-        for id in self.engine.shared.placement.dropped_groups() {
-            let (start, upto) = (PackId::new(id, [0; 12]), PackId::new(id, [0xff; 12]));
-            let Some(left) = inventory_between(&device, start, false, upto).await else { break };
-            // The metadata refuses to bar a pack that exists, so only orphans are deleted.
-            let span = Span { packs: BTreeMap::new(), after: None, upto, last: true };
-            let nowhere = Pg::from(PgSpec { epoch: Epoch(0), devices: Vec::new() });
-            self.remove_extra(&device, left, &nowhere, &span).await?;
-        }
+        save_cursor(device, Cursor { after: None, is_paced: true }).await;
         Ok(())
+    }
+
+    /// Removes the device's shards of groups that it has left, or that were dropped. It reads only where there are some.
+    async fn clear_other_groups(&self, device: &Arc<Device>) -> Result<(), EngineError> {
+        let placement = &self.engine.shared.placement;
+        let (dropped, mut done) = (placement.dropped_groups(), None);
+        loop {
+            let after = done.map(|pack| ShardId { pack, index: u8::MAX });
+            let next = device.blocking(move |device| device.inventory(after, 1)).await;
+            let Some(pack) = next.ok().and_then(|lines| Some(lines.first()?.id.pack)) else { return Ok(()) };
+            let (id, end) = (pack.pg(), PackId::new(pack.pg(), [0xff; 12]));
+            done = Some(end);
+            match placement.pg(id) {
+                Some(pg) if !pg.uses(device.slot()) && pg.previous.is_none() => {
+                    let span = self.span(id, pack.before().filter(|before| before.pg() == id)).await?;
+                    if self.compare(device, &pg, &span).await?.is_none() {
+                        return Ok(());
+                    }
+                    done = Some(span.upto);
+                }
+                None if dropped.contains(&id) => {
+                    let Some(left) = inventory_between(device, pack, false, end).await else { return Ok(()) };
+                    // The metadata refuses to bar a pack that exists, so only orphans are deleted.
+                    let span = Span { packs: BTreeMap::new(), after: None, upto: end, last: true };
+                    let nowhere = Pg::from(PgSpec { epoch: Epoch(0), devices: Vec::new() });
+                    self.remove_extra(device, left, &nowhere, &span).await?;
+                }
+                Some(_) | None => {}
+            }
+        }
     }
 
     /// The metadata is read before the inventory: a shard without a record may be newer than the records.
@@ -80,11 +152,16 @@ impl Maintenance {
         Ok(Span { packs: page.into_iter().collect(), after, upto, last })
     }
 
-    /// Whether the device could be compared.
-    async fn compare(&self, device: &Arc<Device>, pg: &Pg, span: &Span) -> Result<bool, EngineError> {
+    /// The number of shards that the device was found to lack, or `None` if it could not be compared.
+    async fn compare(
+        &self,
+        device: &Arc<Device>,
+        pg: &Pg,
+        span: &Span,
+    ) -> Result<Option<usize>, EngineError> {
         let start = span.after.unwrap_or(PackId::new(span.upto.pg(), [0; 12]));
         let Some(inventory) = inventory_between(device, start, span.after.is_some(), span.upto).await else {
-            return Ok(false);
+            return Ok(None);
         };
         let mine = |slot: &DeviceId| *slot == device.slot();
         let found: BTreeSet<ShardId> = inventory.iter().map(|entry| entry.id).collect();
@@ -100,8 +177,9 @@ impl Maintenance {
                 }
             }
         }
-        if !missing.is_empty() {
-            tracing::warn!(device = %device.slot(), shards = missing.len(), "the device lacks shards: they will be rebuilt");
+        let lacking = missing.len();
+        if lacking > 0 {
+            tracing::warn!(device = %device.slot(), shards = lacking, "the device lacks shards: they will be rebuilt");
             let report = Command::ReportMissing { shards: missing };
             self.engine.meta().request(Request::idempotent(report)).await?;
         }
@@ -119,7 +197,7 @@ impl Maintenance {
                 self.remove_extra(device, extra, pg, span).await?;
             }
         }
-        Ok(true)
+        Ok(Some(lacking))
     }
 
     /// Deletes shards that are in the wrong place, and those whose pack does not exist once its name can never come into
@@ -157,6 +235,14 @@ impl Maintenance {
             delete(device, barred, "removing shards that belong to no pack").await;
         }
         Ok(())
+    }
+}
+
+async fn save_cursor(device: &Arc<Device>, cursor: Cursor) {
+    if let Err(error) =
+        device.blocking(move |device| device.set_index_note(CURSOR_NOTE, codec::encode(&cursor))).await
+    {
+        tracing::debug!(%error, "a part of the device will be compared again");
     }
 }
 

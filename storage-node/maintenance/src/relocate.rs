@@ -4,7 +4,7 @@
 //! made anew; only then is the pack said to be in its new place. When no pack is left behind, the group is settled, and
 //! what lies in the old places belongs to nobody: its device removes it.
 
-use super::Maintenance;
+use super::{Maintenance, PACE};
 use bytes::Bytes;
 use holdfast_core::ids::{DeviceId, PackId, PgId};
 use holdfast_gateway_pipeline::engine::EngineError;
@@ -13,9 +13,17 @@ use holdfast_meta_raft_machine::{
     command::{Command, Outcome, Request},
     records::{Job, Pack, Pg},
 };
+use holdfast_meta_raft_planner::{
+    budget::Work,
+    schedule::{Moving, groups_to_run},
+};
 use holdfast_storage_node_server::DeviceAccess;
 use holdfast_storage_node_store::{ShardError, ShardId};
-use std::collections::BTreeSet;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::{Duration, Instant},
+};
+use tokio::{sync::watch, task::JoinSet, time::sleep};
 
 /// Packs that are looked at together.
 const PAGE: u32 = 500;
@@ -23,40 +31,73 @@ const PAGE: u32 = 500;
 /// Packs that one command looks at, to settle a group.
 const SETTLE_STEPS: u32 = 2000;
 
+/// A group that could not be settled, or whose job is paused, rests this many times as long as its pass took, up to a maximum.
+/// Each pass reads all of its packs.
+const REST_FACTOR: u32 = 10;
+const REST_MAX: Duration = Duration::from_secs(30);
+
 impl Maintenance {
+    /// Moves this host's groups, several at a time, until all are settled.
     pub(super) async fn relocate_some(self) -> Result<(), EngineError> {
-        let mut tried = BTreeSet::new();
-        while let Some((left, id)) = self.most_endangered(&tried) {
-            let Some(pg) = self.engine.shared.placement.pg(id) else { continue };
-            let is_first = || self.most_endangered(&tried).is_none_or(|(other, _)| other >= left);
-            if self.relocate(id, &pg, is_first).await? {
-                tried.insert(id);
+        let (turns, mut tasks) = (watch::Sender::new(BTreeSet::new()), JoinSet::new());
+        let (mut started, mut resting) = (BTreeMap::new(), BTreeMap::new());
+        loop {
+            let mut moving = self.moving_groups();
+            if moving.is_empty() {
+                return Ok(());
+            }
+            resting.retain(|_, until| *until > Instant::now());
+            moving.retain(|moving| !resting.contains_key(&moving.group));
+            let running = groups_to_run(&moving, &turns.borrow(), self.upkeep.disks());
+            turns.send_replace(running.clone());
+            for id in running {
+                started.entry(id).or_insert_with(|| {
+                    let (this, turns) = (self.clone(), turns.subscribe());
+                    tasks.spawn(async move { (id, this.relocate(id, turns).await) });
+                    Instant::now()
+                });
+            }
+            tokio::select! {
+                Some(ended) = tasks.join_next() => {
+                    let (id, came_to_its_end) = ended.map_err(|_| EngineError::ShuttingDown)?;
+                    let took = started.remove(&id).map_or(Duration::ZERO, |at| at.elapsed());
+                    if came_to_its_end? {
+                        resting.insert(id, Instant::now() + (took * REST_FACTOR).clamp(PACE / 2, REST_MAX));
+                    }
+                }
+                () = sleep(PACE) => {}
             }
         }
-        Ok(())
     }
 
-    /// The moving group of whose old places the fewest are left, and how many those are.
-    fn most_endangered(&self, tried: &BTreeSet<PgId>) -> Option<(usize, PgId)> {
+    /// The moving groups that this host looks after.
+    fn moving_groups(&self) -> Vec<Moving> {
         let placement = &self.engine.shared.placement;
-        let table = placement.table();
-        let moving = table.iter().filter(|(id, _)| placement.is_mine(*id) && !tried.contains(id));
-        let left = |(id, pg): &(PgId, Pg)| {
-            let old = &pg.previous.as_ref()?.devices;
-            Some((old.iter().filter(|device| placement.devices.get(**device).is_some()).count(), *id))
+        let moving = |(id, pg): &(PgId, Pg)| {
+            let old = &pg.previous.as_ref().filter(|_| placement.is_mine(*id))?.devices;
+            let lost = old.iter().filter(|device| placement.devices.get(**device).is_none()).count();
+            Some(Moving { lost, group: *id })
         };
-        moving.filter_map(left).min()
+        placement.table().iter().filter_map(moving).collect()
     }
 
-    /// Moves what a group has left behind, as long as it `is_first` and has the same devices; whether it came to its end.
-    async fn relocate(&self, id: PgId, pg: &Pg, is_first: impl Fn() -> bool) -> Result<bool, EngineError> {
+    /// Moves what a group has left behind, while it has a turn, for as long as it has the same devices. Returns whether it
+    /// came to its end.
+    async fn relocate(
+        &self,
+        id: PgId,
+        mut turns: watch::Receiver<BTreeSet<PgId>>,
+    ) -> Result<bool, EngineError> {
+        let Some(pg) = &self.engine.shared.placement.pg(id) else { return Ok(true) };
         let mut after = None;
         let mut whole = true;
         loop {
             let page = self.engine.meta().ask(Packs { pg: Some(id), after, limit: PAGE }).await?;
             for (pack_id, pack) in page.iter().filter(|(_, pack)| pg.is_behind(pack.epoch)) {
-                let is_as_it_was = self.engine.shared.placement.pg(id).as_ref() == Some(pg);
-                if !is_as_it_was || !is_first() {
+                let is_outdated = || self.engine.shared.placement.pg(id).as_ref() != Some(pg);
+                if turns.wait_for(|turns| turns.contains(&id) || is_outdated()).await.is_err()
+                    || is_outdated()
+                {
                     return Ok(false);
                 }
                 if self.upkeep.is_paused(self.job_of(pack, pg)) {
@@ -95,7 +136,7 @@ impl Maintenance {
 
     /// Brings a pack's shards to where they belong; whether it is there now.
     async fn move_pack(&self, id: PackId, pack: &Pack, pg: &Pg) -> Result<bool, EngineError> {
-        let (shared, began) = (&self.engine.shared, std::time::Instant::now());
+        let (shared, began) = (&self.engine.shared, Instant::now());
         let old = pg.devices_at(pack.epoch);
         let mut missing = pack.missing;
         let mut rebuild: Vec<(usize, DeviceAccess)> = Vec::new();
@@ -110,7 +151,7 @@ impl Maintenance {
             let shard = ShardId { pack: id, index: index as u8 };
             let source = shared.placement.devices.get(from).filter(|_| missing >> index & 1 == 0);
             if source.is_some() {
-                self.upkeep.admit(u64::from(pack.shard_len), false).await;
+                self.upkeep.admit(u64::from(pack.shard_len), Work::Other).await;
                 self.upkeep.count(Job::Rebalance, u64::from(pack.shard_len));
             }
             let copied = match copy(source, shard, pack.shard_len).await {
@@ -129,7 +170,7 @@ impl Maintenance {
             let bytes = u64::from(pack.shard_len) * (pack.profile.data() + rebuild.len()) as u64;
             // Those that are at hand, wherever they are.
             let left = pack.present() - (wanted & !pack.missing).count_ones() as usize;
-            self.upkeep.admit(bytes, left <= pack.profile.data()).await;
+            self.upkeep.admit_rebuild(bytes, left.saturating_sub(pack.profile.data())).await;
             let made = match shared.rebuild(id, pack, rebuild, pg.epoch).await {
                 Ok(made) => made,
                 // Too little of it can be read, wherever it is: what there is moves, so that the others can.

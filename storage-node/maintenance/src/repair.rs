@@ -1,12 +1,13 @@
 //! Writing missing shards again, the most endangered packs first.
 
-use super::Maintenance;
+use super::{Maintenance, queues::QueuePage};
 use futures::TryStreamExt;
 use holdfast_core::ids::PackId;
 use holdfast_gateway_pipeline::engine::EngineError;
 use holdfast_meta_raft_machine::{
     ask::{DegradedPacks, PackOf},
     command::{Command, Outcome, Rejection, Request},
+    queues::Queue,
     records::Job,
 };
 use holdfast_storage_node_server::DeviceAccess;
@@ -49,19 +50,22 @@ impl Maintenance {
 
     /// Repairs the most endangered packs behind one; the last of them, where there are more.
     async fn repair_after(&self, after: Option<(u8, PackId)>) -> Result<Option<(u8, PackId)>, EngineError> {
-        let degraded = self.engine.meta().ask(DegradedPacks { after, limit: STEP }).await?;
         if after.is_none() {
-            self.engine.metrics().degraded_packs.set(degraded.len() as i64);
+            let of_all_hosts = self.engine.meta().ask(DegradedPacks { after, limit: STEP }).await?;
+            self.engine.metrics().degraded_packs.set(of_all_hosts.len() as i64);
+            if of_all_hosts.is_empty() {
+                return Ok(None);
+            }
         }
-        if !degraded.is_empty() {
+        let QueuePage { mut packs, next } = self.queued(Queue::Degraded, after, STEP).await?;
+        if !packs.is_empty() {
             // What was paused before any of these was found is known here, whichever host found it.
             self.clone().follow_settings().await?;
         }
-        let mine = degraded.iter().map(|(_, pack)| *pack).filter(|pack| self.is_due(*pack));
-        let repaired = futures::stream::iter(mine.collect::<Vec<PackId>>().into_iter().map(Ok));
+        packs.retain(|pack| self.is_due(*pack));
+        let repaired = futures::stream::iter(packs.into_iter().map(Ok));
         repaired.try_for_each_concurrent(AT_ONCE, async |pack| self.repair_or_later(pack).await).await?;
-        let more = degraded.len() == STEP as usize && !self.upkeep.is_paused(Job::Rebuild);
-        Ok(degraded.last().copied().filter(|_| more))
+        Ok(next.filter(|_| !self.upkeep.is_paused(Job::Rebuild)))
     }
 
     /// Whether this process repairs a pack, and has not just tried in vain.
@@ -111,7 +115,7 @@ impl Maintenance {
             return Ok(true);
         }
         let bytes = u64::from(pack.shard_len) * (pack.profile.data() + targets.len()) as u64;
-        self.upkeep.admit(bytes, pack.present() <= pack.profile.data()).await;
+        self.upkeep.admit_rebuild(bytes, pack.present().saturating_sub(pack.profile.data())).await;
         let mask = shared.rebuild(id, &pack, targets, pg.epoch).await?;
         if mask == 0 {
             return Ok(true);

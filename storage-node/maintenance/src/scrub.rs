@@ -1,153 +1,236 @@
-//! Scrubbing: every shard is read from its medium once in a period, at an even rate. Where a round is survives restarts.
+//! Scrubbing: each device reads all of its shards once in a period, at an even rate and in the order in which they lie on
+//! the disk. A round continues after a restart.
 
-use super::Maintenance;
-use holdfast_core::codec;
+use super::{Maintenance, reconcile::Extent};
+use holdfast_core::{codec, ids::DeviceId};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_pipeline::engine::EngineError;
 use holdfast_meta_raft_machine::{ask::PackOf, records::Job};
+use holdfast_meta_raft_planner::budget::Work;
 use holdfast_storage_node_server::{Device, ScrubProgress};
-use holdfast_storage_node_store::{ShardError, ShardId};
+use holdfast_storage_node_store::{ScrubEntry, ScrubWindow, ShardError, ShardId};
 use std::{
-    collections::{BTreeMap, btree_map::Entry},
-    sync::Arc,
+    collections::VecDeque,
+    sync::{Arc, Weak},
     time::Duration,
 };
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
 /// How often some shards are read, at most.
 const TICK: Duration = Duration::from_secs(10);
 
-/// How often a round that an operator asked for goes on.
-const ASKED_TICK: Duration = Duration::from_millis(250);
+/// A round that fell behind makes up for at most this much time in one tick.
+const CATCH_UP_MAX: Duration = Duration::from_secs(60);
 
-/// Shards of a device that are read at a time.
-const STEP: usize = 256;
+/// How often a round that an operator asked for goes on, and with how many shards.
+const ASKED_TICK: Duration = Duration::from_millis(250);
+const ASKED_STEP: usize = 1024;
+
+/// Bytes and shards that are read in a row: 20 ms of a hard disk, which pay for the seek to them.
+const RUN_BYTES: u64 = 4 << 20;
+const RUN_SHARDS: usize = 256;
+
+/// Index records that are read at a time.
+const INDEX_PAGE: usize = 16_384;
+
+/// The scrub of one device.
+struct Round {
+    /// A device that was reopened or replaced starts from its own saved state.
+    device: Weak<Device>,
+    progress: ScrubProgress,
+    /// The last shard that was read.
+    position: Option<ScrubEntry>,
+    /// The next shards, and whether the round ends with them.
+    window: VecDeque<ScrubEntry>,
+    is_last_window: bool,
+}
+
+impl Round {
+    fn new(device: &Arc<Device>, progress: ScrubProgress, position: Option<ScrubEntry>) -> Self {
+        device.show_scrub(progress.clone());
+        Self {
+            device: Arc::downgrade(device),
+            progress,
+            position,
+            window: VecDeque::new(),
+            is_last_window: false,
+        }
+    }
+
+    /// Where the device's round was, or a new one.
+    async fn resume(device: &Arc<Device>) -> Result<Self, ShardError> {
+        let saved = device.blocking(|device| Ok(device.kept_scrub())).await?.unwrap_or_default();
+        let fresh = ScrubProgress { began_ms: unix_ms(), total: device.shards(), ..ScrubProgress::default() };
+        let (progress, position) = codec::decode("a scrub's progress", &saved).unwrap_or_else(|_| {
+            // A round of release 0.1.0 has another order, and begins anew.
+            let old: ScrubProgress = codec::decode("a scrub's progress", &saved).unwrap_or_default();
+            (
+                ScrubProgress {
+                    finished_ms: old.finished_ms,
+                    asked_ms: old.asked_ms,
+                    asked: old.asked,
+                    ..fresh
+                },
+                None,
+            )
+        });
+        Ok(Self::new(device, progress, position))
+    }
+
+    /// Scans the index for the next shards, and pauses for as long as it works.
+    async fn fill_window(&mut self, device: &Arc<Device>) -> Result<(), ShardError> {
+        let (mut window, mut after) = (ScrubWindow::new(self.position, device.shards()), None);
+        loop {
+            let began = Instant::now();
+            let page = device.blocking(move |device| device.scrub_entries(after, INDEX_PAGE)).await?;
+            window.add(&page);
+            if page.len() < INDEX_PAGE {
+                break;
+            }
+            after = page.last().map(ScrubEntry::id);
+            sleep(began.elapsed()).await;
+        }
+        let (entries, is_last) = window.finish();
+        (self.window, self.is_last_window) = (entries.into(), is_last);
+        Ok(())
+    }
+
+    /// Takes the next shards from the window, at most `count`.
+    fn next_run(&mut self, count: usize) -> Vec<ScrubEntry> {
+        let (mut run, mut bytes) = (Vec::new(), 0);
+        while run.len() < count.min(RUN_SHARDS)
+            && bytes < RUN_BYTES
+            && let Some(entry) = self.window.pop_front()
+        {
+            bytes += u64::from(entry.len);
+            self.position = Some(entry);
+            run.push(entry);
+        }
+        run
+    }
+}
 
 impl Maintenance {
-    pub(super) async fn scrub_for_ever(self) -> Result<(), EngineError> {
+    pub(super) async fn scrub_for_ever(self, slot: DeviceId) -> Result<(), EngineError> {
         let period = self.config.scrub_period;
-        let mut rounds: BTreeMap<_, ScrubProgress> = BTreeMap::new();
         let mut ticks = interval(ASKED_TICK.min(period));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut even: Option<tokio::time::Instant> = None;
+        let (mut known, mut last_step): (Option<Round>, Option<Instant>) = (None, None);
         loop {
             ticks.tick().await;
-            if self.upkeep.is_paused(Job::Scrub) {
-                continue;
+            let device = self.engine.devices().local(slot).filter(|_| !self.upkeep.is_paused(Job::Scrub));
+            let Some(device) = device else { continue };
+            if known.as_ref().is_none_or(|round| round.device.as_ptr() != Arc::as_ptr(&device)) {
+                known = Round::resume(&device).await.ok();
             }
-            let due = even.is_none_or(|at| at.elapsed() >= TICK.min(period));
-            if due {
-                even = Some(tokio::time::Instant::now());
-            }
-            let asked = self.upkeep.settings().scrub_asked_ms;
-            for device in self.engine.shared.placement.devices.in_service() {
-                if let Entry::Vacant(none) = rounds.entry(device.slot()) {
-                    let Ok(round) = device.blocking(|device| Ok(begin(device))).await else { continue };
-                    none.insert(round);
-                }
-                let Some(round) = rounds.get_mut(&device.slot()) else { continue };
-                if asked > round.asked_ms {
-                    // What the device lacks is found by comparing, and not by reading.
-                    match self.reconcile(device.clone()).await {
-                        Ok(()) => {}
-                        Err(EngineError::Meta(error)) if error.is_passing() => {
-                            tracing::debug!(%error, "the scrub that was asked for begins later");
-                            continue;
-                        }
-                        Err(error) => return Err(error),
+            let Some(round) = &mut known else { continue };
+            let asked_ms = self.upkeep.settings().scrub_asked_ms;
+            if asked_ms > round.progress.asked_ms {
+                // What the device lacks is found by comparing, and not by reading.
+                match self.reconcile(&device, Extent::Whole).await {
+                    Ok(()) => {}
+                    Err(EngineError::Meta(error)) if error.is_passing() => {
+                        tracing::debug!(%error, "the scrub that was asked for begins later");
+                        continue;
                     }
-                    let total = device.shards();
-                    *round = ScrubProgress {
-                        asked_ms: asked,
-                        began_ms: unix_ms(),
-                        total,
-                        asked: true,
-                        ..Default::default()
-                    };
-                    device.show_scrub(round.clone());
+                    Err(error) => return Err(error),
                 }
-                let count = match round.asked {
-                    true => STEP,
-                    false if !due => continue,
-                    false => share(&device, TICK.min(period), period),
-                };
-                self.scrub_some(&device, round, count).await?;
+                let (began_ms, total) = (unix_ms(), device.shards());
+                let progress =
+                    ScrubProgress { asked_ms, began_ms, total, asked: true, ..ScrubProgress::default() };
+                *round = Round::new(&device, progress, None);
             }
+            let passed = last_step.map_or(TICK, |at| at.elapsed());
+            let count = match round.progress.asked {
+                true => ASKED_STEP,
+                false if passed < TICK.min(period) => continue,
+                false => share(device.shards().max(round.progress.total), passed.min(CATCH_UP_MAX), period),
+            };
+            last_step = Some(Instant::now());
+            self.scrub_some(&device, round, count).await?;
         }
     }
 
     async fn scrub_some(
         &self,
         device: &Arc<Device>,
-        round: &mut ScrubProgress,
+        round: &mut Round,
         count: usize,
     ) -> Result<(), EngineError> {
-        let after = round.cursor.map(|(pack, index)| ShardId { pack, index });
-        let Ok(page) = device.blocking(move |device| device.inventory(after, count)).await else {
-            return Ok(());
-        };
-        for entry in &page {
-            self.upkeep.admit(u64::from(entry.len), false).await;
-            let id = entry.id;
-            let verified = device.blocking(move |device| device.verify(id)).await;
-            if matches!(verified, Err(ShardError::Unreachable(_))) {
-                // The others do not wait for a disk that hangs. What takes it so long must not keep it from the rest for ever.
-                round.cursor = Some((id.pack, id.index));
+        let mut read = 0;
+        while read < count && !self.upkeep.is_paused(Job::Scrub) {
+            if round.window.is_empty() && round.fill_window(device).await.is_err() {
                 return Ok(());
             }
-            if matches!(verified, Err(ShardError::Damaged | ShardError::Disk(_))) {
-                // Found where it should be, or where nobody looks for it any more.
-                match self.engine.meta().ask(PackOf { id: entry.id.pack }).await {
-                    Ok(Some(pack)) => {
-                        let shared = &self.engine.shared;
-                        let devices = shared.placement.devices_of(entry.id.pack, pack.epoch).await?;
-                        let holder = devices.and_then(|all| all.get(usize::from(entry.id.index)).copied());
-                        // What has moved elsewhere is removed here by and by.
-                        if holder == Some(device.slot()) {
-                            shared.report(entry.id.pack, pack.epoch, 1 << entry.id.index);
-                        }
-                    }
-                    Ok(None) => {}
-                    // The next round finds it again.
-                    Err(error) if error.is_passing() => tracing::debug!(%error, "damage is reported later"),
-                    Err(error) => return Err(error.into()),
-                }
+            let run = round.next_run(count - read);
+            read += run.len();
+            round.progress.done += run.len() as u64;
+            let answers = self.scrub_run(device, run).await?;
+            if round.window.is_empty() && round.is_last_window {
+                let (asked_ms, total, now) = (round.progress.asked_ms, device.shards(), unix_ms());
+                let next = ScrubProgress {
+                    asked_ms,
+                    began_ms: now,
+                    finished_ms: now,
+                    total,
+                    ..ScrubProgress::default()
+                };
+                *round = Round::new(device, next, None);
+                break;
             }
-            self.upkeep.count(Job::Scrub, u64::from(entry.len));
+            if !answers {
+                break;
+            }
         }
-        self.engine.metrics().scrubbed_shards.inc_by(page.len() as u64);
-        round.done += page.len() as u64;
-        round.cursor =
-            page.last().map(|entry| (entry.id.pack, entry.id.index)).filter(|_| page.len() == count);
-        if round.cursor.is_none() {
-            // Behind the last shard, the next round begins.
-            let (asked_ms, total) = (round.asked_ms, device.shards());
-            let finished_ms = unix_ms();
-            *round =
-                ScrubProgress { asked_ms, began_ms: finished_ms, finished_ms, total, ..Default::default() };
-        }
-        device.show_scrub(round.clone());
-        if !page.is_empty() {
-            let bytes = codec::encode(round);
+        device.show_scrub(round.progress.clone());
+        if read > 0 {
+            let bytes = codec::encode(&(&round.progress, round.position));
             if let Err(error) = device.blocking(move |device| device.keep_scrub(&bytes)).await {
                 tracing::debug!(%error, "a restart would begin the scrub's round anew");
             }
         }
         Ok(())
     }
+
+    /// Verifies shards and reports the damaged ones. Returns whether the disk answers. Shards on which it hangs are passed
+    /// over, or they would keep the round from all others.
+    async fn scrub_run(&self, device: &Arc<Device>, run: Vec<ScrubEntry>) -> Result<bool, EngineError> {
+        let (shards, bytes) = (run.len() as u64, run.iter().map(|entry| u64::from(entry.len)).sum());
+        self.upkeep.admit(bytes, Work::Scrub(device.file_system().unwrap_or_default())).await;
+        let verify = move |device: &Device| {
+            let is_bad = |entry: &&ScrubEntry| {
+                matches!(device.verify(entry), Err(ShardError::Damaged | ShardError::Disk(_)))
+            };
+            Ok(run.iter().filter(is_bad).map(ScrubEntry::id).collect::<Vec<_>>())
+        };
+        let Ok(damaged) = device.blocking(verify).await else { return Ok(false) };
+        for shard in damaged {
+            match self.report_damage(device.slot(), shard).await {
+                // The next round finds it again.
+                Err(EngineError::Meta(error)) if error.is_passing() => {
+                    tracing::debug!(%error, "damage is reported later")
+                }
+                other => other?,
+            }
+        }
+        self.upkeep.count(Job::Scrub, bytes);
+        self.engine.metrics().scrubbed_shards.inc_by(shards);
+        Ok(true)
+    }
+
+    /// Reports a damaged shard, unless it has moved elsewhere or its pack is gone.
+    async fn report_damage(&self, device: DeviceId, shard: ShardId) -> Result<(), EngineError> {
+        let shared = &self.engine.shared;
+        let Some(pack) = shared.meta.ask(PackOf { id: shard.pack }).await? else { return Ok(()) };
+        let devices = shared.placement.devices_of(shard.pack, pack.epoch).await?;
+        if devices.is_some_and(|all| all.get(usize::from(shard.index)) == Some(&device)) {
+            shared.report(shard.pack, pack.epoch, 1 << shard.index);
+        }
+        Ok(())
+    }
 }
 
-/// Where the device's round was, or a new one.
-fn begin(device: &Device) -> ScrubProgress {
-    let kept = device.kept_scrub().and_then(|bytes| codec::decode("a scrub's progress", &bytes).ok());
-    let total = device.shards();
-    let round = kept.unwrap_or_else(|| ScrubProgress { began_ms: unix_ms(), total, ..Default::default() });
-    device.show_scrub(round.clone());
-    round
-}
-
-/// Shards that are due in a tick, for all to be read in a period.
-fn share(device: &Device, tick: Duration, period: Duration) -> usize {
-    let share = tick.as_secs_f64() / period.as_secs_f64();
-    ((device.shards() as f64 * share).ceil() as usize).clamp(1, 4096)
+/// Shards that are due after `passed`, for all to be read in a period.
+fn share(shards: u64, passed: Duration, period: Duration) -> usize {
+    ((shards as f64 * passed.as_secs_f64() / period.as_secs_f64()).ceil() as usize).max(1)
 }

@@ -1,28 +1,17 @@
-//! How much the cluster's own work may take: foreground traffic goes first.
+//! The rate limits of a host's background jobs, and what the jobs have done.
 
 use crate::RebuildTimer;
 use arc_swap::ArcSwap;
 use holdfast_meta_raft_machine::records::{Job, Settings};
+use holdfast_meta_raft_planner::budget::{Budget, Host, Work};
 use holdfast_storage_node_server::Foreground;
 use std::{
     sync::{
         Arc, Mutex, PoisonError,
-        atomic::{AtomicU64, Ordering},
+        atomic::{AtomicU64, AtomicUsize, Ordering},
     },
-    time::{Duration, Instant},
+    time::Instant,
 };
-
-/// Bytes a second where nothing else is set: what one disk gives without noticing.
-const DEFAULT_RATE: u64 = 200 << 20;
-
-/// The share of the rate that is left to upkeep while clients are served.
-const BUSY_SHARE: u64 = 8;
-
-/// A client was served within this time: the node is busy.
-const BUSY: Duration = Duration::from_millis(250);
-
-/// What accumulates while nothing is done.
-const BURST: Duration = Duration::from_millis(500);
 
 /// What each job has done since the process began, in bytes.
 #[derive(Debug, Default)]
@@ -45,44 +34,13 @@ impl Done {
     }
 }
 
-struct Bucket {
-    /// Bytes that may be moved now; negative where more was taken than there was.
-    tokens: f64,
-    filled: Instant,
-}
-
-impl Bucket {
-    fn new(now: Instant) -> Self {
-        Self { tokens: 0.0, filled: now }
-    }
-
-    /// Takes tokens, or says how long to wait for some. What was taken too much is waited for by the next.
-    fn take(&mut self, bytes: f64, rate: f64, now: Instant) -> Duration {
-        let passed = now.saturating_duration_since(self.filled).as_secs_f64();
-        self.filled = now;
-        self.tokens = (self.tokens + passed * rate).min(BURST.as_secs_f64() * rate);
-        if self.tokens >= 0.0 {
-            self.tokens -= bytes;
-            return Duration::ZERO;
-        }
-        // Looked at again soon: the node may be idle by then.
-        Duration::from_secs_f64((-self.tokens / rate).clamp(0.005, 0.1))
-    }
-}
-
-/// What is urgent, and the rest: neither takes what the other was given.
-struct Buckets {
-    urgent: Bucket,
-    other: Bucket,
-    served: u64,
-    busy_until: Instant,
-}
-
 /// The budget of one node. Cheap to clone.
 #[derive(Clone)]
 pub struct Upkeep {
     settings: Arc<ArcSwap<Settings>>,
-    buckets: Arc<Mutex<Buckets>>,
+    budget: Arc<Mutex<Budget>>,
+    disks: Arc<AtomicUsize>,
+    started: Instant,
     foreground: Foreground,
     pub done: Arc<Done>,
 }
@@ -90,15 +48,8 @@ pub struct Upkeep {
 impl Upkeep {
     /// A budget that yields to what `foreground` counts.
     pub fn new(foreground: Foreground) -> Self {
-        let now = Instant::now();
-        let (urgent, other) = (Bucket::new(now), Bucket::new(now));
-        let buckets = Buckets { urgent, other, served: foreground.count(), busy_until: now };
-        Self {
-            settings: Arc::default(),
-            buckets: Arc::new(Mutex::new(buckets)),
-            foreground,
-            done: Arc::default(),
-        }
+        let (settings, budget, disks, done) = Default::default();
+        Self { settings, budget, disks, started: Instant::now(), foreground, done }
     }
 
     /// Follows what operators set.
@@ -110,14 +61,28 @@ impl Upkeep {
         self.settings.load_full()
     }
 
+    /// The host's disks in service. Devices that share a file system are one disk.
+    pub(crate) fn disks(&self) -> usize {
+        self.disks.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_disks(&self, disks: usize) {
+        self.disks.store(disks, Ordering::Relaxed);
+    }
+
     pub fn is_paused(&self, job: Job) -> bool {
         self.settings.load().is_paused(job)
     }
 
-    /// Waits until `bytes` may be read or written for a job. What is `urgent` has the whole rate, whoever is served.
-    pub async fn admit(&self, bytes: u64, urgent: bool) {
+    /// Waits until `bytes` may be read or written.
+    pub async fn admit(&self, bytes: u64, work: Work) {
         loop {
-            let wait = self.take(bytes as f64, urgent, Instant::now());
+            let limit = self.settings.load().upkeep_bytes_per_s;
+            let host = Host { limit, disks: self.disks(), served: self.foreground.count() };
+            let wait = {
+                let mut budget = self.budget.lock().unwrap_or_else(PoisonError::into_inner);
+                budget.take(self.started.elapsed(), host, work, bytes)
+            };
             if wait.is_zero() {
                 return;
             }
@@ -125,25 +90,9 @@ impl Upkeep {
         }
     }
 
-    /// Takes from the budget, or says how long to wait.
-    fn take(&self, bytes: f64, urgent: bool, now: Instant) -> Duration {
-        let rate = match self.settings.load().upkeep_bytes_per_s {
-            0 => DEFAULT_RATE,
-            rate => rate,
-        };
-        let mut buckets = self.buckets.lock().unwrap_or_else(PoisonError::into_inner);
-        if urgent {
-            let wait = buckets.urgent.take(bytes, rate as f64, now);
-            // The rest has little meanwhile, as beside clients.
-            buckets.busy_until = buckets.busy_until.max(now + BUSY);
-            return wait;
-        }
-        let served = self.foreground.count();
-        if served != std::mem::replace(&mut buckets.served, served) {
-            buckets.busy_until = now + BUSY;
-        }
-        let rate = if now < buckets.busy_until { rate / BUSY_SHARE } else { rate };
-        buckets.other.take(bytes, rate as f64, now)
+    /// Waits until `bytes` may be moved to rebuild a pack that can lose `spare` more shards.
+    pub async fn admit_rebuild(&self, bytes: u64, spare: usize) {
+        self.admit(bytes, if spare == 0 { Work::Urgent } else { Work::Rebuild }).await;
     }
 
     /// Counts rebuilt shards, and the time since their rebuild `began`.
@@ -161,53 +110,6 @@ impl Upkeep {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    /// Bytes that a job gets in a second of steps of 1 MiB.
-    fn second(upkeep: &Upkeep, from: Instant, urgent: bool, mut serve: impl FnMut()) -> u64 {
-        let mut taken = 0;
-        for ms in 0..1000 {
-            serve();
-            while upkeep.take(f64::from(1 << 20), urgent, from + Duration::from_millis(ms)).is_zero() {
-                taken += 1 << 20;
-            }
-        }
-        taken
-    }
-
-    #[test]
-    fn who_serves_clients_leaves_little_to_upkeep() {
-        let foreground = Foreground::default();
-        let upkeep = Upkeep::new(foreground.clone());
-        upkeep.set(Settings { upkeep_bytes_per_s: 64 << 20, ..Settings::default() });
-        let start = Instant::now();
-        let idle = second(&upkeep, start, false, || {});
-        let busy = second(&upkeep, start + Duration::from_secs(2), false, || foreground.served());
-        let urgent = second(&upkeep, start + Duration::from_secs(4), true, || foreground.served());
-        // In steps of 1 MiB, with a burst of half a second.
-        let mib = |bytes: u64| bytes >> 20;
-        assert!((60..=100).contains(&mib(idle)), "{idle}");
-        assert!((6..=16).contains(&mib(busy)), "{busy}");
-        assert!((60..=100).contains(&mib(urgent)), "{urgent}");
-    }
-
-    #[test]
-    fn what_is_urgent_is_not_slowed_by_the_rest() {
-        let upkeep = Upkeep::new(Foreground::default());
-        upkeep.set(Settings { upkeep_bytes_per_s: 64 << 20, ..Settings::default() });
-        let start = Instant::now();
-        let (mut urgent, mut other) = (0u64, 0u64);
-        for ms in 0..1000 {
-            let now = start + Duration::from_millis(ms);
-            while upkeep.take(f64::from(1 << 20), false, now).is_zero() {
-                other += 1;
-            }
-            while upkeep.take(f64::from(1 << 20), true, now).is_zero() {
-                urgent += 1;
-            }
-        }
-        assert!((60..=100).contains(&urgent), "{urgent}");
-        assert!((6..=20).contains(&other), "{other}");
-    }
 
     #[test]
     fn jobs_are_paused_and_go_on() {

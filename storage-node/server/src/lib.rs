@@ -18,6 +18,7 @@ pub use remote::RemoteDevice;
 pub use service::{DeviceSet, Revoked, ShardService};
 
 pub use foreground::Foreground;
+pub use index::IndexOptions;
 pub use metrics::{DeviceMetrics, DeviceSeries};
 pub use notes::ScrubProgress;
 pub use superblock::{Superblock, SuperblockError};
@@ -28,10 +29,11 @@ use holdfast_core::ids::{DeviceId, Incarnation};
 use holdfast_core::kv::KvError;
 use holdfast_kv::{Family, durable::DirLock};
 use holdfast_storage_node_store::{
-    FsDisk, Inventory, PutShard, Recovered, ShardError, ShardId, ShardStore, Space, Usage,
+    FsDisk, Inventory, PutShard, Recovered, ScrubEntry, ShardError, ShardId, ShardStore, Space, Usage,
 };
 use std::{
     io,
+    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
     sync::{
         Arc, Mutex, PoisonError,
@@ -71,6 +73,11 @@ pub enum DeviceError {
     Superblock(#[from] SuperblockError),
     #[error("the device's index is damaged: {0}")]
     Index(#[from] KvError),
+    #[error(
+        "the device's index {target} is missing. Mount its disk; or, if that disk is lost, remove the link {link} to \
+             rebuild the index from the device"
+    )]
+    IndexMissing { link: PathBuf, target: PathBuf },
     #[error("the device's shards cannot be opened: {0}")]
     Store(#[from] ShardError),
     #[error(
@@ -98,6 +105,7 @@ pub struct Device {
     dir: PathBuf,
     slot: DeviceId,
     incarnation: Incarnation,
+    file_system: Option<u64>,
     store: Arc<FsStore>,
     metrics: DeviceMetrics,
     writer: Arc<Writer>,
@@ -160,13 +168,28 @@ impl Device {
         fresh: Incarnation,
         metrics: DeviceMetrics,
     ) -> Result<(Self, Recovered), DeviceError> {
+        Self::open_with(dir, cluster, slot, fresh, metrics, &IndexOptions::default())
+    }
+
+    /// As [`Device::open`], with options for the index.
+    ///
+    /// # Errors
+    /// As [`Device::open`].
+    pub fn open_with(
+        dir: &Path,
+        cluster: &str,
+        slot: DeviceId,
+        fresh: Incarnation,
+        metrics: DeviceMetrics,
+        index: &IndexOptions,
+    ) -> Result<(Self, Recovered), DeviceError> {
         let io = |source| DeviceError::Io { path: dir.to_owned(), source };
         holdfast_kv::durable::create_dir(dir).map_err(io)?;
         // A device that was taken out of service may still be in use by what began before.
         let lock = DirLock::acquire(dir).map_err(io)?.ok_or_else(|| DeviceError::InUse(dir.to_owned()))?;
         let superblock = Superblock::open_or_format(dir, cluster, slot, fresh)?;
         let incarnation = superblock.incarnation;
-        let (store, recovered) = index::open_store(dir, incarnation)?;
+        let (store, recovered) = index::open_store(dir, incarnation, index)?;
         let store = Arc::new(store);
         let (sender, receiver) = bounded(QUEUE);
         let health = Arc::new(Health { slot, dir: dir.to_owned(), failed: AtomicBool::new(false) });
@@ -180,6 +203,7 @@ impl Device {
             dir: dir.to_owned(),
             slot,
             incarnation,
+            file_system: std::fs::metadata(dir).ok().map(|metadata| metadata.dev()),
             store,
             metrics,
             writer,
@@ -358,12 +382,36 @@ impl Device {
         self.scrub.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// As [`ShardStore::verify`].
+    /// As [`ShardStore::scrub_entries`].
+    ///
+    /// # Errors
+    /// If the index fails.
+    pub fn scrub_entries(&self, after: Option<ShardId>, limit: usize) -> Result<Vec<ScrubEntry>, ShardError> {
+        self.noticed(self.store.scrub_entries(after, limit))
+    }
+
+    /// As [`ShardStore::scrub`].
     ///
     /// # Errors
     /// As [`ShardStore::read`].
-    pub fn verify(&self, id: ShardId) -> Result<(), ShardError> {
-        self.noticed(self.store.verify(id))
+    pub fn verify(&self, entry: &ScrubEntry) -> Result<(), ShardError> {
+        self.noticed(self.store.scrub(entry))
+    }
+
+    /// As [`ShardStore::note`].
+    ///
+    /// # Errors
+    /// If the index fails.
+    pub fn index_note(&self, name: &str) -> Result<Option<Vec<u8>>, ShardError> {
+        self.noticed(self.store.note(name))
+    }
+
+    /// As [`ShardStore::set_note`].
+    ///
+    /// # Errors
+    /// If the index fails.
+    pub fn set_index_note(&self, name: &str, value: Vec<u8>) -> Result<(), ShardError> {
+        self.noticed(self.store.set_note(name, Some(value)))
     }
 
     /// As [`ShardStore::maintain`]; also brings the device's figures up to date.
@@ -410,7 +458,7 @@ impl Device {
 
     /// The kernel's number for the file system that holds the device.
     pub fn file_system(&self) -> Option<u64> {
-        std::fs::metadata(&self.dir).ok().map(|metadata| std::os::unix::fs::MetadataExt::dev(&metadata))
+        self.file_system
     }
 
     /// Bytes that new data must leave free on a file system of `total` bytes.

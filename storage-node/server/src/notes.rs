@@ -17,7 +17,7 @@ pub const ALL: [&str; 2] = [ROOT, SCRUB];
 /// Where a device's scrub is.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct ScrubProgress {
-    /// The last shard that was read in this round.
+    /// Where the round of release 0.1.0 was, which read shards in the order of their names. Unused since.
     pub cursor: Option<(PackId, u8)>,
     /// When the round began, in milliseconds since 1970.
     pub began_ms: u64,

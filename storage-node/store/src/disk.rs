@@ -21,7 +21,7 @@ pub struct Space {
 
 /// Segment files. Offsets and lengths of writes are multiples of 4096.
 pub trait Disk {
-    /// The segments that exist.
+    /// The segments that exist, in order.
     ///
     /// # Errors
     /// As all here: what the operating system says.

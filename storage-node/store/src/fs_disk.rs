@@ -11,11 +11,11 @@ use std::{
     fs::{self, File, OpenOptions},
     io::{self, IoSlice},
     num::NonZeroUsize,
-    os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt},
+    os::unix::fs::{FileExt, OpenOptionsExt},
     path::{Path, PathBuf},
     sync::{
         Arc, Mutex, OnceLock, PoisonError,
-        atomic::{AtomicBool, Ordering},
+        atomic::{AtomicBool, AtomicU64, Ordering},
     },
 };
 
@@ -38,6 +38,8 @@ struct Handles {
 pub struct FsDisk {
     dir: PathBuf,
     open: Mutex<LruCache<SegmentId, Arc<Handles>>>,
+    /// Counts removed segments. Changed only while `open` is locked.
+    removals: AtomicU64,
     /// Why the directory could not be synced. Later reservations and syncs fail with the same message.
     dir_sync_error: OnceLock<String>,
     /// A direct read or write failed with EINVAL, so all I/O is buffered from then on.
@@ -54,6 +56,7 @@ impl FsDisk {
         Ok(Self {
             dir: dir.to_owned(),
             open: Mutex::new(LruCache::new(OPEN_SEGMENTS)),
+            removals: AtomicU64::new(0),
             dir_sync_error: OnceLock::new(),
             direct_refused: AtomicBool::new(false),
         })
@@ -67,18 +70,27 @@ impl FsDisk {
         self.dir.join(format!("segment-{segment}"))
     }
 
+    /// Opens the files without the lock, because that can take a seek and reads of other segments need not wait for it.
     fn handles(&self, segment: SegmentId) -> io::Result<Arc<Handles>> {
-        let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(handles) = open.get(&segment) {
-            return Ok(handles.clone());
+        let lock = || self.open.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut open = lock();
+        loop {
+            if let Some(handles) = open.get(&segment) {
+                return Ok(handles.clone());
+            }
+            let removals = self.removals.load(Ordering::Relaxed);
+            drop(open);
+            let path = self.path(segment);
+            let cached = OpenOptions::new().read(true).write(true).open(&path)?;
+            let flags = OFlags::DIRECT.bits() as i32;
+            let direct = OpenOptions::new().read(true).write(true).custom_flags(flags).open(&path).ok();
+            open = lock();
+            // After a removal the files may be those of an earlier segment with this number. A writer must also keep its
+            // descriptors, which are the ones that report its errors.
+            if self.removals.load(Ordering::Relaxed) == removals && !open.contains(&segment) {
+                open.put(segment, Arc::new(Handles { cached, direct }));
+            }
         }
-        let path = self.path(segment);
-        let cached = OpenOptions::new().read(true).write(true).open(&path)?;
-        let flags = OFlags::DIRECT.bits() as i32;
-        let direct = OpenOptions::new().read(true).write(true).custom_flags(flags).open(&path).ok();
-        let handles = Arc::new(Handles { cached, direct });
-        open.put(segment, handles.clone());
-        Ok(handles)
     }
 
     /// Runs `operation` with direct I/O. `None` means that the caller must use buffered I/O instead.
@@ -102,7 +114,9 @@ impl FsDisk {
     }
 
     fn forget(&self, segment: SegmentId) {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner).pop(&segment);
+        let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
+        self.removals.fetch_add(1, Ordering::Relaxed);
+        open.pop(&segment);
     }
 }
 
@@ -151,18 +165,6 @@ fn read_whole(file: &File, offset: u64, into: &mut [u8]) -> io::Result<()> {
 fn read_evicted(file: &File, offset: u64, into: &mut [u8]) -> io::Result<()> {
     fadvise(file, 0, None, Advice::DontNeed)?;
     read_whole(file, offset, into)
-}
-
-impl FsDisk {
-    /// The bytes that the store can have: those that its segments occupy, and the free ones.
-    ///
-    /// # Errors
-    /// What the operating system says.
-    pub fn capacity(&self) -> io::Result<u64> {
-        let occupied = |segment| Ok(fs::metadata(self.path(segment))?.blocks() * 512);
-        let own = self.segments()?.into_iter().map(occupied).sum::<io::Result<u64>>()?;
-        Ok(own + self.space()?.free)
-    }
 }
 
 impl Disk for FsDisk {

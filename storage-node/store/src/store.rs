@@ -1,9 +1,15 @@
 //! The store itself: where shards go, how they are found, and how their space comes back.
 
+mod notes;
 mod recovery;
+mod scrub;
+mod small_shards;
 mod space;
 #[cfg(test)]
 mod tests;
+mod totals;
+
+pub use scrub::{ScrubEntry, ScrubWindow};
 
 use crate::{
     disk::{Disk, SegmentId, Space},
@@ -25,6 +31,7 @@ use std::{
     sync::{LazyLock, Mutex, MutexGuard, PoisonError},
 };
 use thiserror::Error;
+use totals::{Room, Totals};
 
 /// A segment's length. Large enough that opening one is rare, small enough that reading the active one again after a
 /// crash takes well under a second.
@@ -124,6 +131,8 @@ pub struct Recovered {
     pub shards: u64,
     /// Records of active segments that the index had lost.
     pub reindexed: u64,
+    /// The index had no valid totals, so all of it was read.
+    pub recounted: bool,
 }
 
 /// A device's occupancy in bytes.
@@ -217,40 +226,16 @@ struct Active {
     reserved: u64,
 }
 
-/// The record of a deleted shard.
-#[derive(Debug, Clone, Copy)]
-struct Hole {
-    segment: SegmentId,
-    generation: u64,
-    offset: u64,
-    len: u64,
-}
-
-/// A segment's room, as memory knows it.
-#[derive(Debug, Clone, Copy, Default)]
-struct Room {
-    generation: u64,
-    /// Bytes of records that the index names.
-    live: u64,
-    /// Bytes up to its last record.
-    end: u64,
-    /// Bytes given back as holes.
-    punched: u64,
-}
-
 #[derive(Debug, Default)]
 struct Allocator {
     active: Option<Active>,
-    segments: BTreeMap<SegmentId, Room>,
+    totals: Totals,
     spare: BTreeSet<SegmentId>,
     /// Segments that were left while records of the batch at hand were not yet indexed.
     left: Vec<(SegmentId, u64)>,
     /// Segments all of whose records are indexed; the next sync of the index seals them.
     indexed: Vec<(SegmentId, u64)>,
-    /// Deleted records whose bytes are still allocated.
-    holes: Vec<Hole>,
     epochs: BTreeMap<PgId, Epoch>,
-    shards: u64,
     /// Deletions that a crash may still undo.
     deleted: bool,
     /// Written since the last [`ShardStore::maintain`].
@@ -279,6 +264,7 @@ pub struct ShardStore<D, S> {
     index: S,
     device: Incarnation,
     config: StoreConfig,
+    small_in_index: bool,
     allocator: Mutex<Allocator>,
 }
 
@@ -359,12 +345,11 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
         for (id, plan) in planned {
             synced |= plan.replaces;
             if let Place::Segment { segment, .. } = plan.place {
-                let room = allocator.segments.entry(segment).or_default();
-                room.live += record_bytes(plan.put.payload.len());
+                allocator.totals.update(segment, |room| room.live += record_bytes(plan.put.payload.len()));
             } else {
                 synced = true;
             }
-            allocator.shards += 1;
+            allocator.totals.shards += 1;
             let located = Located {
                 len: plan.put.payload.len() as u32,
                 written_ms: plan.put.now_ms,
@@ -374,6 +359,7 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
             batch.put(shard_key(id), encode_located(located));
         }
         if !batch.is_empty() {
+            allocator.totals.save(&mut batch);
             let durability = if synced { Durability::Synced } else { Durability::Buffered };
             self.index.write(&batch, durability)?;
         }
@@ -402,7 +388,9 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
             && self.verify_located(put.id, located).is_ok()
         {
             let same = located.len as usize == put.payload.len() && located.blocks == blocks;
+            let leaves_index = !self.small_in_index && matches!(located.place, Place::Small(_));
             match (same, put.class) {
+                (true, _) if leaves_index => {}
                 (true, _) => return Ok(None),
                 // What was made anew from a whole pack is right, and what has right checksums and differs is not.
                 (false, WriteClass::Maintenance) => {}
@@ -410,7 +398,7 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
             }
         }
         self.check_room(put)?;
-        let place = if put.payload.len() <= SMALL_SHARD_BYTES {
+        let place = if self.small_in_index && put.payload.len() <= SMALL_SHARD_BYTES {
             Place::Small(put.payload.to_vec())
         } else {
             self.append(allocator, put, &blocks)?
@@ -495,7 +483,7 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
         self.disk.write(active.segment, offset, &[&header.to_page().0, &put.payload])?;
         active.end += bytes;
         allocator.active = Some(active);
-        allocator.segments.entry(active.segment).or_default().end = active.end;
+        allocator.totals.update(active.segment, |room| room.end = active.end);
         Ok(Place::Segment { segment: active.segment, generation: active.generation, offset })
     }
 
@@ -511,21 +499,19 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
             allocator.left.push((active.segment, active.generation));
         }
         for (segment, generation) in std::mem::take(&mut allocator.indexed) {
-            let same_life =
-                allocator.segments.get(&segment).is_some_and(|room| room.generation == generation);
+            let same_life = allocator.totals.get(segment).is_some_and(|room| room.generation == generation);
             if same_life {
                 batch.put(segment_key(segment), encode_segment(SegmentState { generation, active: false }));
             }
         }
         let (segment, generation) = match allocator.spare.pop_first() {
-            Some(segment) => {
-                (segment, allocator.segments.get(&segment).map_or(1, |room| room.generation + 1))
-            }
-            None => (SegmentId(allocator.segments.last_key_value().map_or(0, |(last, _)| last.0 + 1)), 1),
+            Some(segment) => (segment, allocator.totals.get(segment).map_or(1, |room| room.generation + 1)),
+            None => (SegmentId(allocator.totals.iter().next_back().map_or(0, |(last, _)| last.0 + 1)), 1),
         };
         batch.put(segment_key(segment), encode_segment(SegmentState { generation, active: true }));
+        Totals::erase(segment, &mut batch);
         self.index.write(&batch, Durability::Synced)?;
-        allocator.segments.insert(segment, Room { generation, ..Room::default() });
+        allocator.totals.update(segment, |room| *room = Room { generation, ..Room::default() });
         let active = Active { segment, generation, end: 0, reserved: 0 };
         allocator.active = Some(active);
         Ok(active)
@@ -615,15 +601,25 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
     /// # Errors
     /// Where the index fails.
     pub fn inventory(&self, after: Option<ShardId>, limit: usize) -> Result<Vec<Inventory>, ShardError> {
+        self.scan_shards(after, limit, |id, Located { len, written_ms, .. }| Inventory {
+            id,
+            len,
+            written_ms,
+        })
+    }
+
+    fn scan_shards<T>(
+        &self,
+        after: Option<ShardId>,
+        limit: usize,
+        convert: impl Fn(ShardId, Located) -> T,
+    ) -> Result<Vec<T>, ShardError> {
         let start = after.map_or(b"s".to_vec(), |id| [shard_key(id), vec![0]].concat());
         let mut found = Vec::new();
         let mut failure = None;
         self.index.scan(&start, b"t", &mut |key, value| {
             match (parse_shard_key(key), decode_located(value)) {
-                (Some(id), Ok(located)) => {
-                    let Located { len, written_ms, .. } = located;
-                    found.push(Inventory { id, len, written_ms });
-                }
+                (Some(id), Ok(located)) => found.push(convert(id, located)),
                 (_, Err(error)) => failure = Some(error),
                 (None, Ok(_)) => failure = Some(KvError::Storage("a shard's key is too short".to_owned())),
             }
@@ -637,13 +633,13 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
     }
 
     pub fn usage(&self) -> Usage {
-        let allocator = self.allocator();
-        let rooms = allocator.segments.values();
-        Usage {
-            live: rooms.clone().map(|room| room.live).sum(),
-            allocated: rooms.map(|room| room.end.saturating_sub(room.punched)).sum(),
-            shards: allocator.shards,
-        }
+        let totals = &self.allocator().totals;
+        Usage { live: totals.live(), allocated: totals.allocated(), shards: totals.shards }
+    }
+
+    /// Changes how much room is kept.
+    pub fn set_config(&mut self, config: StoreConfig) {
+        self.config = config;
     }
 
     /// The disk's room.

@@ -35,6 +35,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         self.write(name_key, &bucket);
         self.kv.put(keys::bucket(id), bucket.name.clone().into_bytes());
         self.write(keys::bucket_usage(id), &BucketUsage::default());
+        self.index_bucket(&bucket.name, None, Some(config.as_ref().unwrap_or(&BucketConfig::default())));
         if let Some(config) = config {
             self.write(keys::bucket_config(id), &BucketConfig { number: self.index, ..config });
         }
@@ -60,6 +61,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
         self.kv.delete(keys::bucket_name(name));
         self.kv.delete(keys::bucket(bucket.id));
         self.kv.delete(keys::bucket_usage(bucket.id));
+        let config = self.config(bucket.id)?;
+        self.index_bucket(name, Some(&config), None);
         self.remove(keys::bucket_config(bucket.id))?;
         self.forget_shares(bucket.id)?;
         self.forget_links(bucket.id)?;
@@ -82,6 +85,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
     pub(super) fn configure_bucket(&mut self, bucket: BucketId, change: ConfigChange) -> Step<Outcome> {
         self.usage(bucket)?;
         let mut config = self.config(bucket)?;
+        let before = config.clone();
         match change {
             // Locked versions must not be overwritten, nor can a history be taken back.
             ConfigChange::Versioning(versioning) => {
@@ -117,6 +121,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
                     None => drop(config.documents.remove(&name)),
                 }
             }
+        }
+        if let Some(name) = self.kv.get(&keys::bucket(bucket))? {
+            self.index_bucket(&String::from_utf8_lossy(&name), Some(&before), Some(&config));
         }
         config.number = self.index;
         self.write(keys::bucket_config(bucket), &config);

@@ -34,6 +34,15 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     fn used_by(&self, owner: &str) -> Step<u64> {
         let mut used = 0;
+        if self.has_indexes() {
+            let prefix = keys::owned_bucket(owner, "");
+            for (key, _) in scan_prefix(&self.kv, &prefix, usize::MAX)? {
+                let name = String::from_utf8_lossy(&key[prefix.len()..]);
+                let Some(bucket) = crate::query::bucket(&self.kv, &name)? else { continue };
+                used += self.usage(bucket.id)?.bytes + self.uploaded(bucket.id)?;
+            }
+            return Ok(used);
+        }
         let prefix = keys::table(Table::BucketUsage);
         for (key, value) in scan_prefix(&self.kv, &prefix, usize::MAX)? {
             let id =

@@ -36,6 +36,7 @@ const STORED: u32 = 100;
 mod audit_log;
 mod identities;
 mod imports;
+mod indexes;
 mod journal;
 mod layout;
 mod names;
@@ -136,7 +137,7 @@ impl Machine {
 
     /// Every version's chunks are in the index, and every counter is right.
     fn check(&self, keys: u8) -> Result<(), TestCaseError> {
-        let audited = audit(&self.store, 4).expect("memory reads");
+        let audited = audit(&self.store).expect("memory reads");
         prop_assert!(audited.is_ok(), "{:?}", audited);
         for key in 0..keys {
             let Some(version) = query::object(&self.store, BUCKET, &[b'k', key]).expect("memory reads")

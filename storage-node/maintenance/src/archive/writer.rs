@@ -7,18 +7,29 @@ use holdfast_core::{
 use holdfast_gateway_pipeline::engine::{Engine, EngineError, new_segment_id};
 use holdfast_meta_raft_archive::{ATTEMPTS, ArchiveKey, BUCKET, DOMAIN, Origin, Piece, StreamId};
 use holdfast_meta_raft_machine::{
-    ask::{BucketNamed, CurrentVersion, Listing, PackOf, TopologyNow},
+    ask::{BucketNamed, CurrentVersion, Listing, PackOf},
     command::{Command, Condition, NewContent, NewObject, Outcome, Rejection, Request},
     list::ListRequest,
     records::{Archive, ArchivedState, Attributes, ChunkRef, Etag, Pool, SegmentRef},
 };
-use holdfast_meta_raft_server::MetaHandle;
+use holdfast_meta_raft_server::{MetaError, MetaHandle};
+use std::time::Duration;
+use tokio::{task::JoinSet, time::Instant};
 
 /// Plain bytes of records in one piece, roughly. With one more record it is below a pack's size, whatever does not compress.
-const PAGE_BYTES: usize = 2 << 20;
+pub const PAGE_BYTES: usize = 2 << 20;
 
 /// Pages of a state that wait for the devices.
 const PAGES: usize = 2;
+
+/// Pieces of a state that are written at the same time: one for so many devices, within these bounds.
+const DEVICES_PER_PIECE: usize = 12;
+const PIECES_AT_ONCE: (usize, usize) = (2, 32);
+
+/// How long a piece is tried again that the pool or the metadata does not take, and the pause between two tries. Giving up
+/// ends the run, and with it a state that is half written.
+const PATIENCE: Duration = Duration::from_secs(60);
+const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
 /// Keys that are looked at together.
 const KEYS: usize = 1000;
@@ -51,9 +62,9 @@ fn parse_key(key: &[u8]) -> Option<(StreamId, u64)> {
 
 impl Writer {
     pub async fn new(meta: MetaHandle, engine: Engine, key: ArchiveKey) -> Result<Self, EngineError> {
-        let topology = meta.ask(TopologyNow {}).await?;
+        let topology = meta.topology().await?;
         let origin = Origin::of(&topology);
-        let pool = topology.pool.ok_or(EngineError::Archive("there is no pool yet"))?;
+        let pool = topology.pool.clone().ok_or(EngineError::Archive("there is no pool yet"))?;
         let named = BucketNamed { name: BUCKET.to_owned() };
         let bucket = match meta.ask(named).await? {
             Some(bucket) => bucket.id,
@@ -84,17 +95,34 @@ impl Writer {
         &self,
         stream: &StreamId,
         number: u64,
-        piece: &Piece,
+        piece: Piece,
         note: Option<Command>,
     ) -> Result<(), EngineError> {
-        let sealed = piece.seal(&self.key, stream, number, rand::random());
+        let (key, stream) = (self.key.clone(), *stream);
+        let sealing = tokio::task::spawn_blocking(move || piece.seal(&key, &stream, number, rand::random()));
+        let sealed = sealing.await.map_err(|_| EngineError::ShuttingDown)?;
+        // Every try writes these same bytes, because an earlier one may have been registered.
         let sealed = sealed.map_err(|_| EngineError::Archive("a piece cannot be sealed"))?;
-        let chunk = ChunkRef { id: ChunkId::of(&sealed), plain: sealed.len() as u32 };
+        let given_up = Instant::now() + PATIENCE;
+        while let Err(error) = self.write_sealed(&stream, number, &sealed).await {
+            let may_pass = matches!(error, EngineError::Archive(_) | EngineError::Meta(MetaError::Busy));
+            let is_current = self.meta.leads() && Origin::of(&*self.meta.local_topology()?) == self.origin;
+            if !may_pass || !is_current || Instant::now() >= given_up {
+                return Err(error);
+            }
+            tokio::time::sleep(RETRY_PAUSE).await;
+        }
+        // Only what is there is noted: commands of one submission do not share a fate.
+        self.commit(note.into_iter().collect()).await
+    }
+
+    async fn write_sealed(&self, stream: &StreamId, number: u64, sealed: &[u8]) -> Result<(), EngineError> {
+        let chunk = ChunkRef { id: ChunkId::of(sealed), plain: sealed.len() as u32 };
         // Groups that are whole first, then any that take it. A name is never used for anything else.
         for attempt in 0..ATTEMPTS {
             let id = self.key.name(stream, number, attempt, self.pool.pg_count, self.origin);
             let whole = attempt < ATTEMPTS / 2;
-            let Some(pack) = self.engine.shared.write_named(id, DOMAIN, &sealed, whole).await? else {
+            let Some(pack) = self.engine.shared.write_named(id, DOMAIN, sealed, whole).await? else {
                 continue;
             };
             let segment = new_segment_id();
@@ -117,19 +145,12 @@ impl Writer {
                 },
             ];
             match self.commit(commands).await {
-                Ok(()) => {}
                 // Its group has moved meanwhile: under another name it is in another.
                 Err(EngineError::Rejected(Rejection::StaleEpoch { .. })) => {
-                    self.engine.shared.placement.refresh().await?;
-                    continue;
+                    self.engine.shared.placement.refresh().await?
                 }
-                Err(error) => return Err(error),
+                result => return result,
             }
-            // Only what is there is noted: commands of one submission do not share a fate.
-            return match note {
-                Some(note) => self.commit(vec![note]).await,
-                None => Ok(()),
-            };
         }
         Err(EngineError::Archive("no placement group takes its pieces"))
     }
@@ -141,12 +162,23 @@ impl Writer {
         let export = tokio::task::spawn_blocking(move || {
             meta.export(PAGE_BYTES, |page| send.blocking_send(page).is_ok())
         });
-        let (mut pieces, mut bytes) = (0, 0);
+        let devices = self.meta.local_topology()?.devices.len();
+        let at_once = (devices / DEVICES_PER_PIECE).clamp(PIECES_AT_ONCE.0, PIECES_AT_ONCE.1);
+        let (mut writes, mut pieces, mut bytes) = (JoinSet::new(), 0, 0);
         while let Some(page) = pages.recv().await {
             bytes +=
                 page.iter().map(|(key, value): &(Vec<u8>, Vec<u8>)| key.len() + value.len()).sum::<usize>();
-            self.write(&stream, pieces, &Piece::State(page), None).await?;
+            let this = self.clone();
+            writes.spawn(async move { this.write(&stream, pieces, Piece::State(page), None).await });
             pieces += 1;
+            if writes.len() >= at_once
+                && let Some(written) = writes.join_next().await
+            {
+                written.map_err(|_| EngineError::ShuttingDown)??;
+            }
+        }
+        while let Some(written) = writes.join_next().await {
+            written.map_err(|_| EngineError::ShuttingDown)??;
         }
         let index = export.await.map_err(|_| EngineError::ShuttingDown)??;
         Ok((ArchivedState { stream, pieces, index }, bytes as u64))

@@ -4,9 +4,9 @@
 //! open before any segment is changed.
 
 use super::{
-    Allocator, Hole, Located, Place, Recovered, Room, SegmentState, SegmentVersions, ShardError, ShardId,
-    ShardStore, StoreConfig, decode_located, encode_located, encode_segment, epoch_key, segment_key,
-    shard_key, sync_failed,
+    Allocator, Located, Place, Recovered, Room, SegmentState, SegmentVersions, ShardError, ShardId,
+    ShardStore, StoreConfig, Totals, decode_located, encode_located, encode_segment, epoch_key, notes::NOTES,
+    segment_key, shard_key, sync_failed, totals::segment_of,
 };
 use crate::{
     disk::{Disk, SegmentId},
@@ -18,10 +18,19 @@ use holdfast_core::{
     ids::{Epoch, Incarnation, PgId},
     kv::{Batch, Durability, KvError, Store, prefix_end, scan_prefix},
 };
-use std::{collections::BTreeMap, io, ops::ControlFlow, sync::Mutex};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io,
+    ops::ControlFlow,
+    sync::Mutex,
+};
 
 /// The key that an index has from its making on.
 const BUILT: &[u8] = b"built";
+
+/// The totals are valid while the index lists this segment, which has no file, as active. Release 0.1.0 keeps no totals.
+/// It seals all active segments in its first write to an index, so after a rollback and another upgrade they are recounted.
+const TOTALS_MARKER: SegmentId = SegmentId(u32::MAX);
 
 impl<D: Disk, S: Store> ShardStore<D, S> {
     /// Opens the shards of `device`. The caller knows that disk and index belong to it.
@@ -34,18 +43,21 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
         device: Incarnation,
         config: StoreConfig,
     ) -> Result<(Self, Recovered), ShardError> {
-        let store = Self { disk, index, device, config, allocator: Mutex::new(Allocator::default()) };
+        let allocator = Mutex::new(Allocator::default());
+        let store = Self { disk, index, device, config, small_in_index: true, allocator };
         let mut known = store.load_segments()?;
-        store.adopt_strays(&mut known)?;
-        let reindexed = store.reindex(&known)?;
-        let mut allocator = Allocator { epochs: store.load_epochs()?, ..Allocator::default() };
-        for (&segment, state) in &known {
-            allocator.segments.insert(segment, Room { generation: state.generation, ..Room::default() });
+        let recounted = !known.remove(&TOTALS_MARKER).is_some_and(|marker| marker.active);
+        let mut totals = Totals::load(&store.index)?;
+        known.iter().for_each(|(segment, state)| totals.set_generation(*segment, state.generation));
+        let files = store.disk.segments()?;
+        let (reindexed, sealed) = store.reindex(&known, &files, &mut totals)?;
+        if recounted {
+            store.recount(&mut totals)?;
         }
-        store.count(&mut allocator)?;
-        store.drop_empty(&mut allocator)?;
-        let shards = allocator.shards;
-        Ok((Self { allocator: Mutex::new(allocator), ..store }, Recovered { shards, reindexed }))
+        let mut allocator = Allocator { totals, epochs: store.load_epochs()?, ..Allocator::default() };
+        store.drop_empty(&mut allocator, &files, |segment| recounted || sealed.contains(&segment))?;
+        let recovered = Recovered { shards: allocator.totals.shards, reindexed, recounted };
+        Ok((Self { allocator: Mutex::new(allocator), ..store }, recovered))
     }
 
     /// As [`ShardStore::open`], with an empty index that is made anew from the segments. Small shards, which were in the
@@ -60,18 +72,14 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
         config: StoreConfig,
     ) -> Result<(Self, Recovered), ShardError> {
         let mut batch = Batch::default();
-        // Until this is durable, the index is not one: a rebuild that was interrupted begins again.
+        // Opening reads every segment that the index does not know, so a rebuild that is interrupted resumes.
         batch.put(BUILT.to_vec(), Vec::new());
-        for segment in disk.segments()? {
-            if let Some(generation) = newest_generation(&disk, device, segment)? {
-                batch.put(segment_key(segment), encode_segment(SegmentState { generation, active: true }));
-            }
-        }
+        scan_prefix(&index, b"g", usize::MAX)?.into_iter().for_each(|(key, _)| batch.delete(key));
         index.write(&batch, Durability::Synced)?;
         Self::open(disk, index, device, config)
     }
 
-    /// Whether an index was made by [`ShardStore::rebuild`], to its end. Any other must not be opened.
+    /// Whether an index was made by [`ShardStore::rebuild`]. Any other must not be opened.
     ///
     /// # Errors
     /// Where it cannot be read.
@@ -95,30 +103,45 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
     fn load_segments(&self) -> Result<BTreeMap<SegmentId, SegmentState>, ShardError> {
         let mut segments = BTreeMap::new();
         for (key, value) in scan_prefix(&self.index, b"g", usize::MAX)? {
-            let number = key.get(1..).and_then(|number| Some(u32::from_be_bytes(number.try_into().ok()?)));
-            let segment = number.ok_or_else(|| KvError::Storage("a segment's key is damaged".to_owned()))?;
             let SegmentVersions::V1(state) =
                 codec::decode("a segment's record", &value).map_err(KvError::from)?;
-            segments.insert(SegmentId(segment), state);
+            segments.insert(segment_of(&key)?, state);
         }
         Ok(segments)
     }
 
-    /// Indexes the records of active segments that the index does not have; then all are sealed, durably.
-    fn reindex(&self, known: &BTreeMap<SegmentId, SegmentState>) -> Result<u64, ShardError> {
-        let existing = self.disk.segments()?;
-        let mut batch = Batch::default();
+    /// Indexes and seals the active segments, and those that the index does not know. Returns the number of records that
+    /// were added, and the segments.
+    fn reindex(
+        &self,
+        known: &BTreeMap<SegmentId, SegmentState>,
+        files: &[SegmentId],
+        totals: &mut Totals,
+    ) -> Result<(u64, BTreeSet<SegmentId>), ShardError> {
+        let active = known.iter().filter(|(_, state)| state.active).map(|(segment, _)| *segment);
+        let unknown = files.iter().copied().filter(|segment| !known.contains_key(segment));
+        let segments: BTreeSet<SegmentId> = active.chain(unknown).collect();
         let mut reindexed = 0;
-        for (&segment, state) in known.iter().filter(|(_, state)| state.active) {
-            if existing.contains(&segment) {
-                reindexed += self.reindex_segment(segment, state.generation, &mut batch)?;
+        // The newest first: of two records of one shard, the later one counts.
+        for &segment in segments.iter().rev() {
+            let generation = match known.get(&segment) {
+                Some(state) => Some(state.generation),
+                None => newest_generation(&self.disk, self.device, segment)?,
+            };
+            let Some(generation) = generation else { continue };
+            totals.set_generation(segment, generation);
+            let mut batch = Batch::default();
+            if files.binary_search(&segment).is_ok() {
+                reindexed += self.reindex_segment(segment, generation, &mut batch, totals)?;
             }
-            batch.put(segment_key(segment), encode_segment(SegmentState { active: false, ..*state }));
+            batch.put(segment_key(segment), encode_segment(SegmentState { generation, active: false }));
+            totals.save(&mut batch);
+            self.index.write(&batch, Durability::Buffered)?;
         }
-        if !batch.is_empty() {
-            self.index.write(&batch, Durability::Synced)?;
+        if !segments.is_empty() {
+            self.index.write(&Batch::default(), Durability::Synced)?;
         }
-        Ok(reindexed)
+        Ok((reindexed, segments))
     }
 
     fn reindex_segment(
@@ -126,8 +149,9 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
         segment: SegmentId,
         generation: u64,
         batch: &mut Batch,
+        totals: &mut Totals,
     ) -> Result<u64, ShardError> {
-        let mut reindexed = 0;
+        let mut found: BTreeMap<ShardId, Header> = BTreeMap::new();
         let mut page = vec![0; HEADER_BYTES];
         let mut offset = 0;
         while offset + HEADER_BYTES as u64 <= SEGMENT_BYTES {
@@ -142,16 +166,27 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
             let id = ShardId { pack: header.pack, index: header.shard };
             self.raise_epoch(&header, batch)?;
             if self.locate(id)?.is_none() && self.is_on_medium(&header, &page)? {
-                let place = Place::Segment { segment, generation, offset: header.offset };
-                let located =
-                    Located { place, len: header.len, written_ms: header.written_ms, blocks: header.blocks };
-                batch.put(shard_key(id), encode_located(located));
-                reindexed += 1;
+                found.insert(id, header);
             }
         }
+        let reindexed = found.len() as u64;
         if reindexed > 0 {
             // The process may have died between a write and its sync. The index must name only durable records.
             self.disk.sync(segment).map_err(|error| sync_failed(segment, &error))?;
+        }
+        for (id, header) in found {
+            let (offset, bytes) = (header.offset, header.record_bytes());
+            totals.shards += 1;
+            totals.update(segment, |room| {
+                // A deleted record comes back if its hole was not punched yet.
+                room.holes.retain(|(start, len)| start + len <= offset || offset + bytes <= *start);
+                room.live += bytes;
+                room.end = room.end.max(offset + bytes);
+            });
+            let place = Place::Segment { segment, generation, offset };
+            let located =
+                Located { place, len: header.len, written_ms: header.written_ms, blocks: header.blocks };
+            batch.put(shard_key(id), encode_located(located));
         }
         Ok(reindexed)
     }
@@ -183,16 +218,17 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
         Ok(())
     }
 
-    /// Counts what the index names, segment by segment; what lies between is given back.
-    fn count(&self, allocator: &mut Allocator) -> Result<(), ShardError> {
-        let mut extents: BTreeMap<SegmentId, Vec<(u64, u64)>> = BTreeMap::new();
-        let mut failure = None;
+    /// Computes the totals from all index records. What lies between the records of a segment is given back.
+    fn recount(&self, totals: &mut Totals) -> Result<(), ShardError> {
+        let mut extents: BTreeMap<SegmentId, Vec<(u32, u32)>> =
+            totals.iter().map(|(segment, _)| (segment, Vec::new())).collect();
+        let (mut shards, mut failure) = (0, None);
         self.index.scan(b"s", &prefix_end(b"s"), &mut |_, value| match decode_located(value) {
             Ok(located) => {
-                allocator.shards += 1;
+                shards += 1;
                 if let Place::Segment { segment, offset, .. } = located.place {
                     let len = record_bytes(located.len as usize);
-                    extents.entry(segment).or_default().push((offset, offset + len));
+                    extents.entry(segment).or_default().push((offset as u32, len as u32));
                 }
                 ControlFlow::Continue(())
             }
@@ -204,50 +240,44 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
         if let Some(error) = failure {
             return Err(error.into());
         }
+        totals.shards = shards;
         for (segment, mut records) in extents {
             records.sort_unstable();
-            let room = allocator.segments.entry(segment).or_default();
-            let generation = room.generation;
-            for (offset, end) in records {
-                if offset > room.end {
-                    let len = offset - room.end;
-                    allocator.holes.push(Hole { segment, generation, offset: room.end, len });
+            totals.update(segment, |room| {
+                *room = Room { generation: room.generation, ..Room::default() };
+                for (offset, len) in
+                    records.into_iter().map(|(offset, len)| (u64::from(offset), u64::from(len)))
+                {
+                    if offset > room.end {
+                        room.holes.push((room.end, offset - room.end));
+                    }
+                    room.live += len;
+                    room.end = room.end.max(offset + len);
                 }
-                room.live += end - offset;
-                room.end = room.end.max(end);
-            }
+            });
         }
-        Ok(())
+        let mut batch = Batch::default();
+        totals.save(&mut batch);
+        scan_prefix(&self.index, NOTES, usize::MAX)?.into_iter().for_each(|(key, _)| batch.delete(key));
+        batch.put(segment_key(TOTALS_MARKER), encode_segment(SegmentState { generation: 0, active: true }));
+        Ok(self.index.write(&batch, Durability::Synced)?)
     }
 
-    /// Takes in segments that the index does not know, though they hold records: the index lost them. What is no longer
-    /// needed of them is found by comparing inventories.
-    fn adopt_strays(&self, known: &mut BTreeMap<SegmentId, SegmentState>) -> Result<(), ShardError> {
-        for segment in self.disk.segments()? {
-            if !known.contains_key(&segment)
-                && let Some(generation) = newest_generation(&self.disk, self.device, segment)?
-            {
-                known.insert(segment, SegmentState { generation, active: true });
-            }
-        }
-        Ok(())
-    }
-
-    /// Removes segments in which nothing is.
-    fn drop_empty(&self, allocator: &mut Allocator) -> Result<(), ShardError> {
-        let empty: Vec<SegmentId> = allocator
-            .segments
-            .iter()
-            .filter(|(_, room)| room.live == 0)
-            .map(|(segment, _)| *segment)
-            .collect();
-        for segment in empty {
+    /// Removes segments that hold nothing, and cuts those that `may_have_tail` off behind their last record.
+    fn drop_empty(
+        &self,
+        allocator: &mut Allocator,
+        files: &[SegmentId],
+        may_have_tail: impl Fn(SegmentId) -> bool,
+    ) -> Result<(), ShardError> {
+        let empty = allocator.totals.iter().filter(|(_, room)| room.live == 0).map(|(segment, _)| segment);
+        for segment in empty.collect::<Vec<_>>() {
             self.remove_segment(allocator, segment)?;
         }
-        for segment in self.disk.segments()? {
-            match allocator.segments.get(&segment) {
-                // What was reserved and not written is given back.
-                Some(room) => self.disk.truncate(segment, room.end)?,
+        for &segment in files {
+            match allocator.totals.get(segment) {
+                Some(room) if may_have_tail(segment) => self.disk.truncate(segment, room.end)?,
+                Some(_) => {}
                 None => self.disk.remove(segment)?,
             }
         }

@@ -1,25 +1,29 @@
 //! How space comes back: deleted shards leave holes, and empty segments are used again or removed.
 
 use super::{
-    Allocator, Hole, Located, Place, SPARE_SEGMENTS, ShardError, ShardId, ShardStore, segment_key, shard_key,
+    Allocator, Located, Place, Room, SPARE_SEGMENTS, ShardError, ShardId, ShardStore, Totals, segment_key,
+    shard_key,
 };
 use crate::{
     disk::{Disk, SegmentId},
     record::record_bytes,
 };
 use holdfast_core::kv::{Batch, Durability, Store};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 impl Allocator {
     /// The index names this record no more.
     pub(super) fn release(&mut self, located: &Located) {
         self.deleted = true;
-        self.shards = self.shards.saturating_sub(1);
+        self.totals.shards = self.totals.shards.saturating_sub(1);
         if let Place::Segment { segment, generation, offset } = located.place {
             let len = record_bytes(located.len as usize);
-            let room = self.segments.entry(segment).or_default();
-            room.live = room.live.saturating_sub(len);
-            self.holes.push(Hole { segment, generation, offset, len });
+            self.totals.update(segment, |room| {
+                room.live = room.live.saturating_sub(len);
+                if room.generation == generation {
+                    room.holes.push((offset, len));
+                }
+            });
         }
     }
 }
@@ -40,12 +44,28 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
                 gone.insert(id, located);
             }
         }
-        if !gone.is_empty() {
-            self.index.write(&batch, Durability::Buffered)?;
+        if gone.is_empty() {
+            return Ok(());
         }
-        // Not before: what the index still names is alive, and its space must not be given away.
+        let segment_of = |located: &Located| match located.place {
+            Place::Segment { segment, .. } => Some(segment),
+            Place::Small(_) => None,
+        };
+        let segments: BTreeSet<SegmentId> = gone.values().filter_map(segment_of).collect();
+        let room_of = |segment| (segment, allocator.totals.get(segment).cloned().unwrap_or_default());
+        let before: Vec<(SegmentId, Room)> = segments.into_iter().map(room_of).collect();
+        let shards = allocator.totals.shards;
         gone.values().for_each(|located| allocator.release(located));
-        Ok(())
+        allocator.totals.save(&mut batch);
+        let written = self.index.write(&batch, Durability::Buffered);
+        if written.is_err() {
+            // What the index still names is alive, and its space must not be given away.
+            allocator.totals.shards = shards;
+            before
+                .into_iter()
+                .for_each(|(segment, old)| allocator.totals.update(segment, |room| *room = old));
+        }
+        Ok(written?)
     }
 
     /// Gives the space of deleted shards back to the file system: empty segments are kept for reuse or removed, others
@@ -63,43 +83,44 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
                 self.remove_segment(&mut allocator, spare)?;
             }
         }
-        if !std::mem::replace(&mut allocator.deleted, false) && allocator.holes.is_empty() {
+        if !std::mem::replace(&mut allocator.deleted, false) && allocator.totals.next_with_holes().is_none() {
             return Ok(());
         }
         // From here on a crash cannot bring back what is about to be overwritten by holes.
         self.index.write(&Batch::default(), Durability::Synced)?;
         let active = allocator.active.map(|active| active.segment);
-        while let Some(hole) = allocator.holes.last().copied() {
-            self.give_back(&mut allocator, hole, active, idle)?;
-            allocator.holes.pop();
+        while let Some(segment) = allocator.totals.next_with_holes() {
+            self.give_back(&mut allocator, segment, active, idle)?;
         }
-        Ok(())
+        let mut batch = Batch::default();
+        allocator.totals.save(&mut batch);
+        Ok(self.index.write(&batch, Durability::Buffered)?)
     }
 
     fn give_back(
         &self,
         allocator: &mut Allocator,
-        hole: Hole,
+        segment: SegmentId,
         active: Option<SegmentId>,
         idle: bool,
     ) -> Result<(), ShardError> {
-        let spares = allocator.spare.len();
-        let Some(room) = allocator.segments.get_mut(&hole.segment) else { return Ok(()) };
-        if room.generation != hole.generation {
-            return Ok(());
+        let room = allocator.totals.get(segment).cloned().unwrap_or_default();
+        if room.live == 0 && Some(segment) != active {
+            let reusable = room.punched == 0 && !idle && allocator.spare.len() < SPARE_SEGMENTS;
+            return self.free_segment(allocator, segment, reusable);
         }
-        if room.live == 0 && Some(hole.segment) != active {
-            let reusable = room.punched == 0 && !idle && spares < SPARE_SEGMENTS;
-            return self.free_segment(allocator, hole.segment, reusable);
-        }
-        room.punched += hole.len;
-        Ok(self.disk.punch(hole.segment, hole.offset, hole.len)?)
+        // Holes that cannot be punched are not tried again, or they would hold up all other segments.
+        allocator.totals.update(segment, |room| {
+            room.punched += room.holes.iter().map(|(_, len)| len).sum::<u64>();
+            room.holes = Vec::new();
+        });
+        Ok(room.holes.iter().try_for_each(|(offset, len)| self.disk.punch(segment, *offset, *len))?)
     }
 
     /// Cuts the idle active segment off behind its records; where a quarter of it is dead, ends its life.
     fn settle_active(&self, allocator: &mut Allocator) -> Result<(), ShardError> {
         let Some(mut active) = allocator.active else { return Ok(()) };
-        let room = allocator.segments.get(&active.segment).copied().unwrap_or_default();
+        let room = allocator.totals.get(active.segment).cloned().unwrap_or_default();
         if active.reserved > active.end {
             self.disk.truncate(active.segment, active.end)?;
             active.reserved = active.end;
@@ -122,13 +143,12 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
         segment: SegmentId,
         reusable: bool,
     ) -> Result<(), ShardError> {
-        if allocator.spare.contains(&segment) {
-            return Ok(());
-        }
         if !reusable {
             return self.remove_segment(allocator, segment);
         }
-        allocator.segments.entry(segment).or_default().end = 0;
+        allocator
+            .totals
+            .update(segment, |room| *room = Room { generation: room.generation, ..Room::default() });
         allocator.spare.insert(segment);
         Ok(())
     }
@@ -138,9 +158,10 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
         allocator: &mut Allocator,
         segment: SegmentId,
     ) -> Result<(), ShardError> {
-        allocator.segments.remove(&segment);
+        allocator.totals.remove(segment);
         let mut batch = Batch::default();
         batch.delete(segment_key(segment));
+        Totals::erase(segment, &mut batch);
         // Synced: after a crash the file's number may be used again, in a generation that must not be known yet.
         self.index.write(&batch, Durability::Synced)?;
         Ok(self.disk.remove(segment)?)

@@ -1,3 +1,5 @@
+mod totals;
+
 use super::*;
 use crate::{FsDisk, SimDisk};
 use holdfast_core::kv::{MemStore, View, Visit};
@@ -65,7 +67,7 @@ fn event() -> impl Strategy<Value = Event> {
         4 => proptest::collection::vec((0u8..12, len), 1..5).prop_map(Event::Put),
         2 => (0u8..12).prop_map(Event::Delete),
         2 => Just(Event::Maintain),
-        1 => (0usize..6).prop_map(Event::PowerCut),
+        2 => (0usize..6).prop_map(Event::PowerCut),
     ]
 }
 
@@ -120,6 +122,7 @@ proptest! {
             let listed = rig.store.inventory(None, usize::MAX).expect("the index works").len();
             prop_assert_eq!(listed, model.values().flatten().count());
             prop_assert_eq!(rig.store.usage().shards, listed as u64);
+            totals::assert_match_index(&rig.store);
         }
     }
 

@@ -1,0 +1,108 @@
+//! Decides which moves of placement groups run at the same time. The limits are per disk, so a larger cluster rebuilds and
+//! rebalances faster.
+
+use crate::Change;
+use holdfast_core::ids::{DeviceId, PgId};
+use holdfast_meta_raft_machine::{ask::Topology, records::Pg};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Moves for balance or draining that one device sends or receives at a time. Each moves one shard at a time, so four keep
+/// a hard disk about half busy.
+const MOVES_PER_DEVICE: usize = 4;
+
+/// Groups that a host works on at a time, however few disks it has.
+const GROUPS_MIN: usize = 4;
+
+/// The devices that send or receive a shard if a group goes from `old` to `new`.
+fn involved<'a>(old: &'a [DeviceId], new: &'a [DeviceId]) -> impl Iterator<Item = DeviceId> + 'a {
+    old.iter().zip(new).filter(|(old, new)| old != new).flat_map(|(old, new)| [*old, *new])
+}
+
+/// The planned changes that the leader starts now. A group that lost a device never waits.
+pub fn changes_to_start(topology: &Topology, changes: Vec<Change>) -> Vec<(&Pg, Change)> {
+    let present = topology.devices.iter().filter(|(_, device)| !device.duty.is_gone());
+    let present: BTreeSet<DeviceId> = present.map(|(id, _)| *id).collect();
+    let groups: BTreeMap<PgId, &Pg> = topology.pgs.iter().map(|(id, pg)| (*id, pg)).collect();
+    let mut moves: BTreeMap<DeviceId, usize> = BTreeMap::new();
+    for pg in groups.values() {
+        let devices = pg.previous.iter().flat_map(|previous| involved(&previous.devices, &pg.devices));
+        devices.for_each(|device| *moves.entry(device).or_default() += 1);
+    }
+    let mut started = Vec::new();
+    for change in changes {
+        let Some(&pg) = groups.get(&change.pg) else { continue };
+        let has_room = |device| moves.get(&device).is_none_or(|count| *count < MOVES_PER_DEVICE);
+        if pg.devices.iter().any(|id| !present.contains(id))
+            || involved(&pg.devices, &change.devices).all(has_room)
+        {
+            involved(&pg.devices, &change.devices).for_each(|device| *moves.entry(device).or_default() += 1);
+            started.push((pg, change));
+        }
+    }
+    started
+}
+
+/// A moving group that a host is responsible for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Moving {
+    /// How many of its previous devices cannot be read.
+    pub lost: usize,
+    pub group: PgId,
+}
+
+/// The groups that a host with `disks` disks works on now, one pack at a time each. Only the most endangered groups run,
+/// and those that are `running` keep their turn.
+pub fn groups_to_run(moving: &[Moving], running: &BTreeSet<PgId>, disks: usize) -> BTreeSet<PgId> {
+    let worst = moving.iter().map(|moving| moving.lost).max();
+    let mut groups: Vec<PgId> =
+        moving.iter().filter(|moving| Some(moving.lost) == worst).map(|moving| moving.group).collect();
+    groups.sort_by_key(|group| !running.contains(group));
+    groups.into_iter().take(disks.max(GROUPS_MIN)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use holdfast_core::{
+        ids::{Epoch, HostId, Incarnation},
+        topology::Place,
+    };
+    use holdfast_meta_raft_machine::records::{DeviceSpec, Duty, Previous};
+
+    #[test]
+    fn moves_are_limited_per_device_and_rebuilds_are_not() {
+        let place = Place { zone: "z".into(), rack: "r".into(), node: "n".into() };
+        let device = DeviceSpec { incarnation: Incarnation([0; 16]), place, weight: 1 }.on(HostId(1));
+        let group =
+            |id| Pg { epoch: Epoch(1), devices: vec![DeviceId(id)], previous: None, older: Vec::new() };
+        let mut topology = Topology {
+            devices: (0..40).map(|id| (DeviceId(id), device.clone())).collect(),
+            pgs: (0..20).map(|id| (PgId(id), group(id))).collect(),
+            ..Topology::default()
+        };
+        let started = |topology: &Topology, targets: u32| {
+            let change = |id| Change {
+                pg: PgId(id),
+                devices: vec![DeviceId(20 + id % targets)],
+                reason: String::new(),
+            };
+            changes_to_start(topology, (1..20).map(change).collect()).len()
+        };
+        assert_eq!([1, 2, 10].map(|targets| started(&topology, targets)), [4, 8, 19]);
+        let previous = Some(Previous { since: Epoch(2), devices: vec![DeviceId(0)] });
+        topology.pgs[0].1 = Pg { previous, ..group(20) };
+        assert_eq!(started(&topology, 1), 3);
+        topology.devices[1..20].iter_mut().for_each(|(_, device)| device.duty = Duty::Out);
+        assert_eq!(started(&topology, 1), 19);
+    }
+
+    #[test]
+    fn the_most_endangered_groups_run_and_keep_their_turn() {
+        let mut moving: Vec<Moving> = (0..20).map(|id| Moving { lost: 1, group: PgId(id) }).collect();
+        let running = BTreeSet::from([PgId(19)]);
+        assert_eq!(groups_to_run(&moving, &running, 1), [0, 1, 2, 19].map(PgId).into());
+        assert_eq!(groups_to_run(&moving, &running, 12).len(), 12);
+        moving[7].lost = 2;
+        assert_eq!(groups_to_run(&moving, &running, 12), [PgId(7)].into());
+    }
+}
