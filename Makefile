@@ -2,7 +2,7 @@
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help run build everything test test-all quick lint deny bench bench-peers sim torment scale chaos fuzz setup setup-test web lint-web test-web bench-web dist windows check-cross test-deploy lint-deploy
+.PHONY: help run build everything test test-all quick lint deny bench bench-peers bench-scale sim torment scale chaos fuzz setup setup-test web lint-web test-web bench-web dist windows check-cross test-deploy lint-deploy
 
 # RocksDB is built once for a machine and linked by every later build.
 ROCKSDB = ROCKSDB_LIB_DIR="$$(deploy/rocksdb.sh)" && export ROCKSDB_LIB_DIR ROCKSDB_STATIC=1
@@ -130,3 +130,7 @@ bench: everything ## Run the benchmarks; HOLDFAST_BIN_DIR=DIR measures another b
 
 bench-peers: everything ## Compare with MinIO, SeaweedFS and Syncthing; needs 30 GB of temporary space; ARGS=--help
 	@HOLDFAST_PEERS_DIR="$$(deploy/peers.sh)" && export HOLDFAST_PEERS_DIR && target/release/holdfast-bench-peers $(ARGS)
+
+bench-scale: BEFORE ?= 0f86b78
+bench-scale: everything ## Compare costs at two cluster sizes with the commit BEFORE; needs 15 GB of temporary space; ARGS=--help
+	@before="$$(deploy/previous.sh $(BEFORE))" && target/release/holdfast-bench-scale --before "$$before" $(ARGS)
