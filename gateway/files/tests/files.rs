@@ -2,9 +2,11 @@
 
 mod support;
 
+use holdfast_core::ids::BucketId;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_files::{Change, EntryChange, ErrorKind, NewLink, Role};
 use holdfast_gateway_identity::{User, change::change_user, devices};
+use holdfast_meta_raft_machine::command::{Command, ConfigChange};
 use support::{PEER, Service, kind, names, read, write};
 
 #[tokio::test]
@@ -64,6 +66,29 @@ async fn a_share_gives_its_role_on_its_directory_only() {
 
     docs.unshare(b"team", "bob").await.expect("the share ends");
     assert_eq!(kind(team.reopen().await), ErrorKind::NotFound);
+}
+
+#[tokio::test]
+async fn a_space_is_listed_for_whoever_its_policy_lets_in() {
+    let service = Service::start().await;
+    service.docs().await;
+    let spaces_of =
+        async |user| service.files.list_spaces(&Service::caller(user)).await.expect("a list").spaces;
+    let bucket = BucketId(spaces_of("alice").await[0].id);
+    let policy = r#"{"Version": "2012-10-17", "Statement": [
+        {"Effect": "Allow", "Principal": "*", "Action": "s3:ListBucket", "Resource": "arn:aws:s3:::docs"}]}"#;
+    for policy in [Some(policy.to_owned()), None] {
+        let expected = usize::from(policy.is_some());
+        let change = ConfigChange::Document(holdfast_gateway_bucket::policy::DOCUMENT.to_owned(), policy);
+        service
+            .files
+            .gateway()
+            .engine
+            .run(Command::ConfigureBucket { bucket, change })
+            .await
+            .expect("it is set");
+        assert_eq!((spaces_of("alice").await.len(), spaces_of("bob").await.len()), (1, expected));
+    }
 }
 
 #[tokio::test]

@@ -11,7 +11,7 @@ use holdfast_gateway_pipeline::Engine;
 use holdfast_meta_raft_machine::{CLUSTER_VERSION, ask::Topology, records::Job};
 use holdfast_meta_raft_server::{MetaHandle, RemoteMeta};
 use holdfast_net::{Remote, Target, Tls};
-use holdfast_proto::{self as proto, Beat, DeviceBeat, DevicePath, HostFacts, JobBytes, call::Method, reply};
+use holdfast_proto::{self as proto, Beat, DeviceBeat, DevicePath, HostFacts, JobBytes, call::Method};
 use holdfast_storage_node_maintenance::Upkeep;
 use holdfast_storage_node_server::{Device, RemoteDevice, Revoked};
 use std::{

@@ -14,6 +14,7 @@ mod formation;
 mod growth;
 mod health;
 mod hosts;
+mod index_dir;
 mod pool_set;
 mod pools;
 mod recovery;
