@@ -6,8 +6,11 @@
 //!
 //! The search uses the crate's tables in a loop without bounds checks. Tests compare it with the crate's own search.
 
+use crate::limits::CHUNK_BYTES_MAX;
 use fastcdc::v2020::{MASKS, get_gear_with_seed};
 use serde::{Deserialize, Serialize};
+use std::str::FromStr;
+use thiserror::Error;
 
 /// Sizes between which chunks are cut, in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,6 +24,17 @@ impl ChunkerProfile {
     /// Profile 1, the default. An average of 256 KiB keeps a terabyte's metadata under 500 MB; a minimum of half of it
     /// lets the chunker skip that much of every chunk.
     pub const V1: Self = Self { min: 128 << 10, average: 256 << 10, max: 1 << 20 };
+
+    /// The profile for buckets of large objects. Chunks average 1.7 MiB, five times those of [`Self::V1`]. Any two of
+    /// them fit into one pack, also when they are encrypted, so packs are about 85 % full.
+    ///
+    /// Sync clients always cut with [`Self::V1`]. Gateways cut with a [`BodyChunker`].
+    pub const LARGE: Self = Self { min: 1280 << 10, average: 1408 << 10, max: (2 << 20) - (4 << 10) };
+
+    /// The name that users see as a bucket's chunk size.
+    pub fn name(&self) -> &'static str {
+        if *self == Self::LARGE { "large" } else { "standard" }
+    }
 
     /// No chunk is smaller, but for the last.
     pub fn min(&self) -> usize {
@@ -56,6 +70,53 @@ impl ChunkerProfile {
     }
 }
 
+/// A name that no profile has.
+#[derive(Debug, Error, Clone, PartialEq, Eq)]
+#[error("{0:?} is not a chunk size: use \"standard\" or \"large\"")]
+pub struct UnknownChunkSize(String);
+
+impl FromStr for ChunkerProfile {
+    type Err = UnknownChunkSize;
+
+    fn from_str(name: &str) -> Result<Self, Self::Err> {
+        let found = [Self::V1, Self::LARGE].into_iter().find(|profile| profile.name() == name);
+        found.ok_or_else(|| UnknownChunkSize(name.to_owned()))
+    }
+}
+
+/// Cuts one uploaded body from its start, in a way that released sync clients can follow.
+///
+/// A client names a file by its [`ChunkerProfile::V1`] chunks. It keeps the server's chunk lengths only if they look like
+/// those of a multipart upload: a chunk that is not 1 MiB long ends at a multiple of 1 MiB. Without the lengths, it can
+/// take an unchanged file for an edit. So with [`ChunkerProfile::LARGE`] the first chunk is exactly [`CHUNK_BYTES_MAX`]
+/// long, and a body that is no longer than that is cut with `V1`.
+#[derive(Debug, Clone)]
+pub struct BodyChunker {
+    profile: ChunkerProfile,
+    needs_fixed_cut: bool,
+}
+
+impl BodyChunker {
+    pub fn new(profile: ChunkerProfile) -> Self {
+        Self { profile, needs_fixed_cut: profile == ChunkerProfile::LARGE }
+    }
+
+    /// The length of the next chunk, as [`ChunkerProfile::cut_early`]. `bytes` start at the previous cut.
+    pub fn cut(&mut self, bytes: &[u8], last: bool) -> Option<usize> {
+        if self.needs_fixed_cut {
+            if bytes.len() > CHUNK_BYTES_MAX {
+                self.needs_fixed_cut = false;
+                return Some(CHUNK_BYTES_MAX);
+            }
+            if !last {
+                return None;
+            }
+            *self = Self::new(ChunkerProfile::V1);
+        }
+        self.profile.cut_early(bytes, last)
+    }
+}
+
 /// Rolls the gear hash over `bytes`, two at a time, and returns the first position where it matches `mask`.
 fn find_boundary(bytes: &[u8], mask: u64, state: &mut u64) -> Option<usize> {
     let (gear, shifted_gear) = get_gear_with_seed(0);
@@ -78,6 +139,7 @@ fn find_boundary(bytes: &[u8], mask: u64, state: &mut u64) -> Option<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::limits::PACK_BYTES;
     use fastcdc::v2020::{FastCDC, Normalization};
     use proptest::prelude::*;
 
@@ -117,7 +179,7 @@ mod tests {
     fn cuts_match_the_reference_implementation() {
         // With a small profile, every length and both masks occur often.
         let small = ChunkerProfile { min: 128, average: 256, max: 1024 };
-        for (profile, step) in [(small, 1), (ChunkerProfile::V1, 33_333)] {
+        for (profile, step) in [(small, 1), (ChunkerProfile::V1, 33_333), (ChunkerProfile::LARGE, 66_667)] {
             let bytes = noise(4, 24 * profile.max());
             for (len, start) in (0..profile.max() + 2 * step).step_by(step).zip((0..).step_by(20 * step)) {
                 let window = &bytes[start..start + len];
@@ -134,6 +196,84 @@ mod tests {
 
     const GOLDEN_NOISE: [usize; 7] =
         [362_950, 1_343_600, 1_633_102, 1_995_824, 2_512_415, 2_683_955, 3_145_728];
+
+    /// The cuts of a body that arrives in pieces of `step` bytes.
+    fn body_cuts(profile: ChunkerProfile, bytes: &[u8], step: usize) -> Vec<usize> {
+        let (mut chunker, mut cuts) = (BodyChunker::new(profile), Vec::new());
+        let (mut start, mut end) = (0, 0);
+        while start < bytes.len() {
+            match chunker.cut(&bytes[start..end], end == bytes.len()) {
+                Some(len) => {
+                    start += len;
+                    cuts.push(start);
+                }
+                None => end = (end + step).min(bytes.len()),
+            }
+        }
+        cuts
+    }
+
+    const GOLDEN_LARGE: [usize; 8] =
+        [2_097_152, 4_061_149, 5_378_029, 7_173_488, 8_865_588, 10_513_605, 12_462_170, 12_582_912];
+
+    #[test]
+    fn golden_cut_points_of_the_large_profile_never_move() {
+        let bytes = noise(1, 12 << 20);
+        for step in [100_000, 1 << 20, 12 << 20] {
+            assert_eq!(body_cuts(ChunkerProfile::LARGE, &bytes, step), GOLDEN_LARGE);
+        }
+        let zeros = body_cuts(ChunkerProfile::LARGE, &vec![0; 5 << 20], 1 << 20);
+        assert_eq!(zeros, [2 << 20, (4 << 20) - 4096, 5 << 20]);
+    }
+
+    #[test]
+    fn a_short_body_is_cut_with_the_standard_profile() {
+        for len in [1, 900_000, CHUNK_BYTES_MAX] {
+            let bytes = noise(1, len);
+            assert_eq!(body_cuts(ChunkerProfile::LARGE, &bytes, 300_000), cuts(&bytes));
+        }
+        let longer = body_cuts(ChunkerProfile::LARGE, &noise(1, CHUNK_BYTES_MAX + 1), 1 << 20);
+        assert_eq!(longer, [CHUNK_BYTES_MAX, CHUNK_BYTES_MAX + 1]);
+    }
+
+    #[test]
+    fn the_large_profile_cuts_a_fifth_of_the_chunks_and_fills_packs() {
+        let bytes = noise(5, 128 << 20);
+        let [standard, large] =
+            [ChunkerProfile::V1, ChunkerProfile::LARGE].map(|profile| body_cuts(profile, &bytes, 2 << 20));
+        assert_eq!(standard, cuts(&bytes));
+        let ratio = standard.len() as f64 / large.len() as f64;
+        assert!((4.7..5.6).contains(&ratio), "{} and {} chunks", standard.len(), large.len());
+        let (mut packs, mut filled, mut start) = (1, 0, 0);
+        for end in large {
+            // With more than encryption adds.
+            let stored = end - start + 1024;
+            if filled + stored > PACK_BYTES {
+                (packs, filled) = (packs + 1, 0);
+            }
+            (filled, start) = (filled + stored, end);
+        }
+        assert!(bytes.len() / packs > PACK_BYTES / 5 * 4, "{packs} packs");
+    }
+
+    #[test]
+    fn large_chunks_are_found_again_after_an_insertion() {
+        let before = noise(3, 32 << 20);
+        let after = [&[42], before.as_slice()].concat();
+        let [old, new] = [&before, &after].map(|bytes| body_cuts(ChunkerProfile::LARGE, bytes, 2 << 20));
+        let moved = new.iter().filter(|cut| !old.contains(&(**cut - 1))).count();
+        assert!(moved <= 4, "{moved} cuts moved");
+    }
+
+    #[test]
+    fn profiles_are_chosen_by_name() {
+        assert_eq!(
+            ["standard", "large"].map(str::parse),
+            [Ok(ChunkerProfile::V1), Ok(ChunkerProfile::LARGE)]
+        );
+        let error = "huge".parse::<ChunkerProfile>().expect_err("no such profile");
+        assert_eq!(error.to_string(), r#""huge" is not a chunk size: use "standard" or "large""#);
+    }
 
     #[test]
     fn an_insertion_moves_only_the_cuts_near_it() {

@@ -8,6 +8,10 @@ pub const SHARDS_MAX: usize = 32;
 /// flush and a record's header are noise, small enough that an upload's buffers are.
 pub const PACK_BYTES: usize = 4 << 20;
 
+/// Plain bytes of the largest chunk of any profile: half a pack. A copy shares its source's chunks, so any bucket may
+/// hold chunks of this size.
+pub const CHUNK_BYTES_MAX: usize = 2 << 20;
+
 /// Chunks in a pack. Bounds the table of contents (and so the command that registers it) where chunks are tiny.
 pub const PACK_CHUNKS_MAX: usize = 4096;
 

@@ -133,6 +133,7 @@ pub fn begun(file: &dyn File, chunks: &[(ChunkId, u32)]) -> (usize, u64) {
 const PART: u64 = 1 << 20;
 
 /// How long a file's chunks are, if it was cut otherwise than [`cut`] does: what comes by S3 in parts is cut at their ends, too.
+/// A body with large chunks looks the same: see `holdfast_core::chunker::BodyChunker`.
 pub fn odd_lengths(chunks: &[(ChunkId, u32)]) -> Option<Vec<u32>> {
     let (_last, others) = chunks.split_last()?;
     let mut end = 0;

@@ -1,13 +1,16 @@
-//! Bucket names and regions, and the removal of a bucket.
+//! Bucket names, regions and chunk sizes, and the removal of a bucket.
 
 use crate::BucketView;
+use holdfast_core::chunker::ChunkerProfile;
 use holdfast_gateway_common::REGION;
 use holdfast_gateway_pipeline::{Engine, EngineError};
 use holdfast_meta_raft_machine::{
     ask::{HeaderNow, UploadsAfter, UsageOf},
+    cluster_version::LARGE_CHUNKS,
     command::{Command, ENDS_UPLOADS_SINCE, Request, UPLOADS_ENDED_MAX},
     records::{BucketConfig, BucketUsage},
 };
+use holdfast_meta_raft_server::{Meta, MetaError};
 
 /// The document that says in which region a bucket was asked to be. There is one, under any name: tools hold it against their
 /// settings.
@@ -15,6 +18,18 @@ pub const LOCATION: &str = "location";
 
 /// Uploads that are given up at once.
 const UPLOADS_A_TIME: u32 = 1000;
+
+/// Why a bucket is not created if [`supports_chunker`] is false.
+pub const LARGE_CHUNKS_NEED_UPGRADE: &str =
+    "large chunks need this release on every host: finish the upgrade first";
+
+/// Whether every gateway can serve a new bucket with this profile.
+///
+/// # Errors
+/// If the metadata does not answer.
+pub async fn supports_chunker(meta: &Meta, chunker: ChunkerProfile) -> Result<bool, MetaError> {
+    Ok(chunker == ChunkerProfile::V1 || meta.has_version(LARGE_CHUNKS).await?)
+}
 
 /// Whether a bucket belongs to the system itself. Users cannot create or see such names.
 pub fn is_hidden(name: &str) -> bool {

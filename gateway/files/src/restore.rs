@@ -199,7 +199,8 @@ impl Space {
             (Some(encryption), _) => {
                 let (engine, bucket) = (&self.gateway().engine, self.bucket.bucket.id);
                 let pool = engine.pool_for(extra.documents.get(STORAGE_CLASS).map(String::as_str));
-                let sealed = engine.rewritten(bucket, &version, None, Some(&encryption.seal), pool).await?;
+                let (seal, chunker) = (Some(&encryption.seal), self.bucket.bucket.chunker);
+                let sealed = engine.rewritten(bucket, &version, None, seal, pool, chunker).await?;
                 sealed.name_plain(&mut extra);
                 engine.register(sealed).await?
             }

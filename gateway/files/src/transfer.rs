@@ -88,8 +88,9 @@ impl Space {
         let content = match &version.content {
             _ if rewrite => {
                 self.room_for(version.bytes, replaced).await?;
-                let bucket = source.bucket.bucket.id;
-                let ingested = engine.rewritten(bucket, &version, old_seal, new_seal, PoolId::FIRST).await?;
+                let (bucket, chunker) = (source.bucket.bucket.id, self.bucket.bucket.chunker);
+                let ingested =
+                    engine.rewritten(bucket, &version, old_seal, new_seal, PoolId::FIRST, chunker).await?;
                 ingested.name_plain(&mut extra);
                 engine.register(ingested).await?
             }

@@ -154,7 +154,8 @@ impl Space {
         let mut body = tokio::sync::Mutex::new(body);
         let body =
             futures::stream::poll_fn(move |cx| futures::StreamExt::poll_next_unpin(body.get_mut(), cx));
-        let incoming = Incoming { body, length, limit, digest, seal, pool: PoolId::FIRST };
+        let chunker = self.bucket.bucket.chunker;
+        let incoming = Incoming { body, length, limit, digest, seal, pool: PoolId::FIRST, chunker };
         let incomplete = "the upload was cut off, and nothing of it was saved: send it again";
         match self.gateway().engine.ingest(incoming, may_inline).await {
             Ok(ingested) if length.is_none_or(|length| length == ingested.bytes) => Ok(ingested),

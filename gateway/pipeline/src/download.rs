@@ -29,7 +29,7 @@ use tokio::sync::OwnedSemaphorePermit;
 const READ_AHEAD: usize = 4;
 
 /// Plain bytes of one run at most: a shard's, so that a client's buffers are bounded and its runs are read from
-/// several devices at once.
+/// several devices at once. A larger chunk is a run by itself.
 const RUN_BYTES: u32 = MIB as u32;
 
 /// Times that a chunk is looked for again which was moved while it was read.

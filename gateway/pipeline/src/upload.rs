@@ -62,6 +62,8 @@ pub struct Incoming<'a, S> {
     pub seal: Option<&'a Seal>,
     /// Where its chunks are to be.
     pub pool: PoolId,
+    /// The bucket's profile. Small bodies share packs, and are always cut with [`ChunkerProfile::V1`].
+    pub chunker: ChunkerProfile,
 }
 
 /// A body whose chunks are durable, and may be committed.
@@ -307,12 +309,14 @@ impl Engine {
         from: Option<Seal>,
         to: Option<&Seal>,
         pool: PoolId,
+        chunker: ChunkerProfile,
     ) -> Result<Ingested, EngineError> {
         let content = self.content(bucket, version, 0..version.bytes, from).await?;
         let body = Box::pin(content.map(|piece| piece.map_err(|error| Box::new(error).into())));
         let mut digest = BodyDigest::new(&self.shared.md5, Some(version.bytes), [None, None]);
         let length = Some(version.bytes);
-        let incoming = Incoming { body, length, limit: version.bytes, digest: &mut digest, seal: to, pool };
+        let incoming =
+            Incoming { body, length, limit: version.bytes, digest: &mut digest, seal: to, pool, chunker };
         let ingested = self.ingest(incoming, true).await.map_err(EngineError::of_body)?;
         if ingested.bytes == version.bytes { Ok(ingested) } else { Err(EngineError::Gone) }
     }

@@ -14,7 +14,10 @@ use holdfast_core::{chunker::ChunkerProfile, ids::PoolId};
 use holdfast_gateway_bucket::{
     Action, BucketView,
     acl::{ACL, Acl, Of},
-    buckets::{LOCATION, is_hidden, is_reserved, is_valid_name, region_of, remove},
+    buckets::{
+        LARGE_CHUNKS_NEED_UPGRADE, LOCATION, is_hidden, is_reserved, is_valid_name, region_of, remove,
+        supports_chunker,
+    },
     xml::{from_xml, tag_set},
 };
 use holdfast_gateway_common::REGION;
@@ -40,6 +43,9 @@ use s3s::{
     xml::{DeResult, Deserialize, Deserializer},
 };
 use std::sync::Arc;
+
+/// Chooses the chunk size in CreateBucket, and reports a large one in HeadBucket.
+const CHUNK_SIZE_HEADER: &str = "x-holdfast-chunk-size";
 
 /// The names that S3 gives buckets today.
 pub struct BucketNames;
@@ -113,6 +119,8 @@ pub async fn create_bucket(
     if region.as_ref().is_some_and(|region| !is_region(region)) {
         return Err(s3_error!(InvalidLocationConstraint, "The specified location-constraint is not valid"));
     }
+    let chunker = header(&request.headers, CHUNK_SIZE_HEADER)?.map(str::parse::<ChunkerProfile>).transpose();
+    let wanted_chunker = chunker.map_err(|unknown| argument(CHUNK_SIZE_HEADER, unknown))?;
     let mut config = config_of(door, &scene, &input, &request.headers)?;
     let tags =
         tags_of(request.extensions.get::<RawBody>().map(first_tags).unwrap_or_default(), BUCKET_TAGS_MAX)?;
@@ -141,7 +149,10 @@ pub async fn create_bucket(
         config.documents.insert(LOCATION.to_owned(), region);
     }
     let plain = config == BucketConfig::default();
-    let (domain, chunker) = (PoolId::FIRST.domain(), ChunkerProfile::V1);
+    let (domain, chunker) = (PoolId::FIRST.domain(), wanted_chunker.unwrap_or(ChunkerProfile::V1));
+    if !supports_chunker(door.engine.meta(), chunker).await.map_err(|failed| error::engine(failed.into()))? {
+        return Err(s3_error!(NotImplemented, "{LARGE_CHUNKS_NEED_UPGRADE}"));
+    }
     let made = door.engine.run(match plain {
         // What earlier versions know is said as they understand it.
         true => Command::CreateBucket { name: name.clone(), domain, chunker },
@@ -153,10 +164,12 @@ pub async fn create_bucket(
             let (view, _) = door.look(&name, None).await?;
             let mine = view.filter(|view| scene.who.canonical() == Some(&view.config.owner));
             let is_elsewhere = mine.as_ref().is_some_and(|view| region_of(&view.config) != REGION);
+            let has_other_chunks =
+                mine.as_ref().zip(wanted_chunker).is_some_and(|(view, wanted)| view.bucket.chunker != wanted);
             let private = |view: &Arc<BucketView>| view.acl == Acl::private(&view.config.owner);
             // As in S3's first region: who has the bucket has it, where nothing about it would change. Elsewhere that is an error.
             match mine.as_ref().is_some_and(private) && plain_request {
-                true if is_told || is_elsewhere => Err(s3_error!(
+                true if is_told || is_elsewhere || has_other_chunks => Err(s3_error!(
                     BucketAlreadyOwnedByYou,
                     "Your previous request to create the named bucket succeeded and you already own it."
                 )),
@@ -255,6 +268,9 @@ pub fn head_bucket(
     let output = HeadBucketOutput { bucket_region, access_point_alias, ..Default::default() };
     let mut response = S3Response::new(output);
     add_arn(&mut response.headers, &bucket.bucket.name);
+    if bucket.bucket.chunker != ChunkerProfile::V1 {
+        response.headers.insert(CHUNK_SIZE_HEADER, HeaderValue::from_static(bucket.bucket.chunker.name()));
+    }
     response.headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/xml"));
     Ok(response)
 }

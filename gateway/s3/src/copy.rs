@@ -234,7 +234,7 @@ pub async fn copy_object(
         } else {
             let (from, bucket) = (opening.map(|opening| opening.seal), source.bucket.bucket.id);
             let to = encryption.as_ref().map(|encryption| &encryption.seal);
-            match door.engine.rewritten(bucket, version, from, to, pool).await {
+            match door.engine.rewritten(bucket, version, from, to, pool, target.bucket.chunker).await {
                 Ok(ingested) => {
                     copy.record_content(&ingested);
                     door.engine.commit(ingested, |content| copy.put(condition, new(content))).await
@@ -357,7 +357,7 @@ pub async fn upload_part_copy(
             "The specified copy source is larger than the maximum allowable size for a copy source: 5368709120"
         ));
     }
-    // A range's chunks are found again by their content: nothing but its two ends is stored anew.
+    // With the same chunk size, a range's chunks are found again by their content: only its two ends are stored anew.
     let content =
         door.engine.content(source.bucket.bucket.id, version, range, opening.map(|opening| opening.seal));
     let content = content.await.map_err(error::engine)?;
@@ -372,6 +372,7 @@ pub async fn upload_part_copy(
         digest: &mut digest,
         seal,
         pool: door.engine.pool_for(class_of(&extra)),
+        chunker: bucket.chunker,
     };
     let ingested = door.engine.ingest(incoming, false).await.map_err(error::engine)?;
     let Verified { md5, kept: checksum, .. } = expected.verify(digest).await?;

@@ -56,6 +56,7 @@ impl S3Door {
             digest: &mut digest,
             seal,
             pool: PoolId::FIRST,
+            chunker: bucket.bucket.chunker,
         };
         let ingested = self.engine.ingest(incoming, true).await?;
         let (md5, _) = digest.finish().await.ok_or(EngineError::ShuttingDown)?;

@@ -179,6 +179,7 @@ pub async fn upload_part(
         digest: &mut digest,
         seal: encryption.as_ref().map(|encryption| &encryption.seal),
         pool: door.engine.pool_for(class_of(&extra)),
+        chunker: bucket.chunker,
     };
     let ingested = door.engine.ingest(incoming, false).await.map_err(error::ingesting(length))?;
     check_length(length, ingested.bytes)?;

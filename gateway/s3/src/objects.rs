@@ -88,6 +88,7 @@ pub async fn put_object(
         digest: &mut digest,
         seal: encryption.as_ref().map(|encryption| &encryption.seal),
         pool: door.engine.pool_for(class_of(version.extra())),
+        chunker: bucket.bucket.chunker,
     };
     let ingested = door.engine.ingest(incoming, true).await.map_err(error::ingesting(length))?;
     check_length(length, ingested.bytes)?;

@@ -1,7 +1,7 @@
 //! Commits: names changed all or none, which lean on chunks that are there.
 
 use super::{
-    Answer, At, Ended, Refused, Session, committed, refuse, say,
+    Answer, At, DEVICE_CHUNKER, Ended, Refused, Session, committed, refuse, say,
     shelf::{Named, SEALED_AGAIN_MAX, Shelf, Writing},
     stage::{SEGMENTS_MAX, StagedFile},
     store::chunk_id,
@@ -92,13 +92,11 @@ pub(super) fn file_of(segments: Vec<SegmentRef>, content: [u8; 32], chunks: usiz
     }
 }
 
-impl At {
-    /// Refuses more chunks than so many bytes are cut into: each costs as much to keep track of, however small it is.
-    pub(super) fn check_cuts(&self, chunks: usize, bytes: u64) -> Result<(), Refused> {
-        match chunks as u64 > bytes / self.bucket().bucket.chunker.min() as u64 + 1 {
-            true => refuse(Code::Invalid, "the file is cut into smaller chunks than the space's"),
-            false => Ok(()),
-        }
+/// Refuses more chunks than so many bytes are cut into: each costs as much to keep track of, however small it is.
+pub(super) fn check_cuts(chunks: usize, bytes: u64) -> Result<(), Refused> {
+    match chunks as u64 > bytes / DEVICE_CHUNKER.min() as u64 + 1 {
+        true => refuse(Code::Invalid, "the file is cut into smaller chunks than the space's"),
+        false => Ok(()),
     }
 }
 
@@ -342,7 +340,7 @@ impl Session {
     ) -> Result<Vec<Named>, Refused> {
         let plain = |chunk: &sync::ChunkRef| Ok(ChunkRef { id: chunk_id(&chunk.id)?, plain: chunk.bytes });
         let chunks = chunks.iter().map(plain).collect::<Result<Vec<_>, Refused>>()?;
-        at.check_cuts(chunks.len(), chunks.iter().map(|chunk| u64::from(chunk.plain)).sum())?;
+        check_cuts(chunks.len(), chunks.iter().map(|chunk| u64::from(chunk.plain)).sum())?;
         let sent = self.door.sent.by(&at.who);
         let find = |chunk: &ChunkRef| sent.find(shelf, chunk.id).filter(|found| found.plain == *chunk);
         chunks.iter().map(find).collect::<Option<_>>().ok_or_else(|| not_sent(number))

@@ -2,7 +2,7 @@
 //! Tridgell and Mackerras, "The rsync algorithm", 1996), and lists of chunks as runs of those before.
 
 use super::{
-    Answer, At, Refused, Session,
+    Answer, At, DEVICE_CHUNKER, Refused, Session,
     read::{LOOK_AGAIN, show_chunk},
     refuse, say,
     shelf::{Shelf, Writing},
@@ -12,6 +12,7 @@ use bytes::Bytes;
 use fast_rsync::{Signature, SignatureOptions, apply_limited};
 use futures::TryStreamExt;
 use holdfast_client_link::{Stream, failure};
+use holdfast_core::limits::CHUNK_BYTES_MAX;
 use holdfast_gateway_bucket::Action;
 use holdfast_gateway_common::seal::Seal;
 use holdfast_gateway_pipeline::engine::EngineError;
@@ -65,7 +66,8 @@ impl Session {
         seal: Option<Seal>,
     ) -> Result<Vec<u8>, Refused> {
         let Range { start, end } = range;
-        let most = at.bucket().bucket.chunker.max() as u64;
+        // A device asks for the chunks of the old version, which may be large ones.
+        let most = CHUNK_BYTES_MAX as u64;
         if start >= end || end > version.bytes || end - start > most {
             return refuse(Code::Malformed, "a range that the version does not have, or a large one");
         }
@@ -84,7 +86,7 @@ impl Session {
         let (version, extra) = at.version(&base.path, base.of.map(version_ref)).await?;
         let seal = at.cipher_of(&extra).await?;
         let old = self.piece(at, &version, base.range.unwrap_or_default(), seal).await?;
-        let most = at.bucket().bucket.chunker.max();
+        let most = DEVICE_CHUNKER.max();
         let applied = tokio::task::spawn_blocking(move || {
             let mut new = Vec::with_capacity(old.len());
             apply_limited(&old, &delta, &mut new, most).map(|()| new)

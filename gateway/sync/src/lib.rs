@@ -26,6 +26,7 @@ use holdfast_client_link::{
     FRAME_BYTES_MAX, Identity, LinkError, Listener, PATIENCE, Peer, Stream, decode, failure,
 };
 use holdfast_core::{
+    chunker::ChunkerProfile,
     ids::{NodeId, VersionId},
     seats::{Seat, Seats, address_of},
 };
@@ -61,6 +62,9 @@ pub use account::{Known, found, renew_epoch};
 
 /// The TLS version of every sync connection, for policy conditions. QUIC has no other.
 const SYNC_TLS: &str = "1.3";
+
+/// Devices cut files with this profile in every bucket, whatever the bucket's own profile is.
+const DEVICE_CHUNKER: ChunkerProfile = ChunkerProfile::V1;
 
 /// Connections of one gateway: ten thousand idle devices, and some more.
 const CONNECTIONS_MAX: usize = 20_000;

@@ -1,7 +1,7 @@
 //! What devices call chunks, and what is stored of them: in a space that encrypts, chunks are sealed before they are named.
 //! Devices have no keys, and know all chunks by their plain bytes.
 
-use super::{At, Refused, Session};
+use super::{At, DEVICE_CHUNKER, Refused, Session};
 use bytes::Bytes;
 use holdfast_client_link::failure;
 use holdfast_core::ids::{ChunkId, DomainId, NodeId, PoolId, SegmentId, VersionId};
@@ -163,7 +163,8 @@ impl Session {
             upload: None,
         };
         let bucket = at.bucket().bucket.id;
-        let sealed = engine.rewritten(bucket, &unsealed, None, Some(&encryption.seal), PoolId::FIRST).await?;
+        let seal = Some(&encryption.seal);
+        let sealed = engine.rewritten(bucket, &unsealed, None, seal, PoolId::FIRST, DEVICE_CHUNKER).await?;
         sealed.name_plain(extra);
         object.content = engine.register(sealed).await?;
         Ok(())

@@ -3,7 +3,7 @@
 
 use super::{
     Answer, At, Refused, Session,
-    commit::{file_of, not_sent, puts_of},
+    commit::{check_cuts, file_of, not_sent, puts_of},
     parked::keep_for,
     refuse, say, say_done,
     shelf::Shelf,
@@ -268,7 +268,7 @@ impl Session {
             chunks.iter().for_each(|chunk| hasher.update(chunk.id, chunk.plain));
             count += chunks.len();
         }
-        at.check_cuts(count, put.bytes())?;
+        check_cuts(count, put.bytes())?;
         let content = hasher.finish();
         Ok(StagedFile {
             place: (at.bucket().bucket.id, shelf),

@@ -4,7 +4,7 @@
 //! anybody's bytes. What is there already is not stored again, and nobody learns of it.
 
 use super::{
-    Answer, At, Refused, Session,
+    Answer, At, DEVICE_CHUNKER, Refused, Session,
     arriving::Unwritten,
     receipts::Receipts,
     refuse, say,
@@ -234,7 +234,7 @@ impl Session {
         loop {
             // While nothing comes, nothing is kept from others.
             let next = {
-                let mut next = std::pin::pin!(next_chunk(stream, at.bucket().bucket.chunker.max()));
+                let mut next = std::pin::pin!(next_chunk(stream, DEVICE_CHUNKER.max()));
                 match timeout(QUIET_AFTER, &mut next).await {
                     Ok(next) => next?,
                     Err(_quiet) => {
@@ -260,7 +260,7 @@ impl Session {
                 Some(base) => self.patched(&at, chunk.data, base).await?,
                 None => chunk.data,
             };
-            let fits = !data.is_empty() && data.len() <= at.bucket().bucket.chunker.max();
+            let fits = !data.is_empty() && data.len() <= DEVICE_CHUNKER.max();
             if !fits || ChunkId::of(&data) != id {
                 refuse(Code::Malformed, "a chunk is not what its id says")?;
             }

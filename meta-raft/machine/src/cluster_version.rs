@@ -25,7 +25,7 @@
 //! 5. Add a row to `docs/formats/cluster-versions.md` and an entry to `CHANGELOG.md`.
 
 /// The newest cluster version that this binary can apply.
-pub const CLUSTER_VERSION: u32 = 21;
+pub const CLUSTER_VERSION: u32 = 22;
 
 /// The version of an empty state: buckets, objects, multipart uploads, packs, leases and garbage collection.
 pub const INITIAL: u32 = 1;
@@ -183,3 +183,6 @@ pub const IDENTITY_LOG: u32 = 21;
 
 /// Gateways know groups, one-time codes and single sign-on, and `ConfigChange::Owner` hands a bucket over.
 pub const ORGANIZATIONS: u32 = 21;
+
+/// A bucket may have the large chunker profile. Older gateways expect chunks of at most 1 MiB.
+pub const LARGE_CHUNKS: u32 = 22;

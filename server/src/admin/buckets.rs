@@ -66,6 +66,8 @@ struct BucketShown {
     /// `off`, `enabled` or `suspended`.
     versioning: &'static str,
     object_lock: bool,
+    /// `standard` or `large`.
+    chunk_size: &'static str,
     /// It has a default encryption of its own.
     encrypted: bool,
     /// Its policy or its ACL lets in anybody, and no public access block prevents that.
@@ -99,6 +101,7 @@ async fn show(meta: &Meta, name: &str) -> Result<BucketShown, Refused> {
             Versioning::Suspended => "suspended",
         },
         object_lock: view.config.object_lock,
+        chunk_size: view.bucket.chunker.name(),
         encrypted: view.encryption.is_some(),
         public: (view.policy_is_public() && !view.block.restrict_public_buckets)
             || (view.acl.is_public() && !view.block.ignore_public_acls),
@@ -161,6 +164,8 @@ struct NewBucket {
     /// Turns versioning on too.
     #[serde(default)]
     object_lock: bool,
+    /// `standard` (the default), or `large` for a fifth of the metadata in a bucket of large objects. It cannot be changed.
+    chunk_size: Option<String>,
 }
 
 /// Creates a bucket or a space.
@@ -171,6 +176,11 @@ async fn create_bucket(State(meta): State<Meta>, Json(new): Json<NewBucket>) -> 
         return Err(Refused::invalid(
             "a bucket's name has 3 to 63 lower-case letters, digits, hyphens and dots",
         ));
+    }
+    let chunker = new.chunk_size.as_deref().map_or(Ok(ChunkerProfile::V1), str::parse);
+    let chunker = chunker.map_err(|unknown| Refused::invalid(unknown.to_string()))?;
+    if !buckets::supports_chunker(&meta, chunker).await? {
+        return Err(Refused(StatusCode::CONFLICT, buckets::LARGE_CHUNKS_NEED_UPGRADE.to_owned()));
     }
     let owner = new.owner.unwrap_or_default();
     if !owner.is_empty() {
@@ -190,7 +200,7 @@ async fn create_bucket(State(meta): State<Meta>, Json(new): Json<NewBucket>) -> 
             format!("there is a bucket {} already: take another name", new.name),
         ));
     }
-    let (domain, chunker) = (PoolId::FIRST.domain(), ChunkerProfile::V1);
+    let domain = PoolId::FIRST.domain();
     submit(&meta, Command::MakeBucket { name: new.name.clone(), domain, chunker, config }).await?;
     Ok(Json(show(&meta, &new.name).await?))
 }

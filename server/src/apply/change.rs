@@ -53,7 +53,7 @@ pub(super) enum Step {
         replaces: bool,
     },
     DeleteKey,
-    CreateBucket(BucketConfig),
+    CreateBucket(BucketConfig, ChunkerProfile),
     ConfigureBucket(ConfigChange),
 }
 
@@ -116,8 +116,8 @@ impl Step {
                 change::create_key(meta, user, Some(pair), now_ms()).await?;
             }
             Self::DeleteKey => change::delete_key(meta, name).await?,
-            Self::CreateBucket(config) => {
-                let (domain, chunker) = (PoolId::FIRST.domain(), ChunkerProfile::V1);
+            Self::CreateBucket(config, chunker) => {
+                let (domain, chunker) = (PoolId::FIRST.domain(), *chunker);
                 submit(
                     meta,
                     Command::MakeBucket { name: name.to_owned(), domain, chunker, config: config.clone() },

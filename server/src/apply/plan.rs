@@ -7,7 +7,8 @@ use crate::{
     system::{SystemError, refuse},
 };
 use bytesize::ByteSize;
-use holdfast_gateway_bucket::{BucketView, policy};
+use holdfast_core::chunker::ChunkerProfile;
+use holdfast_gateway_bucket::{BucketView, buckets, policy};
 use holdfast_gateway_identity::{
     Identities, Key, OWNER, Records, User, administrators::AdminRole, current, devices,
 };
@@ -60,7 +61,13 @@ pub async fn plan(meta: &Meta, state: &State, prune: &[Prune]) -> Result<Vec<Cha
             Some(bucket) => {
                 planner.existing_bucket(&BucketView::new(bucket, look.config.unwrap_or_default()), wanted)
             }
-            None => planner.new_bucket(name, wanted),
+            None => {
+                let chunker = wanted.chunker.unwrap_or(ChunkerProfile::V1);
+                if !buckets::supports_chunker(meta, chunker).await? {
+                    planner.conflicts.push(format!("bucket {name}: {}", buckets::LARGE_CHUNKS_NEED_UPGRADE));
+                }
+                planner.new_bucket(name, wanted, chunker);
+            }
         }
     }
     planner.deletions();
@@ -198,7 +205,7 @@ impl Planner<'_> {
         }
     }
 
-    fn new_bucket(&mut self, name: &str, wanted: &state::Bucket) {
+    fn new_bucket(&mut self, name: &str, wanted: &state::Bucket, chunker: ChunkerProfile) {
         let mut config =
             BucketConfig { owner: wanted.owner.clone().unwrap_or_default(), ..BucketConfig::default() };
         if !config.owner.is_empty() {
@@ -214,7 +221,10 @@ impl Planner<'_> {
             config.documents.insert(policy::DOCUMENT.to_owned(), text.clone());
             parts.push(policy_detail(text, name).to_owned());
         }
-        self.push("bucket.create", name, parts.join(", "), Step::CreateBucket(config));
+        if chunker != ChunkerProfile::V1 {
+            parts.push(format!("{} chunks", chunker.name()));
+        }
+        self.push("bucket.create", name, parts.join(", "), Step::CreateBucket(config, chunker));
     }
 
     fn existing_bucket(&mut self, view: &BucketView, wanted: &state::Bucket) {
@@ -224,7 +234,9 @@ impl Planner<'_> {
         let stored = config.documents.get(policy::DOCUMENT).map_or("", String::as_str);
         let new_policy = wanted.policy.as_deref().filter(|text| !is_same_json(text, stored));
         let owner = format!("it belongs to {}, and an owner cannot be changed", owner_name(&config.owner));
+        let chunk_size = format!("its chunk size is {}, and cannot be changed", view.bucket.chunker.name());
         let conflicts = [
+            (wanted.chunker.is_some_and(|chunker| chunker != view.bucket.chunker), chunk_size.as_str()),
             (wanted.owner.as_ref().is_some_and(|owner| *owner != config.owner), owner.as_str()),
             (wanted.object_lock == Some(false) && config.object_lock, "Object Lock cannot be turned off"),
             (suspends && config.object_lock, "Object Lock needs versioning"),

@@ -2,6 +2,7 @@
 
 use super::{ConfigError, file::File, from_str, read, read_text, secrets};
 use crate::args::{Quota, quota};
+use holdfast_core::chunker::ChunkerProfile;
 use holdfast_gateway_bucket::{buckets, policy};
 use holdfast_gateway_identity::{
     OWNER,
@@ -41,6 +42,7 @@ pub struct Bucket {
     pub owner: Option<String>,
     pub versioning: Option<bool>,
     pub object_lock: Option<bool>,
+    pub chunker: Option<ChunkerProfile>,
     /// Empty if the bucket should have none.
     pub policy: Option<String>,
 }
@@ -104,6 +106,7 @@ impl State {
                 owner: table.string("owner").map(|owner| if owner == OWNER { String::new() } else { owner }),
                 versioning: table.boolean("versioning"),
                 object_lock: table.boolean("object_lock"),
+                chunker: table.parsed("chunk_size", from_str),
                 policy: table.document(["policy", "policy_file"], dir, check),
             };
             if bucket.object_lock == Some(true) && bucket.versioning == Some(false) {
@@ -189,6 +192,23 @@ impl File<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_bucket_chooses_its_chunk_size_by_name() {
+        let read = |size: &str| {
+            State::from_text(
+                "f",
+                &format!("[[bucket]]\nname = 'one'\nchunk_size = '{size}'\n"),
+                Path::new(""),
+            )
+        };
+        assert_eq!(
+            read("large").ok().and_then(|state| state.buckets["one"].chunker),
+            Some(ChunkerProfile::LARGE)
+        );
+        let error = read("2MiB").err().expect("an error").0.concat();
+        assert!(error.starts_with("f:3: ") && error.contains("is not a chunk size"), "{error}");
+    }
 
     #[test]
     fn every_error_is_reported_with_its_line_and_without_secrets() {

@@ -23,7 +23,7 @@ use tokio::{sync::Semaphore, time::timeout};
 /// The cache touches nothing in the configured directory outside this subdirectory.
 const SUBDIRECTORY: &str = "holdfast-read-cache";
 
-/// Chunks that wait to be written. Each is a copy of at most 1 MiB.
+/// Chunks that wait to be written. Each is a copy of at most 1 MiB, or 2 MiB in a bucket with large chunks.
 const WRITE_QUEUE: usize = 32;
 
 /// A file counts as at least this many bytes, which bounds the number of files and the index's memory.

@@ -5,16 +5,16 @@
 
 use super::{BoxError, Incoming, Ingested, NewSegment, Pace, ROOM_PATIENCE, lease::LeaseKeeper};
 use crate::{
-    engine::{Engine, EngineError, Shared, new_segment_id},
+    engine::{Engine, EngineError, MIB, Shared, new_segment_id},
     md5_lanes::BACKLOG_MIB,
     packer::Registration,
 };
 use bytes::Bytes;
 use futures::Stream;
 use holdfast_core::{
-    chunker::ChunkerProfile,
+    chunker::BodyChunker,
     ids::{ChunkId, DomainId},
-    limits::SEGMENT_CHUNKS_MAX,
+    limits::{CHUNK_BYTES_MAX, SEGMENT_CHUNKS_MAX},
 };
 use holdfast_gateway_common::seal::Seal;
 use holdfast_gateway_object::PackBuilder;
@@ -36,6 +36,7 @@ use tokio::{
 
 /// Bytes that gather before chunks are cut: several chunks are looked up at once.
 const WINDOW: usize = 2 << 20;
+const _: () = assert!(WINDOW >= CHUNK_BYTES_MAX, "a full window holds a whole chunk");
 
 /// MiB that an upload holds while it has bytes in memory: window, pack, parity, and what waits for its MD5.
 const ACTIVE_MIB: u32 = 9 + BACKLOG_MIB;
@@ -60,6 +61,7 @@ pub struct StreamIngest<'a> {
     limit: u64,
     seal: Option<&'a Seal>,
     domain: DomainId,
+    chunker: BodyChunker,
     _slot: SemaphorePermit<'a>,
     memory: Option<OwnedSemaphorePermit>,
     pace: Pace,
@@ -92,6 +94,7 @@ impl<'a> StreamIngest<'a> {
             limit: incoming.limit,
             seal: incoming.seal,
             domain: incoming.pool.domain(),
+            chunker: BodyChunker::new(incoming.chunker),
             _slot: slot,
             memory: None,
             pace: Pace::default(),
@@ -124,7 +127,10 @@ impl<'a> StreamIngest<'a> {
             // The MD5 backlog is part of this upload's memory.
             self.activate().await?;
             digest.update(&piece).await;
-            self.take(&piece).await?;
+            // A copy's pieces are whole chunks. Large ones would grow the window beyond its share of the budget.
+            for part in piece.chunks(MIB) {
+                self.take(part).await?;
+            }
         }
         self.finish().await
     }
@@ -178,7 +184,7 @@ impl<'a> StreamIngest<'a> {
         let mut chunks: Vec<Chunk<'_>> = Vec::new();
         let mut at = 0;
         while at < window.len()
-            && let Some(len) = ChunkerProfile::V1.cut_early(&window[at..], last)
+            && let Some(len) = self.chunker.cut(&window[at..], last)
         {
             let plain = &window[at..at + len];
             let bytes = self.seal.map_or(Cow::Borrowed(plain), |seal| Cow::Owned(seal.seal(plain)));

@@ -41,6 +41,20 @@ fn started(dir: &Path) -> Server {
 }
 
 #[test]
+fn a_bucket_gets_its_chunk_size_when_it_is_created() {
+    let dir = tempfile::tempdir().unwrap();
+    let server = started(dir.path());
+    let run = |size| {
+        apply(&server, dir.path(), &format!("[[bucket]]\nname = 'videos'\nchunk_size = '{size}'"), &[])
+    };
+    let (succeeded, output) = run("large");
+    assert!(succeeded && output.contains("large chunks"), "{output}");
+    assert_eq!(run("large"), (true, "Nothing to change.\n".to_owned()));
+    let (succeeded, output) = run("standard");
+    assert!(!succeeded && output.contains("its chunk size is large, and cannot be changed"), "{output}");
+}
+
+#[test]
 fn the_cluster_follows_the_file_and_a_second_run_changes_nothing() {
     let dir = tempfile::tempdir().unwrap();
     let server = started(dir.path());

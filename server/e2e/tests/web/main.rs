@@ -7,6 +7,7 @@ mod client;
 mod content;
 mod dav;
 mod groups;
+mod large_chunks;
 mod ldap;
 mod listing;
 mod safeguards;
