@@ -83,6 +83,13 @@ pub const CURSOR_NAME_MAX: usize = 128;
 /// wait behind it.
 pub const COLLECT_STEPS_MAX: u32 = 2048;
 
+/// Hosts of a cluster. A host serves 1,024 connections, and each other host holds up to three of them.
+pub const HOSTS_MAX: usize = 300;
+
+/// Devices of a cluster. The leader's health report has about 140 bytes for each, with its path, and must fit into a
+/// frame's head of 1 MiB together with the hosts.
+pub const DEVICES_MAX: usize = 6000;
+
 const _: () = assert!(PACK_BYTES.is_multiple_of(SHARD_ALIGN));
 const _: () = assert!(SHARD_ALIGN.is_multiple_of(SMALL_SHARD_ALIGN));
 const _: () = assert!(BLOCK_BYTES.is_multiple_of(SHARD_ALIGN));

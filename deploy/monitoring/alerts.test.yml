@@ -244,6 +244,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="sync_connections_near_limit"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastNearLimit, eval_time: 24m}
+      - alertname: HoldfastNearLimit
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, code: sync_connections_near_limit}
+            exp_annotations:
+              summary: "The cluster is near a limit: sync_connections_near_limit."
+              runbook_url: docs/operations/runbook.md#holdfastnearlimit
+
+  - interval: 1m
+    input_series:
       - series: 'holdfast_s3_requests_total{job="holdfast", instance="h1", status="503"}'
         values: 0x9 60+60x90
       - series: 'holdfast_s3_requests_total{job="holdfast", instance="h1", status="200"}'

@@ -29,8 +29,8 @@ def query(expression: str) -> list[Any]:
 
 def firing() -> set[str]:
     names = {alert["labels"]["alertname"] for alert in api("alerts")["alerts"] if alert["state"] == "firing"}
-    # These two depend on the disk of the machine that runs the check.
-    return names - {"HoldfastPoolNearlyFull", "HoldfastMetadataSlow"}
+    # These depend on the disk of the machine that runs the check.
+    return names - {"HoldfastPoolNearlyFull", "HoldfastNearLimit", "HoldfastMetadataSlow"}
 
 
 def expect_alerts(required: set[str], allowed: set[str]) -> None:

@@ -30,6 +30,7 @@ use tokio::{
 
 /// Connections that are served at once.
 const CONNECTIONS_MAX: usize = 1024;
+const _: () = assert!(3 * holdfast_core::limits::HOSTS_MAX < CONNECTIONS_MAX, "all hosts can connect");
 
 /// Connections of one address whose handshake is not over: whoever is silent keeps no hosts out.
 const SHAKING_OF_ONE: usize = CONNECTIONS_MAX / 4;

@@ -8,6 +8,7 @@ mod checks;
 mod facts;
 pub mod impact;
 mod layout;
+pub mod limits;
 pub mod quorum;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -79,6 +80,8 @@ codes! {
     DeviceFull "device_full" Warning,
     DeviceNearlyFull "device_nearly_full" Warning,
     MetadataDiskFull "metadata_disk_full" Warning,
+    MetadataDiskNearlyFull "metadata_disk_nearly_full" Warning,
+    SyncConnectionsNearLimit "sync_connections_near_limit" Warning,
     GroupsAtRisk "groups_at_risk" Warning,
     GroupsDegraded "groups_degraded" Warning,
     GroupsMoving "groups_moving" Warning,
@@ -94,6 +97,9 @@ codes! {
     LayoutUnsafe "layout_unsafe" Warning,
     LayoutImprovable "layout_improvable" Warning,
     LayoutBlocksWrites "layout_blocks_writes" Warning,
+    HostsNearLimit "hosts_near_limit" Warning,
+    DevicesNearLimit "devices_near_limit" Warning,
+    MetadataNearLimit "metadata_near_limit" Warning,
 }
 
 impl Serialize for Code {
@@ -109,7 +115,7 @@ pub struct Reason {
     #[schema(value_type = String)]
     pub code: Code,
     pub level: Level,
-    /// Advice about the layout. It does not raise the cluster's level.
+    /// Advice about the layout or the size. It does not raise the cluster's level.
     pub advisory: bool,
     pub message: String,
     /// What to do next.
@@ -125,12 +131,21 @@ pub struct Reason {
 
 impl Reason {
     pub fn new(code: Code, message: impl Into<String>, action: impl Into<String>) -> Self {
-        let advisory = matches!(code, Code::LayoutImprovable | Code::LayoutBlocksWrites);
+        let advisory = matches!(
+            code,
+            Code::LayoutImprovable
+                | Code::LayoutBlocksWrites
+                | Code::HostsNearLimit
+                | Code::DevicesNearLimit
+                | Code::MetadataNearLimit
+        );
         // Rolling restarts wait for `healthy`, so it must not depend on what costs no redundancy.
         let costs_no_redundancy = matches!(
             code,
             Code::DeviceOut
                 | Code::DeviceNearlyFull
+                | Code::MetadataDiskNearlyFull
+                | Code::SyncConnectionsNearLimit
                 | Code::ArchiveBehind
                 | Code::JobPaused
                 | Code::CertificateExpiring
@@ -184,6 +199,7 @@ pub fn assess(facts: &Facts) -> Health {
     let live = facts.liveness();
     let mut reasons = checks::all(facts, &live);
     reasons.extend(layout::check(&facts.topology));
+    reasons.extend(limits::check(facts, &live));
     Health::of(reasons)
 }
 

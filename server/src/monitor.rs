@@ -14,6 +14,8 @@ use crate::{
 use arc_swap::{ArcSwap, ArcSwapOption};
 use holdfast_core::{ids::HostId, roles::Role, text::in_one_line};
 use holdfast_gateway_server::{Probe, Probes};
+use holdfast_gateway_sync::ConnectionLimit;
+use holdfast_kv::durable;
 use holdfast_meta_raft_planner::plan;
 use holdfast_meta_raft_server::{Meta, MetaError};
 use holdfast_net::{Tls, authority};
@@ -21,6 +23,7 @@ use holdfast_proto::{CertificateLife, HealthNow, HostFacts};
 use prometheus::Registry;
 use serde_json::json;
 use std::{
+    path::{Path, PathBuf},
     sync::{Arc, Mutex, OnceLock, PoisonError},
     time::{Duration, Instant},
 };
@@ -41,6 +44,9 @@ const PACKS_COUNTED: u32 = 10_000;
 
 /// How often certificate files are read.
 const CERTIFICATE_PACE: Duration = Duration::from_secs(30);
+
+/// How often the files of the metadata are measured. A large member has tens of thousands.
+const METADATA_SIZE_PACE: Duration = Duration::from_secs(60);
 
 /// Where a host is in its life.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -65,6 +71,7 @@ pub struct Monitor {
     snapshot: ArcSwapOption<Snapshot>,
     /// What this host's heartbeats say about it.
     own: ArcSwap<HostFacts>,
+    sync_connections: OnceLock<ConnectionLimit>,
 }
 
 impl Monitor {
@@ -87,6 +94,7 @@ impl Monitor {
             phase_changed: Notify::new(),
             snapshot: ArcSwapOption::empty(),
             own: ArcSwap::from_pointee(own),
+            sync_connections: OnceLock::new(),
         });
         metrics::register(monitor.clone(), registry)?;
         Ok(monitor)
@@ -97,9 +105,16 @@ impl Monitor {
         self.phase_changed.notify_one();
     }
 
-    /// The host's name, release and certificates, for its heartbeats.
+    /// Adds the gateway's sync connections to the host's heartbeats.
+    pub fn report_sync_connections(&self, limit: ConnectionLimit) {
+        self.sync_connections.get_or_init(|| limit);
+    }
+
+    /// The host's name, release, certificates and use of limits, for its heartbeats.
     pub fn own_facts(&self) -> HostFacts {
-        HostFacts::clone(&self.own.load())
+        let (sync_connections, sync_connections_max) =
+            self.sync_connections.get().map_or((0, 0), |limit| (limit.used(), limit.max()));
+        HostFacts { sync_connections, sync_connections_max, ..HostFacts::clone(&self.own.load()) }
     }
 
     /// The last assessment.
@@ -200,11 +215,42 @@ impl Monitor {
         loop {
             let config = config.clone();
             if let Ok(certificates) = tokio::task::spawn_blocking(move || read_certificates(&config)).await {
-                self.own.store(Arc::new(HostFacts { certificates, ..self.own_facts() }));
+                self.own.rcu(|own| HostFacts { certificates: certificates.clone(), ..HostFacts::clone(own) });
             }
             sleep(CERTIFICATE_PACE).await;
         }
     }
+
+    /// Keeps the size of the metadata in `dir` and the space on its disk current, until the future is dropped.
+    pub async fn watch_metadata_disk(self: Arc<Self>, dir: PathBuf) -> Result<(), SystemError> {
+        let mut next_size = Instant::now();
+        loop {
+            let (dir, with_size) = (dir.clone(), Instant::now() >= next_size);
+            let measure = move || (durable::space(&dir), with_size.then(|| size_of_files(&dir)));
+            if let Ok((Ok((meta_disk_total, meta_disk_free)), size)) =
+                tokio::task::spawn_blocking(measure).await
+            {
+                self.own.rcu(|own| {
+                    let meta_bytes = size.unwrap_or(own.meta_bytes);
+                    HostFacts { meta_bytes, meta_disk_total, meta_disk_free, ..HostFacts::clone(own) }
+                });
+            }
+            if with_size {
+                next_size = Instant::now() + METADATA_SIZE_PACE;
+            }
+            sleep(PACE).await;
+        }
+    }
+}
+
+/// The bytes of all files below `dir`. A file that is removed meanwhile is left out.
+fn size_of_files(dir: &Path) -> u64 {
+    let size = |entry: std::fs::DirEntry| match entry.metadata() {
+        Ok(metadata) if metadata.is_dir() => size_of_files(&entry.path()),
+        Ok(metadata) => metadata.len(),
+        Err(_) => 0,
+    };
+    std::fs::read_dir(dir).into_iter().flatten().flatten().map(size).sum()
 }
 
 /// Assesses the facts. The planner runs only if the topology has changed.

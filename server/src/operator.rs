@@ -205,7 +205,7 @@ impl Operator {
     async fn rejoin(&self, node: &str, meta: bool) -> Result<(), SystemError> {
         let roles = self.cluster.retire_identity(node).await?;
         let roles = if meta { roles.with(Role::Meta) } else { roles };
-        let secret = self.cluster.make_token(roles, MEMBER_TOKEN).await?;
+        let secret = self.cluster.make_rejoin_token(roles, MEMBER_TOKEN).await?;
         let token = Secret::new(&self.identity.authority()?, secret).to_string();
         let leader = self.cluster.health().await?.leader;
         let seed =
@@ -267,6 +267,7 @@ impl Operator {
     /// Has a host take another disk: the host alone knows its directories.
     async fn add_device(&self, node: &str, dir: &str) -> Result<(), SystemError> {
         let (id, host) = self.cluster.host_named(node)?;
+        crate::health::limits::check_new_device(&self.cluster.topology).map_err(SystemError::Cluster)?;
         let remote =
             Remote::new(self.identity.tls()?, Target::Host(id), host.address.clone(), BufferPool::new(0));
         let add = Method::AddDisk(proto::AddDisk { dir: dir.to_owned() });

@@ -185,6 +185,9 @@ impl Session {
         if asked.gateway.is_some_and(|wanted| wanted != self.door.id) {
             refuse(Code::Busy, "this is another gateway than the one that was asked for")?;
         }
+        if self.admitted.get().is_none() {
+            let _admitted_meanwhile = self.admitted.set(self.door.connections.admit()?);
+        }
         self.signed.store(Some(Arc::new(Signed { user: asked.user, device: asked.device })));
         let (epoch, lives) = (self.door.epoch.clone(), identities.lives.clone());
         say(

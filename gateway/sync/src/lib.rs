@@ -8,6 +8,7 @@ mod arriving;
 mod commit;
 mod delta;
 mod history;
+mod limit;
 mod listing;
 mod parked;
 mod read;
@@ -49,7 +50,7 @@ use sent::Sent;
 use std::{
     net::{IpAddr, SocketAddr},
     ops::Deref,
-    sync::Arc,
+    sync::{Arc, OnceLock},
     time::Duration,
 };
 use tokio::{
@@ -59,6 +60,7 @@ use tokio::{
 };
 
 pub use account::{Known, found, renew_epoch};
+pub use limit::ConnectionLimit;
 
 /// The TLS version of every sync connection, for policy conditions. QUIC has no other.
 const SYNC_TLS: &str = "1.3";
@@ -66,12 +68,8 @@ const SYNC_TLS: &str = "1.3";
 /// Devices cut files with this profile in every bucket, whatever the bucket's own profile is.
 const DEVICE_CHUNKER: ChunkerProfile = ChunkerProfile::V1;
 
-/// Connections of one gateway: ten thousand idle devices, and some more.
-const CONNECTIONS_MAX: usize = 20_000;
+/// Connections of one device. Over WebSocket, each running call has its own.
 const CONNECTIONS_OF_DEVICE: usize = 256;
-
-/// The same of one user, who leaves places for others.
-const CONNECTIONS_OF_USER: usize = CONNECTIONS_MAX / 4 * 3;
 
 /// Files of one user on their way at once, from all devices and to all: each has a chunk in memory. That is more than devices ask for.
 const FILES_OF_USER: usize = 512;
@@ -106,6 +104,7 @@ pub struct SyncDoor {
     guesses: Guesses,
     waiting: Arc<Semaphore>,
     strangers: Arc<Semaphore>,
+    connections: ConnectionLimit,
     seats: Seats<IpAddr>,
     pairing: Seats<IpAddr>,
     of_device: Seats<String>,
@@ -210,6 +209,8 @@ struct Session {
     door: SyncDoor,
     address: SocketAddr,
     signed: ArcSwapOption<Signed>,
+    /// Its share of the [`ConnectionLimit`], from its first sign-in on.
+    admitted: OnceLock<OwnedSemaphorePermit>,
     /// Large calls that are read at once.
     large: Semaphore,
 }
@@ -233,7 +234,7 @@ impl SyncDoor {
     ///
     /// # Errors
     /// Where the metadata does not say which cluster this is.
-    pub async fn new(files: Files) -> Result<(Self, Identity), IdentityError> {
+    pub async fn new(files: Files, connections: ConnectionLimit) -> Result<(Self, Identity), IdentityError> {
         let Known { epoch, identity } = found(files.gateway().meta()).await?;
         let door = Self {
             epoch,
@@ -243,7 +244,8 @@ impl SyncDoor {
             seats: Seats::new(STRANGERS_OF_ONE),
             pairing: Seats::new(PASSWORDS_OF_ONE),
             of_device: Seats::new(CONNECTIONS_OF_DEVICE),
-            of_user: Seats::new(CONNECTIONS_OF_USER),
+            of_user: Seats::new(connections.of_user()),
+            connections,
             transfers: Seats::new(FILES_OF_USER),
             staged: Seats::new(STAGED_OF_USER),
             expanding: Arc::new(Semaphore::new(EXPANDING)),
@@ -278,8 +280,8 @@ impl SyncDoor {
                     // One whose address may be another's shows first that it is there, where many come.
                     let crowded = self.strangers.available_permits() < STRANGERS_MAX / 2;
                     let Some(mut arriving) = arriving.unless_unseen(crowded) else { continue };
-                    let stranger = self.strangers.clone().try_acquire_owned();
-                    let (Ok(stranger), true) = (stranger, connections.len() < CONNECTIONS_MAX) else {
+                    // The connection limit applies at sign-in, where the device can be told why it is refused.
+                    let Ok(stranger) = self.strangers.clone().try_acquire_owned() else {
                         arriving.refuse();
                         continue;
                     };
@@ -311,6 +313,7 @@ impl SyncDoor {
             door: self,
             address: peer.address(),
             signed: ArcSwapOption::empty(),
+            admitted: OnceLock::new(),
             large: Semaphore::new(LARGE_OF_ONE),
         });
         // One after another, and soon: who does not say who it is goes.

@@ -29,6 +29,12 @@ impl Cluster {
     /// # Errors
     /// As all here: where the metadata cannot be reached, or refuses.
     pub async fn make_token(&self, roles: Roles, ttl: Duration) -> Result<[u8; 32], SystemError> {
+        crate::health::limits::check_new_host(&self.topology).map_err(SystemError::Cluster)?;
+        self.make_rejoin_token(roles, ttl).await
+    }
+
+    /// The same for a host that replaces its own retired identity, which the limit on hosts does not prevent.
+    pub async fn make_rejoin_token(&self, roles: Roles, ttl: Duration) -> Result<[u8; 32], SystemError> {
         let secret: [u8; 32] = rand::random();
         let ttl_ms = ttl.as_millis() as u64;
         self.order(Command::MakeToken { hash: *blake3::hash(&secret).as_bytes(), roles, ttl_ms }).await?;

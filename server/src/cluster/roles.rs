@@ -27,7 +27,7 @@ use holdfast_gateway_files::Files;
 use holdfast_gateway_identity::Credentials;
 use holdfast_gateway_pipeline::{DeviceSlots, Engine, EngineConfig, GatewayMetrics, ReadCacheConfig};
 use holdfast_gateway_server::{Endpoints, LocalS3, WebApp, serve, serve_metrics};
-use holdfast_gateway_sync::SyncDoor;
+use holdfast_gateway_sync::{ConnectionLimit, SyncDoor};
 use holdfast_gateway_workers::{Lifecycle, journal::Journals, notify::Notifier, replicate::Replicator};
 use holdfast_kv::durable::DirLock;
 use holdfast_meta_raft_machine::{
@@ -247,7 +247,9 @@ pub async fn run(
         let files = Files::new(gateway, host.config.door.url(address));
         let mut endpoints = Endpoints { s3_url: host.config.door.url(address), sync: None };
         if let Some(bound) = sync {
-            let (sync, identity) = SyncDoor::new(files.clone()).await?;
+            let connections = ConnectionLimit::new(host.budgets.sync_connections);
+            host.watch.monitor.report_sync_connections(connections.clone());
+            let (sync, identity) = SyncDoor::new(files.clone(), connections).await?;
             let listener = SyncListener::over(bound, &identity)?;
             println!(
                 "Devices sync with {} (UDP and TCP), whose fingerprint is {}",
@@ -470,6 +472,9 @@ async fn start(
         async move { asked.health().await }
     };
     duties.spawn(monitor.clone().run(Meta::Remote(remote.clone()), heartbeats, tls.clone(), members));
+    if keeps_metadata {
+        duties.spawn(monitor.clone().watch_metadata_disk(host.config.data.join("meta")));
+    }
     duties.spawn(monitor.watch_certificates(host.config.clone()));
     duties.spawn(renew_for_ever(host.config.clone(), identity, tls, remote, seen));
     Ok(Running { duties, node, _lock: lock, host })

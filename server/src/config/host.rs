@@ -78,6 +78,7 @@ const ROLE_KEYS: [(Role, &str, &[&str]); 3] = [
         &[
             "s3",
             "sync",
+            "sync_connections",
             "web",
             "domains",
             "tls_cert",

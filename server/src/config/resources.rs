@@ -1,4 +1,4 @@
-//! The settings for memory budgets, the read cache, the disks' indexes, the metadata log and SIMD kernels.
+//! The settings for memory budgets, the read cache, the disks' indexes, the metadata log, sync connections and SIMD kernels.
 
 use super::{file::File, from_str, memory};
 use holdfast_core::{
@@ -6,6 +6,7 @@ use holdfast_core::{
     size::{self, GIB, MIB},
 };
 use holdfast_gateway_pipeline::ReadCacheConfig;
+use rustix::process::{Resource, getrlimit};
 use std::path::PathBuf;
 
 /// The smallest budget. It holds a few large transfers.
@@ -16,6 +17,16 @@ const CACHE_MIN: u64 = 4 * MIB;
 
 const MEMORY_MAX: u64 = 4096 * GIB;
 const CACHE_DIR_DEFAULT: u64 = 10 * GIB;
+
+/// The memory of an idle sync connection, as the benchmark `idle` measures it.
+const SYNC_CONNECTION_BYTES: u64 = 50 << 10;
+
+/// The default number of sync connections on any host whose memory holds them. QUIC connections need no open file.
+const SYNC_CONNECTIONS_BASE: u64 = 20_000;
+
+/// The largest default. Idle connections also cost processor time, which does not grow with the memory.
+const SYNC_CONNECTIONS_DEFAULT_MAX: u64 = 200_000;
+const SYNC_CONNECTIONS_MAX: u32 = 1_000_000;
 
 /// The settings from flags, variables or a file. Those that are not set get defaults from the host's memory.
 #[derive(Debug, Clone, Default, clap::Args)]
@@ -47,6 +58,9 @@ pub struct Resources {
     /// Space that the read cache may use in its directory [default: 10GiB]
     #[arg(long, value_name = "SIZE", env = "HOLDFAST_READ_CACHE_DIR_SIZE", value_parser = cache_dir_size)]
     read_cache_dir_size: Option<u64>,
+    /// Connections of sync clients on this gateway [default: 20000, or more on a large host]
+    #[arg(long, value_name = "COUNT", env = "HOLDFAST_SYNC_CONNECTIONS", value_parser = sync_connections)]
+    sync_connections: Option<u32>,
     /// Widest vector instructions for MD5 and erasure coding: auto, avx2 or portable [default: auto]
     #[arg(long, value_name = "LEVEL", env = "HOLDFAST_SIMD", value_parser = from_str::<SimdLevel>)]
     simd: Option<SimdLevel>,
@@ -64,6 +78,7 @@ pub struct Budgets {
     pub index_cache: u64,
     pub index_dir: Option<PathBuf>,
     pub read_cache: ReadCacheConfig,
+    pub sync_connections: u32,
     pub simd: SimdLevel,
 }
 
@@ -81,6 +96,7 @@ impl Resources {
             read_cache: self.read_cache.or(file.read_cache),
             read_cache_dir: self.read_cache_dir.clone().or_else(|| file.read_cache_dir.clone()),
             read_cache_dir_size: self.read_cache_dir_size.or(file.read_cache_dir_size),
+            sync_connections: self.sync_connections.or(file.sync_connections),
             simd: self.simd.or(file.simd),
         }
     }
@@ -106,6 +122,9 @@ impl Resources {
                 memory_bytes: self.read_cache.unwrap_or((memory / 16).clamp(CACHE_MIN, 16 * GIB)),
                 disk: self.read_cache_dir.clone().map(|dir| (dir, dir_size)),
             },
+            sync_connections: self.sync_connections.unwrap_or_else(|| {
+                default_sync_connections(memory, getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX))
+            }),
             simd: self.simd.unwrap_or_default(),
         }
     }
@@ -127,9 +146,29 @@ impl File<'_> {
             read_cache: self.size("read_cache", read_cache),
             read_cache_dir: self.path("read_cache_dir"),
             read_cache_dir_size: self.size("read_cache_dir_size", cache_dir_size),
+            sync_connections: self.number("sync_connections").and_then(|count| {
+                let checked = sync_connections(&count.to_string());
+                checked
+                    .map_err(|error| {
+                        self.error("sync_connections", &format!("{error} (in `sync_connections`)"))
+                    })
+                    .ok()
+            }),
             simd: self.parsed("simd", from_str),
         }
     }
+}
+
+/// Above the base, connections get about a fifth of the memory and half of the open files: one over WebSocket needs a file.
+fn default_sync_connections(memory: u64, open_files: u64) -> u32 {
+    let base = (memory / SYNC_CONNECTION_BYTES).clamp(1, SYNC_CONNECTIONS_BASE);
+    let share = (memory / (256 << 10)).min(open_files / 2).min(SYNC_CONNECTIONS_DEFAULT_MAX);
+    base.max(share) as u32
+}
+
+fn sync_connections(text: &str) -> Result<u32, String> {
+    let count = text.trim().parse().ok().filter(|count| (1..=SYNC_CONNECTIONS_MAX).contains(count));
+    count.ok_or_else(|| format!("{text:?} is not a number from 1 to {SYNC_CONNECTIONS_MAX}"))
 }
 
 fn size_between(text: &str, min: u64, max: u64) -> Result<u64, String> {
@@ -185,6 +224,20 @@ mod tests {
     }
 
     #[test]
+    fn sync_connections_follow_the_memory_and_the_open_files_unless_they_are_set() {
+        let hosts = [
+            (512 * MIB, 1 << 19),
+            (GIB, 1024),
+            (16 * GIB, 1 << 19),
+            (16 * GIB, 60_000),
+            (1024 * GIB, u64::MAX),
+        ];
+        let defaults = hosts.map(|(memory, files)| default_sync_connections(memory, files));
+        assert_eq!(defaults, [10_485, 20_000, 65_536, 30_000, 200_000]);
+        assert_eq!(read("sync_connections = 500").expect("valid").budgets_for(GIB).sync_connections, 500);
+    }
+
+    #[test]
     fn flags_override_the_file() {
         let file =
             read("upload_memory = \"1 GiB\"\ndownload_memory = \"1GiB\"\nread_cache = 0").expect("valid");
@@ -200,6 +253,7 @@ mod tests {
             ("download_memory = \"9EB\"", "too large"),
             ("read_cache = \"lots\"", "is not a size"),
             ("metadata_cache = true", "must be a size"),
+            ("sync_connections = 0", "from 1 to 1000000 (in `sync_connections`)"),
             ("simd = \"sse\"", "portable"),
         ] {
             let error = read(line).expect_err(line);

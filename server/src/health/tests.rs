@@ -4,9 +4,11 @@ use super::{
     Code, Facts, Level, assess,
     capacity::Capacity,
     impact::{Impact, Loss},
+    limits::{check_new_device, check_new_host},
 };
 use holdfast_core::{
     ids::{DeviceId, HostId, Incarnation},
+    limits::{DEVICES_MAX, HOSTS_MAX},
     roles::Role,
     topology::{FailureDomain, Place},
 };
@@ -114,6 +116,52 @@ fn capacity_counts_a_file_system_once_and_respects_the_failure_domain() {
         .flat_map(|device| &mut device.beat)
         .for_each(|beat| beat.file_system = 7);
     assert_eq!(sizes(&shared), (1000, 800));
+}
+
+#[test]
+fn sync_connections_and_metadata_are_reported_before_their_limits() {
+    const GB: u64 = 1_000_000_000;
+    let with = |sync_connections, free_gb: u64, metadata_gb: u64| {
+        let mut facts = cluster(3, 2, "3+3", FailureDomain::Node);
+        facts.heartbeats.hosts[0].facts = Some(HostFacts {
+            sync_connections,
+            sync_connections_max: 100,
+            meta_disk_total: 4000 * GB,
+            meta_disk_free: free_gb * GB,
+            meta_bytes: metadata_gb * GB,
+            ..HostFacts::default()
+        });
+        facts
+    };
+    assert_eq!(codes(&with(79, 410, 1599)), []);
+    let mut near = with(80, 400, 1600);
+    assert_eq!(
+        codes(&near),
+        [Code::MetadataDiskNearlyFull, Code::SyncConnectionsNearLimit, Code::MetadataNearLimit]
+    );
+    assert_eq!((assess(&near).level, assess(&near).problems().len()), (Level::Warning, 0));
+    assert_eq!(assess(&with(0, 410, 1600)).level, Level::Ok);
+    near.heartbeats.hosts[0].meta_room = 1;
+    assert_eq!(codes(&near)[..2], [Code::MetadataDiskFull, Code::SyncConnectionsNearLimit]);
+}
+
+#[test]
+fn hosts_and_devices_are_reported_before_their_limits_and_refused_at_them() {
+    let judge = |hosts: usize, devices: usize| {
+        let mut facts = cluster(3, 2, "3+3", FailureDomain::Node);
+        let topology = &mut facts.topology;
+        let (host, device) = (topology.hosts[0].1.clone(), topology.devices[0].1.clone());
+        topology.hosts.extend((3..hosts).map(|n| (HostId(100 + n as u64), host.clone())));
+        topology.devices.extend((6..devices).map(|n| (DeviceId(100 + n as u32), device.clone())));
+        let reasons = super::limits::check(&facts, &facts.liveness());
+        assert!(reasons.iter().all(|reason| reason.advisory));
+        let codes: Vec<Code> = reasons.iter().map(|reason| reason.code).collect();
+        (codes, check_new_host(&facts.topology).is_ok(), check_new_device(&facts.topology).is_ok())
+    };
+    assert_eq!(judge(50, 600), (vec![], true, true));
+    let both = vec![Code::HostsNearLimit, Code::DevicesNearLimit];
+    assert_eq!(judge(HOSTS_MAX / 5 * 4, DEVICES_MAX - 1), (both.clone(), true, true));
+    assert_eq!(judge(HOSTS_MAX, DEVICES_MAX), (both, false, false));
 }
 
 #[test]

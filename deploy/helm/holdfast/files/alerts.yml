@@ -136,6 +136,14 @@ groups:
           summary: A certificate expires soon or has expired.
           runbook_url: docs/operations/runbook.md#holdfastcertificateexpiring
 
+      - alert: HoldfastNearLimit
+        expr: max by (job, code) (holdfast_health_reasons{job=~"holdfast.*", code=~"metadata_disk_nearly_full|sync_connections_near_limit|hosts_near_limit|devices_near_limit|metadata_near_limit"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster is near a limit: {{ $labels.code }}."
+          runbook_url: docs/operations/runbook.md#holdfastnearlimit
+
       - alert: HoldfastRequestErrors
         expr: |-
           sum by (job) (rate(holdfast_s3_requests_total{job=~"holdfast.*", status=~"5.."}[5m]))

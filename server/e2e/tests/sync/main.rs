@@ -1,6 +1,7 @@
 //! End-to-end tests of file sync: the `hf` client, the sync protocol, shares and links.
 
 mod command_line;
+mod connection_limit;
 mod desktop;
 mod ignore_files;
 mod links;

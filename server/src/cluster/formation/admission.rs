@@ -93,13 +93,14 @@ impl Admission {
             return Ok(());
         }
         let name = &request.name;
-        let hosts = meta.ask(TopologyNow {}).await.map_err(failed)?.hosts;
-        if hosts.iter().any(|(_, host)| host.name == *name && !host.revoked) {
+        let topology = meta.ask(TopologyNow {}).await.map_err(failed)?;
+        if topology.hosts.iter().any(|(_, host)| host.name == *name && !host.revoked) {
             return Err(denied(format!(
                 "the cluster has a host named {name}. If this is that host with a new data directory, run \"holdfast node \
                  rejoin {name}\" on another member. Otherwise set another `name`"
             )));
         }
+        crate::health::limits::check_new_host(&topology).map_err(denied)?;
         let roles = Roles::from_bits(request.roles).without(Role::Operator);
         let action =
             Action::new(AuditClass::Admin, "cluster-secret", &request.address, "cluster.token.create");
