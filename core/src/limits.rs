@@ -8,6 +8,10 @@ pub const SHARDS_MAX: usize = 32;
 /// flush and a record's header are noise, small enough that an upload's buffers are.
 pub const PACK_BYTES: usize = 4 << 20;
 
+/// Plain bytes of the largest chunk of any profile: half a pack. A copy shares its source's chunks, so any bucket may
+/// hold chunks of this size.
+pub const CHUNK_BYTES_MAX: usize = 2 << 20;
+
 /// Chunks in a pack. Bounds the table of contents (and so the command that registers it) where chunks are tiny.
 pub const PACK_CHUNKS_MAX: usize = 4096;
 
@@ -78,6 +82,13 @@ pub const CURSOR_NAME_MAX: usize = 128;
 /// Chunk references that one garbage collection command touches: some milliseconds of `apply`, so that writes do not
 /// wait behind it.
 pub const COLLECT_STEPS_MAX: u32 = 2048;
+
+/// Hosts of a cluster. A host serves 1,024 connections, and each other host holds up to three of them.
+pub const HOSTS_MAX: usize = 300;
+
+/// Devices of a cluster. The leader's health report has about 140 bytes for each, with its path, and must fit into a
+/// frame's head of 1 MiB together with the hosts.
+pub const DEVICES_MAX: usize = 6000;
 
 const _: () = assert!(PACK_BYTES.is_multiple_of(SHARD_ALIGN));
 const _: () = assert!(SHARD_ALIGN.is_multiple_of(SMALL_SHARD_ALIGN));

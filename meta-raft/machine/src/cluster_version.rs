@@ -184,5 +184,8 @@ pub const IDENTITY_LOG: u32 = 21;
 /// Gateways know groups, one-time codes and single sign-on, and `ConfigChange::Owner` hands a bucket over.
 pub const ORGANIZATIONS: u32 = 21;
 
+/// A bucket may have the large chunker profile. Older gateways expect chunks of at most 1 MiB.
+pub const LARGE_CHUNKS: u32 = 22;
+
 /// Buckets are indexed by owner and by whether they grant access to other accounts, and shares by guest.
 pub const BUCKET_INDEXES: u32 = 22;
