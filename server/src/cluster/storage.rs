@@ -311,6 +311,10 @@ impl Disks {
 
     /// Tells the metadata of a new device.
     async fn introduce(&self, device: &Device) -> Result<(), SystemError> {
+        let topology = self.seen.load_full();
+        if topology.devices.iter().all(|(id, _)| *id != device.slot()) {
+            crate::health::limits::check_new_device(&topology).map_err(SystemError::Cluster)?;
+        }
         let space = device.space().map_err(io_at("a device"))?;
         let spec = DeviceSpec {
             incarnation: device.incarnation(),

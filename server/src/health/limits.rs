@@ -16,8 +16,9 @@ const NEAR_PERCENT: u64 = 80;
 /// The metadata that one raft group is designed for: by calculation, that of 3 PB in a billion files. It is not enforced.
 const METADATA_BYTES_MAX: u64 = 2_000_000_000_000;
 
-/// A metadata disk is nearly full when less than this share of it is left above its reserve.
-const DISK_LEFT_PERCENT: u64 = 10;
+/// A metadata disk is nearly full when the metadata cannot grow by a quarter, or by this many bytes, above the disk's reserve.
+/// A tenth of the disk is always enough.
+const GROWTH_MIN: u64 = 1 << 30;
 
 fn is_near(used: u64, max: u64) -> bool {
     max > 0 && used.saturating_mul(100) >= max * NEAR_PERCENT
@@ -91,7 +92,7 @@ pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
 
 fn metadata_disk(name: &str, own: &HostFacts) -> Option<Reason> {
     let (total, free) = (own.meta_disk_total, own.meta_disk_free);
-    let margin = total / 100 * DISK_LEFT_PERCENT;
+    let margin = (own.meta_bytes / 4).max(GROWTH_MIN).min(total / 10);
     (total > 0 && Room::on(total, free.saturating_sub(margin)) != Room::All).then(|| {
         let (free, total) = (ByteSize(free), ByteSize(total));
         let message = format!("the metadata disk of {name} is nearly full: {free} of {total} free");

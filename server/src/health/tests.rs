@@ -134,6 +134,7 @@ fn sync_connections_and_metadata_are_reported_before_their_limits() {
         facts
     };
     assert_eq!(codes(&with(79, 410, 1599)), []);
+    assert_eq!(codes(&with(0, 10, 1)), [], "small metadata needs little room");
     let mut near = with(80, 400, 1600);
     assert_eq!(
         codes(&near),
