@@ -13,6 +13,9 @@ use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
 /// The pause after an audit is this many times its duration, so a large state is not audited all the time.
 const AUDIT_PAUSE_FACTOR: u32 = 30;
 
+/// How often a follower looks whether it has become the leader, who audits.
+const LEADER_PACE: Duration = Duration::from_secs(10);
+
 /// The longest pause between audits.
 const AUDIT_PAUSE_MAX: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
@@ -35,7 +38,7 @@ impl Collector {
         Self { meta, config }
     }
 
-    /// Collects and audits for ever. The first audit begins at once.
+    /// Collects and audits for ever. The first audit begins as soon as the member leads.
     ///
     /// # Errors
     /// Where the metadata service stops, or its store is damaged.
@@ -52,6 +55,9 @@ impl Collector {
         // An audit of much metadata takes hours, and has a view of its own: nothing waits for it.
         let auditing = async {
             loop {
+                while !self.meta.leads() {
+                    tokio::time::sleep(LEADER_PACE).await;
+                }
                 let began = Instant::now();
                 passing(self.audit().await)?;
                 let pause = (began.elapsed() * AUDIT_PAUSE_FACTOR).min(AUDIT_PAUSE_MAX);
@@ -85,9 +91,6 @@ impl Collector {
 
     /// Counts all references on one view, off the runtime's threads.
     async fn audit(&self) -> Result<(), MetaError> {
-        if !self.meta.leads() {
-            return Ok(());
-        }
         // The scan ends if this future is dropped.
         let (state, (_running, stop)) = (self.meta.state(), crossbeam_channel::bounded(0));
         let result =

@@ -46,6 +46,9 @@ const TURN: usize = 4096;
 /// to a table file.
 const COMPACT_EVERY_BYTES: u64 = 4 << 20;
 
+/// How often a long log is compacted.
+const LONG_LOG_PACE: Duration = Duration::from_secs(1);
+
 /// How other members are reached.
 pub trait Peers: Send + Sync + 'static {
     /// Sends a message of raft, which may be lost.
@@ -117,6 +120,7 @@ pub struct Driver {
     pub reads: Reads,
     /// Since the log was compacted, or that was tried.
     pub appended_bytes: u64,
+    pub compacted_at: Instant,
     /// See [`crate::MetaConfig::log_bytes`].
     pub log_bytes: u64,
     pub applied: u64,
@@ -291,7 +295,12 @@ impl Driver {
         }
         let log = self.pump.log();
         self.metrics.log_entries.set((log.last() - log.compacted()) as i64);
-        if self.appended_bytes >= COMPACT_EVERY_BYTES {
+        // A long log also shrinks while little is written, such as when the disk is full.
+        let is_long = log.last() - log.compacted() > retention::LONG_LOG;
+        if self.appended_bytes >= COMPACT_EVERY_BYTES
+            || (is_long && self.compacted_at.elapsed() >= LONG_LOG_PACE)
+        {
+            self.compacted_at = Instant::now();
             self.appended_bytes = 0;
             self.compact()?;
         }
@@ -299,6 +308,10 @@ impl Driver {
     }
 
     fn compact(&mut self) -> Result<(), MetaError> {
+        let has_room = self.known.rooms.of(HostId(self.me.0)) == Room::All;
+        if !has_room && self.pump.log().older_than(self.log_bytes) > self.pump.log().compacted() {
+            self.snapshots.release_all();
+        }
         let log = self.pump.log();
         // A follower keeps entries too, because it may lead when the other member returns.
         let unknown = || if self.known.member_away.load(Ordering::Acquire) { 0 } else { u64::MAX };
@@ -310,7 +323,7 @@ impl Driver {
             snapshots: self.snapshots.needed().unwrap_or(u64::MAX),
             archive: self.known.archived.load(Ordering::Acquire),
         };
-        let limit = if self.known.rooms.of(HostId(self.me.0)) == Room::All { self.log_bytes } else { 0 };
+        let limit = if has_room { self.log_bytes } else { 0 };
         let upto = retention::compact_to(needs, limit, |bytes| log.older_than(bytes));
         if upto > needs.compacted {
             self.pump.compact(upto)?;

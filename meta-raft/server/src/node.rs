@@ -179,6 +179,7 @@ impl MetaNode {
             marks: 0,
             reads: Reads::default(),
             appended_bytes: 0,
+            compacted_at: Instant::now(),
             log_bytes,
             applied,
             last_entry: Instant::now(),

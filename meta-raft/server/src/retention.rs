@@ -6,6 +6,9 @@
 /// Entries that stay for followers in any case. They also cover the seconds until an absence is noticed.
 const KEEP_FOR_FOLLOWERS: u64 = 20_000;
 
+/// A log with more entries than this holds some for a reason that may have passed.
+pub const LONG_LOG: u64 = 2 * KEEP_FOR_FOLLOWERS;
+
 /// Entries that one compaction removes. The metadata thread does nothing else meanwhile.
 const STEP_MAX: u64 = 50_000;
 

@@ -55,6 +55,8 @@ struct Entry {
     used: Instant,
     /// The last page that was fetched of it was not its last.
     is_unfinished: bool,
+    /// The key after which the last page began.
+    last_asked: Option<Vec<u8>>,
 }
 
 impl Entry {
@@ -141,6 +143,11 @@ impl Snapshots {
         all.values().map(|entry| entry.index).min()
     }
 
+    /// Lets go of all snapshots, and so of the log behind them.
+    pub fn release_all(&self) {
+        self.held.lock().unwrap_or_else(PoisonError::into_inner).clear();
+    }
+
     /// Records of a held snapshot behind `after`; `None` where it is not held any more.
     ///
     /// # Errors
@@ -149,7 +156,10 @@ impl Snapshots {
         let held = {
             let mut all = self.held.lock().unwrap_or_else(PoisonError::into_inner);
             let Some(entry) = all.get_mut(&snapshot) else { return Ok(None) };
-            entry.used = Instant::now();
+            // A receiver that gets nowhere does not keep it.
+            if entry.last_asked.replace(after.to_vec()).as_deref() != Some(after) {
+                entry.used = Instant::now();
+            }
             entry.held.clone()
         };
         let start = if after.is_empty() { Vec::new() } else { [after, &[0]].concat() };
@@ -187,7 +197,17 @@ impl SnapshotSource for Snapshots {
         let index = query::header(held.borrow_dependent()).ok()??.applied_index;
         let id = self.first + self.made.fetch_add(1, Ordering::Relaxed);
         let now = Instant::now();
-        all.insert(id, Entry { held: Arc::new(held), index, taken: now, used: now, is_unfinished: false });
+        all.insert(
+            id,
+            Entry {
+                held: Arc::new(held),
+                index,
+                taken: now,
+                used: now,
+                is_unfinished: false,
+                last_asked: None,
+            },
+        );
         tracing::info!(index, "holding a snapshot of the metadata for a member that is behind");
         Some(TakenSnapshot { index, data: ticket(id) })
     }

@@ -31,8 +31,8 @@ const PAGE: u32 = 500;
 /// Packs that one command looks at, to settle a group.
 const SETTLE_STEPS: u32 = 2000;
 
-/// A group that could not be settled, or whose job is paused, rests this many times as long as its pass took, up to a maximum.
-/// Each pass reads all of its packs.
+/// A group that a pass did not settle gives way to all others for this many times as long as the pass took. If there are no
+/// others, it rests as long, up to a maximum: each pass reads all of its packs.
 const REST_FACTOR: u32 = 10;
 const REST_MAX: Duration = Duration::from_secs(30);
 
@@ -40,14 +40,20 @@ impl Maintenance {
     /// Moves this host's groups, several at a time, until all are settled.
     pub(super) async fn relocate_some(self) -> Result<(), EngineError> {
         let (turns, mut tasks) = (watch::Sender::new(BTreeSet::new()), JoinSet::new());
-        let (mut started, mut resting) = (BTreeMap::new(), BTreeMap::new());
+        // When each running pass began; and when each finished one ended, with the pause that follows it.
+        let (mut started, mut passed) = (BTreeMap::new(), BTreeMap::<PgId, (Instant, Duration)>::new());
         loop {
             let mut moving = self.moving_groups();
             if moving.is_empty() {
                 return Ok(());
             }
-            resting.retain(|_, until| *until > Instant::now());
-            moving.retain(|moving| !resting.contains_key(&moving.group));
+            // A group that was settled starts afresh if it moves again.
+            passed.retain(|id, _| moving.iter().any(|moving| moving.group == *id));
+            passed.retain(|_, (at, pause)| at.elapsed() < *pause);
+            let others_wait = moving.iter().any(|moving| !passed.contains_key(&moving.group));
+            moving.retain(|moving| {
+                passed.get(&moving.group).is_none_or(|(at, _)| !others_wait && at.elapsed() > REST_MAX)
+            });
             let running = groups_to_run(&moving, &turns.borrow(), self.upkeep.disks());
             turns.send_replace(running.clone());
             for id in running {
@@ -62,7 +68,7 @@ impl Maintenance {
                     let (id, came_to_its_end) = ended.map_err(|_| EngineError::ShuttingDown)?;
                     let took = started.remove(&id).map_or(Duration::ZERO, |at| at.elapsed());
                     if came_to_its_end? {
-                        resting.insert(id, Instant::now() + (took * REST_FACTOR).clamp(PACE / 2, REST_MAX));
+                        passed.insert(id, (Instant::now(), (took * REST_FACTOR).max(PACE / 2)));
                     }
                 }
                 () = sleep(PACE) => {}

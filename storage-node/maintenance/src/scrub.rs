@@ -197,14 +197,15 @@ impl Maintenance {
     async fn scrub_run(&self, device: &Arc<Device>, run: Vec<ScrubEntry>) -> Result<bool, EngineError> {
         let (shards, bytes) = (run.len() as u64, run.iter().map(|entry| u64::from(entry.len)).sum());
         self.upkeep.admit(bytes, Work::Scrub(device.file_system().unwrap_or_default())).await;
-        let verify = move |device: &Device| {
-            let is_bad = |entry: &&ScrubEntry| {
-                matches!(device.verify(entry), Err(ShardError::Damaged | ShardError::Disk(_)))
+        let mut run = VecDeque::from(run);
+        while !run.is_empty() {
+            let Ok((rest, damaged)) =
+                device.blocking(move |device| Ok(verify_until_damage(device, run))).await
+            else {
+                return Ok(false);
             };
-            Ok(run.iter().filter(is_bad).map(ScrubEntry::id).collect::<Vec<_>>())
-        };
-        let Ok(damaged) = device.blocking(verify).await else { return Ok(false) };
-        for shard in damaged {
+            run = rest;
+            let Some(shard) = damaged else { continue };
             match self.report_damage(device.slot(), shard).await {
                 // The next round finds it again.
                 Err(EngineError::Meta(error)) if error.is_passing() => {
@@ -228,6 +229,23 @@ impl Maintenance {
         }
         Ok(())
     }
+}
+
+/// Verifies shards up to the first damaged one, or for a second. Returns the rest, and that shard. Reads in a bad region of a
+/// disk are slow, and several of them together would look like a disk that hangs.
+fn verify_until_damage(
+    device: &Device,
+    mut run: VecDeque<ScrubEntry>,
+) -> (VecDeque<ScrubEntry>, Option<ShardId>) {
+    let began = Instant::now();
+    while began.elapsed() < Duration::from_secs(1)
+        && let Some(entry) = run.pop_front()
+    {
+        if matches!(device.verify(&entry), Err(ShardError::Damaged | ShardError::Disk(_))) {
+            return (run, Some(entry.id()));
+        }
+    }
+    (run, None)
 }
 
 /// Shards that are due after `passed`, for all to be read in a period.

@@ -132,7 +132,7 @@ fn open(
         Err(error) => {
             tracing::warn!(
                 dir = %dir.display(), index_dir = %root.display(), %error,
-                "the device's index cannot move to index_dir, and stays where it is"
+                "the device's index cannot move to index_dir, which must be a writable directory: it stays where it is"
             );
             location::finish_move(dir).map_err(io)?;
         }
@@ -203,6 +203,10 @@ mod tests {
             PutShard { id, epoch: Epoch(1), class: WriteClass::User, now_ms: 1, payload: "small".into() };
         assert!(open(None).expect("it opens").put(&[put]).expect("it works")[0].is_ok());
 
+        check(Some(&first));
+        assert!(!first.exists(), "the disk may not be mounted");
+        [&first, &second].into_iter().for_each(|root| std::fs::create_dir(root).expect("a directory"));
+
         // A move that was interrupted before the link was made.
         std::fs::rename(disk.join(INDEX), disk.join("index.moved")).expect("a rename");
         check(Some(&first));
@@ -215,6 +219,7 @@ mod tests {
         let error = open(Some(&second)).err().expect("the disk may only be unmounted").to_string();
         assert!(error.contains("remove the link"), "{error}");
         std::fs::remove_file(disk.join(INDEX)).expect("a removal");
+        std::fs::create_dir(&second).expect("a directory");
         check(Some(&second));
         assert!(location::is_in(&second, &disk));
     }

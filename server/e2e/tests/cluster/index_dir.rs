@@ -20,8 +20,9 @@ fn indexes_move_to_another_disk_and_its_loss_costs_no_object() {
     put(&server, 0);
     server.kill();
 
+    std::fs::create_dir(&ssd).expect("a directory");
     let server = Server::start(&data, &with_ssd);
-    assert_eq!(std::fs::read_dir(&ssd).expect("the directory is made").count(), 6);
+    assert_eq!(std::fs::read_dir(&ssd).expect("a listing").count(), 6);
     put(&server, 2);
     check(&server);
     server.kill();
@@ -30,6 +31,7 @@ fn indexes_move_to_another_disk_and_its_loss_costs_no_object() {
     assert_eq!(server.stop(), Some(0));
 
     std::fs::remove_dir_all(&ssd).expect("a removal");
+    std::fs::create_dir(&ssd).expect("a directory");
     for device in 0..6 {
         std::fs::remove_file(data.join(format!("devices/dev-{device}/index"))).expect("it is a link");
     }

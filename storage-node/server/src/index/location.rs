@@ -34,19 +34,22 @@ pub fn is_in(root: &Path, device: &Path) -> bool {
 /// Moves the closed index of `device` into `root`, or makes an empty one there.
 pub fn move_to(root: &Path, device: &Path, incarnation: Incarnation) -> io::Result<()> {
     let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos();
-    durable::create_dir(root)?;
+    // It is not created: it is missing if its disk is not mounted.
     let new = root.canonicalize()?.join(format!("index-{incarnation}-{now}"));
     fs::create_dir(&new)?;
-    let (index, has_index) = (device.join(INDEX), has_index(device));
-    let copied = if has_index { copy_files(&index, &new) } else { Ok(()) };
-    if let Err(error) = copied.and_then(|()| durable::sync_dir(root)) {
+    let link = || {
+        let index = device.join(INDEX);
+        if has_index(device) {
+            copy_files(&index, &new)?;
+            fs::rename(&index, device.join(MOVED))?;
+        }
+        durable::sync_dir(root)?;
+        symlink(&new, &index)
+    };
+    if let Err(error) = link() {
         let _best_effort = fs::remove_dir_all(&new);
         return Err(error);
     }
-    if has_index {
-        fs::rename(&index, device.join(MOVED))?;
-    }
-    symlink(&new, &index)?;
     durable::sync_dir(device)?;
     finish_move(device)
 }
