@@ -7,7 +7,7 @@ use crate::{
     row::Target,
     scenario::{Cells, Measure, Run, Scenario},
 };
-use futures::{StreamExt, TryStreamExt, stream};
+use futures::{StreamExt, TryStreamExt, future::try_join_all, stream};
 use holdfast_client_link::{Connection, Transport};
 use holdfast_e2e::{
     devices::{PASSWORD, feed},
@@ -19,6 +19,7 @@ use holdfast_proto::sync::{
 };
 use std::{
     fs,
+    sync::Arc,
     time::{Duration, Instant},
 };
 use tokio::{runtime::Runtime, task::JoinSet};
@@ -36,7 +37,8 @@ const LISTING: Measure = Measure("Server CPU to list one person's spaces", "µs"
 const IDLE: Measure = Measure("Idle CPU without connections", "% of a core", Target::Growth(1.5));
 const LIFECYCLE: Measure =
     Measure("Idle CPU with a lifecycle day of 20 s, nothing due", "% of a core", Target::Growth(1.5));
-const FOLLOWED: Measure = Measure("CPU with a waiting device in each space", "% of a core", Target::None);
+const FOLLOWED: Measure =
+    Measure("CPU while every space is followed, 10 by each device", "% of a core", Target::None);
 const TRICKLE: Measure =
     Measure("CPU with those devices and 10 unrelated PUTs a second", "% of a core", Target::Growth(1.5));
 const TRICKLE_ALONE: Measure = Measure("CPU that those PUTs add", "% of a core", Target::Growth(1.5));
@@ -48,8 +50,11 @@ const DISKS: u64 = 3;
 const BUCKET: &str = "trickle";
 const TRICKLE_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Each owner has one device, which may have 256 connections.
 const OWNER_SPACES: u64 = 100;
+
+/// Spaces that are followed over one connection. With one each, the handshakes and keep-alives of the client would take
+/// a small machine's cores. The benchmark `idle` measures 10,000 connections.
+const CONNECTION_SPACES: u64 = 10;
 
 /// The person whose spaces are listed owns these, and one more is shared with them.
 const PERSON: &str = "alice";
@@ -188,32 +193,43 @@ fn with_followers(run: &Run, host: &Host, cells: &mut Cells) -> Result {
 }
 
 async fn start_followers(run: &Run, address: &str) -> Result<JoinSet<Result>> {
-    let open = |space| async move {
-        connect(run, address, owner(space)).await.map(|connection| (space, connection))
+    let open = |first| async move {
+        connect(run, address, owner(first)).await.map(|connection| (first, connection))
     };
-    let mut connections = stream::iter(0..run.size).map(open).buffer_unordered(CONCURRENCY);
+    let firsts = (0..run.size).step_by(CONNECTION_SPACES as usize);
+    let connections: Vec<_> =
+        stream::iter(firsts).map(open).buffer_unordered(CONCURRENCY).try_collect().await?;
     let mut followers = JoinSet::new();
-    while let Some((space, connection)) = connections.try_next().await? {
-        // The first waits differ, so that the devices do not all ask again at the same moment.
-        followers.spawn(follow(connection, space_name(space), space * 7919 % WAIT_MS));
+    for (first, connection) in connections {
+        let connection = Arc::new(connection);
+        let spaces = first..(first + CONNECTION_SPACES).min(run.size);
+        let heads = try_join_all(spaces.clone().map(|space| read_head(&connection, space, 0, 0))).await?;
+        for (space, head) in spaces.zip(heads) {
+            followers.spawn(follow(connection.clone(), space, head));
+        }
     }
     Ok(followers)
 }
 
 /// Waits for changes as a sync client does. Returns only with an error.
-async fn follow(connection: Connection, space: String, first_wait_ms: u64) -> Result {
-    let mut cursor = 0;
-    for wait_ms in [0, first_wait_ms].into_iter().chain(std::iter::repeat(WAIT_MS)) {
-        let read = ReadChanges { space: space.clone(), cursor, limit: 10, wait_ms: wait_ms as u32, mark: 0 };
-        let mut stream = begin(&connection, Call::ReadChanges(read)).await;
-        stream.finish().await?;
-        let Some(Reply::Changes(changes)) = stream.reply(Duration::from_millis(wait_ms) + PATIENCE).await?
-        else {
-            break;
-        };
-        cursor = changes.head;
+async fn follow(connection: Arc<Connection>, space: u64, mut cursor: u64) -> Result {
+    // The first waits differ, so that the devices do not all ask again at the same moment.
+    let mut wait_ms = space * 7919 % WAIT_MS;
+    loop {
+        cursor = read_head(&connection, space, cursor, wait_ms).await?;
+        wait_ms = WAIT_MS;
     }
-    Err("the server did not answer with changes".into())
+}
+
+/// The end of a space's journal, as soon as it is past `cursor` or the wait is over.
+async fn read_head(connection: &Connection, space: u64, cursor: u64, wait_ms: u64) -> Result<u64> {
+    let read = ReadChanges { space: space_name(space), cursor, limit: 10, wait_ms: wait_ms as u32, mark: 0 };
+    let mut stream = begin(connection, Call::ReadChanges(read)).await;
+    stream.finish().await?;
+    match stream.reply(Duration::from_millis(wait_ms) + PATIENCE).await? {
+        Some(Reply::Changes(changes)) => Ok(changes.head),
+        other => Err(format!("unexpected answer to a wait for changes: {other:?}").into()),
+    }
 }
 
 fn trickle(host: &Host) -> Result {
