@@ -132,5 +132,5 @@ bench-peers: everything ## Compare with MinIO, SeaweedFS and Syncthing; needs 30
 	@HOLDFAST_PEERS_DIR="$$(deploy/peers.sh)" && export HOLDFAST_PEERS_DIR && target/release/holdfast-bench-peers $(ARGS)
 
 bench-scale: BEFORE ?= 0f86b78
-bench-scale: everything ## Compare costs at two cluster sizes with the commit BEFORE; needs 15 GB of temporary space; ARGS=--help
+bench-scale: everything ## Compare costs at two cluster sizes with the commit BEFORE; needs 20 GB of temporary space; ARGS=--help
 	@before="$$(deploy/previous.sh $(BEFORE))" && target/release/holdfast-bench-scale --before "$$before" $(ARGS)

@@ -1,6 +1,7 @@
 //! The scenario `catch-up`: one of three metadata members is stopped while the others commit small objects.
 //!
-//! Every entry takes a real commit, so the sizes are what two cores manage in about half a minute.
+//! Every entry takes a real commit by two members, so the sizes are small. The large one exceeds the 20,000 entries and
+//! 4 MiB of log that a leader used to keep for its followers.
 
 use crate::{
     Result,
