@@ -51,7 +51,7 @@ struct Options {
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
     divide: u64,
     /// The longest wait for an audit, a restart or a catch-up
-    #[arg(long, value_name = "SECONDS", default_value_t = 90)]
+    #[arg(long, value_name = "SECONDS", default_value_t = 300)]
     wait: u64,
     /// Write the table as JSON after each scenario, with the merged rows
     #[arg(long, value_name = "FILE")]

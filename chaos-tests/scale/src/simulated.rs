@@ -10,6 +10,7 @@ use crate::{
     Result,
     row::{Kind, Row, Target, Value},
 };
+use moves::Indexes;
 
 /// Bytes on a full disk.
 const DISK_BYTES: f64 = 16e12;
@@ -50,6 +51,11 @@ pub fn rows() -> Vec<Row> {
     let packs = [("alone in its pack", 1), ("in a full pack", 4)];
     let clusters = [5, 50].map(moves::Cluster::new);
     let clusters = [("5 hosts", &clusters[0]), ("50 hosts", &clusters[1])];
+    let rebuild = |name, indexes| {
+        row(name, "h", clusters, Target::AtMost(12.0), |build, cluster| {
+            moves::rebuild_hours(build, cluster, indexes)
+        })
+    };
     vec![
         row("Opening a hard disk", "s", segments, Target::AtMost(60.0), store::open_seconds),
         row(
@@ -60,13 +66,8 @@ pub fn rows() -> Vec<Row> {
             store::scrub_days,
         ),
         row("GET of 1 MB from hard disks", "seeks", packs, Target::AtMost(4.0), store::get_seeks),
-        row(
-            "Rebuild of a 16 TB disk beside clients",
-            "h",
-            clusters,
-            Target::AtMost(12.0),
-            moves::rebuild_hours,
-        ),
+        rebuild("Rebuild of a 16 TB disk beside clients", Indexes::OnSsd),
+        rebuild("The same without an SSD or a cache for the indexes", Indexes::OnDisk),
         row("Filling a new host beside clients", "h", clusters, Target::None, moves::rebalance_hours),
     ]
 }

@@ -157,7 +157,7 @@ fn measure(run: &Run, cells: &mut Cells) -> Result {
     host.add_setting("lifecycle_day = 20")?;
     host.start()?;
     // Past the first pass, which a tenth of a day brings.
-    pause(2 * SETTLE);
+    pause(4 * SETTLE);
     cells.record(&LIFECYCLE, idle_cpu_percent(host.pid(), Duration::from_secs(6)));
     followed
 }

@@ -69,18 +69,26 @@ impl Cluster {
     }
 }
 
-pub fn rebuild_hours(build: Build, cluster: &Cluster) -> Result<f64> {
+/// Where the disks' indexes are. The earlier build had them on the disks.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Indexes {
+    OnSsd,
+    /// Every lookup misses the cache and costs a seek.
+    OnDisk,
+}
+
+pub fn rebuild_hours(build: Build, cluster: &Cluster, indexes: Indexes) -> Result<f64> {
     let mut topology = cluster.0.clone()?;
     let packs = packs_per_group(&topology);
     topology.devices[0].1.duty = Duty::Out;
-    Simulation::new(build, topology, packs, Some(DeviceId(0))).run()
+    Simulation::new(build, topology, packs, Some(DeviceId(0)), indexes).run()
 }
 
 pub fn rebalance_hours(build: Build, cluster: &Cluster) -> Result<f64> {
     let mut topology = cluster.0.clone()?;
     let (packs, disks) = (packs_per_group(&topology), topology.devices.len());
     topology.devices.extend((disks..disks + DISKS_PER_HOST).map(device));
-    Simulation::new(build, topology, packs, None).run()
+    Simulation::new(build, topology, packs, None, Indexes::OnSsd).run()
 }
 
 fn packs_per_group(topology: &Topology) -> u64 {
@@ -118,6 +126,7 @@ struct Simulation {
     topology: Topology,
     packs: u64,
     lost: Option<DeviceId>,
+    seeks_per_read: u64,
     waiting: Vec<Change>,
     moves: BTreeMap<PgId, Move>,
     hosts: Vec<HostState>,
@@ -127,12 +136,13 @@ struct Simulation {
 }
 
 impl Simulation {
-    fn new(build: Build, topology: Topology, packs: u64, lost: Option<DeviceId>) -> Self {
+    fn new(build: Build, topology: Topology, packs: u64, lost: Option<DeviceId>, indexes: Indexes) -> Self {
         let disks = topology.devices.len();
         Self {
             build,
             packs,
             lost,
+            seeks_per_read: if build == Build::After && indexes == Indexes::OnSsd { 1 } else { 2 },
             waiting: plan(&topology).changes,
             topology,
             moves: BTreeMap::new(),
@@ -235,9 +245,11 @@ impl Simulation {
         if !wait.is_zero() {
             return self.steps.push(Reverse((now + wait, group, Step::Read)));
         }
-        // One seek in the index, and one to the shard.
-        let reads =
-            planned.reads.iter().map(|disk| Self::use_disk(&mut self.disk_free_at[disk.0 as usize], now, 2));
+        let seeks = self.seeks_per_read;
+        let reads = planned
+            .reads
+            .iter()
+            .map(|disk| Self::use_disk(&mut self.disk_free_at[disk.0 as usize], now, seeks));
         let read = reads.max().unwrap_or(now);
         let transfer = Duration::from_secs_f64((planned.reads.len() * SHARD_BYTES) as f64 / NETWORK);
         host.network_free_at = now.max(host.network_free_at) + transfer;
