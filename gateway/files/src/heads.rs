@@ -1,4 +1,4 @@
-//! Where the journals of spaces end that somebody waits for. One task asks the metadata which buckets changed, and reads
+//! Tracks the journal heads of the spaces that clients follow. One task asks the metadata which buckets changed, and reads
 //! only those.
 
 use holdfast_core::ids::BucketId;

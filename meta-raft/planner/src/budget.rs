@@ -19,7 +19,7 @@ const BURST: Duration = Duration::from_millis(500);
 /// Kinds of work. Without an operator's limit, none takes what another was given.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Work {
-    /// The rebuild of a pack that can lose no more shards. It has the whole rate, whoever is served.
+    /// The rebuild of a pack that can lose no more shards. It gets the full rate even while clients are served.
     Urgent,
     Rebuild,
     /// The scrub of one disk, named by any number. An eighth of its rate reads 16 TB in a week.

@@ -15,12 +15,12 @@ const STEP_MAX: u64 = 50_000;
 /// Bytes that are kept for the archive, however small the limit is. Beyond them the archive begins anew.
 const UNARCHIVED_BYTES_MIN: u64 = 256 << 20;
 
-/// The default limit: a share of the metadata disk, and at most ten minutes of the fastest ingest.
+/// The default limit: a share of the metadata disk, and at most ten minutes of log at 14 MB/s.
 pub fn default_limit(disk_bytes: u64) -> u64 {
     (disk_bytes / 32).min(8 << 30)
 }
 
-/// Who may still need entries. Each number is the last entry that is not needed.
+/// The readers of the log. Each reader's number is the last entry that it no longer needs.
 #[derive(Debug, Clone, Copy)]
 pub struct Needs {
     pub compacted: u64,

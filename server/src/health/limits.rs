@@ -13,7 +13,7 @@ use holdfast_proto::HostFacts;
 /// A limit is reported from this share of it on.
 const NEAR_PERCENT: u64 = 80;
 
-/// The metadata that one raft group is designed for: by calculation, that of 3 PB in a billion files. It is not enforced.
+/// The metadata that one raft group is designed for. It is not enforced.
 const METADATA_BYTES_MAX: u64 = 2_000_000_000_000;
 
 /// A metadata disk is nearly full when the metadata cannot grow by a quarter, or by this many bytes, above the disk's reserve.

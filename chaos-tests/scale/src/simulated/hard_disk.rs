@@ -22,7 +22,7 @@ pub fn seconds(seeks: u64, bytes: u64) -> f64 {
 
 #[derive(Default)]
 struct State {
-    /// What was written, by offset and without trailing zeros. Shards of zeros thus cost only their header.
+    /// The written bytes by offset, without trailing zeros. A shard of zeros thus costs only its header.
     segments: BTreeMap<SegmentId, BTreeMap<u64, Vec<u8>>>,
     /// Where the last read ended.
     head: Option<(SegmentId, u64)>,
