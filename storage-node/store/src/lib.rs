@@ -11,14 +11,12 @@
 mod disk;
 mod fs_disk;
 mod record;
-#[cfg(any(test, feature = "sim"))]
 mod sim_disk;
 mod store;
 
 pub use disk::{Disk, SegmentId, Space};
 pub use fs_disk::FsDisk;
 pub use record::{BadHeader, HEADER_BYTES, Header};
-#[cfg(any(test, feature = "sim"))]
 pub use sim_disk::SimDisk;
 pub use store::{
     Inventory, PutShard, Recovered, SEGMENT_BYTES, ScrubEntry, ScrubWindow, ShardError, ShardId, ShardStore,
