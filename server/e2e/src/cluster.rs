@@ -87,9 +87,18 @@ impl Cluster {
 
     /// Where devices sync with a gateway.
     pub fn sync(&self, gateway: &str) -> String {
-        let config = std::fs::read_to_string(self.dir(gateway).join("config.toml")).expect("it has one");
-        let line = config.lines().find_map(|line| line.strip_prefix("sync = "));
-        line.expect("devices sync there").trim_matches('"').to_owned()
+        self.setting(gateway, "sync")
+    }
+
+    /// The address of a gateway's web port.
+    pub fn web(&self, gateway: &str) -> String {
+        self.setting(gateway, "web")
+    }
+
+    fn setting(&self, node: &str, name: &str) -> String {
+        let config = std::fs::read_to_string(self.dir(node).join("config.toml")).expect("a configuration");
+        let value = config.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(" = "));
+        value.unwrap_or_else(|| panic!("{node} has no setting {name}")).trim_matches('"').to_owned()
     }
 
     /// Waits until the status is as `wanted`.

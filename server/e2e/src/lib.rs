@@ -16,6 +16,7 @@ pub mod network;
 pub mod nginx;
 pub mod random;
 pub mod suites;
+pub mod token_issuer;
 
 pub use binaries::{binary, holdfast, workspace_root};
 pub use holdfast_chaos_tests_cluster::client::{self, Client};

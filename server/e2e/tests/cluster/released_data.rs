@@ -2,6 +2,8 @@
 //!
 //! `fixtures/generate.py` makes the archives and describes their layout. Each has a manifest of what must be readable.
 
+mod teams;
+
 use crate::common::{
     self, Client, Server,
     client::{Response, exchange},
@@ -19,9 +21,6 @@ use std::{
     process::Command,
 };
 
-const SINGLE: &str = "data-of-cluster-version-20-single.tar.xz";
-const CLUSTER: &str = "data-of-cluster-version-20-cluster.tar.xz";
-
 /// The space that the fixture's client syncs.
 const SPACE: &str = "docs";
 
@@ -37,6 +36,8 @@ struct Manifest {
     links: Vec<Link>,
     /// The synced folder after the client has caught up, in the format of [`folder_contents`].
     folder: BTreeSet<String>,
+    /// Absent before cluster version 22.
+    teams: Option<teams::Teams>,
 }
 
 #[derive(Deserialize)]
@@ -102,15 +103,40 @@ struct Link {
     password: Option<String>,
 }
 
-#[test]
-fn a_single_process_serves_released_data() {
-    let fixture = Fixture::unpack(SINGLE);
+/// Defines the tests of one released cluster version.
+macro_rules! release {
+    ($module:ident, $version:literal) => {
+        mod $module {
+            #[test]
+            fn a_single_process_serves_released_data() {
+                super::check_single($version);
+            }
+
+            #[test]
+            fn a_released_client_state_resumes_syncing() {
+                super::check_client($version);
+            }
+
+            #[test]
+            fn a_cluster_serves_released_data() {
+                super::check_cluster($version);
+            }
+        }
+    };
+}
+
+release!(version_20, 20);
+release!(version_22, 22);
+
+fn check_single(version: u32) {
+    let fixture = Fixture::unpack(version, "single");
     let sync = common::free_address();
     let server = fixture.start_single(&sync);
     fixture.check_listings(&server.s3);
     fixture.check_contents(&server.s3);
     fixture.check_access(&server.s3);
     fixture.check_links(&server.s3);
+    fixture.check_teams(&server.s3, || server.web.clone().expect("a web port"));
     fixture.check_logins_and_shares(&sync);
     fixture.write_new_objects(&server.s3);
     assert_eq!(server.stop(), Some(0));
@@ -120,21 +146,19 @@ fn a_single_process_serves_released_data() {
     fixture.check_new_objects(&server.s3);
 }
 
-#[test]
-fn a_released_client_state_resumes_syncing() {
-    let fixture = Fixture::unpack(SINGLE);
+fn check_client(version: u32) {
+    let fixture = Fixture::unpack(version, "single");
     let sync = common::free_address();
     let server = fixture.start_single(&sync);
     fixture.check_client_resumes(&server.s3, &sync);
 }
 
-#[test]
-fn a_cluster_serves_released_data() {
+fn check_cluster(version: u32) {
     // The hosts have fixed addresses in 127.20.0.0/24. Another run of this test on the same machine must wait.
     let lock =
         fs::File::create(std::env::temp_dir().join("holdfast-released-data.lock")).expect("a lock file");
     lock.lock().expect("the lock");
-    let fixture = Fixture::unpack(CLUSTER);
+    let fixture = Fixture::unpack(version, "cluster");
     let mut cluster = fixture.start_cluster();
     assert_eq!(cluster.gateways.len(), 3);
     for s3 in &cluster.gateways {
@@ -144,6 +168,7 @@ fn a_cluster_serves_released_data() {
         fixture.check_links(s3);
     }
     fixture.check_client_resumes(&cluster.gateways[0], &cluster.sync("gateway-1"));
+    fixture.check_teams(&cluster.gateways[0], || cluster.web("gateway-3"));
     fixture.check_logins_and_shares(&cluster.sync("gateway-2"));
     fixture.write_new_objects(&cluster.gateways[2]);
 
@@ -164,14 +189,17 @@ struct Fixture {
 }
 
 impl Fixture {
-    fn unpack(name: &str) -> Self {
+    fn unpack(version: u32, kind: &str) -> Self {
+        let name = &format!("data-of-cluster-version-{version}-{kind}.tar.xz");
         let dir = tempfile::tempdir().expect("a temporary directory");
         let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures").join(name);
         let mut tar = Command::new("tar");
         tar.args(["--no-same-owner", "-xJf"]).arg(&archive).arg("-C").arg(dir.path());
         assert!(tar.status().expect("tar runs").success(), "{name} cannot be unpacked");
         let text = fs::read_to_string(dir.path().join("manifest.json")).expect("a manifest");
-        Self { dir, manifest: serde_json::from_str(&text).expect("a valid manifest") }
+        let manifest: Manifest = serde_json::from_str(&text).expect("a valid manifest");
+        assert_eq!(manifest.teams.is_some(), version >= 22);
+        Self { dir, manifest }
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -180,7 +208,8 @@ impl Fixture {
 
     fn start_single(&self, sync: &str) -> Server {
         let data = self.path("data");
-        let mut command = common::command(&data, &["--devices", "3", "--ec", "2+1", "--sync", sync]);
+        let options = ["--devices", "3", "--ec", "2+1", "--sync", sync, "--web", "127.0.0.1:0"];
+        let mut command = common::command(&data, &options);
         // The owner's keys must come from the data directory.
         command.env_remove("HOLDFAST_ACCESS_KEY").env_remove("HOLDFAST_SECRET_KEY");
         Server::spawn(command, &data)

@@ -1,72 +1,16 @@
 //! Roles for whoever an identity provider vouches for.
 
 use crate::common;
-use aws_sdk_sts::{
-    Client as Sts,
-    config::{Builder, Region},
-};
 use base64::{Engine, prelude::BASE64_URL_SAFE_NO_PAD};
 use common::{
     Client, SECRET_KEY, Server,
     cluster::Cluster,
     suites::{libraries, run},
+    token_issuer::Provider,
 };
 use jsonwebtoken::{Algorithm, EncodingKey, Header, encode};
 use serde_json::{Value, json};
-use std::{
-    io::{BufRead, BufReader, Write},
-    net::{SocketAddr, TcpListener},
-    process::Command,
-    time::{SystemTime, UNIX_EPOCH},
-};
-
-/// A provider with one key, on a port of its own.
-struct Provider {
-    address: SocketAddr,
-    key: rcgen::KeyPair,
-}
-
-impl Provider {
-    fn start() -> Self {
-        let key = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key");
-        let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-        let address = listener.local_addr().expect("an address");
-        let point = key.public_key_raw();
-        let part = |range: std::ops::Range<usize>| BASE64_URL_SAFE_NO_PAD.encode(&point[range]);
-        let jwk = json!({"kty": "EC", "crv": "P-256", "kid": "k1", "use": "sig", "alg": "ES256",
-            "x": part(1..33), "y": part(33..65)});
-        std::thread::spawn(move || {
-            for stream in listener.incoming().flatten() {
-                let mut line = String::new();
-                let mut reader = BufReader::new(&stream);
-                reader.read_line(&mut line).expect("a request");
-                let body = match line.contains("openid-configuration") {
-                    true => {
-                        json!({"issuer": format!("http://{address}"), "jwks_uri": format!("http://{address}/keys")})
-                    }
-                    false => json!({"keys": [jwk.clone()]}),
-                };
-                let body = body.to_string();
-                let length = body.len();
-                write!(
-                    &stream,
-                    "HTTP/1.1 200 OK\r\ncontent-length: {length}\r\nconnection: close\r\n\r\n{body}"
-                )
-                .expect("an answer");
-            }
-        });
-        Self { address, key }
-    }
-
-    fn token(&self, change: impl FnOnce(&mut Value)) -> String {
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("a clock after 1970").as_secs();
-        let mut claims = json!({"iss": format!("http://{}", self.address), "sub": "repo:main", "aud": "builds",
-            "exp": now + 300, "iat": now});
-        change(&mut claims);
-        let header = Header { kid: Some("k1".to_owned()), ..Header::new(Algorithm::ES256) };
-        encode(&header, &claims, &EncodingKey::from_ec_der(&self.key.serialize_der())).expect("a token")
-    }
-}
+use std::process::Command;
 
 fn form(fields: &[(&str, &str)]) -> String {
     form_urlencoded::Serializer::new(String::new()).extend_pairs(fields).finish()
@@ -90,17 +34,6 @@ fn between<'a>(text: &'a str, name: &str) -> &'a str {
 }
 
 const ROLE: &str = "arn:aws:iam::000000000000:role/builder";
-
-/// The SDK for Rust asks for a session, with nothing but the token.
-fn by_rust_sdk(address: &str, token: &str) {
-    let config = Builder::new().region(Region::new("us-east-1")).endpoint_url(format!("http://{address}"));
-    let asked = Sts::from_conf(config.build()).assume_role_with_web_identity();
-    let asked = asked.role_arn(ROLE).role_session_name("run-2").web_identity_token(token).send();
-    let runtime = tokio::runtime::Runtime::new().expect("a runtime");
-    let session = runtime.block_on(asked).expect("a session");
-    assert_eq!(session.subject_from_web_identity_token(), Some("repo:main"));
-    assert!(session.credentials().is_some_and(|keys| !keys.session_token().is_empty()));
-}
 
 /// boto3 reads an object as programs do that are told of a role and of a file with a token, and of no keys.
 fn by_boto3(address: &str, token: &str) {
@@ -164,7 +97,6 @@ fn assume_with_tokens(address: &str, client: &Client) -> Vec<String> {
     let get = |path: &str| builder.with_headers("GET", path, &[("x-amz-security-token", token)], b"");
     assert_eq!((get("/builds/k").status, get("/builds/k").body), (200, b"artifact".to_vec()));
     assert_eq!(get("/").status, 403);
-    by_rust_sdk(address, &provider.token(|_| {}));
     by_boto3(address, &provider.token(|_| {}));
 
     // Tokens that say what is not so, in each way.

@@ -14,8 +14,6 @@ mod proxies;
 mod races;
 mod replication;
 mod request_forms;
-mod rust_sdk;
-mod sdk;
 mod signatures;
 mod slow_clients;
 mod tls;

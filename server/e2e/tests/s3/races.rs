@@ -1,282 +1,227 @@
-//! Races of many writers for whatever may be demanded of a write: one wins, and what is there is what that one left.
+//! Concurrent conditional writes: exactly one writer wins, and the object is what that writer left.
 
-use crate::{common, sdk};
-use aws_sdk_s3::{
-    Client,
-    primitives::{ByteStream, DateTime},
-    types::{Delete, ObjectIdentifier},
-};
-use common::{ACCESS_KEY, SECRET_KEY, Server, cluster::Cluster, noise};
-use sdk::{begin, client, code, put};
-use tokio::task::JoinSet;
+use crate::common::{Client, Server, client::Response, cluster::Cluster, noise};
+use base64::{Engine as _, prelude::BASE64_STANDARD};
+use sha2::{Digest, Sha256};
+use std::{sync::Barrier, thread, time::Duration};
 
-/// Writers of one race.
+/// Writers in one race.
 const RACERS: usize = 12;
 
-/// Runs as many as [`RACERS`] at once, each with its number: how many won, and with what the others were refused.
-async fn race<F: Future<Output = Result<(), String>> + Send + 'static>(
-    run: impl Fn(usize) -> F,
-) -> (usize, Vec<String>) {
-    let mut tasks = JoinSet::new();
-    (0..RACERS).for_each(|number| drop(tasks.spawn(run(number))));
-    let outcomes = tasks.join_all().await;
-    let lost = outcomes.iter().filter_map(|outcome| outcome.clone().err()).collect();
-    (outcomes.iter().filter(|outcome| outcome.is_ok()).count(), lost)
+const IF_ABSENT: (&str, &str) = ("if-none-match", "*");
+
+/// Success, or S3's error code.
+type Outcome = Result<(), String>;
+
+/// A copy, a completion and a batch deletion can report an error in the body of a 200 response.
+fn outcome(response: &Response) -> Outcome {
+    let code = response.elements("Code").pop();
+    assert!(code.is_some() || response.status < 300, "{response:?}");
+    code.map_or(Ok(()), Err)
 }
 
-fn one_won(what: &str, (won, lost): (usize, Vec<String>)) {
+/// Runs [`RACERS`] requests at once. Returns the number of successes and the errors of the others.
+fn race(run: impl Fn(usize) -> Outcome + Sync) -> (usize, Vec<String>) {
+    let start = Barrier::new(RACERS);
+    let racer = |number| {
+        start.wait();
+        run(number)
+    };
+    let lost: Vec<String> = thread::scope(|scope| {
+        let threads: Vec<_> = (0..RACERS).map(|number| scope.spawn(move || racer(number))).collect();
+        threads.into_iter().filter_map(|thread| thread.join().expect("a racer finishes").err()).collect()
+    });
+    (RACERS - lost.len(), lost)
+}
+
+fn assert_one_wins(what: &str, run: impl Fn(usize) -> Outcome + Sync) {
+    let (won, lost) = race(run);
     assert_eq!(won, 1, "{what}: {lost:?}");
-    let known = |code: &String| {
-        ["PreconditionFailed", "ConditionalRequestConflict", "NoSuchKey", "NoSuchUpload"]
-            .contains(&code.as_str())
-    };
-    assert!(lost.iter().all(known), "{what}: {lost:?}");
+    let known = ["PreconditionFailed", "ConditionalRequestConflict", "NoSuchKey", "NoSuchUpload"];
+    assert!(lost.iter().all(|code| known.contains(&code.as_str())), "{what}: {lost:?}");
 }
 
-async fn races(s3: &Client) {
-    let body = |number: usize| ByteStream::from(format!("of {number}").into_bytes());
-    let all = |number: usize| (s3.clone(), body(number));
-    one_won(
-        "creation",
-        race(|number| {
-            let (s3, body) = all(number);
-            async move {
-                let put =
-                    s3.put_object().bucket("box").key("race").if_none_match("*").body(body).send().await;
-                if put.is_ok() { Ok(()) } else { Err(code(put)) }
-            }
-        })
-        .await,
-    );
-    let tag = || async {
-        let head = s3.head_object().bucket("box").key("race").send().await.expect("it is there");
-        head.e_tag().expect("a tag").to_owned()
-    };
-    let now = tag().await;
-    one_won(
-        "replacement",
-        race(|number| {
-            // Other bytes than the creation's: whoever wrote the same again would leave the tag as it was for the next.
-            let (s3, body, now) = (s3.clone(), body(RACERS + number), now.clone());
-            async move {
-                let put = s3.put_object().bucket("box").key("race").if_match(now).body(body).send().await;
-                if put.is_ok() { Ok(()) } else { Err(code(put)) }
-            }
-        })
-        .await,
-    );
-    let now = tag().await;
-    put(s3, "source", b"of the source").await;
-    one_won(
-        "a copy over what was read",
-        race(|_| {
-            let (s3, now) = (s3.clone(), now.clone());
-            async move {
-                let copy = s3
-                    .copy_object()
-                    .bucket("box")
-                    .key("race")
-                    .copy_source("box/source")
-                    .if_match(now)
-                    .send()
-                    .await;
-                if copy.is_ok() { Ok(()) } else { Err(code(copy)) }
-            }
-        })
-        .await,
-    );
-    one_won(
-        "a copy to where nothing is",
-        race(|_| {
-            let s3 = s3.clone();
-            async move {
-                let copy = s3
-                    .copy_object()
-                    .bucket("box")
-                    .key("new copy")
-                    .copy_source("box/source")
-                    .if_none_match("*");
-                let copy = copy.send().await;
-                if copy.is_ok() { Ok(()) } else { Err(code(copy)) }
-            }
-        })
-        .await,
-    );
-    let mut uploads = Vec::new();
-    for _ in 0..RACERS {
-        uploads.push(begin(s3, "race of parts", &[noise(9, 10)]).await);
+/// A header of an object that must exist.
+fn header_of(s3: &Client, path: &str, name: &str) -> String {
+    let head = s3.request("HEAD", path, &[], b"");
+    assert_eq!(head.status, 200, "{path}");
+    head.headers[name].clone()
+}
+
+fn put_if(s3: &Client, condition: (&str, &str), body: &str) -> Outcome {
+    outcome(&s3.with_headers("PUT", "/box/race", &[condition], body.as_bytes()))
+}
+
+/// A multipart upload with one part, ready to be completed.
+struct Upload {
+    path: String,
+    id: String,
+    parts: String,
+}
+
+impl Upload {
+    fn begin(s3: &Client, path: &str, part: &[u8]) -> Self {
+        let id = s3.request("POST", path, &[("uploads", "")], b"").elements("UploadId").remove(0);
+        let etag = &s3.request("PUT", path, &[("partNumber", "1"), ("uploadId", &id)], part).headers["etag"];
+        let parts = format!(
+            "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>{etag}</ETag></Part></CompleteMultipartUpload>"
+        );
+        Self { path: path.to_owned(), id, parts }
     }
-    one_won(
-        "a completion",
-        race(|number| {
-            let (s3, (id, list)) = (s3.clone(), uploads[number].clone());
-            async move {
-                let done = s3.complete_multipart_upload().bucket("box").key("race of parts").upload_id(id);
-                let done = done.multipart_upload(list).if_none_match("*").send().await;
-                if done.is_ok() { Ok(()) } else { Err(code(done)) }
-            }
-        })
-        .await,
-    );
-    let now = s3.head_object().bucket("box").key("race of parts").send().await.expect("it is there");
-    let now = now.e_tag().expect("a tag").to_owned();
-    let mut uploads = Vec::new();
-    for number in 0..RACERS {
-        uploads.push(begin(s3, "race of parts", &[noise(number as u64, 11)]).await);
+
+    fn complete(&self, s3: &Client, conditions: &[(&str, &str)]) -> Outcome {
+        let query = [("uploadId", self.id.as_str())];
+        let response = s3.try_request("POST", &self.path, &query, conditions, self.parts.as_bytes());
+        outcome(&response.expect("the server answers"))
     }
-    one_won(
-        "a completion over what was read",
-        race(|number| {
-            let (s3, now, (id, list)) = (s3.clone(), now.clone(), uploads[number].clone());
-            async move {
-                let done = s3.complete_multipart_upload().bucket("box").key("race of parts").upload_id(id);
-                let done = done.multipart_upload(list).if_match(now).send().await;
-                if done.is_ok() { Ok(()) } else { Err(code(done)) }
-            }
-        })
-        .await,
-    );
+
+    fn abort(&self, s3: &Client) -> Outcome {
+        outcome(&s3.request("DELETE", &self.path, &[("uploadId", &self.id)], b""))
+    }
 }
 
-/// What a deletion demands of the object that it is about.
-#[derive(Debug, Clone)]
-enum Demand {
-    Tag(String),
-    Size(i64),
-    Date(DateTime),
-}
+fn conditional_writes(s3: &Client) {
+    assert_one_wins("creation", |number| put_if(s3, IF_ABSENT, &format!("first {number}")));
+    // The bodies differ from the first ones. The same body would keep the ETag, and a second writer could win.
+    let etag = header_of(s3, "/box/race", "etag");
+    assert_one_wins("replacement", |number| put_if(s3, ("if-match", &etag), &format!("second {number}")));
 
-/// Deletes `race` under a demand, alone or as one of a batch.
-async fn delete(s3: &Client, demand: Demand, in_batch: bool) -> Result<(), String> {
-    let (alone, one) =
-        (s3.delete_object().bucket("box").key("race"), ObjectIdentifier::builder().key("race"));
-    let (alone, one) = match demand {
-        Demand::Tag(tag) => (alone.if_match(&tag), one.e_tag(tag)),
-        Demand::Size(size) => (alone.if_match_size(size), one.size(size)),
-        Demand::Date(date) => (alone.if_match_last_modified_time(date), one.last_modified_time(date)),
+    let etag = header_of(s3, "/box/race", "etag");
+    s3.put("/box/source", b"of the source");
+    let copy = |path, condition| {
+        outcome(&s3.with_headers("PUT", path, &[("x-amz-copy-source", "box/source"), condition], b""))
     };
+    assert_one_wins("a copy over an object", |_| copy("/box/race", ("if-match", &etag)));
+    assert_one_wins("a copy to a new key", |_| copy("/box/new copy", IF_ABSENT));
+
+    let path = "/box/race of parts";
+    let uploads: Vec<_> = (0..RACERS).map(|_| Upload::begin(s3, path, &noise(9, 10))).collect();
+    assert_one_wins("a completion", |number| uploads[number].complete(s3, &[IF_ABSENT]));
+    let etag = header_of(s3, path, "etag");
+    let uploads: Vec<_> = (0..RACERS as u64).map(|seed| Upload::begin(s3, path, &noise(seed, 11))).collect();
+    assert_one_wins("a completion over an object", |number| {
+        uploads[number].complete(s3, &[("if-match", &etag)])
+    });
+}
+
+/// A property of an object that a deletion can require, by its names in three places.
+struct Property {
+    response_header: &'static str,
+    request_header: &'static str,
+    batch_element: &'static str,
+}
+
+const ETAG: Property =
+    Property { response_header: "etag", request_header: "if-match", batch_element: "ETag" };
+const SIZE: Property = Property {
+    response_header: "content-length",
+    request_header: "x-amz-if-match-size",
+    batch_element: "Size",
+};
+const DATE: Property = Property {
+    response_header: "last-modified",
+    request_header: "x-amz-if-match-last-modified-time",
+    batch_element: "LastModifiedTime",
+};
+
+/// Deletes `race` if the property has this value, alone or in a batch.
+fn delete_if(s3: &Client, property: &Property, value: &str, in_batch: bool) -> Outcome {
     if !in_batch {
-        let gone = alone.send().await;
-        return if gone.is_ok() { Ok(()) } else { Err(code(gone)) };
+        return outcome(&s3.with_headers("DELETE", "/box/race", &[(property.request_header, value)], b""));
     }
-    let batch = Delete::builder().objects(one.build().expect("a key")).build().expect("a list");
-    let answer = s3.delete_objects().bucket("box").delete(batch).send().await.expect("an answer");
-    answer.errors().first().map_or(Ok(()), |error| Err(error.code().expect("a code").to_owned()))
+    let element = property.batch_element;
+    let body = format!("<Delete><Object><Key>race</Key><{element}>{value}</{element}></Object></Delete>");
+    let checksum = BASE64_STANDARD.encode(Sha256::digest(&body));
+    let headers = [("x-amz-checksum-sha256", checksum.as_str())];
+    let response = s3.try_request("POST", "/box", &[("delete", "")], &headers, body.as_bytes());
+    let response = response.expect("the server answers");
+    assert_eq!(response.status, 200, "{}", response.text());
+    outcome(&response)
 }
 
-/// Writes an object: the date that it gets.
-async fn modified(s3: &Client, key: &str) -> DateTime {
-    put(s3, key, b"").await;
-    let head = s3.head_object().bucket("box").key(key).send().await.expect("it is there");
-    *head.last_modified().expect("a date")
+/// Writes an empty object and returns its `Last-Modified`.
+fn touch(s3: &Client, path: &str) -> String {
+    s3.put(path, b"");
+    header_of(s3, path, "last-modified")
 }
 
-/// Deletions whose demand does not hold delete nothing.
-async fn deletions_that_come_too_late(s3: &Client) {
-    let before = DateTime::from_secs(modified(s3, "race").await.secs() - 1);
-    for demand in [Demand::Tag(format!("\"{}\"", "0".repeat(32))), Demand::Size(1), Demand::Date(before)] {
+fn deletions_with_false_conditions(s3: &Client) {
+    let written = httpdate::parse_http_date(&touch(s3, "/box/race")).expect("a date");
+    let earlier = httpdate::fmt_http_date(written - Duration::from_secs(1));
+    for (property, value) in [(ETAG, format!("\"{}\"", "0".repeat(32))), (SIZE, "1".into()), (DATE, earlier)]
+    {
         for in_batch in [false, true] {
-            let refused = delete(s3, demand.clone(), in_batch).await;
-            assert_eq!(refused, Err("PreconditionFailed".to_owned()), "{demand:?}");
+            let refused = delete_if(s3, &property, &value, in_batch);
+            assert_eq!(refused, Err("PreconditionFailed".to_owned()), "{value}");
         }
     }
-    s3.head_object().bucket("box").key("race").send().await.expect("it is still there");
+    assert_eq!(s3.get("/box/race"), b"");
 }
 
-/// Deletions under a demand, against writes of who read the same object.
-async fn deletions_against_writes(s3: &Client) {
-    for (which, in_batch) in (0..3).flat_map(|which| [(which, false), (which, true)]) {
-        put(s3, "race", b"the last").await;
-        let head = s3.head_object().bucket("box").key("race").send().await.expect("it is there");
-        let now = head.e_tag().expect("a tag").to_owned();
-        let demand = match which {
-            0 => Demand::Tag(now.clone()),
-            1 => Demand::Size(head.content_length().expect("a length")),
-            _ => Demand::Date(*head.last_modified().expect("a date")),
-        };
-        // A date is told to the second, and who writes within it changes nothing that a deletion by date could see.
-        while modified(s3, "clock").await <= *head.last_modified().expect("a date") {}
-        let (won, lost) = race(|number| {
-            let (s3, demand, now) = (s3.clone(), demand.clone(), now.clone());
-            async move {
-                if number % 2 == 0 {
-                    delete(&s3, demand, in_batch).await
-                } else {
-                    let body = ByteStream::from(format!("of writer {number}").into_bytes());
-                    let put = s3.put_object().bucket("box").key("race").if_match(now).body(body).send().await;
-                    if put.is_ok() { Ok(()) } else { Err(code(put)) }
-                }
-            }
-        })
-        .await;
+/// Conditional deletions race with conditional writes of the same object.
+fn deletions_against_writes(s3: &Client) {
+    for (property, in_batch) in [ETAG, SIZE, DATE].iter().flat_map(|one| [(one, false), (one, true)]) {
+        s3.put("/box/race", b"the last");
+        let [etag, date, value] =
+            ["etag", "last-modified", property.response_header].map(|name| header_of(s3, "/box/race", name));
+        // Dates have whole seconds, so a deletion by date cannot notice a write in the same second.
+        while touch(s3, "/box/clock") == date {}
+        let (won, lost) = race(|number| match number % 2 {
+            0 => delete_if(s3, property, &value, in_batch),
+            _ => put_if(s3, ("if-match", &etag), &format!("of writer {number}")),
+        });
         let known = |code: &String| ["PreconditionFailed", "NoSuchKey"].contains(&code.as_str());
-        assert!(lost.iter().all(known), "{demand:?}: {lost:?}");
-        let left = s3.get_object().bucket("box").key("race").send().await;
-        match left {
-            // Somebody wrote first, and nobody could delete it; the other writers had read what was no more.
-            Ok(found) => {
-                let bytes = found.body.collect().await.expect("bytes").to_vec();
-                assert!(bytes.starts_with(b"of writer"), "{demand:?}");
-                assert!(won == 1, "{demand:?}: {won} won, {lost:?}");
-            }
-            Err(_) if matches!(demand, Demand::Tag(_)) => assert_eq!(won, 1, "{demand:?}: {lost:?}"),
-            // Without a tag, a deletion that found nothing did what was asked; every writer came too late.
-            Err(_) => assert!(lost.len() >= RACERS / 2, "{demand:?}: {lost:?}"),
+        assert!(lost.iter().all(known), "{value}: {lost:?}");
+        let left = s3.request("GET", "/box/race", &[], b"");
+        assert!(left.status == 404 || left.body.starts_with(b"of writer"), "{value}: {}", left.text());
+        if left.status == 200 || value == etag {
+            assert_eq!(won, 1, "{value}: {lost:?}");
+        } else {
+            // A deletion by size or date also succeeds if the object is gone. Every writer lost.
+            assert!(lost.len() >= RACERS / 2, "{value}: {lost:?}");
         }
     }
 }
 
-/// Completions of an upload against those who give it up: the object is there whole, or not at all.
-async fn completions_against_aborts(s3: &Client) {
+/// Completions race with aborts of the same upload: the object is whole or absent.
+fn completions_against_aborts(s3: &Client) {
     for round in 0..4 {
-        let (key, bytes) = (format!("half done {round}"), noise(round, 100_000));
-        let (id, list) = begin(s3, &key, std::slice::from_ref(&bytes)).await;
-        let (_, lost) = race(|number| {
-            let (s3, key, id, list) = (s3.clone(), key.clone(), id.clone(), list.clone());
-            async move {
-                if number % 2 == 0 {
-                    let done = s3.complete_multipart_upload().bucket("box").key(key).upload_id(id);
-                    let done = done.multipart_upload(list).send().await;
-                    if done.is_ok() { Ok(()) } else { Err("completion ".to_owned() + &code(done)) }
-                } else {
-                    let gone = s3.abort_multipart_upload().bucket("box").key(key).upload_id(id).send().await;
-                    if gone.is_ok() { Ok(()) } else { Err("abort ".to_owned() + &code(gone)) }
-                }
-            }
-        })
-        .await;
+        let (path, bytes) = (format!("/box/half done {round}"), noise(round, 100_000));
+        let upload = Upload::begin(s3, &path, &bytes);
+        let (_, lost) = race(|number| match number % 2 {
+            0 => upload.complete(s3, &[]).map_err(|code| format!("completion {code}")),
+            _ => upload.abort(s3).map_err(|code| format!("abort {code}")),
+        });
         assert!(lost.iter().all(|code| code.ends_with("NoSuchUpload")), "{lost:?}");
         let completions_lost = lost.iter().filter(|code| code.starts_with("completion")).count();
-        match s3.get_object().bucket("box").key(&key).send().await {
-            Ok(found) => {
-                assert_eq!(found.body.collect().await.expect("bytes").to_vec(), bytes);
-                assert_eq!(completions_lost, 0, "one was carried out, and the others are told the same");
-            }
-            Err(_) => assert_eq!(completions_lost, RACERS / 2, "{lost:?}"),
+        let object = s3.request("GET", &path, &[], b"");
+        if object.status == 200 {
+            assert_eq!(object.body, bytes);
+            assert_eq!(completions_lost, 0, "a repeated completion gets the same answer");
+        } else {
+            assert_eq!((object.status, completions_lost), (404, RACERS / 2), "{lost:?}");
         }
     }
 }
 
-async fn all(address: &str, access: &str, secret: &str) {
-    let s3 = client(address, access, secret);
-    s3.create_bucket().bucket("box").send().await.expect("a bucket");
-    races(&s3).await;
-    deletions_that_come_too_late(&s3).await;
-    deletions_against_writes(&s3).await;
-    completions_against_aborts(&s3).await;
+fn all_races(s3: &Client) {
+    s3.create_bucket("box");
+    conditional_writes(s3);
+    deletions_with_false_conditions(s3);
+    deletions_against_writes(s3);
+    completions_against_aborts(s3);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn of_many_writers_one_wins_at_one_process() {
+#[test]
+fn of_many_writers_one_wins_at_one_process() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let server = Server::start(&dir.path().join("data"), &[]);
-    all(&server.s3, ACCESS_KEY, SECRET_KEY).await;
+    all_races(&server.client());
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn of_many_writers_one_wins_in_a_cluster() {
+#[test]
+fn of_many_writers_one_wins_in_a_cluster() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let cluster = Cluster::up(&dir.path().join("c"), &["--gateways", "1"]);
-    let (access, secret) = cluster.keys();
-    all(&cluster.gateways[0], access, secret).await;
+    all_races(&cluster.client(0));
 }

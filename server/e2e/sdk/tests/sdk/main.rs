@@ -2,5 +2,6 @@
 
 mod rust_sdk;
 mod sdk;
+mod web_identity;
 
 use holdfast_e2e as common;

@@ -2,12 +2,17 @@
 
 use aws_sdk_s3::{
     Client,
-    config::{Builder, Credentials, Region},
+    config::{Builder, Credentials, Region, SharedHttpClient},
     error::{ProvideErrorMetadata, SdkError},
     primitives::ByteStream,
     types::{ChecksumAlgorithm, ChecksumType, CompletedMultipartUpload, CompletedPart},
 };
 use std::fmt::Debug;
+
+/// Plain HTTP. The SDK's HTTPS client would turn on features of rustls for the whole workspace.
+pub fn http() -> SharedHttpClient {
+    aws_smithy_http_client::Builder::new().build_http()
+}
 
 /// A client of a store.
 pub fn client(address: &str, access: &str, secret: &str) -> Client {
@@ -16,6 +21,7 @@ pub fn client(address: &str, access: &str, secret: &str) -> Client {
 
 pub fn client_as(address: &str, keys: Credentials) -> Client {
     let config = Builder::new()
+        .http_client(http())
         .region(Region::new("us-east-1"))
         .endpoint_url(format!("http://{address}"))
         .credentials_provider(keys)

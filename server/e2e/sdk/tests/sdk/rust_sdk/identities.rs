@@ -16,6 +16,7 @@ const TRUSTS_ALL_HERE: &str = r#"{"Version":"2012-10-17","Statement":[
 
 fn iam(address: &str, access: &str, secret: &str) -> Iam {
     let config = IamBuilder::new()
+        .http_client(sdk::http())
         .region(Region::new("us-east-1"))
         .endpoint_url(format!("http://{address}"))
         .credentials_provider(Credentials::new(access, secret, None, None, "test"));
@@ -24,6 +25,7 @@ fn iam(address: &str, access: &str, secret: &str) -> Iam {
 
 fn sts(address: &str, access: &str, secret: &str) -> Sts {
     let config = StsBuilder::new()
+        .http_client(sdk::http())
         .region(Region::new("us-east-1"))
         .endpoint_url(format!("http://{address}"))
         .credentials_provider(Credentials::new(access, secret, None, None, "test"));
