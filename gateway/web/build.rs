@@ -1,11 +1,15 @@
-//! Embeds the built web app (`web/dist`) in the binary.
+//! Embeds the built web app (`web/dist`) in the binary. A debug build only records where the app is, so that a change
+//! to the app compiles no Rust.
+
+#[path = "src/assets/directory.rs"]
+mod directory;
 
 use std::{
     env,
     error::Error,
     fmt::Write as _,
     fs, io,
-    path::{Path, PathBuf},
+    path::Path,
     process::{Command, exit},
 };
 
@@ -25,18 +29,6 @@ fn build_app(web: &Path) {
     }
 }
 
-fn collect(directory: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
-    for entry in fs::read_dir(directory)? {
-        let path = entry?.path();
-        if path.is_dir() {
-            collect(&path, files)?;
-        } else {
-            files.push(path);
-        }
-    }
-    Ok(())
-}
-
 fn main() -> Result<(), Box<dyn Error>> {
     let root = Path::new(&env::var("CARGO_MANIFEST_DIR")?).join("../..");
     let dist = root.join("web/dist");
@@ -47,17 +39,17 @@ fn main() -> Result<(), Box<dyn Error>> {
     {
         build_app(&root.join("web"));
     }
-    let mut files = Vec::new();
-    // Cargo would run this script on every build if the watched directory were missing.
-    if fs::create_dir_all(&dist).is_ok() {
-        collect(&dist, &mut files)?;
-    }
-    println!("cargo::rerun-if-changed={}", dist.display());
     let mut table = String::from("&[\n");
-    files.sort();
-    for file in files {
-        let name = format!("/{}", file.strip_prefix(&dist)?.display());
-        writeln!(table, "({name:?}, include_bytes!({file:?})),")?;
+    if env::var("PROFILE")? == "debug" && !is_installing {
+        println!("cargo::rustc-env=HOLDFAST_BUILT_WEB_DIR={}", dist.display());
+    } else {
+        println!("cargo::rerun-if-changed={}", dist.display());
+        // Cargo would run this script on every build if the watched directory were missing.
+        if fs::create_dir_all(&dist).is_ok() {
+            for (name, file) in directory::list(&dist)? {
+                writeln!(table, "({name:?}, include_bytes!({file:?})),")?;
+            }
+        }
     }
     fs::write(Path::new(&env::var("OUT_DIR")?).join("assets.rs"), table + "]")?;
     Ok(())

@@ -1,4 +1,6 @@
-//! Serves the web app's own files, which are embedded in the binary.
+//! Serves the web app's own files, which are embedded in a release build.
+
+mod directory;
 
 use axum::{
     body::Body,
@@ -6,11 +8,28 @@ use axum::{
     http::{HeaderMap, HeaderValue, Method, StatusCode, header},
     response::{IntoResponse, Response},
 };
-use std::{collections::HashMap, sync::LazyLock};
+use std::{borrow::Cow, collections::HashMap, env, fs, io, path::PathBuf, sync::LazyLock};
 
 const EMBEDDED: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/assets.rs"));
 
-static FILES: LazyLock<HashMap<&str, &[u8]>> = LazyLock::new(|| EMBEDDED.iter().copied().collect());
+/// File contents by URL path.
+type Files = HashMap<String, Cow<'static, [u8]>>;
+
+static FILES: LazyLock<Files> = LazyLock::new(|| match option_env!("HOLDFAST_BUILT_WEB_DIR") {
+    None => EMBEDDED.iter().map(|&(path, bytes)| (path.to_owned(), bytes.into())).collect(),
+    Some(built) => read_files(env::var_os("HOLDFAST_WEB_DIR").map_or(built.into(), PathBuf::from)),
+});
+
+/// Reads the app of a debug build.
+fn read_files(directory: PathBuf) -> Files {
+    let read = |(path, file)| Ok((path, fs::read(file)?.into()));
+    let files: io::Result<Files> =
+        directory::list(&directory).and_then(|files| files.into_iter().map(read).collect());
+    files.unwrap_or_else(|error| {
+        tracing::warn!(directory = %directory.display(), %error, "cannot read the web app; run \"make web\"");
+        Files::new()
+    })
+}
 
 /// The PDF viewer's image decoders are WebAssembly.
 const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; \
@@ -56,7 +75,7 @@ pub(crate) async fn serve(request: Request) -> Response {
         return (StatusCode::NOT_IMPLEMENTED, text).into_response();
     };
     let gzipped = FILES.get(format!("{path}.gz").as_str()).filter(|_| accepts_gzip(request.headers()));
-    let mut response = Response::new(Body::from(*gzipped.unwrap_or(plain)));
+    let mut response = Response::new(Body::from(&**gzipped.unwrap_or(plain)));
     // The names in /assets/ contain a hash of the content.
     let caching =
         if path.starts_with("/assets/") { "public, max-age=31536000, immutable" } else { "no-cache" };
