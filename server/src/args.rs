@@ -8,32 +8,27 @@ mod migrate;
 mod tools;
 mod users;
 
-pub use apply::{ApplyArgs, Prune};
+pub use apply::ApplyArgs;
 pub use audit::AuditCommand;
 pub use health::{HealthCommand, MaintenanceCommand, ObjectCommand};
 pub use migrate::MigrateArgs;
 pub use tools::ToolCommand;
 pub use users::{
-    At, ConsoleRole, KeyCommand, KmsCommand, KmsKeyCommand, PolicyCommand, Quota, RemoteCommand, UserCommand,
-    UsersCommand, Way, WebhookCommand, quota,
+    At, ConsoleRole, KeyCommand, KmsCommand, KmsKeyCommand, PolicyCommand, RemoteCommand, UserCommand,
+    UsersCommand, Way, WebhookCommand,
 };
 
 use clap::{Args as ClapArgs, Parser, Subcommand};
 use holdfast_core::{profile::Profile, roles::Role, size, topology::FailureDomain};
-use holdfast_gateway_bucket::classes::{STANDARD, STORAGE_CLASSES};
 use holdfast_meta_raft_machine::records::Job;
-use std::{net::SocketAddr, path::PathBuf, time::Duration};
-
-/// Default data directory of a single-host server.
-pub const DATA: &str = "./data";
-/// Default directory of the operator identity.
-pub const OPERATOR: &str = "./operator";
+use holdfast_server_config::flags::{DATA, DevArgs, OPERATOR, RecoverArgs, ServerArgs, storage_class};
+use std::{path::PathBuf, time::Duration};
 
 /// Longest lifetime of an admin token: ten years.
 const TOKEN_LIFE_MAX: Duration = Duration::from_secs(10 * 366 * 24 * 60 * 60);
 
 fn token_life(text: &str) -> Result<Duration, String> {
-    let life = crate::config::values::duration_flag(text)?;
+    let life = holdfast_server_config::values::duration_flag(text)?;
     if life <= TOKEN_LIFE_MAX { Ok(life) } else { Err("a token is good for ten years at most".to_owned()) }
 }
 
@@ -65,7 +60,7 @@ pub enum Command {
     Server(ServerArgs),
     /// Check a configuration file
     #[command(subcommand)]
-    Config(crate::config::check::ConfigCommand),
+    Config(holdfast_server_config::check::ConfigCommand),
     /// Create a cluster, join tokens and recovery keys
     #[command(subcommand, after_help = examples::CLUSTER)]
     Cluster(FoundCommand),
@@ -100,147 +95,12 @@ pub enum Command {
     Tool(ToolCommand),
 }
 
-/// Arguments of `holdfast dev`.
-#[derive(Debug, ClapArgs)]
-pub struct DevArgs {
-    /// Directory for metadata, keys and devices
-    #[arg(long, value_name = "DIR", default_value = DATA)]
-    pub data: PathBuf,
-    /// Listen address for S3
-    #[arg(long, value_name = "ADDR:PORT", default_value = "127.0.0.1:9000")]
-    pub s3: SocketAddr,
-    /// Listen address for sync clients, UDP and TCP [default: the S3 port plus 2]
-    #[arg(long, value_name = "ADDR:PORT")]
-    pub sync: Option<SocketAddr>,
-    /// Listen address for the web app and WebDAV [default: the S3 port plus 3]
-    #[arg(long, value_name = "ADDR:PORT")]
-    pub web: Option<SocketAddr>,
-    /// Domain for BUCKET.NAME (S3) and BUCKET.s3-website.NAME (websites); can be repeated
-    #[arg(long = "domain", value_name = "NAME", default_value = "localhost")]
-    pub domains: Vec<String>,
-    /// Serve S3 and the web app over HTTPS with this PEM certificate; reloaded when the file changes
-    #[arg(long, value_name = "FILE", requires = "tls_key")]
-    pub tls_cert: Option<PathBuf>,
-    /// PEM private key for --tls-cert
-    #[arg(long, value_name = "FILE", requires = "tls_cert")]
-    pub tls_key: Option<PathBuf>,
-    /// Base URL of public links [default: the S3 listen address]
-    #[arg(long, value_name = "URL", value_parser = crate::config::url)]
-    pub public_url: Option<String>,
-    /// Encrypt new objects with SSE-S3 in buckets that have no default encryption
-    #[arg(long)]
-    pub encrypt: bool,
-    /// Disconnect an S3 client that leaves an upload silent or a download unread for this long [default: 60s]
-    #[arg(long, value_name = "DURATION", value_parser = crate::config::client_timeout)]
-    pub client_timeout: Option<Duration>,
-    #[command(flatten)]
-    pub proxy: crate::config::proxies::ProxyArgs,
-    /// Listen address for Prometheus metrics, served at /metrics
-    #[arg(long, value_name = "ADDR:PORT", default_value = "127.0.0.1:9001")]
-    pub metrics: SocketAddr,
-    /// Listen address for other hosts that join this one [default: a free port on 127.0.0.1]
-    #[arg(long, value_name = "ADDR:PORT")]
-    pub listen: Option<SocketAddr>,
-    /// Address at which other hosts reach this one [default: the address of --listen]
-    #[arg(long, value_name = "HOST:PORT", requires = "listen")]
-    pub advertise: Option<String>,
-    /// Listen address for the HTTPS admin API [default: off]
-    #[arg(long, value_name = "ADDR:PORT")]
-    pub admin: Option<SocketAddr>,
-    /// Number of devices, created as DIR/devices/dev-0, dev-1, ...; a larger number adds devices
-    #[arg(long, value_name = "N", default_value_t = 6)]
-    pub devices: u32,
-    /// Erasure profile: K data and M parity shards; survives M lost devices; later use "holdfast pool set"
-    #[arg(long, value_name = "K+M", default_value = "4+2")]
-    pub ec: Profile,
-    /// Root access key ID; requires --secret-key [default: generated at the first start]
-    #[arg(long, value_name = "A", env = "HOLDFAST_ACCESS_KEY", requires = "secret_key")]
-    pub access_key: Option<String>,
-    /// Root secret key; requires --access-key
-    #[arg(
-        long,
-        value_name = "S",
-        env = "HOLDFAST_SECRET_KEY",
-        requires = "access_key",
-        hide_env_values = true
-    )]
-    pub secret_key: Option<String>,
-    /// How long deleted data is kept before garbage collection, such as 30s, 10m or 1h
-    #[arg(long, value_name = "DURATION", default_value = "1h", value_parser = crate::config::values::duration_flag)]
-    pub gc_grace: Duration,
-    /// Interval in which every shard is read and verified once
-    #[arg(long, value_name = "DURATION", default_value = "14d", value_parser = crate::config::values::duration_flag)]
-    pub scrub_period: Duration,
-    /// Add a pool for a storage class on the same devices, such as STANDARD_IA=2+1; can be repeated
-    #[arg(long = "pool", value_name = "CLASS=K+M", value_parser = class_pool)]
-    pub pools: Vec<(String, Profile)>,
-    /// Length of a day for lifecycle rules; shorten it to test rules
-    #[arg(long, value_name = "SECONDS", default_value_t = 86_400, value_parser = clap::value_parser!(u64).range(1..))]
-    pub lifecycle_day: u64,
-    /// Treat all empty device directories as replaced disks, and rebuild them
-    #[arg(long)]
-    pub accept_lost: bool,
-    #[command(flatten)]
-    pub resources: crate::config::resources::Resources,
-}
-
-/// Arguments of `holdfast recover`.
-#[derive(Debug, ClapArgs)]
-#[command(group = clap::ArgGroup::new("from").required(true).args(["from_devices", "force_survivor"]))]
-pub struct RecoverArgs {
-    /// Rebuild the metadata from its backup on the devices; use when all members are lost
-    #[arg(long)]
-    pub from_devices: bool,
-    /// Continue with this member alone; the other members must never be started again
-    #[arg(long)]
-    pub force_survivor: bool,
-    /// With --from-devices: restore only this host's certificate, so that it can serve its disks to a recovery
-    #[arg(long, requires = "from_devices", conflicts_with = "data")]
-    pub identity_only: bool,
-    /// Configuration file of the host that will hold the metadata
-    #[arg(long, value_name = "FILE", conflicts_with = "data")]
-    pub config: Option<PathBuf>,
-    /// Read that host's configuration from environment variables, as "holdfast server --env" does
-    #[arg(long, conflicts_with = "data")]
-    pub env: bool,
-    /// Data directory of a single-host server
-    #[arg(long, value_name = "DIR")]
-    pub data: Option<PathBuf>,
-    /// Recovery key file [default: recovery.key in the operator or data directory]
-    #[arg(long, value_name = "FILE")]
-    pub key: Option<PathBuf>,
-    /// Local device directory to read; its server must be stopped; can be repeated
-    #[arg(long, value_name = "DIR")]
-    pub device: Vec<PathBuf>,
-    /// Address of a running storage node to read from; can be repeated
-    #[arg(long, value_name = "HOST:PORT")]
-    pub storage: Vec<String>,
-}
-
 /// Arguments of `holdfast resume-collection`.
 #[derive(Debug, ClapArgs)]
 pub struct ResumeArgs {
     /// Data directory of the server
     #[arg(long, value_name = "DIR", default_value = DATA)]
     pub data: PathBuf,
-}
-
-/// Arguments of `holdfast server`.
-#[derive(Debug, ClapArgs)]
-pub struct ServerArgs {
-    #[command(flatten)]
-    pub source: crate::config::check::Source,
-    /// Join the cluster through this metadata member; ignored if the host has already joined
-    #[arg(long, value_name = "HOST:PORT", requires = "token")]
-    pub join: Option<String>,
-    /// Join token from "holdfast cluster token create"
-    #[arg(long, value_name = "T", env = "HOLDFAST_JOIN_TOKEN", hide_env_values = true)]
-    pub token: Option<String>,
-    /// Single host only: treat all empty device directories as replaced disks, and rebuild them
-    #[arg(long)]
-    pub accept_lost: bool,
-    #[command(flatten)]
-    pub resources: crate::config::resources::Resources,
 }
 
 /// Options that every command accepts.
@@ -284,7 +144,7 @@ pub struct TokenArgs {
     #[arg(long, required = true, value_delimiter = ',', value_name = "ROLE")]
     pub role: Vec<Role>,
     /// Lifetime of the token
-    #[arg(long, value_name = "DURATION", default_value = "1h", value_parser = crate::config::values::duration_flag)]
+    #[arg(long, value_name = "DURATION", default_value = "1h", value_parser = holdfast_server_config::values::duration_flag)]
     pub ttl: Duration,
 }
 
@@ -568,21 +428,6 @@ pub enum MetaCommand {
         /// Host name of the new leader
         host: String,
     },
-}
-
-/// Reads the name of a storage class that may have a pool of its own.
-pub fn storage_class(text: &str) -> Result<String, String> {
-    if STORAGE_CLASSES.contains(&text) && text != STANDARD {
-        return Ok(text.to_owned());
-    }
-    let others: Vec<_> = STORAGE_CLASSES.into_iter().filter(|class| *class != STANDARD).collect();
-    Err(format!("a pool is for one of {}", others.join(", ")))
-}
-
-pub fn class_pool(text: &str) -> Result<(String, Profile), String> {
-    let (class, profile) = text.split_once('=').ok_or("a pool is written as CLASS=K+M")?;
-    let profile = profile.parse::<Profile>().map_err(|error| error.to_string())?;
-    Ok((storage_class(class)?, profile))
 }
 
 #[cfg(test)]

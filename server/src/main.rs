@@ -1,23 +1,14 @@
 //! `holdfast`: the server's binary. Parses, validates, runs, and answers with an exit code.
 
-mod admin;
-mod apply;
-mod cluster;
-mod identity;
-mod logging;
-mod monitor;
+mod args;
 mod operator;
-mod recorder;
-mod recover;
-mod single;
-mod system;
 mod tools;
-mod traces;
 
 use args::{Args, ClusterCommand, Command, FoundCommand, OperatorArgs, OperatorCommand, TokenCommand};
 use clap::Parser;
-use config::{Config, host::HostConfig};
-use holdfast_server::{args, config, credentials, figures, health, model};
+use holdfast_server_admin::system;
+use holdfast_server_config::{self as config, Config, host::HostConfig};
+use holdfast_server_node::{cluster, logging, recover, single, traces};
 use std::{process::ExitCode, time::Duration};
 
 /// Buffers of a megabyte are filled on one thread and freed on another, by RocksDB too: an allocator that gives them back
@@ -43,7 +34,7 @@ fn main() -> ExitCode {
         matches!(args.command, Command::Cluster(FoundCommand::Init { .. }) | Command::Recover(_));
     // User commands fall back to `./data` themselves, unless their options name another system.
     let finds_default = matches!(args.command, Command::Users(_))
-        && operator.as_os_str() == args::OPERATOR
+        && operator.as_os_str() == config::flags::OPERATOR
         && single::packaged_data().is_none();
     let operator = if writes_identity || finds_default { operator } else { single::operator_dir(operator) };
     match args.command {

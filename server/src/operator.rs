@@ -8,24 +8,28 @@ pub mod migrate;
 mod show;
 pub mod users;
 
-use crate::{
-    admin::Cluster,
-    args::{
-        AdminCommand, ClusterCommand, DeviceCommand, JobCommand, MetaCommand, NodeCommand, OperatorCommand,
-        PgCommand, PoolCommand, RepairCommand, ScrubCommand, TokenArgs,
-    },
-    cluster::identity::{HostIdentity, members_of},
-    credentials,
-    identity::Identity,
-    model::{DeviceOrder, DutyOrder},
-    system::{SystemError, io_at},
+use crate::args::{
+    AdminCommand, ClusterCommand, DeviceCommand, JobCommand, MetaCommand, NodeCommand, OperatorCommand,
+    PgCommand, PoolArgs, PoolCommand, PoolSetArgs, RepairCommand, ScrubCommand, TokenArgs,
 };
 use bytes::Bytes;
 use holdfast_core::{buffer::BufferPool, roles::Role};
 use holdfast_meta_raft_machine::{ask::AdminTokens, command::Command};
 use holdfast_meta_raft_server::{Meta, RemoteMeta};
 use holdfast_net::{Remote, Secret, Target};
-use holdfast_proto::{self as proto, call::Method, reply};
+use holdfast_proto as proto;
+use holdfast_proto::{call::Method, reply};
+use holdfast_server_admin::{
+    Cluster,
+    pools::{NewPool, PoolUpdate},
+    system::{SystemError, io_at},
+};
+use holdfast_server_config::{
+    credentials,
+    host_identity::{HostIdentity, members_of},
+    identity::Identity,
+};
+use holdfast_server_health::model::{DeviceOrder, DutyOrder};
 use serde_json::json;
 use show::say;
 use std::{path::Path, time::Duration};
@@ -112,9 +116,11 @@ impl Operator {
                 self.said(cluster.remove_node(&node, force).await?)
             }
             OperatorCommand::Pool(PoolCommand::List) => self.pools().await,
-            OperatorCommand::Pool(PoolCommand::Set(wanted)) => self.said(cluster.set_pool(&wanted).await?),
-            OperatorCommand::Pool(PoolCommand::Create(wanted)) => {
-                self.said(cluster.create_pool(&wanted).await?)
+            OperatorCommand::Pool(PoolCommand::Set(PoolSetArgs { profile, domain, groups, class })) => {
+                self.said(cluster.set_pool(&PoolUpdate { profile, domain, groups, class }).await?)
+            }
+            OperatorCommand::Pool(PoolCommand::Create(PoolArgs { profile, domain, groups, class, on })) => {
+                self.said(cluster.create_pool(&NewPool { profile, domain, groups, class, on }).await?)
             }
             OperatorCommand::Pg(PgCommand::List) => self.groups().await,
             OperatorCommand::Pg(PgCommand::Show { group }) => self.group(group).await,
@@ -267,7 +273,8 @@ impl Operator {
     /// Has a host take another disk: the host alone knows its directories.
     async fn add_device(&self, node: &str, dir: &str) -> Result<(), SystemError> {
         let (id, host) = self.cluster.host_named(node)?;
-        crate::health::limits::check_new_device(&self.cluster.topology).map_err(SystemError::Cluster)?;
+        holdfast_server_health::limits::check_new_device(&self.cluster.topology)
+            .map_err(SystemError::Cluster)?;
         let remote =
             Remote::new(self.identity.tls()?, Target::Host(id), host.address.clone(), BufferPool::new(0));
         let add = Method::AddDisk(proto::AddDisk { dir: dir.to_owned() });

@@ -1,10 +1,8 @@
 //! The commands for packages and containers: the readiness check, shell completions and man pages.
 
-use crate::{
-    args::{Args, ToolCommand},
-    system::{SystemError, io_at, refuse},
-};
+use crate::args::{Args, ToolCommand};
 use clap::CommandFactory;
+use holdfast_server_admin::system::{SystemError, io_at, refuse};
 use std::{
     io::{self, Read, Write},
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream},

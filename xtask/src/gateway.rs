@@ -1,6 +1,6 @@
 //! The layers of the gateway: which crate may import which, how large a crate may be, and who may write a version.
 
-use crate::rust_files;
+use crate::{rust_files, server::is_server_crate};
 use std::path::Path;
 
 /// Each layered crate, and the layered crates that it may depend on. A front end (`dav`, `iam`, `s3`, `sync`, `web`) appears on
@@ -22,9 +22,6 @@ const LAYERS: [(&str, &[&str]); 15] = [
     ("dav", &["common", "pipeline", "identity", "bucket", "files"]),
     ("server", &["common", "pipeline", "bucket", "files", "dav", "iam", "s3", "web"]),
 ];
-
-/// The binary, which wires all layers together.
-const BINARY: &str = "holdfast-server";
 
 /// The service layer takes no HTTP request and no sync connection.
 const SERVICES: [&str; 2] = ["bucket", "files"];
@@ -54,7 +51,7 @@ pub fn check_edge(package: &str, dependency: &str) -> Option<String> {
     let is_allowed = match (layer_of(package), layer_of(dependency)) {
         (Some((_, allowed)), Some((layer, _))) => allowed.contains(&layer),
         (Some((layer, _)), None) => !(SERVICES.contains(&layer) && PROTOCOLS.contains(&dependency)),
-        (None, Some(_)) => package == BINARY,
+        (None, Some(_)) => is_server_crate(package),
         (None, None) => true,
     };
     (!is_allowed).then(|| format!("{package} must not depend on {dependency}: see xtask/src/gateway.rs"))

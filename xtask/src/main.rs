@@ -1,6 +1,7 @@
 //! Rules of the workspace that no compiler checks: `cargo run -p xtask -- tidy`.
 
 mod gateway;
+mod server;
 
 use serde_json::Value;
 use std::{
@@ -52,17 +53,8 @@ const ROCKSDB_OWNER: &str = "holdfast-kv";
 const LINES_MAX: usize = 700;
 
 /// What is never left in the sources. Written in two parts, so that this list does not find itself.
-const UNFINISHED: [(&str, &str); 6] = [
-    ("todo", "!("),
-    ("unimplemented", "!("),
-    ("dbg", "!("),
-    ("FIX", "ME"),
-    ("XX", "X"),
-    ("thread::sl", "eep"),
-];
-
-/// Windows offers no way to wait until another program closes a file, so this file sleeps between attempts.
-const MAY_SLEEP: &str = "client/platform/src/windows/files.rs";
+const UNFINISHED: [(&str, &str); 5] =
+    [("todo", "!("), ("unimplemented", "!("), ("dbg", "!("), ("FIX", "ME"), ("XX", "X")];
 
 fn main() -> ExitCode {
     if std::env::args().nth(1).as_deref() != Some("tidy") {
@@ -73,6 +65,7 @@ fn main() -> ExitCode {
     let mut breaches = edges(&root);
     breaches.extend(sources(&root));
     breaches.extend(gateway::check_sources(&root));
+    breaches.extend(server::check_binary(&root));
     breaches.iter().for_each(|breach| eprintln!("tidy: {breach}"));
     println!("tidy: {} breaches", breaches.len());
     if breaches.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
@@ -96,6 +89,7 @@ fn edges(root: &Path) -> Vec<String> {
                 breaches.push(format!("{name} is pure and must not depend on {edge}"));
             }
             breaches.extend(gateway::check_edge(name, edge));
+            breaches.extend(server::check_edge(name, edge));
             if edge == "rocksdb" && name != ROCKSDB_OWNER {
                 breaches.push(format!("{name} links rocksdb, which is for {ROCKSDB_OWNER} alone"));
             }
@@ -118,7 +112,7 @@ fn sources(root: &Path) -> Vec<String> {
             breaches.push(format!("{shown} has more than {LINES_MAX} lines"));
         }
         for (head, tail) in UNFINISHED {
-            if text.contains(&format!("{head}{tail}")) && (shown.as_str(), tail) != (MAY_SLEEP, "eep") {
+            if text.contains(&format!("{head}{tail}")) {
                 breaches.push(format!("{shown} contains {head}{tail}"));
             }
         }

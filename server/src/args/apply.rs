@@ -25,3 +25,13 @@ pub enum Prune {
     Users,
     Policies,
 }
+
+impl From<Prune> for holdfast_server_admin::apply::Prune {
+    fn from(kind: Prune) -> Self {
+        match kind {
+            Prune::Keys => Self::Keys,
+            Prune::Users => Self::Users,
+            Prune::Policies => Self::Policies,
+        }
+    }
+}

@@ -2,6 +2,7 @@
 
 use super::examples;
 use clap::{Args as ClapArgs, Subcommand};
+use holdfast_server_config::flags::{Quota, quota};
 use std::path::PathBuf;
 
 /// How to reach the server. Without these options: the operator identity, or else a server in `./data`.
@@ -156,7 +157,7 @@ pub enum KeyCommand {
     /// that is given a root key by its flags or its configuration stops accepting that key.
     RotateRoot {
         /// How long the old key still works, such as 30m or 7d; 90 days at most
-        #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = crate::config::values::duration_flag)]
+        #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = holdfast_server_config::values::duration_flag)]
         overlap: std::time::Duration,
     },
     /// Delete an access key, or end the overlap of a replaced root key
@@ -310,17 +311,4 @@ pub enum ConsoleRole {
     Administrator,
     ReadOnly,
     None,
-}
-
-/// A storage quota in bytes; `None` is unlimited.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Quota(pub Option<u64>);
-
-/// # Errors
-/// If the text is neither a size nor `none`.
-pub fn quota(text: &str) -> Result<Quota, String> {
-    if text == "none" {
-        return Ok(Quota(None));
-    }
-    holdfast_core::size::parse(text, 1).map(|bytes| Quota(Some(bytes)))
 }

@@ -1,7 +1,9 @@
 //! `holdfast apply`.
 
 use super::{audit, meta_of, show::say};
-use crate::{apply, args::ApplyArgs, config::state::State, system::SystemError};
+use crate::args::ApplyArgs;
+use holdfast_server_admin::{apply, system::SystemError};
+use holdfast_server_config::state::State;
 use serde_json::json;
 use std::{io::Write, path::Path};
 
@@ -9,7 +11,8 @@ use std::{io::Write, path::Path};
 /// If the cluster cannot be reached, or a change cannot be made.
 pub async fn run(dir: &Path, json: bool, args: &ApplyArgs, state: &State) -> Result<(), SystemError> {
     let meta = meta_of(dir).await?;
-    let changes = apply::plan(&meta, state, &args.prune).await?;
+    let changes =
+        apply::plan(&meta, state, &Vec::from_iter(args.prune.iter().map(|kind| (*kind).into()))).await?;
     // Not `say`, which ends the process if the reader has gone.
     let show = |change: &apply::Change| {
         if !json {

@@ -4,15 +4,15 @@ use super::{
     show::{say, show_rows},
     users::{Reach, encoded},
 };
-use crate::{
-    admin::audit::{AuditPageShown, AuditRetentionChange, Origin},
-    args::{Args, AuditCommand},
-    system::SystemError,
-};
+use crate::args::{Args, AuditCommand};
 use clap::{CommandFactory, parser::ValueSource};
 use holdfast_meta_raft_server::{
     Meta,
     audit_log::{Action, OPERATOR, details_text},
+};
+use holdfast_server_admin::{
+    audit::{AuditPageShown, AuditRetentionChange, Origin},
+    system::SystemError,
 };
 use hyper::Method;
 use serde_json::json;

@@ -1,7 +1,7 @@
 //! How durable the running cluster is, and would be.
 
 use super::{Operator, show::say};
-use crate::system::SystemError;
+use holdfast_server_admin::system::SystemError;
 
 impl Operator {
     pub(super) async fn durability(&self, what_if: &[String]) -> Result<(), SystemError> {

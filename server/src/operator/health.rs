@@ -4,20 +4,17 @@ use super::{
     Operator,
     show::{rows_of, say},
 };
-use crate::{
-    admin::Cluster,
-    args::{HealthCommand, MaintenanceCommand, ObjectCommand},
-    cluster::identity::HostIdentity,
-    health::{
-        Health, Level,
-        impact::Impact,
-        quorum::{self, Outage},
-    },
-    model::Status,
-    system::SystemError,
-};
+use crate::args::{HealthCommand, MaintenanceCommand, ObjectCommand};
 use holdfast_core::text::in_one_line;
 use holdfast_meta_raft_server::RemoteMeta;
+use holdfast_server_admin::{Cluster, system::SystemError};
+use holdfast_server_config::host_identity::HostIdentity;
+use holdfast_server_health::{
+    Health, Level,
+    impact::Impact,
+    model::Status,
+    quorum::{self, Outage},
+};
 use serde::Serialize;
 use std::path::Path;
 

@@ -1,16 +1,14 @@
 //! `holdfast migrate`: problems and the summary go to standard output, progress to standard error.
 
 use super::{audit, meta_of};
-use crate::{
-    args::MigrateArgs,
-    system::{SystemError, io_at},
-};
+use crate::args::MigrateArgs;
 use bytesize::ByteSize;
 use holdfast_core::text::in_one_line;
 use holdfast_gateway_migrate::{
     Connection, Migration, Mode, Options, Problem, Report, Totals,
     iam::{self, Export, Keys},
 };
+use holdfast_server_admin::system::{SystemError, io_at};
 use serde_json::json;
 use std::{
     convert::Infallible,

@@ -1,10 +1,11 @@
 //! Tables for people, JSON for programs.
 
 use super::Operator;
-use crate::{model::Status, system::SystemError};
 use bytesize::ByteSize;
 use comfy_table::{Table, presets};
 use holdfast_core::{ids::HostId, text::in_one_line};
+use holdfast_server_admin::system::SystemError;
+use holdfast_server_health::model::Status;
 use serde::Serialize;
 use serde_json::Value;
 use std::{fmt::Display, io::Write, time::Duration};

@@ -2,26 +2,24 @@
 //! listener, or with the operator's identity.
 
 use super::show::{say, show_rows};
-use crate::{
-    admin::{
-        events::WebhookOrder,
-        kms::{KmsKeyChange, KmsKeyOrder},
-        local,
-        remotes::RemoteOrder,
-        users::{KeyOrder, RootKeyRotation, UserChange, UserOrder},
-    },
-    args::{
-        self, At, KeyCommand, KmsCommand, KmsKeyCommand, PolicyCommand, RemoteCommand, UserCommand,
-        UsersCommand, Way, WebhookCommand,
-    },
-    cluster::identity::HostIdentity,
-    system::{SystemError, io_at, refuse},
+use crate::args::{
+    self, At, KeyCommand, KmsCommand, KmsKeyCommand, PolicyCommand, RemoteCommand, UserCommand, UsersCommand,
+    Way, WebhookCommand,
 };
 use axum::body::Body;
 use holdfast_core::buffer::BufferPool;
 use holdfast_gateway_identity::administrators::AdminRole;
 use holdfast_meta_raft_server::{Meta, RemoteMeta};
 use holdfast_net::https;
+use holdfast_server_admin::{
+    events::WebhookOrder,
+    kms::{KmsKeyChange, KmsKeyOrder},
+    local,
+    remotes::RemoteOrder,
+    system::{SystemError, io_at, refuse},
+    users::{KeyOrder, RootKeyRotation, UserChange, UserOrder},
+};
+use holdfast_server_config::{flags, host_identity::HostIdentity};
 use http_body_util::{BodyExt, Limited};
 use hyper::{Method, Request, Response, header};
 use hyper_util::rt::TokioIo;
@@ -61,10 +59,10 @@ impl Reach {
                 BufferPool::new(0),
             )));
         }
-        let names_none = operator == Path::new(args::OPERATOR) && way.token.is_none() && way.ca.is_none();
-        if names_none && local::is_ours(Path::new(args::DATA)) {
-            eprintln!("this is about the system in {}", args::DATA);
-            return Ok(Self::Local(args::DATA.into()));
+        let names_none = operator == Path::new(flags::OPERATOR) && way.token.is_none() && way.ca.is_none();
+        if names_none && local::is_ours(Path::new(flags::DATA)) {
+            eprintln!("this is about the system in {}", flags::DATA);
+            return Ok(Self::Local(flags::DATA.into()));
         }
         refuse("name the system: --data DIR of one on this host, --admin URL, or --operator DIR of a cluster")
     }
@@ -204,7 +202,7 @@ async fn user(reach: &Reach, json: bool, command: UserCommand) -> Result<(), Sys
         UserCommand::Password { name, password_stdin: _ } => {
             change(&name, UserChange { password: Some(password()?), ..UserChange::default() }).await?
         }
-        UserCommand::Quota { name, bytes: crate::args::Quota(quota) } => {
+        UserCommand::Quota { name, bytes: holdfast_server_config::flags::Quota(quota) } => {
             let wanted = UserChange { quota, no_quota: quota.is_none(), ..UserChange::default() };
             change(&name, wanted).await?
         }

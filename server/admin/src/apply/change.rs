@@ -1,0 +1,136 @@
+//! One change of `holdfast apply`, and how it is made.
+
+use crate::{
+    system::{SystemError, submit},
+    users::now_ms,
+};
+use holdfast_core::{chunker::ChunkerProfile, ids::PoolId, text::in_one_line};
+use holdfast_gateway_identity::{
+    IdentityError, administrators,
+    change::{self, NewUser, Pair},
+};
+use holdfast_meta_raft_machine::{
+    ask::BucketNamed,
+    command::{Command, ConfigChange},
+    records::BucketConfig,
+};
+use holdfast_meta_raft_server::Meta;
+use serde::Serialize;
+use std::{collections::BTreeSet, fmt};
+
+#[derive(Serialize)]
+pub struct Change {
+    /// As in the audit log, such as `user.create`.
+    pub action: &'static str,
+    pub target: String,
+    /// Never a secret.
+    pub detail: String,
+    #[serde(skip)]
+    pub(super) step: Step,
+}
+
+impl fmt::Display for Change {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (kind, verb) = self.action.split_once('.').unwrap_or_default();
+        write!(f, "{verb} {kind} {}", in_one_line(&self.target))?;
+        if self.detail.is_empty() { Ok(()) } else { write!(f, " ({})", in_one_line(&self.detail)) }
+    }
+}
+
+/// The operation that a change performs on its target.
+pub(super) enum Step {
+    PutPolicy(String),
+    DeletePolicy,
+    CreateUser,
+    /// One commit, so that a password never works before the policies apply.
+    UpdateUser(UserUpdate),
+    SetAdministrator(bool),
+    SetQuota(Option<u64>),
+    DeleteUser,
+    CreateKey {
+        user: String,
+        secret: String,
+        replaces: bool,
+    },
+    DeleteKey,
+    CreateBucket(BucketConfig, ChunkerProfile),
+    ConfigureBucket(ConfigChange),
+}
+
+#[derive(Default, PartialEq)]
+pub(super) struct UserUpdate {
+    pub display_name: Option<String>,
+    pub password_hash: Option<String>,
+    pub disabled: Option<bool>,
+    pub policies: Option<BTreeSet<String>>,
+}
+
+impl From<IdentityError> for Failed {
+    fn from(error: IdentityError) -> Self {
+        Self(error.to_string())
+    }
+}
+
+impl From<SystemError> for Failed {
+    fn from(error: SystemError) -> Self {
+        Self(error.to_string())
+    }
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(super) struct Failed(String);
+
+impl Step {
+    pub(super) async fn make(&self, meta: &Meta, name: &str) -> Result<(), Failed> {
+        match self {
+            Self::PutPolicy(document) => change::put_policy(meta, name, document).await?,
+            Self::DeletePolicy => change::delete_policy(meta, name).await?,
+            Self::CreateUser => {
+                let new = NewUser { name: name.to_owned(), created_ms: now_ms(), ..NewUser::default() };
+                change::create_user(meta, &new).await?;
+            }
+            Self::UpdateUser(update) => {
+                change::change_user(meta, name, |user| {
+                    update.display_name.iter().for_each(|name| user.display_name.clone_from(name));
+                    update.policies.iter().for_each(|policies| user.attached.clone_from(policies));
+                    user.password = user.password.take().or_else(|| update.password_hash.clone());
+                    user.disabled = update.disabled.unwrap_or(user.disabled);
+                    Ok(())
+                })
+                .await?;
+            }
+            Self::SetAdministrator(is_one) => {
+                administrators::set(meta, name, is_one.then_some(administrators::AdminRole::Administrator))
+                    .await?
+            }
+            Self::SetQuota(bytes) => {
+                submit(meta, Command::SetQuota { owner: name.to_owned(), bytes: *bytes }).await?
+            }
+            Self::DeleteUser => change::delete_user(meta, name).await?,
+            Self::CreateKey { user, secret, replaces } => {
+                if *replaces {
+                    change::delete_key(meta, name).await?;
+                }
+                let pair = Pair { access: name.to_owned(), secret: secret.clone() };
+                change::create_key(meta, user, Some(pair), now_ms()).await?;
+            }
+            Self::DeleteKey => change::delete_key(meta, name).await?,
+            Self::CreateBucket(config, chunker) => {
+                let (domain, chunker) = (PoolId::FIRST.domain(), *chunker);
+                submit(
+                    meta,
+                    Command::MakeBucket { name: name.to_owned(), domain, chunker, config: config.clone() },
+                )
+                .await?;
+            }
+            Self::ConfigureBucket(change) => {
+                let bucket =
+                    meta.ask(BucketNamed { name: name.to_owned() }).await.map_err(SystemError::from)?;
+                let bucket = bucket.ok_or_else(|| Failed("the bucket was deleted meanwhile".to_owned()))?.id;
+                submit(meta, Command::ConfigureBucket { bucket, change: change.clone() }).await?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,330 @@
+//! Compares a state file with the cluster.
+
+use super::change::{Change, Step, UserUpdate};
+use crate::{
+    apply::Prune,
+    system::{SystemError, refuse},
+};
+use bytesize::ByteSize;
+use holdfast_core::chunker::ChunkerProfile;
+use holdfast_gateway_bucket::{BucketView, buckets, policy};
+use holdfast_gateway_identity::{
+    Identities, Key, OWNER, Records, User, administrators::AdminRole, current, devices,
+};
+use holdfast_meta_raft_machine::{
+    ask::{AccountOf, LookAt},
+    command::ConfigChange,
+    records::{BucketConfig, Versioning},
+};
+use holdfast_meta_raft_server::Meta;
+use holdfast_server_config::{
+    flags::Quota,
+    state::{self, State},
+};
+use std::sync::Arc;
+
+struct Planner<'a> {
+    state: &'a State,
+    prune: &'a [Prune],
+    records: Records,
+    identities: Arc<Identities>,
+    changes: Vec<Change>,
+    conflicts: Vec<String>,
+}
+
+/// The changes that make the cluster match `state`, in an order that grants no access too early.
+///
+/// # Errors
+/// With every part of the file that cannot be applied.
+pub async fn plan(meta: &Meta, state: &State, prune: &[Prune]) -> Result<Vec<Change>, SystemError> {
+    let identities = current(meta).await?;
+    let (changes, conflicts) = Default::default();
+    let mut planner =
+        Planner { state, prune, records: identities.records.clone(), identities, changes, conflicts };
+    planner.policies();
+    for (name, wanted) in &state.users {
+        let quota = meta.ask(AccountOf { owner: name.clone() }).await?.map(|account| account.quota);
+        planner.user(name, wanted, quota);
+    }
+    state.keys.iter().for_each(|(access, wanted)| planner.key(access, wanted));
+    for (name, wanted) in &state.buckets {
+        let look = meta.ask(LookAt { bucket: name.clone(), seen: None, key: None }).await?;
+        let owner = look
+            .bucket
+            .as_ref()
+            .and(look.config.as_ref())
+            .map(|config| &config.owner)
+            .or(wanted.owner.as_ref());
+        let has_policy =
+            look.config.as_ref().is_some_and(|config| config.documents.contains_key(policy::DOCUMENT));
+        if !wanted.policy.as_ref().map_or(has_policy, |text| !text.is_empty()) {
+            warn_about_other_users(state, name, owner.map_or("", String::as_str));
+        }
+        match look.bucket {
+            Some(bucket) => {
+                planner.existing_bucket(&BucketView::new(bucket, look.config.unwrap_or_default()), wanted)
+            }
+            None => {
+                let chunker = wanted.chunker.unwrap_or(ChunkerProfile::V1);
+                if !buckets::supports_chunker(meta, chunker).await? {
+                    planner.conflicts.push(format!("bucket {name}: {}", buckets::LARGE_CHUNKS_NEED_UPGRADE));
+                }
+                planner.new_bucket(name, wanted, chunker);
+            }
+        }
+    }
+    planner.deletions();
+    if !planner.conflicts.is_empty() {
+        return refuse(format!("the file cannot be applied:\n  {}", planner.conflicts.join("\n  ")));
+    }
+    Ok(planner.changes)
+}
+
+fn owner_name(owner: &str) -> &str {
+    if owner.is_empty() { OWNER } else { owner }
+}
+
+/// In other stores, a user's policy alone opens a bucket. Here each user is an account, so the owner must allow it too.
+fn warn_about_other_users(state: &State, bucket: &str, owner: &str) {
+    let names_bucket = |text: &String| {
+        [format!(":::{bucket}/"), format!(":::{bucket}\"")].iter().any(|arn| text.contains(arn))
+    };
+    for (name, user) in state.users.iter().filter(|(name, _)| *name != owner) {
+        if user.policies.iter().flatten().filter_map(|policy| state.policies.get(policy)).any(names_bucket) {
+            tracing::warn!(
+                "a policy of {name} names the bucket {bucket}, which belongs to {}, so it grants nothing there. Make {name} \
+                 the owner of a new bucket, or allow {name} in the bucket's policy",
+                owner_name(owner)
+            );
+        }
+    }
+}
+
+impl Planner<'_> {
+    fn push(&mut self, action: &'static str, target: &str, detail: impl Into<String>, step: Step) {
+        self.changes.push(Change { action, target: target.to_owned(), detail: detail.into(), step });
+    }
+
+    fn require_user(&mut self, user: &str, needed_by: &str) {
+        let stays = self.identities.users.contains_key(user) && !self.prune.contains(&Prune::Users);
+        if !stays && !self.state.users.contains_key(user) {
+            self.conflicts.push(format!("{needed_by}: the user {user:?} is unknown: add a [[user]]"));
+        }
+    }
+
+    fn policies(&mut self) {
+        for (name, document) in &self.state.policies {
+            let action = match self.records.get(&format!("policy/{name}")) {
+                Some(stored) if is_same_json(stored, document) => continue,
+                Some(_) => "policy.update",
+                None => "policy.create",
+            };
+            self.push(action, name, "", Step::PutPolicy(document.clone()));
+        }
+    }
+
+    fn user(&mut self, name: &str, wanted: &state::User, quota: Option<u64>) {
+        if self.records.contains_key(&format!("gone/{name}")) {
+            return self
+                .conflicts
+                .push(format!("user {name}: a user of this name was deleted: choose another name"));
+        }
+        let existing = self.identities.users.get(name).map(|known| known.user.clone());
+        if existing.as_ref().is_some_and(|user| user.external.is_some()) {
+            return self
+                .conflicts
+                .push(format!("user {name}: this user signs in through a provider: choose another name"));
+        }
+        if existing.is_none() {
+            self.push("user.create", name, "", Step::CreateUser);
+        }
+        for policy in
+            wanted.policies.iter().flatten().filter(|policy| !self.state.policies.contains_key(*policy))
+        {
+            if !self.records.contains_key(&format!("policy/{policy}"))
+                || self.prune.contains(&Prune::Policies)
+            {
+                self.conflicts
+                    .push(format!("user {name}: the policy {policy:?} is unknown: add a [[policy]]"));
+            }
+        }
+        let user = existing.unwrap_or_else(|| User { display_name: name.to_owned(), ..User::default() });
+        let hash = wanted.password.as_deref().filter(|_| user.password.is_none()).map(devices::hash);
+        let update = UserUpdate {
+            display_name: wanted.display_name.clone().filter(|name| *name != user.display_name),
+            password_hash: hash.and_then(|hash| {
+                hash.map_err(|error| self.conflicts.push(format!("user {name}: {error}"))).ok()
+            }),
+            disabled: wanted.disabled.filter(|disabled| *disabled != user.disabled),
+            policies: wanted.policies.clone().filter(|policies| *policies != user.attached),
+        };
+        if update != UserUpdate::default() {
+            let parts = [
+                update.display_name.as_ref().map(|name| format!("display name {name:?}")),
+                update.password_hash.as_ref().map(|_| "first password".to_owned()),
+                update.disabled.map(|disabled| if disabled { "disabled" } else { "enabled" }.to_owned()),
+                update.policies.as_ref().map(|policies| format!("policies {:?}", Vec::from_iter(policies))),
+            ];
+            self.push(
+                "user.update",
+                name,
+                Vec::from_iter(parts.into_iter().flatten()).join(", "),
+                Step::UpdateUser(update),
+            );
+        }
+        if let Some(Quota(bytes)) = wanted.quota.as_ref().filter(|Quota(bytes)| *bytes != quota) {
+            let shown = bytes.map_or_else(|| "none".to_owned(), |bytes| ByteSize(bytes).to_string());
+            self.push("user.update", name, format!("quota {shown}"), Step::SetQuota(*bytes));
+        }
+        if let Some(is_one) = wanted
+            .administrator
+            .filter(|is_one| *is_one != (self.identities.role_of(name) == Some(AdminRole::Administrator)))
+        {
+            self.push("user.update", name, format!("administrator {is_one}"), Step::SetAdministrator(is_one));
+        }
+    }
+
+    fn key(&mut self, access: &str, wanted: &state::Key) {
+        self.require_user(&wanted.user, &format!("key {access}"));
+        let stored = self
+            .records
+            .get(&format!("key/{access}"))
+            .and_then(|text| serde_json::from_str::<Key>(text).ok());
+        let step = Step::CreateKey {
+            user: wanted.user.clone(),
+            secret: wanted.secret.clone(),
+            replaces: stored.is_some(),
+        };
+        match stored {
+            None => self.push("key.create", access, format!("user {}", wanted.user), step),
+            Some(key) if key.user != wanted.user => {
+                self.conflicts.push(format!(
+                    "key {access}: it belongs to {}: delete it first, or choose another",
+                    key.user
+                ));
+            }
+            Some(key) if key.secret != wanted.secret => self.push("key.update", access, "new secret", step),
+            Some(_) => {}
+        }
+    }
+
+    fn new_bucket(&mut self, name: &str, wanted: &state::Bucket, chunker: ChunkerProfile) {
+        let mut config =
+            BucketConfig { owner: wanted.owner.clone().unwrap_or_default(), ..BucketConfig::default() };
+        if !config.owner.is_empty() {
+            self.require_user(&config.owner, &format!("bucket {name}"));
+        }
+        let mut parts = vec![format!("owner {}", owner_name(&config.owner))];
+        config.object_lock = wanted.object_lock == Some(true);
+        if config.object_lock || wanted.versioning == Some(true) {
+            config.versioning = Versioning::Enabled;
+            parts.push(if config.object_lock { "object lock" } else { "versioning" }.to_owned());
+        }
+        if let Some(text) = wanted.policy.as_ref().filter(|text| !text.is_empty()) {
+            config.documents.insert(policy::DOCUMENT.to_owned(), text.clone());
+            parts.push(policy_detail(text, name).to_owned());
+        }
+        if chunker != ChunkerProfile::V1 {
+            parts.push(format!("{} chunks", chunker.name()));
+        }
+        self.push("bucket.create", name, parts.join(", "), Step::CreateBucket(config, chunker));
+    }
+
+    fn existing_bucket(&mut self, view: &BucketView, wanted: &state::Bucket) {
+        let (name, config) = (view.bucket.name.as_str(), &view.config);
+        let is_versioned = config.versioning == Versioning::Enabled;
+        let suspends = wanted.versioning == Some(false) && is_versioned;
+        let stored = config.documents.get(policy::DOCUMENT).map_or("", String::as_str);
+        let new_policy = wanted.policy.as_deref().filter(|text| !is_same_json(text, stored));
+        let owner = format!("it belongs to {}, and an owner cannot be changed", owner_name(&config.owner));
+        let chunk_size = format!("its chunk size is {}, and cannot be changed", view.bucket.chunker.name());
+        let conflicts = [
+            (wanted.chunker.is_some_and(|chunker| chunker != view.bucket.chunker), chunk_size.as_str()),
+            (wanted.owner.as_ref().is_some_and(|owner| *owner != config.owner), owner.as_str()),
+            (wanted.object_lock == Some(false) && config.object_lock, "Object Lock cannot be turned off"),
+            (suspends && config.object_lock, "Object Lock needs versioning"),
+            (suspends && !view.replication.is_empty(), "its replication rules need versioning"),
+            (
+                view.block.block_public_policy && new_policy.is_some_and(|text| is_public(text, name)),
+                "its public access block forbids a public policy",
+            ),
+        ];
+        self.conflicts.extend(
+            conflicts.iter().filter(|(applies, _)| *applies).map(|(_, why)| format!("bucket {name}: {why}")),
+        );
+        let locks = wanted.object_lock == Some(true) && !config.object_lock;
+        let mut configure =
+            |detail: &str, change| self.push("bucket.update", name, detail, Step::ConfigureBucket(change));
+        if suspends {
+            configure("versioning suspended", ConfigChange::Versioning(Versioning::Suspended));
+        } else if !is_versioned && (locks || wanted.versioning == Some(true)) {
+            configure("versioning", ConfigChange::Versioning(Versioning::Enabled));
+        }
+        if locks {
+            configure("object lock", ConfigChange::ObjectLock);
+        }
+        if let Some(text) = new_policy {
+            let document = Some(text.to_owned()).filter(|text| !text.is_empty());
+            configure(
+                policy_detail(text, name),
+                ConfigChange::Document(policy::DOCUMENT.to_owned(), document),
+            );
+        }
+    }
+
+    fn deletions(&mut self) {
+        let (state, users) = (self.state, self.identities.users.clone());
+        // No file can list the users who come from a provider.
+        let is_local = |name: &String| users.get(name).is_some_and(|known| known.user.external.is_none());
+        let deletes_user = |name: &String| {
+            self.prune.contains(&Prune::Users) && !state.users.contains_key(name) && is_local(name)
+        };
+        let (deleted, kept): (Vec<_>, Vec<_>) = users.iter().partition(|(name, _)| deletes_user(name));
+        if !deleted.is_empty() && state.users.is_empty() {
+            self.conflicts.push("the file lists no user, so --prune would delete all of them".to_owned());
+        }
+        for (name, _) in kept.iter().filter(|(name, _)| self.prune.contains(&Prune::Keys) && is_local(name)) {
+            let keys: Vec<String> =
+                self.identities.keys_of(name).iter().map(|(access, _)| (*access).to_owned()).collect();
+            for access in keys.iter().filter(|access| !state.keys.contains_key(*access)) {
+                self.push("key.delete", access, format!("user {name}"), Step::DeleteKey);
+            }
+        }
+        deleted
+            .iter()
+            .for_each(|(name, _)| self.push("user.delete", name, "its buckets stay", Step::DeleteUser));
+        let policies = self.records.below("policy/").map(|(name, _)| name);
+        let unlisted = policies
+            .filter(|name| self.prune.contains(&Prune::Policies) && !state.policies.contains_key(*name));
+        for policy in unlisted.map(str::to_owned).collect::<Vec<_>>() {
+            let is_redeclared =
+                |name: &str| state.users.get(name).is_some_and(|user| user.policies.is_some());
+            match kept
+                .iter()
+                .find(|(name, known)| known.user.attached.contains(&policy) && !is_redeclared(name))
+            {
+                Some((user, _)) => self
+                    .conflicts
+                    .push(format!("policy {policy}: {user} has it attached: detach it, or list it")),
+                None => self.push("policy.delete", &policy, "", Step::DeletePolicy),
+            }
+        }
+    }
+}
+
+fn is_same_json(a: &str, b: &str) -> bool {
+    let parse = |text: &str| serde_json::from_str::<serde_json::Value>(text).ok();
+    parse(a) == parse(b)
+}
+
+fn is_public(text: &str, bucket: &str) -> bool {
+    policy::parse_new(text, bucket).is_ok_and(|policy| policy.is_public())
+}
+
+fn policy_detail(text: &str, bucket: &str) -> &'static str {
+    match text {
+        "" => "no policy",
+        _ if is_public(text, bucket) => "public policy",
+        _ => "policy",
+    }
+}

@@ -1,0 +1,349 @@
+//! Operations around health: simulated losses, maintenance mode, damaged objects and usage by bucket, with their routes.
+
+use super::{
+    Cluster,
+    http::{Answer, Api, Problem, Refused},
+    view::COUNTED,
+};
+use crate::system::{SystemError, refuse};
+use axum::{
+    Json,
+    extract::{Path, Query, State},
+    http::StatusCode,
+};
+use holdfast_core::codec;
+use holdfast_gateway_bucket::versions;
+use holdfast_meta_raft_machine::{
+    ask::{BucketNamed, BucketUsageAfter, DamagedObjects},
+    cluster_version,
+    command::Command,
+    health::{BUCKETS_MAX, DamageCursor, DamagedVersion},
+    records::Maintenance,
+};
+use holdfast_meta_raft_server::Meta;
+use holdfast_server_health::{
+    Facts,
+    impact::{Impact, Loss},
+    model::Said,
+};
+use serde::{Deserialize, Serialize};
+use std::time::{Duration, Instant, UNIX_EPOCH};
+use utoipa::{IntoParams, ToSchema};
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+/// The most damaged objects in one page.
+const DAMAGED_MAX: u32 = 1000;
+
+/// A page of damaged objects ends after this time, even if it is empty.
+const SEARCH_TIME: Duration = Duration::from_secs(10);
+
+/// A host in maintenance mode.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct MaintenanceWindow {
+    pub host: String,
+    /// When it ends by itself, in RFC 3339.
+    pub until: String,
+    pub up: bool,
+    pub reason: String,
+}
+
+/// An object version that cannot be read in full.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct DamagedObject {
+    pub bucket: String,
+    pub key: String,
+    pub version_id: String,
+    pub latest: bool,
+    /// `lost` if too few shards are intact, `unavailable` if the shards are on devices that are down.
+    pub state: String,
+    pub size: u64,
+    pub unreadable_bytes: u64,
+}
+
+impl From<DamagedVersion> for DamagedObject {
+    fn from(found: DamagedVersion) -> Self {
+        Self {
+            bucket: found.bucket,
+            key: String::from_utf8_lossy(&found.key).into_owned(),
+            version_id: versions::show(found.version),
+            latest: found.latest,
+            state: if found.damage.lost > 0 { "lost" } else { "unavailable" }.to_owned(),
+            size: found.bytes,
+            unreadable_bytes: (found.damage.lost + found.damage.blocked).min(found.bytes),
+        }
+    }
+}
+
+#[derive(Debug, Default, Serialize, ToSchema)]
+pub struct DamagedPage {
+    pub objects: Vec<DamagedObject>,
+    /// Pass it as `after` to continue. The search is complete only when it is null.
+    pub next: Option<String>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct BucketUse {
+    pub bucket: String,
+    pub objects: u64,
+    /// The sum of the objects' sizes, before compression and deduplication.
+    pub size: u64,
+    /// Multipart uploads in progress.
+    pub uploads: u64,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct UsagePage {
+    pub buckets: Vec<BucketUse>,
+    /// Pass it as `after` to continue.
+    pub next: Option<String>,
+}
+
+impl Cluster {
+    fn metadata(&self) -> Meta {
+        Meta::Remote(self.meta.clone())
+    }
+
+    /// The inputs of the health model, without the planner's.
+    pub async fn facts(&self) -> Result<Facts, SystemError> {
+        Ok(Facts::gather(&self.metadata(), self.topology.clone(), self.health().await?, COUNTED).await?)
+    }
+
+    async fn impact(&self, mut facts: Facts, loss: &Loss) -> Result<Impact, SystemError> {
+        loss.apply(&mut facts);
+        let unreachable = facts.liveness().unreachable();
+        facts.packs = Facts::count_packs(&self.metadata(), unreachable, COUNTED).await?;
+        Ok(Impact::of(&facts, loss))
+    }
+
+    /// The effect of losing hosts, devices, racks or zones.
+    pub async fn what_if(&self, names: &[String]) -> Result<Impact, SystemError> {
+        let mut loss = Loss::default();
+        for name in names {
+            loss.add_named(&self.topology, name).map_err(SystemError::Cluster)?;
+        }
+        self.impact(self.facts().await?, &loss).await
+    }
+
+    /// The effect of stopping a host. Hosts in maintenance count as stopped, because they may stop at any moment.
+    pub async fn ok_to_stop(&self, name: &str) -> Result<Impact, SystemError> {
+        let mut loss = Loss::default();
+        loss.add_host(&self.topology, self.host_named(name)?.0);
+        let facts = self.facts().await?;
+        facts.maintenance.iter().for_each(|(id, _)| loss.add_host(&self.topology, *id));
+        self.impact(facts, &loss).await
+    }
+
+    async fn require_version(&self, version: u32, what: &str) -> Result<(), SystemError> {
+        if self.metadata().has_version(version).await? {
+            return Ok(());
+        }
+        refuse(format!("{what} needs cluster version {version}: upgrade every host first"))
+    }
+
+    pub async fn start_maintenance(
+        &self,
+        name: &str,
+        duration: Duration,
+        reason: String,
+    ) -> Result<String, SystemError> {
+        let (host, _) = self.host_named(name)?;
+        if !(Duration::from_secs(1)..=Duration::from_millis(Maintenance::MAX_MS)).contains(&duration) {
+            return refuse("the duration of maintenance must be between 1s and 7d".to_owned());
+        }
+        if reason.len() > Maintenance::REASON_MAX {
+            return refuse(format!("the reason must not be longer than {} bytes", Maintenance::REASON_MAX));
+        }
+        self.require_version(cluster_version::MAINTENANCE_MODE, "maintenance mode").await?;
+        let impact = self.ok_to_stop(name).await?;
+        self.order(Command::SetMaintenance { host, for_ms: duration.as_millis() as u64, reason }).await?;
+        let duration = humantime::format_duration(duration);
+        let mut message = format!("{name} is in maintenance for {duration}: its devices are not marked out");
+        if !impact.ok {
+            message +=
+                &format!(". Warning: stopping it now makes requests fail; see `holdfast ok-to-stop {name}`");
+        }
+        Ok(message)
+    }
+
+    pub async fn stop_maintenance(&self, name: &str) -> Result<String, SystemError> {
+        let (host, _) = self.host_named(name)?;
+        self.require_version(cluster_version::MAINTENANCE_MODE, "maintenance mode").await?;
+        self.order(Command::SetMaintenance { host, for_ms: 0, reason: String::new() }).await?;
+        Ok(format!("{name} is not in maintenance"))
+    }
+
+    pub async fn maintenance(&self) -> Result<Vec<MaintenanceWindow>, SystemError> {
+        let facts = self.facts().await?;
+        let live = facts.liveness();
+        let row = |(id, window): &(_, Maintenance)| MaintenanceWindow {
+            host: live.host_name(*id),
+            until: humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(window.until_ms))
+                .to_string(),
+            up: live.is_host_up(*id),
+            reason: window.reason.clone(),
+        };
+        Ok(facts.maintenance.iter().map(row).collect())
+    }
+
+    /// One page of the object versions that cannot be read, by bucket and key.
+    pub async fn damaged_objects(
+        &self,
+        bucket: Option<&str>,
+        after: Option<&str>,
+        limit: u32,
+    ) -> Result<DamagedPage, SystemError> {
+        let start = match after {
+            None => Some(DamageCursor::start_of(bucket.unwrap_or_default().to_owned())),
+            Some(text) => hex::decode(text).ok().and_then(|bytes| codec::decode("a cursor", &bytes).ok()),
+        };
+        if start.is_none() {
+            return refuse("`after` must be the value of `next` from the previous page".to_owned());
+        }
+        if let Some(name) = bucket
+            && self.meta.ask(BucketNamed { name: name.to_owned() }).await?.is_none()
+        {
+            return refuse(format!("there is no bucket {name:?}"));
+        }
+        let facts = self.facts().await?;
+        let (unreadable_groups, unreachable) = {
+            let live = facts.liveness();
+            (live.groups().unreadable, live.unreachable())
+        };
+        if facts.packs.lost + facts.packs.blocked == 0 && unreadable_groups == 0 {
+            return Ok(DamagedPage::default());
+        }
+        let (limit, began) = (limit.clamp(1, DAMAGED_MAX), Instant::now());
+        let is_wanted = |name: &str| bucket.is_none_or(|bucket| bucket == name);
+        let (mut objects, mut next) = (Vec::new(), start);
+        while objects.len() < limit as usize
+            && began.elapsed() < SEARCH_TIME
+            && let Some(from) = next.take()
+        {
+            let limit = limit - objects.len() as u32;
+            let page =
+                self.meta.ask(DamagedObjects { unreachable: unreachable.clone(), from, limit }).await?;
+            let found = page.versions.into_iter().filter(|found| is_wanted(&found.bucket));
+            objects.extend(found.map(DamagedObject::from));
+            next = page.next.filter(|next| is_wanted(&next.bucket));
+        }
+        Ok(DamagedPage { objects, next: next.map(|next| hex::encode(codec::encode(&next))) })
+    }
+
+    /// One page of buckets with their usage, by name.
+    pub async fn bucket_usage(&self, after: Option<String>, limit: u32) -> Result<UsagePage, SystemError> {
+        // Internal buckets start with a dot, which sorts before the slash and before all other names.
+        let after = after.unwrap_or_default().max("/".to_owned());
+        let (found, more) = self.meta.ask(BucketUsageAfter { after, limit }).await?;
+        let next = found.last().filter(|_| more).map(|(name, _)| name.clone());
+        let buckets = found.into_iter().map(|(bucket, usage)| BucketUse {
+            bucket,
+            objects: usage.objects,
+            size: usage.bytes,
+            uploads: usage.uploads,
+        });
+        Ok(UsagePage { buckets: buckets.collect(), next })
+    }
+}
+
+pub fn routes() -> OpenApiRouter<Api> {
+    OpenApiRouter::new()
+        .routes(routes!(ok_to_stop))
+        .routes(routes!(what_if))
+        .routes(routes!(maintenance))
+        .routes(routes!(start_maintenance, stop_maintenance))
+        .routes(routes!(damaged_objects))
+        .routes(routes!(bucket_usage))
+}
+
+/// Whether quorum, reads and writes would continue without a host.
+#[utoipa::path(get, path = "/v1/nodes/{node}/ok-to-stop", params(("node" = String, Path)),
+    responses((status = 200, body = Impact), (status = 409, body = Problem)))]
+async fn ok_to_stop(State(api): State<Api>, Path(node): Path<String>) -> Answer<Impact> {
+    Ok(Json(api.look().await?.ok_to_stop(&node).await?))
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct Lose {
+    /// Hosts, device IDs, racks or zones, separated by commas.
+    lose: String,
+}
+
+/// The effect of a loss. Nothing is changed.
+#[utoipa::path(get, path = "/v1/what-if", params(Lose),
+    responses((status = 200, body = Impact), (status = 409, body = Problem)))]
+async fn what_if(State(api): State<Api>, Query(wanted): Query<Lose>) -> Answer<Impact> {
+    let names: Vec<String> = wanted.lose.split(',').map(str::to_owned).collect();
+    Ok(Json(api.look().await?.what_if(&names).await?))
+}
+
+/// Hosts in maintenance mode.
+#[utoipa::path(get, path = "/v1/maintenance", responses((status = 200, body = Vec<MaintenanceWindow>)))]
+async fn maintenance(State(api): State<Api>) -> Answer<Vec<MaintenanceWindow>> {
+    Ok(Json(api.look().await?.maintenance().await?))
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct MaintenanceOrder {
+    /// Such as `30m`; at most `7d`.
+    duration: String,
+    #[serde(default)]
+    reason: String,
+}
+
+/// Starts or renews a host's maintenance mode.
+#[utoipa::path(put, path = "/v1/maintenance/{node}", params(("node" = String, Path)), request_body = MaintenanceOrder,
+    responses((status = 200, body = Said), (status = 400, body = Problem), (status = 409, body = Problem)))]
+async fn start_maintenance(
+    State(api): State<Api>,
+    Path(node): Path<String>,
+    Json(order): Json<MaintenanceOrder>,
+) -> Answer<Said> {
+    let duration = humantime::parse_duration(&order.duration)
+        .map_err(|error| Refused(StatusCode::BAD_REQUEST, format!("invalid duration: {error}")))?;
+    let message = api.look().await?.start_maintenance(&node, duration, order.reason).await?;
+    Ok(Json(Said { message }))
+}
+
+/// Ends a host's maintenance mode.
+#[utoipa::path(delete, path = "/v1/maintenance/{node}", params(("node" = String, Path)),
+    responses((status = 200, body = Said), (status = 409, body = Problem)))]
+async fn stop_maintenance(State(api): State<Api>, Path(node): Path<String>) -> Answer<Said> {
+    let message = api.look().await?.stop_maintenance(&node).await?;
+    Ok(Json(Said { message }))
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct Paging {
+    /// The `next` of the previous page.
+    after: Option<String>,
+    /// At most 1000, which is the default.
+    limit: Option<u32>,
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct InBucket {
+    /// Search only this bucket.
+    bucket: Option<String>,
+}
+
+/// Object versions that cannot be read.
+#[utoipa::path(get, path = "/v1/objects/damaged", params(InBucket, Paging),
+    responses((status = 200, body = DamagedPage), (status = 409, body = Problem)))]
+async fn damaged_objects(
+    State(api): State<Api>,
+    Query(only): Query<InBucket>,
+    Query(page): Query<Paging>,
+) -> Answer<DamagedPage> {
+    let (cluster, limit) = (api.look().await?, page.limit.unwrap_or(DAMAGED_MAX));
+    Ok(Json(cluster.damaged_objects(only.bucket.as_deref(), page.after.as_deref(), limit).await?))
+}
+
+/// Objects and bytes in each bucket.
+#[utoipa::path(get, path = "/v1/usage", params(Paging), responses((status = 200, body = UsagePage)))]
+async fn bucket_usage(State(api): State<Api>, Query(page): Query<Paging>) -> Answer<UsagePage> {
+    Ok(Json(api.look().await?.bucket_usage(page.after, page.limit.unwrap_or(BUCKETS_MAX)).await?))
+}

@@ -1,0 +1,250 @@
+//! Looking at a cluster.
+
+use super::Cluster;
+use crate::system::{SystemError, refuse};
+use holdfast_core::ids::{DeviceId, HostId, PgId};
+use holdfast_meta_raft_machine::{
+    ask::{BacklogNow, Packs, PoolShown, SettingsNow},
+    records::{self, Duty, Job, Pg},
+};
+use holdfast_meta_raft_planner::plan;
+use holdfast_meta_raft_server::MetaError;
+use holdfast_proto::{DeviceBeat, HealthNow};
+use holdfast_server_health::{
+    Liveness, assess,
+    capacity::Capacity,
+    model::{
+        Device, Group, GroupDetail, GroupShard, JobStatus, Member, Node, Plan, PlannedChange, Pool, Status,
+    },
+};
+
+/// Packs that are counted; more are "at least".
+pub(super) const COUNTED: u32 = 100_000;
+
+/// Packs of one group that are looked at.
+const GROUP_PACKS: u32 = 10_000;
+
+fn duty_name(duty: Duty) -> &'static str {
+    match duty {
+        Duty::Serving => "serving",
+        Duty::Draining => "draining",
+        Duty::Out => "out",
+        Duty::Removed => "removed",
+    }
+}
+
+fn numbers(devices: &[DeviceId]) -> Vec<u32> {
+    devices.iter().map(|device| device.0).collect()
+}
+
+impl Cluster {
+    /// How hosts and devices are.
+    ///
+    /// # Errors
+    /// As all here: where the metadata cannot be reached.
+    pub async fn health(&self) -> Result<HealthNow, SystemError> {
+        Ok(self.meta.health().await?)
+    }
+
+    pub async fn status(&self) -> Result<Status, SystemError> {
+        let mut facts = self.facts().await?;
+        facts.stuck = self.plan().ok().and_then(|plan| plan.stuck.into_iter().next());
+        let (topology, health, live) = (&self.topology, &facts.heartbeats, facts.liveness());
+        let assessed = assess(&facts);
+        let problems = assessed.problems();
+        let devices = self.device_rows(&live);
+        let members_down = health.voters.iter().filter(|id| !live.is_member_up(HostId(**id))).count();
+        let sum = |field: fn(&Device) -> Option<u64>| devices.iter().filter_map(field).sum::<u64>();
+        Ok(Status {
+            cluster: self.name.clone(),
+            health: assessed,
+            healthy: problems.is_empty(),
+            problems,
+            leader: health.leader,
+            voters: health.voters.clone(),
+            learners: health.learners.clone(),
+            members_down,
+            profile: topology.pool.as_ref().map(|pool| pool.profile.to_string()),
+            domain: topology.pool.as_ref().map(|pool| pool.domain.to_string()),
+            groups: live.groups(),
+            degraded_packs: facts.packs.degraded as usize,
+            unreadable_packs: facts.packs.lost + facts.packs.blocked,
+            capacity: Capacity::of(&facts, &live),
+            worst_spare: facts.packs.worst_spare,
+            durability: self.durability_line(&facts).await?,
+            jobs: self.job_rows(health).await?,
+            live: sum(|device| device.live),
+            free: sum(|device| device.free),
+            devices,
+            archived_until_ms: health.archived_until_ms,
+            collection_stopped: facts.header.collection_stopped.clone(),
+            cluster_version: facts.header.cluster_version,
+        })
+    }
+
+    fn device_rows(&self, live: &Liveness<'_>) -> Vec<Device> {
+        let row = |(id, device): &(DeviceId, records::Device)| {
+            let beat = live.beat(*id);
+            let pgs = &self.topology.pgs;
+            let groups = pgs.iter().filter(|(_, pg)| pg.devices.contains(id)).count();
+            let moving = |pg: &Pg| pg.leaves(*id) && !pg.devices.contains(id);
+            let leaving = pgs.iter().filter(|(_, pg)| moving(pg)).count();
+            let scrubbed =
+                |beat: &DeviceBeat| 100.0 * beat.scrub_done as f64 / beat.scrub_total.max(1) as f64;
+            Device {
+                device: id.0,
+                host: self.topology.host(device.host).map(|host| host.name.clone()),
+                path: live.path(device.host, *id).map(str::to_owned),
+                place: device.place.to_string(),
+                duty: duty_name(device.duty).to_owned(),
+                up: live.is_up(*id),
+                empty: groups + leaving == 0 && device.duty != Duty::Serving,
+                weight: device.weight,
+                groups,
+                leaving,
+                live: beat.map(|beat| beat.live),
+                free: beat.map(|beat| beat.free),
+                shards: beat.map(|beat| beat.shards),
+                scrubbed: beat.map(scrubbed).map(|percent| (percent.min(100.0) * 10.0).round() / 10.0),
+            }
+        };
+        self.topology.devices.iter().map(row).collect()
+    }
+
+    pub async fn devices(&self) -> Result<Vec<Device>, SystemError> {
+        Ok(self.device_rows(&Liveness::new(&self.topology, &self.health().await?)))
+    }
+
+    pub async fn nodes(&self) -> Result<Vec<Node>, SystemError> {
+        let health = self.health().await?;
+        let live = Liveness::new(&self.topology, &health);
+        let node = |(id, host): &(HostId, records::Host)| Node {
+            host: id.0,
+            name: host.name.clone(),
+            roles: host.roles.to_string(),
+            address: host.address.clone(),
+            place: host.place.to_string(),
+            devices: self.topology.devices.iter().filter(|(_, device)| device.host == *id).count(),
+            state: match (host.revoked, live.is_host_up(*id)) {
+                (true, _) => "revoked",
+                (false, true) => "up",
+                (false, false) => "down",
+            }
+            .to_owned(),
+            version: live.host_facts(*id).map(|facts| facts.release.clone()),
+            cluster_version: live.host(*id).map(|beat| beat.version).filter(|version| *version > 0),
+        };
+        Ok(self.topology.hosts.iter().map(node).collect())
+    }
+
+    pub fn pools(&self) -> Vec<Pool> {
+        let pool = |shown: PoolShown<'_>| Pool {
+            pool: shown.id.0,
+            class: shown.class.unwrap_or("all others").to_owned(),
+            on: shown.on.map(str::to_owned),
+            devices: shown.devices.len(),
+            profile: shown.pool.profile.to_string(),
+            domain: shown.pool.domain.to_string(),
+            groups: shown.pool.pg_count,
+            change: None,
+            survives: format!("any {} devices, any one {}", shown.pool.profile.parity(), shown.pool.domain),
+        };
+        self.topology.pools().map(pool).collect()
+    }
+
+    fn group_row(&self, id: PgId, pg: &Pg, live: &Liveness<'_>) -> Group {
+        Group {
+            group: id.0,
+            epoch: pg.epoch.0,
+            devices: numbers(&pg.devices),
+            from: pg.older.first().or(pg.previous.as_ref()).map(|before| numbers(&before.devices)),
+            down: pg.devices.iter().filter(|device| !live.is_up(**device)).count(),
+            state: live.group_state(id, pg).name().to_owned(),
+        }
+    }
+
+    pub async fn groups(&self) -> Result<Vec<Group>, SystemError> {
+        let health = self.health().await?;
+        let live = Liveness::new(&self.topology, &health);
+        Ok(self.topology.pgs.iter().map(|(id, pg)| self.group_row(*id, pg, &live)).collect())
+    }
+
+    pub async fn group(&self, id: u32) -> Result<GroupDetail, SystemError> {
+        let health = self.health().await?;
+        let live = Liveness::new(&self.topology, &health);
+        let found = self.topology.pgs.iter().find(|(known, _)| known.0 == id);
+        let Some((id, pg)) = found else { return refuse(format!("there is no placement group {id}")) };
+        let packs = self.meta.ask(Packs { pg: Some(*id), after: None, limit: GROUP_PACKS }).await?;
+        let shard = |(shard, device): (usize, &DeviceId)| {
+            let record = self.topology.devices.iter().find(|(known, _)| known == device);
+            GroupShard {
+                shard,
+                device: device.0,
+                place: record.map(|(_, record)| record.place.to_string()),
+                duty: record.map(|(_, record)| duty_name(record.duty).to_owned()),
+                up: live.is_up(*device),
+            }
+        };
+        Ok(GroupDetail {
+            group: self.group_row(*id, pg, &live),
+            shards: pg.devices.iter().enumerate().map(shard).collect(),
+            packs: packs.len(),
+            left_behind: packs.iter().filter(|(_, pack)| pg.is_behind(pack.epoch)).count(),
+            degraded: packs.iter().filter(|(_, pack)| pack.missing != 0).count(),
+            live: packs.iter().map(|(_, pack)| pack.live).sum(),
+            data: packs.iter().map(|(_, pack)| pack.data).sum(),
+        })
+    }
+
+    pub async fn members(&self) -> Result<Vec<Member>, SystemError> {
+        let health = self.health().await?;
+        let live = Liveness::new(&self.topology, &health);
+        let voters = health.voters.iter().map(|id| (id, "voter"));
+        let members = voters.chain(health.learners.iter().map(|id| (id, "learner")));
+        let member = |(id, kind): (&u64, &str)| {
+            let host = self.topology.host(HostId(*id));
+            Member {
+                host: *id,
+                name: host.map(|host| host.name.clone()),
+                address: host.map(|host| host.address.clone()),
+                member: kind.to_owned(),
+                leads: *id == health.leader,
+                up: live.is_member_up(HostId(*id)),
+            }
+        };
+        Ok(members.map(member).collect())
+    }
+
+    pub async fn jobs(&self) -> Result<Vec<JobStatus>, SystemError> {
+        self.job_rows(&self.health().await?).await
+    }
+
+    async fn job_rows(&self, health: &HealthNow) -> Result<Vec<JobStatus>, SystemError> {
+        // Members of the version before know of no jobs.
+        let settings = unless_refused(self.meta.ask(SettingsNow {}).await)?;
+        let backlog = unless_refused(self.meta.ask(BacklogNow { limit: COUNTED }).await)?;
+        let rates = health.rates.unwrap_or_default();
+        let row = |job: Job| JobStatus::of(job, settings.is_paused(job), &backlog, &rates, health);
+        Ok(Job::ALL.into_iter().map(row).collect())
+    }
+
+    pub fn plan(&self) -> Result<Plan, SystemError> {
+        if self.topology.pool.is_none() {
+            return refuse("there is no pool yet");
+        }
+        let plan = plan(&self.topology);
+        let change = |change: holdfast_meta_raft_planner::Change| PlannedChange {
+            group: change.pg.0,
+            devices: numbers(&change.devices),
+            reason: change.reason,
+        };
+        Ok(Plan { changes: plan.changes.into_iter().map(change).collect(), stuck: plan.stuck })
+    }
+}
+
+fn unless_refused<T: Default>(answer: Result<T, MetaError>) -> Result<T, MetaError> {
+    match answer {
+        Err(MetaError::Refused(_)) => Ok(T::default()),
+        other => other,
+    }
+}

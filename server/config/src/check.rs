@@ -1,0 +1,139 @@
+//! `holdfast config check`, and the checks of `holdfast server` that concern its flags.
+
+use super::{
+    Config, ConfigError, environment,
+    file::{Checked, File, is_set_up, similar},
+    host::HostConfig,
+    read,
+};
+use crate::flags::ServerArgs;
+use std::{path::PathBuf, process::ExitCode};
+
+/// Where the server's configuration comes from.
+#[derive(Debug, clap::Args)]
+pub struct Source {
+    /// TOML configuration file; see docs/reference/configuration.md
+    #[arg(long, value_name = "FILE", required_unless_present = "env")]
+    pub config: Option<PathBuf>,
+    /// Read the keys from environment variables, such as HOLDFAST_DATA; they override the file
+    #[arg(long)]
+    pub env: bool,
+}
+
+impl Source {
+    fn name(&self) -> String {
+        self.config.as_ref().map_or_else(|| "the environment".to_owned(), |path| path.display().to_string())
+    }
+
+    fn parse<T>(&self, parse: impl FnOnce(File<'_>) -> Result<T, ConfigError>) -> Result<T, ConfigError> {
+        let text = self.config.as_deref().map(read).transpose()?.map(|(_, text)| text).unwrap_or_default();
+        let variables = self.env.then(|| environment::variables(std::env::vars_os()));
+        parse(File::with_variables(&self.name(), &text, variables))
+    }
+
+    /// # Errors
+    /// With all errors in the configuration. Warnings are logged.
+    pub fn single_host(&self) -> Result<Config, ConfigError> {
+        self.parse(Config::read).map(Checked::logged)
+    }
+
+    /// # Errors
+    /// As [`Self::single_host`].
+    pub fn cluster_host(&self) -> Result<HostConfig, ConfigError> {
+        self.parse(HostConfig::read).map(Checked::logged)
+    }
+
+    /// Whether it is meant for a cluster host: it has `roles`, a misspelling of it, or a host's other keys.
+    pub fn is_host(&self) -> bool {
+        let has_roles = |file: &File<'_>| file.keys().any(|key| similar(key, &["roles"]).is_some());
+        self.parse(|file| Ok(has_roles(&file) || (file.has("name") && file.has("listen")))).unwrap_or(false)
+    }
+}
+
+#[derive(Debug, clap::Subcommand)]
+pub enum ConfigCommand {
+    /// Check a configuration file without starting or changing anything
+    ///
+    /// Reports every error and warning with its line. Run it on the host that uses the file, because it reads the
+    /// certificate and key files. The exit code is 0 if the server accepts the file, and 2 if not.
+    Check {
+        #[command(flatten)]
+        source: Source,
+        /// Exit with code 2 on warnings too
+        #[arg(long)]
+        strict: bool,
+    },
+}
+
+/// Checks a file as the server does. The result describes the host.
+fn check(source: &Source) -> Result<Checked<String>, ConfigError> {
+    if source.is_host() {
+        let Checked { config, warnings } = source.parse(HostConfig::read)?;
+        Ok(Checked { config: format!("cluster host {}", config.name), warnings })
+    } else {
+        let Checked { config, warnings } = source.parse(Config::read)?;
+        Ok(Checked { config: format!("single host with {} devices", config.devices.len()), warnings })
+    }
+}
+
+/// Runs a `holdfast config` command.
+pub fn run(command: ConfigCommand, json: bool) -> ExitCode {
+    let ConfigCommand::Check { source, strict } = command;
+    let checked = check(&source);
+    let findings = match &checked {
+        Ok(checked) => &checked.warnings,
+        Err(error) => &error.0,
+    };
+    match &checked {
+        _ if json => println!("{}", serde_json::json!({ "valid": checked.is_ok(), "findings": findings })),
+        Ok(Checked { config, warnings }) => {
+            warnings.iter().for_each(|warning| eprintln!("{warning}"));
+            println!("{} is valid: {config}", source.name());
+        }
+        Err(error) => eprintln!("holdfast: {error}"),
+    }
+    if checked.is_ok() && (!strict || findings.is_empty()) { ExitCode::SUCCESS } else { ExitCode::from(2) }
+}
+
+/// The configuration of `holdfast server` for a file without `roles`.
+///
+/// # Errors
+/// With all errors in the file, or if `--join` would start a new, separate system instead of joining one.
+pub fn single_host(server: &ServerArgs) -> Result<Config, ConfigError> {
+    let config = server.source.single_host()?;
+    if server.join.is_some() {
+        let text =
+            format!("{}: --join needs a file with `roles`, and this one has none", server.source.name());
+        if !is_set_up(&config.data) {
+            return Err(ConfigError(vec![text]));
+        }
+        if config.data.join("meta/db").exists() {
+            tracing::warn!("{text}");
+        }
+    }
+    warn_about_token(server);
+    Ok(Config {
+        accept_lost: server.accept_lost,
+        resources: server.resources.or(&config.resources),
+        ..config
+    })
+}
+
+/// The configuration of `holdfast server` for a cluster host.
+///
+/// # Errors
+/// With all errors in the file.
+pub fn cluster_host(server: &ServerArgs) -> Result<HostConfig, ConfigError> {
+    if server.accept_lost {
+        tracing::warn!("--accept-lost has no effect on a cluster host: use \"holdfast device replace\"");
+    }
+    warn_about_token(server);
+    let config = server.source.cluster_host()?;
+    Ok(HostConfig { resources: server.resources.or(&config.resources), ..config })
+}
+
+fn warn_about_token(server: &ServerArgs) {
+    if server.token.is_some() && server.join.is_none() {
+        tracing::warn!("the join token has no effect without --join");
+    }
+}

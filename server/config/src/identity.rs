@@ -1,0 +1,141 @@
+//! `cluster.toml`: the cluster, profile and number of devices that a single host first started with.
+//!
+//! The identity is written before anything else is made, and again when the system has been set up. From then on a
+//! missing metadata store is a loss to be reported, and never a reason to begin anew over devices that hold data.
+
+use crate::{Config, host_identity::HostIdentity, identity::has_metadata};
+use holdfast_core::profile::Profile;
+use holdfast_kv::durable;
+use holdfast_storage_node_server::Superblock;
+use serde::{Deserialize, Serialize};
+use std::{io, path::Path};
+use thiserror::Error;
+
+const FILE: &str = "cluster.toml";
+const FORMAT: u32 = 1;
+
+#[derive(Debug, Clone, Serialize, Deserialize, PartialEq, Eq)]
+#[serde(deny_unknown_fields)]
+pub struct Identity {
+    format: u32,
+    pub cluster: String,
+    pub profile: String,
+    pub devices: u32,
+    /// The system has been set up; until then nothing in it can be data.
+    pub ready: bool,
+}
+
+#[derive(Debug, Error)]
+pub enum IdentityError {
+    #[error("{0}: {1}")]
+    Io(String, io::Error),
+    #[error("{0} is damaged. Restore it from a backup: it names the cluster that the devices belong to")]
+    Damaged(String),
+    #[error(
+        "the metadata of this system is gone: {0} does not exist, but the system was set up before. Bring it back from the \
+             devices with \"holdfast recover --from-devices --data DIR\" (and --device DIR for each [[device]] of a configuration file). Nothing was \
+             changed"
+    )]
+    MetadataGone(String),
+    #[error(
+        "{0} is a device with data, and {1} is not the data directory it belongs to. Nothing was changed. If that \
+             directory is lost, see \"holdfast recover --from-devices\""
+    )]
+    StrayDevice(String, String),
+    #[error(
+        "{0} is the data directory of a cluster host: start it with its configuration file, which has the key \
+         `roles`. Nothing was changed"
+    )]
+    ClusterHost(String),
+    #[error(
+        "{0} holds metadata, but no {FILE}: restore that file, or choose an empty directory. Nothing was changed"
+    )]
+    StrayMetadata(String),
+}
+
+impl Identity {
+    /// Whether `data` is the data directory of a host that started alone.
+    pub fn exists(data: &Path) -> bool {
+        data.join(FILE).exists()
+    }
+
+    /// Reads the identity of a data directory, or gives it one.
+    ///
+    /// # Errors
+    /// Where it does not fit what is there, or what was asked for.
+    pub fn read_or_make(config: &Config) -> Result<Self, IdentityError> {
+        let path = config.data.join(FILE);
+        let shown = path.display().to_string();
+        let text = match std::fs::read_to_string(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                no_strays(config)?;
+                let fresh = Self::fresh(config);
+                fresh.write(&config.data).map_err(|error| IdentityError::Io(shown, error))?;
+                return Ok(fresh);
+            }
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+                return Err(IdentityError::Damaged(shown));
+            }
+            Err(error) => return Err(IdentityError::Io(shown, error)),
+            Ok(text) => text,
+        };
+        let found: Self = toml::from_str(&text).map_err(|_| IdentityError::Damaged(shown.clone()))?;
+        if found.format != FORMAT {
+            return Err(IdentityError::Damaged(shown));
+        }
+        // A host with other members can serve without metadata of its own.
+        let has_peers =
+            HostIdentity::read(&config.data).ok().flatten().is_some_and(|host| host.members.len() > 1);
+        if found.ready && !has_metadata(&config.data) && !has_peers {
+            return Err(IdentityError::MetadataGone(config.data.join("meta").display().to_string()));
+        }
+        if !found.ready {
+            return Ok(Self { cluster: found.cluster, ..Self::fresh(config) });
+        }
+        Ok(found)
+    }
+
+    /// The identity of a system whose metadata was recovered from its devices.
+    pub fn recovered(cluster: String, profile: Profile, devices: u32) -> Self {
+        Self { format: FORMAT, cluster, profile: profile.to_string(), devices, ready: true }
+    }
+
+    fn fresh(config: &Config) -> Self {
+        Self {
+            format: FORMAT,
+            cluster: hex::encode(rand::random::<[u8; 16]>()),
+            profile: config.profile.to_string(),
+            devices: config.devices.len() as u32,
+            ready: false,
+        }
+    }
+
+    /// # Errors
+    /// Where the file cannot be written.
+    pub fn write(&self, data: &Path) -> io::Result<()> {
+        let text = toml::to_string(self).map_err(io::Error::other)?;
+        durable::replace(&data.join(FILE), text.as_bytes(), 0o600)
+    }
+}
+
+/// Whether a data directory holds the metadata of a member.
+pub fn has_metadata(data: &std::path::Path) -> bool {
+    data.join("meta/db/CURRENT").exists()
+}
+
+/// A system is set up over fresh devices only.
+fn no_strays(config: &Config) -> Result<(), IdentityError> {
+    let data = config.data.display().to_string();
+    if HostIdentity::exists(&config.data) {
+        return Err(IdentityError::ClusterHost(data));
+    }
+    if has_metadata(&config.data) {
+        return Err(IdentityError::StrayMetadata(data));
+    }
+    for device in &config.devices {
+        if let Ok(Some(_)) = Superblock::read(&device.dir) {
+            return Err(IdentityError::StrayDevice(device.dir.display().to_string(), data));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,219 @@
+//! Reads the inputs of the durability estimate from a cluster's state and heartbeats.
+
+use super::{Figures, PoolFigures, Source};
+use crate::{Facts, Liveness};
+use holdfast_core::ids::{DeviceId, HostId, PackId};
+use holdfast_meta_raft_machine::{
+    ask::PoolShown,
+    records::{Duty, Job, Pack},
+};
+use holdfast_meta_raft_planner::durability::stripe::Stripe;
+use holdfast_proto::{DeviceBeat, HostFacts};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The annual failure rate of disks in a large fleet in 2025.
+const AFR: f64 = 0.0136;
+
+/// One host in a thousand is destroyed with its disks each year, by fire, a power surge or a mistake.
+const HOST_AFR: f64 = 0.001;
+
+/// The share of shards that go bad in a year on a disk that keeps working.
+const LATENT: f64 = 1e-5;
+
+/// Bytes a second of a rebuild, until one has been measured.
+const REBUILD_RATE: f64 = 50e6;
+
+/// A smaller rebuild says too little about the rate.
+const REBUILD_SAMPLE: u64 = 4 << 20;
+
+/// Hours to replace a disk, a host or a metadata member.
+const REPLACE_HOURS: f64 = 24.0;
+
+/// The defaults of `out_after` and `scrub_period`, for hosts that are too old to report theirs.
+const DETECT_HOURS: f64 = 1.0 / 6.0;
+const SCRUB_HOURS: f64 = 14.0 * 24.0;
+
+const HOUR_MS: u64 = 3_600_000;
+
+fn hours(ms: u64) -> f64 {
+    ms as f64 / HOUR_MS as f64
+}
+
+/// Devices of one host that share a file system are one disk.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Disk {
+    FileSystem(u64),
+    Device(DeviceId),
+}
+
+impl Figures {
+    /// The figures of a cluster that has a pool. `packs` are the most endangered of its degraded packs.
+    pub fn of(facts: &Facts, packs: &[(PackId, Pack)]) -> Option<Self> {
+        let (live, voters) = (facts.liveness(), &facts.heartbeats.voters);
+        let storage: BTreeSet<HostId> = facts
+            .topology
+            .devices
+            .iter()
+            .filter(|(_, device)| device.duty != Duty::Removed)
+            .map(|(_, device)| device.host)
+            .collect();
+        let reports: Vec<&HostFacts> = storage.iter().filter_map(|id| live.host_facts(*id)).collect();
+        // Any voter may lead, and the leader's setting applies.
+        let out_after =
+            voters.iter().filter_map(|id| live.host_facts(HostId(*id))).map(|host| host.out_after_ms);
+        let (detect_hours, detect) = longest(out_after, DETECT_HOURS);
+        let (scrub_hours, scrub) = scrub_hours(facts, &live, &reports);
+
+        let mut pools =
+            facts.topology.pools().map(|pool| pool_figures(facts, &live, &pool, packs, detect_hours));
+        let first = pools.next()?;
+        let (rate, rate_source) = rebuild_rate(facts, &reports, first.profile.data());
+        let measured =
+            ["profile", "layout", "hosts", "groups", "voters", "live"].map(|name| (name, Source::Measured));
+        let assumed = ["afr", "host_afr", "latent", "replace", "packs"].map(|name| (name, Source::Assumed));
+        let found = [("detect", detect), ("scrub", scrub), ("rate", rate_source)];
+        Some(Self {
+            first,
+            others: pools.collect(),
+            afr: AFR,
+            host_afr: HOST_AFR,
+            latent: LATENT,
+            rate,
+            detect_hours,
+            replace_hours: REPLACE_HOURS,
+            scrub_hours,
+            rebuild_paused: facts.settings.is_paused(Job::Rebuild),
+            scrub_paused: facts.settings.is_paused(Job::Scrub),
+            packs: 1,
+            voters: voters.len().max(1) as u32,
+            voters_down: voters.iter().filter(|id| !live.is_member_up(HostId(**id))).count() as u32,
+            degraded_packs: facts.packs.degraded,
+            unreadable_packs: facts.packs.lost + facts.packs.blocked,
+            sources: measured.into_iter().chain(assumed).chain(found).collect(),
+        })
+    }
+}
+
+/// The longest of the hosts' settings, in hours.
+fn longest(settings_ms: impl Iterator<Item = u64>, default: f64) -> (f64, Source) {
+    settings_ms
+        .max()
+        .filter(|ms| *ms > 0)
+        .map_or((default, Source::Assumed), |ms| (hours(ms), Source::Configured))
+}
+
+/// The scrub period, or the length of the slowest device's current round if that is clearly longer.
+fn scrub_hours(facts: &Facts, live: &Liveness<'_>, reports: &[&HostFacts]) -> (f64, Source) {
+    let (period, source) = longest(reports.iter().map(|host| host.scrub_period_ms), SCRUB_HOURS);
+    let round = |beat: &DeviceBeat| {
+        let elapsed = facts.now_ms.saturating_sub(beat.scrub_began_ms);
+        let whole = (beat.scrub_total as f64 / beat.scrub_done.max(1) as f64).max(1.0);
+        (beat.scrub_began_ms > 0 && beat.scrub_total > 0 && elapsed >= HOUR_MS)
+            .then(|| hours(elapsed) * whole)
+    };
+    let usable = facts.topology.devices.iter().filter(|(id, _)| live.is_usable(*id));
+    let slowest = usable.filter_map(|(id, _)| round(live.beat(*id)?)).fold(0.0, f64::max);
+    if slowest > period * 1.1 { (slowest, Source::Measured) } else { (period, source) }
+}
+
+/// The rate of one host while it rebuilds. Hosts rebuild side by side, which the estimate does not count on.
+fn rebuild_rate(facts: &Facts, reports: &[&HostFacts], data_shards: usize) -> (f64, Source) {
+    let bytes: u64 = reports.iter().map(|host| host.rebuilt_bytes).sum();
+    let ms: u64 = reports.iter().map(|host| host.rebuild_ms).sum();
+    let found = match bytes >= REBUILD_SAMPLE && ms > 0 {
+        true => (bytes as f64 * 1000.0 / ms as f64, Source::Measured),
+        false => (REBUILD_RATE, Source::Assumed),
+    };
+    // The limit counts the shards that are read as well as the one that is written.
+    let limit = facts.settings.upkeep_bytes_per_s as f64 / (data_shards + 1) as f64;
+    if limit > 0.0 && limit < found.0 { (limit, Source::Configured) } else { found }
+}
+
+/// Whether the serving devices that `keep` selects can hold a whole stripe within the pool's failure domains.
+fn has_room(pool: &PoolShown<'_>, keep: impl Fn(DeviceId, HostId) -> bool) -> bool {
+    let mut domains: BTreeMap<String, usize> = BTreeMap::new();
+    let kept =
+        pool.devices.iter().filter(|(id, device)| device.duty == Duty::Serving && keep(**id, device.host));
+    let fits = kept.filter(|(id, device)| {
+        let shards = domains.entry(pool.pool.domain.of(&device.place, **id)).or_default();
+        *shards += 1;
+        *shards <= pool.pool.profile.parity()
+    });
+    fits.take(pool.pool.profile.total()).count() == pool.pool.profile.total()
+}
+
+fn pool_figures(
+    facts: &Facts,
+    live: &Liveness<'_>,
+    pool: &PoolShown<'_>,
+    packs: &[(PackId, Pack)],
+    detect_hours: f64,
+) -> PoolFigures {
+    let topology = &facts.topology;
+    let disk = |id: DeviceId| {
+        let shared = live.beat(id).map(|beat| beat.file_system).filter(|file_system| *file_system != 0);
+        shared.map_or(Disk::Device(id), Disk::FileSystem)
+    };
+    let places: BTreeMap<_, _> =
+        topology.devices.iter().map(|(id, device)| (*id, (device.host, disk(*id)))).collect();
+    let intact = |devices: &[DeviceId], missing: u32, needed| {
+        let left =
+            devices.iter().enumerate().filter(|(at, id)| missing >> at & 1 == 0 && live.is_usable(**id));
+        Stripe::new(left.filter_map(|(_, id)| places.get(id).copied()), needed)
+    };
+
+    let (mut whole, mut damaged, mut down) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+    for (id, pg) in topology.pgs.iter().filter(|(id, _)| id.pool() == pool.id) {
+        let needed = topology.profile_of_group(*id).unwrap_or(pool.pool.profile).data();
+        whole.insert(Stripe::new(pg.devices.iter().filter_map(|id| places.get(id).copied()), needed));
+        // While a group moves, some of its packs are still on the earlier devices.
+        for devices in
+            pg.older.iter().chain(&pg.previous).map(|earlier| &earlier.devices).chain([&pg.devices])
+        {
+            if devices.iter().any(|id| !live.is_usable(*id)) {
+                down.extend(devices.iter().copied().filter(|id| !live.is_usable(*id)));
+                damaged.insert(intact(devices, 0, needed));
+            }
+        }
+        for (_, pack) in packs.iter().filter(|(of, pack)| of.pg() == *id && pack.entries > 0) {
+            damaged.insert(intact(pg.devices_at(pack.epoch), pack.missing, pack.profile.data()));
+        }
+    }
+
+    // A device that is down is rebuilt once it is out, which a maintenance window delays.
+    let held = |id: &DeviceId| {
+        let device = pool.devices.get(id).filter(|device| !device.duty.is_gone())?;
+        let window = facts.maintenance.iter().find(|(host, _)| *host == device.host);
+        Some(
+            detect_hours
+                + window.map_or(0.0, |(_, window)| hours(window.until_ms.saturating_sub(facts.now_ms))),
+        )
+    };
+    // The bytes on each disk, and its size.
+    let mut disks: BTreeMap<(HostId, Disk), (u64, u64)> = BTreeMap::new();
+    for (id, device) in
+        pool.devices.iter().filter(|(id, device)| !device.duty.is_gone() || down.contains(*id))
+    {
+        let (stored, size) = disks.entry((device.host, disk(*id))).or_default();
+        *stored += live.beat(*id).map_or(0, |beat| beat.live);
+        *size = live.beat(*id).map_or(device.weight, |beat| beat.total);
+    }
+    let mut hosts: BTreeMap<HostId, usize> = BTreeMap::new();
+    disks.keys().for_each(|(host, _)| *hosts.entry(*host).or_default() += 1);
+    PoolFigures {
+        class: pool.class.map(str::to_owned),
+        profile: pool.pool.profile,
+        groups: pool.pool.pg_count,
+        hosts: hosts.len(),
+        disks_per_host: hosts.values().copied().max().unwrap_or(1),
+        live: disks.values().map(|(stored, _)| *stored).max().unwrap_or(0),
+        disk_size: disks.values().map(|(_, size)| *size).max().unwrap_or(0),
+        spare_disk: disks.keys().all(|lost| has_room(pool, |id, _| places.get(&id) != Some(lost))),
+        spare_host: hosts.keys().all(|lost| has_room(pool, |_, host| host != *lost)),
+        whole,
+        damaged,
+        held_hours: down.iter().filter_map(held).fold(0.0, f64::max),
+        needs_hardware: !down.is_empty() && !has_room(pool, |id, _| live.is_usable(id)),
+        devices_down: down.len(),
+    }
+}

@@ -1,0 +1,216 @@
+//! The health model. `status`, the admin API, the probes and the metrics all come from [`assess`].
+//!
+//! Everything here is a pure function of [`Facts`]. `what-if` and `ok-to-stop` assess a copy of the facts in
+//! which some hosts and devices are down.
+
+pub mod capacity;
+mod checks;
+mod facts;
+pub mod figures;
+pub mod impact;
+mod layout;
+pub mod limits;
+pub mod model;
+pub mod quorum;
+#[cfg(test)]
+pub(crate) mod tests;
+
+pub use facts::{Facts, GroupState, Liveness};
+
+use serde::{Serialize, Serializer};
+use utoipa::ToSchema;
+
+/// How urgently an operator must act.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Level {
+    #[default]
+    Ok,
+    /// Requests succeed, but the cluster needs attention.
+    Warning,
+    /// Reads or writes fail.
+    Critical,
+}
+
+impl Level {
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Ok => "ok",
+            Self::Warning => "warning",
+            Self::Critical => "critical",
+        }
+    }
+}
+
+macro_rules! codes {
+    ($($variant:ident $name:literal $level:ident,)*) => {
+        /// The kinds of reasons. Their names are stable. `docs/operations/monitoring.md` explains each.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum Code { $($variant),* }
+
+        impl Code {
+            pub const ALL: &[Self] = &[$(Self::$variant),*];
+
+            pub fn name(self) -> &'static str {
+                match self { $(Self::$variant => $name),* }
+            }
+
+            pub fn level(self) -> Level {
+                match self { $(Self::$variant => Level::$level),* }
+            }
+        }
+    };
+}
+
+// Reports list reasons in this order.
+codes! {
+    NoQuorum "no_quorum" Critical,
+    MetadataUnavailable "metadata_unavailable" Critical,
+    NoPool "no_pool" Critical,
+    DataLost "data_lost" Critical,
+    GroupsUnreadable "groups_unreadable" Critical,
+    PacksUnreadable "packs_unreadable" Critical,
+    WritesRefused "writes_refused" Critical,
+    MetadataFull "metadata_full" Critical,
+    NoGateway "no_gateway" Critical,
+    CertificateExpired "certificate_expired" Critical,
+    HostDown "host_down" Warning,
+    HostUnreachable "host_unreachable" Warning,
+    MemberStopped "member_stopped" Warning,
+    DeviceDown "device_down" Warning,
+    DeviceOut "device_out" Warning,
+    DeviceFull "device_full" Warning,
+    DeviceNearlyFull "device_nearly_full" Warning,
+    MetadataDiskFull "metadata_disk_full" Warning,
+    MetadataDiskNearlyFull "metadata_disk_nearly_full" Warning,
+    SyncConnectionsNearLimit "sync_connections_near_limit" Warning,
+    GroupsAtRisk "groups_at_risk" Warning,
+    GroupsDegraded "groups_degraded" Warning,
+    GroupsMoving "groups_moving" Warning,
+    PoolChanging "pool_changing" Warning,
+    PacksDegraded "packs_degraded" Warning,
+    PlacementStuck "placement_stuck" Warning,
+    ArchiveBehind "archive_behind" Warning,
+    JobPaused "job_paused" Warning,
+    CollectionStopped "collection_stopped" Warning,
+    CertificateExpiring "certificate_expiring" Warning,
+    MixedVersions "mixed_versions" Warning,
+    Maintenance "maintenance" Warning,
+    LayoutUnsafe "layout_unsafe" Warning,
+    LayoutImprovable "layout_improvable" Warning,
+    LayoutBlocksWrites "layout_blocks_writes" Warning,
+    HostsNearLimit "hosts_near_limit" Warning,
+    DevicesNearLimit "devices_near_limit" Warning,
+    MetadataNearLimit "metadata_near_limit" Warning,
+}
+
+impl Serialize for Code {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.name())
+    }
+}
+
+/// One finding about the cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
+pub struct Reason {
+    /// A stable name, such as `device_down`.
+    #[schema(value_type = String)]
+    pub code: Code,
+    pub level: Level,
+    /// Advice about the layout or the size. It does not raise the cluster's level.
+    pub advisory: bool,
+    pub message: String,
+    /// What to do next.
+    pub action: String,
+    pub host: Option<String>,
+    pub device: Option<u32>,
+    /// The device's directory on its host.
+    pub path: Option<String>,
+    /// It makes `healthy` false.
+    #[serde(skip)]
+    pub is_problem: bool,
+}
+
+impl Reason {
+    pub fn new(code: Code, message: impl Into<String>, action: impl Into<String>) -> Self {
+        let advisory = matches!(
+            code,
+            Code::LayoutImprovable
+                | Code::LayoutBlocksWrites
+                | Code::HostsNearLimit
+                | Code::DevicesNearLimit
+                | Code::MetadataNearLimit
+        );
+        // Rolling restarts wait for `healthy`, so it must not depend on what costs no redundancy.
+        let costs_no_redundancy = matches!(
+            code,
+            Code::DeviceOut
+                | Code::DeviceNearlyFull
+                | Code::MetadataDiskNearlyFull
+                | Code::SyncConnectionsNearLimit
+                | Code::ArchiveBehind
+                | Code::JobPaused
+                | Code::CertificateExpiring
+                | Code::MixedVersions
+                | Code::Maintenance
+        );
+        Self {
+            code,
+            level: code.level(),
+            advisory,
+            message: message.into(),
+            action: action.into(),
+            host: None,
+            device: None,
+            path: None,
+            is_problem: !advisory && !costs_no_redundancy,
+        }
+    }
+
+    fn on_host(self, name: &str) -> Self {
+        Self { host: Some(name.to_owned()), ..self }
+    }
+}
+
+/// The cluster's level, and the reasons for it with the worst first.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, ToSchema)]
+pub struct Health {
+    pub level: Level,
+    pub reasons: Vec<Reason>,
+}
+
+impl Health {
+    pub fn of(mut reasons: Vec<Reason>) -> Self {
+        reasons.sort_by_key(|reason| reason.code);
+        let levels = reasons.iter().filter(|reason| !reason.advisory).map(|reason| reason.level);
+        Self { level: levels.max().unwrap_or_default(), reasons }
+    }
+
+    pub fn find(&self, code: Code) -> Option<&Reason> {
+        self.reasons.iter().find(|reason| reason.code == code)
+    }
+
+    /// The messages of the reasons that make `healthy` false.
+    pub fn problems(&self) -> Vec<String> {
+        self.reasons.iter().filter(|reason| reason.is_problem).map(|reason| reason.message.clone()).collect()
+    }
+}
+
+/// Judges a cluster.
+pub fn assess(facts: &Facts) -> Health {
+    let live = facts.liveness();
+    let mut reasons = checks::all(facts, &live);
+    reasons.extend(layout::check(&facts.topology));
+    reasons.extend(limits::check(facts, &live));
+    Health::of(reasons)
+}
+
+/// Joins a few names, and counts the rest.
+fn some_of(names: impl IntoIterator<Item = String>) -> String {
+    const SHOWN: usize = 6;
+    let names: Vec<String> = names.into_iter().collect();
+    match names.len().saturating_sub(SHOWN) {
+        0 => names.join(", "),
+        more => format!("{} and {more} more", names[..SHOWN].join(", ")),
+    }
+}

@@ -1,0 +1,59 @@
+//! The ports that a host serves its clients on.
+
+use holdfast_client_link::Bound;
+use holdfast_core::roles::Role;
+use holdfast_server_admin::system::{SystemError, io_at};
+use holdfast_server_config::host::HostConfig;
+use std::net::SocketAddr;
+use tokio::net::TcpListener;
+
+/// The listeners of a host's roles.
+pub struct Ports {
+    pub s3: Option<TcpListener>,
+    pub sync: Option<Bound>,
+    pub web: Option<TcpListener>,
+    pub admin: Option<TcpListener>,
+    pub metrics: TcpListener,
+}
+
+/// The context of an error in listening, with the setting that avoids it.
+pub fn listening(key: &str, address: SocketAddr) -> String {
+    format!("listening on {address} (another address: --{key}, or {key} in the file)")
+}
+
+impl Ports {
+    /// # Errors
+    /// If a port is in use, or the TLS certificate cannot be read.
+    pub fn bind(config: &HostConfig) -> Result<Self, SystemError> {
+        let tcp =
+            |key, address| holdfast_gateway_server::listen(address).map_err(io_at(listening(key, address)));
+        let sync = |address| Bound::to(address).map_err(io_at(listening("sync", address)));
+        let (gateway, meta) = (config.roles.has(Role::Gateway), config.roles.has(Role::Meta));
+        if gateway {
+            config.door.open()?;
+        }
+        Ok(Self {
+            s3: gateway.then(|| tcp("s3", config.s3)).transpose()?,
+            metrics: tcp("metrics", config.metrics)?,
+            sync: config.sync.filter(|_| gateway).map(sync).transpose()?,
+            admin: config.admin.filter(|_| meta).map(|address| tcp("admin", address)).transpose()?,
+            // Last, so that a default address never takes a port that another setting asks for.
+            web: match config.web.filter(|_| gateway) {
+                Some(web) if web.is_default => optional_web(config, web.address),
+                Some(web) => Some(tcp("web", web.address)?),
+                None => None,
+            },
+        })
+    }
+}
+
+fn optional_web(config: &HostConfig, address: SocketAddr) -> Option<TcpListener> {
+    // The port for other hosts is bound later.
+    let listener = match address.port() != 0 && address.port() == config.listen.port() {
+        true => Err(std::io::ErrorKind::AddrInUse.into()),
+        false => holdfast_gateway_server::listen(address),
+    };
+    let warn =
+        |error: &_| tracing::warn!(%address, %error, "the web app is off: choose a free port with --web");
+    listener.inspect_err(warn).ok()
+}

@@ -1,0 +1,56 @@
+//! Keeping a host's identity file current.
+
+use super::storage::Seen;
+use bytes::Bytes;
+use holdfast_meta_raft_server::RemoteMeta;
+use holdfast_net::{Tls, authority};
+use holdfast_proto as proto;
+use holdfast_proto::{call::Method, reply};
+use holdfast_server_admin::system::SystemError;
+use holdfast_server_config::{
+    host::HostConfig,
+    host_identity::{HostIdentity, members_of, now},
+};
+use std::{sync::Arc, time::Duration};
+use tokio::time::{MissedTickBehavior, interval};
+
+/// How often a host looks at the age of its certificate, and at the members.
+const RENEW_PACE: Duration = Duration::from_secs(2);
+
+/// Renews the certificate in time, and keeps the addresses of members.
+pub async fn renew_for_ever(
+    config: Arc<HostConfig>,
+    mut identity: HostIdentity,
+    tls: Tls,
+    remote: RemoteMeta,
+    seen: Seen,
+) -> Result<(), SystemError> {
+    let mut ticks = interval(RENEW_PACE);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        ticks.tick().await;
+        let members = members_of(&seen.load());
+        if !members.is_empty() && identity.members != members {
+            identity.members = members;
+            if let Err(error) = identity.write(&config.data) {
+                tracing::warn!(%error, "the members' addresses are kept later");
+            }
+        }
+        if now().saturating_sub(identity.issued) < authority::RENEWED_AFTER.as_secs() {
+            continue;
+        }
+        let (key, request) = authority::request()?;
+        match remote.call(Method::Renew(proto::Renew { request }), Bytes::new()).await {
+            Ok(reply::Result::Renewed(renewed)) => {
+                identity.renew(&tls, &key, &renewed.certificate)?;
+                match identity.write(&config.data) {
+                    Ok(()) => tracing::info!("the host's certificate was renewed"),
+                    // Made again in a moment; connections use the new one already.
+                    Err(error) => tracing::warn!(%error, "the renewed certificate cannot be kept yet"),
+                }
+            }
+            Ok(_) => tracing::warn!("the certificate could not be renewed yet: a strange answer"),
+            Err(error) => tracing::warn!(%error, "the certificate could not be renewed yet"),
+        }
+    }
+}

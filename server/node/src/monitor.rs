@@ -1,0 +1,314 @@
+//! Every host assesses the cluster in the background. Probes and metrics answer from the latest result, without waiting.
+
+mod metrics;
+
+use arc_swap::{ArcSwap, ArcSwapOption};
+use holdfast_core::{ids::HostId, roles::Role, text::in_one_line};
+use holdfast_gateway_server::{Probe, Probes};
+use holdfast_gateway_sync::ConnectionLimit;
+use holdfast_kv::durable;
+use holdfast_meta_raft_planner::plan;
+use holdfast_meta_raft_server::{Meta, MetaError};
+use holdfast_net::{Tls, authority};
+use holdfast_proto::{CertificateLife, HealthNow, HostFacts};
+use holdfast_server_admin::{http::HealthSource, system::SystemError};
+use holdfast_server_config::{
+    host::HostConfig,
+    host_identity::{HostIdentity, members_of},
+};
+use holdfast_server_health::{
+    Code, Facts, Health, Level, assess,
+    quorum::{self, Outage},
+};
+use prometheus::Registry;
+use serde_json::json;
+use std::{
+    path::{Path, PathBuf},
+    sync::{Arc, Mutex, OnceLock, PoisonError},
+    time::{Duration, Instant},
+};
+use tokio::{sync::Notify, time::sleep};
+
+/// The pause after an assessment that could not read the metadata.
+const RETRY_PACE: Duration = Duration::from_millis(500);
+
+/// The pause between assessments. It grows with the number of hosts, which bounds the load on the leader.
+const PACE: Duration = Duration::from_secs(2);
+const PACE_PER_HOST: Duration = Duration::from_millis(100);
+
+/// After a start, hosts and devices look down until their first heartbeats arrive. That is not logged.
+const QUIET_START: Duration = Duration::from_secs(5);
+
+/// Degraded packs that one assessment counts.
+const PACKS_COUNTED: u32 = 10_000;
+
+/// How often certificate files are read.
+const CERTIFICATE_PACE: Duration = Duration::from_secs(30);
+
+/// How often the files of the metadata are measured. A large member has tens of thousands.
+const METADATA_SIZE_PACE: Duration = Duration::from_secs(60);
+
+/// Where a host is in its life.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Phase {
+    Starting,
+    Serving,
+    Stopping,
+}
+
+/// The result of one assessment.
+struct Snapshot {
+    health: Health,
+    /// `None` while the metadata cannot be read.
+    facts: Option<Facts>,
+}
+
+/// A host's view of the cluster's health.
+pub struct Monitor {
+    host: HostId,
+    phase: Mutex<Phase>,
+    phase_changed: Notify,
+    snapshot: ArcSwapOption<Snapshot>,
+    /// What this host's heartbeats say about it.
+    own: ArcSwap<HostFacts>,
+    sync_connections: OnceLock<ConnectionLimit>,
+}
+
+impl Monitor {
+    /// Creates the monitor and registers its metrics.
+    ///
+    /// # Errors
+    /// If the metrics are already registered.
+    pub fn new(host: HostId, config: &HostConfig, registry: &Registry) -> Result<Arc<Self>, SystemError> {
+        let own = HostFacts {
+            name: config.name.clone(),
+            address: config.advertise.clone(),
+            release: env!("CARGO_PKG_VERSION").to_owned(),
+            out_after_ms: config.out_after.as_millis() as u64,
+            scrub_period_ms: config.scrub_period.as_millis() as u64,
+            ..HostFacts::default()
+        };
+        let monitor = Arc::new(Self {
+            host,
+            phase: Mutex::new(Phase::Starting),
+            phase_changed: Notify::new(),
+            snapshot: ArcSwapOption::empty(),
+            own: ArcSwap::from_pointee(own),
+            sync_connections: OnceLock::new(),
+        });
+        metrics::register(monitor.clone(), registry)?;
+        Ok(monitor)
+    }
+
+    pub fn set_phase(&self, phase: Phase) {
+        *self.phase.lock().unwrap_or_else(PoisonError::into_inner) = phase;
+        self.phase_changed.notify_one();
+    }
+
+    /// Adds the gateway's sync connections to the host's heartbeats.
+    pub fn report_sync_connections(&self, limit: ConnectionLimit) {
+        self.sync_connections.get_or_init(|| limit);
+    }
+
+    /// The host's name, release, certificates and use of limits, for its heartbeats.
+    pub fn own_facts(&self) -> HostFacts {
+        let (sync_connections, sync_connections_max) =
+            self.sync_connections.get().map_or((0, 0), |limit| (limit.used(), limit.max()));
+        HostFacts { sync_connections, sync_connections_max, ..HostFacts::clone(&self.own.load()) }
+    }
+
+    /// The last assessment.
+    pub fn health(&self) -> Health {
+        let starting = || Health::of(vec![Outage::other(&"this host has just started").reason]);
+        self.snapshot.load().as_ref().map_or_else(starting, |snapshot| snapshot.health.clone())
+    }
+
+    /// [`Self::health`], for the admin API.
+    pub fn health_source(self: &Arc<Self>) -> HealthSource {
+        let monitor = self.clone();
+        Arc::new(move || monitor.health())
+    }
+
+    /// The bytes of all shards, if every disk that should report them does.
+    pub fn raw_stored(&self) -> Option<u64> {
+        let snapshot = self.snapshot.load_full()?;
+        let facts = snapshot.facts.as_ref().filter(|_| {
+            snapshot.health.find(Code::DeviceDown).or(snapshot.health.find(Code::HostDown)).is_none()
+        })?;
+        Some(holdfast_server_health::capacity::Capacity::of(facts, &facts.liveness()).raw_stored)
+    }
+
+    /// Why this host cannot serve: a code and a message. Damaged data and lost disks are no such reason,
+    /// because another host would do no better.
+    fn why_unready(&self, snapshot: Option<&Snapshot>) -> Option<(&'static str, String)> {
+        let phase = *self.phase.lock().unwrap_or_else(PoisonError::into_inner);
+        if phase == Phase::Stopping {
+            return Some(("shutting_down", "this host is shutting down".to_owned()));
+        }
+        let blocking = [Code::NoQuorum, Code::MetadataUnavailable, Code::NoPool];
+        if let Some(reason) = blocking.into_iter().find_map(|code| snapshot?.health.find(code)) {
+            return Some((reason.code.name(), reason.message.clone()));
+        }
+        (phase == Phase::Starting || snapshot.is_none())
+            .then(|| ("starting", "this host is starting".to_owned()))
+    }
+
+    /// Answers `/health/ready` and `/health/cluster`.
+    pub fn probes(self: &Arc<Self>) -> Probes {
+        let monitor = self.clone();
+        Arc::new(move |probe: Probe| {
+            let snapshot = monitor.snapshot.load_full();
+            let health = snapshot.as_ref().map(|snapshot| &snapshot.health);
+            let unready = monitor.why_unready(snapshot.as_deref());
+            let is_critical = health.is_some_and(|health| health.level == Level::Critical);
+            let passes = unready.is_none() && (probe == Probe::Ready || !is_critical);
+            let reason = unready.map(|(code, message)| json!({ "code": code, "message": message }));
+            (
+                passes,
+                format!("{:#}\n", json!({ "ready": reason.is_none(), "reason": reason, "health": health })),
+            )
+        })
+    }
+
+    /// Assesses the cluster until the future is dropped. `members` are the addresses to ask at first.
+    pub async fn run<F: Future<Output = Result<HealthNow, MetaError>>>(
+        self: Arc<Self>,
+        meta: Meta,
+        heartbeats: impl Fn() -> F,
+        tls: Tls,
+        mut members: Vec<String>,
+    ) -> Result<(), SystemError> {
+        members.sort();
+        members.dedup();
+        let (started, mut logged) = (Instant::now(), None::<Arc<Snapshot>>);
+        loop {
+            let before = self.snapshot.load_full();
+            let gather = async {
+                let topology = meta.topology().await?;
+                Facts::gather(&meta, topology, heartbeats().await?, PACKS_COUNTED).await
+            };
+            let outage = |outage: Outage| Snapshot { health: Health::of(vec![outage.reason]), facts: None };
+            let snapshot = match quorum::unless_lost(&tls, &members, gather).await {
+                Ok(Ok(facts)) => {
+                    members = members_of(&facts.topology);
+                    let assessed =
+                        tokio::task::spawn_blocking(move || assess_after(before.as_deref(), facts));
+                    assessed.await.map_err(holdfast_server_admin::system::panicked)?
+                }
+                Ok(Err(error)) => outage(Outage::other(&error)),
+                Err(lost) => outage(*lost),
+            };
+            // One host logs for the cluster. Without metadata, each logs for itself.
+            let snapshot = Arc::new(snapshot);
+            if started.elapsed() > QUIET_START {
+                if snapshot.facts.as_ref().is_none_or(|facts| facts.heartbeats.leader == self.host.0) {
+                    log_changes(logged.as_ref().map(|logged| &logged.health), &snapshot.health);
+                }
+                logged = Some(snapshot.clone());
+            }
+            let hosts = snapshot.facts.as_ref().map_or(0, |facts| facts.heartbeats.hosts.len() as u32);
+            let pace = if snapshot.facts.is_some() { PACE.max(PACE_PER_HOST * hosts) } else { RETRY_PACE };
+            self.snapshot.store(Some(snapshot));
+            tokio::select! {
+                () = sleep(pace) => {}
+                () = self.phase_changed.notified() => {}
+            }
+        }
+    }
+
+    /// Keeps the expiry dates of the host's certificates current, until the future is dropped.
+    pub async fn watch_certificates(self: Arc<Self>, config: Arc<HostConfig>) -> Result<(), SystemError> {
+        loop {
+            let config = config.clone();
+            if let Ok(certificates) = tokio::task::spawn_blocking(move || read_certificates(&config)).await {
+                self.own.rcu(|own| HostFacts { certificates: certificates.clone(), ..HostFacts::clone(own) });
+            }
+            sleep(CERTIFICATE_PACE).await;
+        }
+    }
+
+    /// Keeps the size of the metadata in `dir` and the space on its disk current, until the future is dropped.
+    pub async fn watch_metadata_disk(self: Arc<Self>, dir: PathBuf) -> Result<(), SystemError> {
+        let mut next_size = Instant::now();
+        loop {
+            let (dir, with_size) = (dir.clone(), Instant::now() >= next_size);
+            let measure = move || (durable::space(&dir), with_size.then(|| size_of_files(&dir)));
+            if let Ok((Ok((meta_disk_total, meta_disk_free)), size)) =
+                tokio::task::spawn_blocking(measure).await
+            {
+                self.own.rcu(|own| {
+                    let meta_bytes = size.unwrap_or(own.meta_bytes);
+                    HostFacts { meta_bytes, meta_disk_total, meta_disk_free, ..HostFacts::clone(own) }
+                });
+            }
+            if with_size {
+                next_size = Instant::now() + METADATA_SIZE_PACE;
+            }
+            sleep(PACE).await;
+        }
+    }
+}
+
+/// The bytes of all files below `dir`. A file that is removed meanwhile is left out.
+fn size_of_files(dir: &Path) -> u64 {
+    let size = |entry: std::fs::DirEntry| match entry.metadata() {
+        Ok(metadata) if metadata.is_dir() => size_of_files(&entry.path()),
+        Ok(metadata) => metadata.len(),
+        Err(_) => 0,
+    };
+    std::fs::read_dir(dir).into_iter().flatten().flatten().map(size).sum()
+}
+
+/// Assesses the facts. The planner runs only if the topology has changed.
+fn assess_after(before: Option<&Snapshot>, mut facts: Facts) -> Snapshot {
+    let same = before.and_then(|before| before.facts.as_ref()).filter(|old| old.topology == facts.topology);
+    facts.stuck = match same {
+        Some(old) => old.stuck.clone(),
+        None => plan(&facts.topology).stuck.into_iter().next(),
+    };
+    Snapshot { health: assess(&facts), facts: Some(facts) }
+}
+
+fn log_changes(before: Option<&Health>, now: &Health) {
+    let old = before.map_or(&[][..], |before| &before.reasons);
+    for reason in now.reasons.iter().filter(|reason| !reason.advisory) {
+        if !old
+            .iter()
+            .any(|old| (old.code, &old.host, old.device) == (reason.code, &reason.host, reason.device))
+        {
+            let (level, code) = (reason.level.name(), reason.code.name());
+            tracing::warn!(level, code, "health: {}", in_one_line(&reason.message));
+        }
+    }
+    if before.is_some_and(|before| before.level > now.level) {
+        tracing::info!(level = now.level.name(), "health has improved");
+    }
+}
+
+/// A file that cannot be read is left out. The code that uses it reports that.
+fn read_certificates(config: &HostConfig) -> Vec<CertificateLife> {
+    let identity = HostIdentity::read(&config.data).ok().flatten();
+    let host = identity.as_ref().and_then(|identity| authority::validity(&identity.certificate().ok()?));
+    let issuer = identity.as_ref().and_then(|identity| authority::validity(&identity.authority().ok()?));
+    let s3 = config.door.tls.as_ref().filter(|_| config.roles.has(Role::Gateway));
+    let s3 = s3.and_then(|files| authority::pem_validity(&std::fs::read(&files.certificate).ok()?));
+    let life = |(kind, validity): (&str, Option<(u64, u64)>)| {
+        validity.map(|(not_before, not_after)| CertificateLife {
+            kind: kind.to_owned(),
+            not_before,
+            not_after,
+        })
+    };
+    [("host", host), ("authority", issuer), ("s3", s3)].into_iter().filter_map(life).collect()
+}
+
+/// An id for the file system with the kernel's number `device`. It is the same for all hosts on this machine.
+pub fn file_system_id(device: u64) -> u64 {
+    static MACHINE: OnceLock<u64> = OnceLock::new();
+    let machine = MACHINE.get_or_init(|| {
+        let boot = std::fs::read("/proc/sys/kernel/random/boot_id").ok();
+        let id = boot.and_then(|boot| blake3::hash(&boot).as_bytes().first_chunk().copied());
+        id.map_or_else(rand::random, u64::from_le_bytes)
+    });
+    machine ^ device
+}

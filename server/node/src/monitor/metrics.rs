@@ -1,0 +1,146 @@
+//! Health metrics, built from the latest assessment at each scrape. Series that are unknown are absent, never stale.
+
+use super::Monitor;
+use holdfast_meta_raft_machine::{CLUSTER_VERSION, records::Duty};
+use holdfast_server_health::{Code, Facts, capacity::Capacity};
+use prometheus::{
+    GaugeVec, IntGauge, Opts, Registry,
+    core::{Collector, Desc},
+    proto::MetricFamily,
+};
+use std::sync::Arc;
+
+struct HealthMetrics {
+    monitor: Arc<Monitor>,
+    build: IntGauge,
+}
+
+pub(super) fn register(monitor: Arc<Monitor>, registry: &Registry) -> prometheus::Result<()> {
+    let build = Opts::new("holdfast_build_info", "Always 1; the labels describe the binary")
+        .const_label("version", env!("CARGO_PKG_VERSION"))
+        .const_label("cluster_version", CLUSTER_VERSION.to_string());
+    let build = IntGauge::with_opts(build)?;
+    build.set(1);
+    registry.register(Box::new(HealthMetrics { monitor, build }))
+}
+
+struct Page(Vec<MetricFamily>);
+
+impl Page {
+    fn one(&mut self, name: &str, help: &str, value: u64) {
+        if let Ok(gauge) = IntGauge::new(name, help) {
+            gauge.set(value as i64);
+            self.0.extend(gauge.collect());
+        }
+    }
+
+    fn by<L: AsRef<str>>(
+        &mut self,
+        (name, label): (&str, &str),
+        help: &str,
+        values: impl IntoIterator<Item = (L, u64)>,
+    ) {
+        if let Ok(gauges) = GaugeVec::new(Opts::new(name, help), &[label]) {
+            for (label, value) in values {
+                gauges.with_label_values(&[label.as_ref()]).set(value as f64);
+            }
+            self.0.extend(gauges.collect());
+        }
+    }
+}
+
+impl Collector for HealthMetrics {
+    fn desc(&self) -> Vec<&Desc> {
+        self.build.desc()
+    }
+
+    fn collect(&self) -> Vec<MetricFamily> {
+        let mut page = Page(self.build.collect());
+        let snapshot = self.monitor.snapshot.load_full();
+        let ready = self.monitor.why_unready(snapshot.as_deref()).is_none();
+        page.one("holdfast_ready", "1 if /health/ready passes", ready.into());
+        page.by(
+            ("holdfast_certificate_expiry_timestamp_seconds", "certificate"),
+            "When each certificate of this host expires",
+            self.monitor.own_facts().certificates.into_iter().map(|life| (life.kind, life.not_after)),
+        );
+        let Some(snapshot) = snapshot else { return page.0 };
+        let health = &snapshot.health;
+        page.one("holdfast_health_level", "Cluster health: 0 ok, 1 warning, 2 critical", health.level as u64);
+        let count = |code: &Code| health.reasons.iter().filter(|reason| reason.code == *code).count() as u64;
+        let reasons = Code::ALL.iter().map(|code| (code.name(), count(code)));
+        page.by(("holdfast_health_reasons", "code"), "Current health reasons with each code", reasons);
+        let help = "1 if this host can read the metadata through a quorum";
+        page.one("holdfast_cluster_quorum", help, snapshot.facts.is_some().into());
+        if let Some(facts) = &snapshot.facts {
+            cluster(&mut page, facts);
+        }
+        page.0
+    }
+}
+
+fn cluster(page: &mut Page, facts: &Facts) {
+    let (live, topology) = (facts.liveness(), &facts.topology);
+    page.one("holdfast_cluster_leader", "Host ID of the metadata leader", facts.heartbeats.leader);
+    page.one("holdfast_cluster_version", "The active cluster version", facts.header.cluster_version.into());
+
+    let up_and_down = |states: Vec<bool>| {
+        let up = states.iter().filter(|up| **up).count() as u64;
+        [("up", up), ("down", states.len() as u64 - up)]
+    };
+    let hosts = || topology.hosts.iter().filter(|(_, host)| !host.revoked).map(|(id, _)| *id);
+    let states = hosts().map(|id| live.is_host_up(id)).collect();
+    page.by(("holdfast_cluster_hosts", "state"), "Hosts by state", up_and_down(states));
+    let voters = hosts().filter(|id| facts.heartbeats.voters.contains(&id.0));
+    let states = voters.map(|id| live.is_member_up(id)).collect();
+    page.by(("holdfast_cluster_voters", "state"), "Metadata voters by state", up_and_down(states));
+
+    let devices = || topology.devices.iter().filter(|(_, device)| device.duty != Duty::Removed);
+    let state = |id, duty| match duty {
+        Duty::Out | Duty::Removed => "out",
+        Duty::Serving | Duty::Draining if !live.is_up(id) => "down",
+        Duty::Serving | Duty::Draining if live.is_full(id) => "full",
+        Duty::Serving | Duty::Draining => "up",
+    };
+    let count =
+        |name| (name, devices().filter(|(id, device)| state(*id, device.duty) == name).count() as u64);
+    page.by(
+        ("holdfast_cluster_devices", "state"),
+        "Devices by state",
+        ["up", "full", "down", "out"].map(count),
+    );
+
+    let groups = live.groups();
+    let groups = [
+        ("clean", groups.clean),
+        ("moving", groups.moving),
+        ("degraded", groups.degraded),
+        ("at_risk", groups.at_risk),
+        ("unreadable", groups.unreadable),
+    ];
+    let groups = groups.map(|(state, count)| (state, count as u64));
+    page.by(("holdfast_cluster_placement_groups", "state"), "Placement groups by state", groups);
+    let packs = facts.packs;
+    page.one("holdfast_cluster_degraded_packs", "Packs with missing shards (10000 at most)", packs.degraded);
+    page.by(
+        ("holdfast_cluster_unreadable_packs", "cause"),
+        "Degraded packs that cannot be read",
+        [("lost", packs.lost), ("devices_down", packs.blocked)],
+    );
+
+    let capacity = Capacity::of(facts, &live);
+    let raw = [("total", capacity.raw_total), ("free", capacity.raw_free), ("stored", capacity.raw_stored)];
+    page.by(("holdfast_cluster_raw_bytes", "kind"), "Space on the devices' file systems", raw);
+    let pools = || capacity.pools.iter();
+    let total = pools().map(|pool| (pool.pool.to_string(), pool.usable_total));
+    page.by(("holdfast_pool_usable_bytes", "pool"), "Object data that the empty pool could hold", total);
+    let free = pools().map(|pool| (pool.pool.to_string(), pool.usable_free));
+    page.by(("holdfast_pool_usable_free_bytes", "pool"), "Object data that still fits", free);
+
+    // A pass begins when the one before it ends, or when an operator restarts it.
+    let began = devices().filter(|(id, _)| live.is_usable(*id)).filter_map(|(id, _)| live.beat(*id));
+    if let Some(oldest) = began.map(|beat| beat.scrub_began_ms).filter(|ms| *ms > 0).min() {
+        let help = "Age of the oldest unfinished scrub pass of any device";
+        page.one("holdfast_cluster_scrub_age_seconds", help, facts.now_ms.saturating_sub(oldest) / 1000);
+    }
+}

@@ -1,0 +1,350 @@
+//! Bringing back a cluster whose metadata is lost: from the archive on its devices, or from one member that is left.
+
+mod archive;
+mod settle;
+
+use crate::cluster::{
+    disk_map::dirs_of,
+    found::{issue_host, issue_operator},
+};
+use archive::{Found, Sources};
+use holdfast_core::{
+    ids::HostId,
+    roles::{Role, Roles},
+};
+use holdfast_gateway_sync as sync;
+use holdfast_kv::durable;
+use holdfast_meta_raft_archive::RecoveryKey;
+use holdfast_meta_raft_machine::{
+    CLUSTER_VERSION,
+    ask::AccessKeys,
+    command::{Command, Request},
+    query,
+    records::{Archive, Host},
+};
+use holdfast_meta_raft_server::{
+    MemberId, Meta, MetaConfig, MetaError, MetaMetrics, MetaNode, NoPeers, survive,
+};
+use holdfast_server_admin::system::{SystemError, io_at, lock, refuse};
+use holdfast_server_config::{
+    ConfigError, check::Source, credentials, flags::RecoverArgs, host::HostConfig,
+    host_identity::HostIdentity, identity::Identity,
+};
+use prometheus::Registry;
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+/// Numbers of hosts that are skipped.
+const SKIPPED_HOSTS: u64 = 1000;
+
+/// Epochs that placement groups skip: more than any group can have gone through unarchived.
+const SKIPPED_EPOCHS: u64 = 1 << 20;
+
+/// Removes a directory, if it is there.
+fn remove(dir: &Path) -> Result<(), SystemError> {
+    match std::fs::remove_dir_all(dir) {
+        Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(io_at(dir)(error)),
+        Ok(()) | Err(_) => Ok(()),
+    }
+}
+
+/// Carries out "holdfast recover".
+///
+/// # Errors
+/// Where there is not enough to recover from. What is there is not changed then.
+pub async fn run(args: RecoverArgs, operator: &Path) -> Result<(), SystemError> {
+    let invalid = |error: ConfigError| SystemError::Cluster(error.to_string());
+    let source =
+        (args.config.is_some() || args.env).then(|| Source { config: args.config.clone(), env: args.env });
+    let (config, single) = match (source, &args.data) {
+        (Some(source), _) if source.is_host() => (source.cluster_host().map_err(invalid)?, false),
+        (Some(source), _) => (source.single_host().map_err(invalid)?.host(), true),
+        (None, Some(_)) if args.force_survivor => {
+            return refuse("--force-survivor needs the host's configuration file: pass --config FILE");
+        }
+        (None, Some(data)) => {
+            let key =
+                recovery_key(&args.key.clone().unwrap_or_else(|| data.join(credentials::RECOVERY_FILE)))?;
+            let _lock = lock(data)?;
+            let dirs = if args.device.is_empty() { devices_below(data)? } else { args.device.clone() };
+            let found = Sources::open(&dirs, &[], None).await?.find(&key).await?;
+            return recover_single(data, &found, &key).await;
+        }
+        (None, None) => {
+            return refuse("say what is to be recovered: --config FILE, or --data DIR of a single host");
+        }
+    };
+    if args.force_survivor {
+        return force_survivor(&config).await;
+    }
+    let places = [operator, &config.data].map(|dir| dir.join(credentials::RECOVERY_FILE));
+    let kept = places.iter().find(|path| path.exists()).unwrap_or(&places[0]);
+    let key = recovery_key(args.key.as_ref().unwrap_or(kept))?;
+    let _lock = lock(&config.data)?;
+    let dirs = [dirs_of(&config)?, args.device.clone()].concat();
+    let sources = Sources::open(&dirs, &args.storage, HostIdentity::read(operator)?).await?;
+    if args.identity_only {
+        return recover_identity(&config, sources, &key);
+    }
+    let found = sources.find(&key).await?;
+    let is_alone = found.contents.hosts.iter().all(|(id, host)| *id == HostId::LOCAL || host.revoked);
+    if single && is_alone {
+        return recover_single(&config.data, &found, &key).await;
+    }
+    recover_host(&config, &found, operator, single).await?;
+    if single {
+        restore_single_files(&config.data, &found, &key)?;
+    }
+    Ok(())
+}
+
+/// A member's directory while its metadata is put together: what is interrupted is begun anew.
+struct Recovering {
+    target: PathBuf,
+    meta: MetaConfig,
+}
+
+impl Recovering {
+    fn begin(data: &Path) -> Result<Self, SystemError> {
+        let (target, dir) = (data.join("meta"), data.join("meta.recovering"));
+        if target.join("db").exists() {
+            return refuse(format!(
+                "{}: there is metadata already. If it is of no use, move the directory away first",
+                target.display()
+            ));
+        }
+        remove(&dir)?;
+        let meta = MetaConfig::new(dir, MemberId(HostId::LOCAL.0), false, rand::random());
+        Ok(Self { target, meta })
+    }
+
+    /// All is well: from now on it is the metadata.
+    fn finish(self) -> Result<(), SystemError> {
+        // What a lost database leaves behind is nothing.
+        remove(&self.target)?;
+        std::fs::rename(&self.meta.dir, &self.target).map_err(io_at(&self.target))?;
+        let parent = self.target.parent().unwrap_or(&self.target);
+        durable::sync_dir(parent).map_err(io_at(parent))
+    }
+}
+
+fn recovery_key(path: &Path) -> Result<RecoveryKey, SystemError> {
+    let text = std::fs::read_to_string(path).map_err(io_at(path))?;
+    text.parse().map_err(|error| SystemError::Cluster(format!("{}: {error}", path.display())))
+}
+
+/// Recovers a host that is the only one of its cluster. It keeps its number.
+async fn recover_single(data: &Path, found: &Found, key: &RecoveryKey) -> Result<(), SystemError> {
+    check_same_cluster(data, found)?;
+    let recovering = Recovering::begin(data)?;
+    let restored = archive::restore(found, &recovering.meta).await?;
+    let hosts = query::hosts(restored.state()).map_err(MetaError::from)?;
+    if hosts.iter().any(|(id, host)| *id != HostId::LOCAL && !host.revoked) {
+        return refuse("these devices belong to a cluster of several hosts: recover it with --config FILE");
+    }
+    restored.finish(recovering.meta.member)?;
+    let node = start(&recovering.meta)?;
+    // Version 0.1.0 kept no record of a single host. The next start fills it in.
+    let unrecorded = Host {
+        name: "local".to_owned(),
+        roles: Roles::NONE,
+        address: String::new(),
+        place: "local/local/local".parse().map_err(|_| SystemError::Cluster("a place".to_owned()))?,
+        revoked: false,
+    };
+    let host = hosts.into_iter().find(|(id, _)| *id == HostId::LOCAL).map_or(unrecorded, |(_, host)| host);
+    take_over_with(&node, Command::TakeOver { id: HostId::LOCAL, host, skip_epochs: SKIPPED_EPOCHS }).await?;
+    settle::compare(&node.handle(), &found.devices).await?;
+    let has_root_key = restore_root_key(data, &node)?;
+    drop(node);
+    restore_single_files(data, found, key)?;
+    recovering.finish()?;
+    println!(
+        "recovered: start it as before, with \"holdfast dev --data {}\" or \"holdfast server\"",
+        data.display()
+    );
+    if !has_root_key {
+        println!("This archive has no root key. Pass the old keys at the next start, or it prints new keys.");
+    }
+    Ok(())
+}
+
+/// Writes the root key from the metadata into the data directory if its file is lost. Returns whether there is a file.
+fn restore_root_key(data: &Path, node: &MetaNode) -> Result<bool, SystemError> {
+    if data.join(credentials::FILE).exists() {
+        return Ok(true);
+    }
+    let Some(key) = node.handle().glance(&AccessKeys {})?.pop() else { return Ok(false) };
+    let keys = credentials::Keys { access_key: key.access, secret_key: key.secret };
+    credentials::save(data, &keys).map_err(io_at(data))?;
+    Ok(true)
+}
+
+/// Writes the other files that a single host has in its data directory.
+fn restore_single_files(data: &Path, found: &Found, key: &RecoveryKey) -> Result<(), SystemError> {
+    let path = data.join(credentials::RECOVERY_FILE);
+    if !path.exists() {
+        durable::replace(&path, format!("{key}\n").as_bytes(), 0o600).map_err(io_at(&path))?;
+    }
+    let (profile, devices) = (found.contents.pool.profile, found.contents.devices.len() as u32);
+    Identity::recovered(found.cluster.clone(), profile, devices).write(data).map_err(io_at(data))
+}
+
+/// Refuses a data directory that belongs to another cluster than the devices.
+fn check_same_cluster(data: &Path, found: &Found) -> Result<(), SystemError> {
+    match HostIdentity::read(data)? {
+        Some(host) if host.cluster != found.cluster => refuse(format!(
+            "{} belongs to cluster {}, and the devices to {}: recover into an empty data directory",
+            data.display(),
+            host.cluster,
+            found.cluster
+        )),
+        Some(_) | None => Ok(()),
+    }
+}
+
+/// Gives a host that lost its data directory its identity back, from the archive's root on its own disks.
+fn recover_identity(config: &HostConfig, sources: Sources, key: &RecoveryKey) -> Result<(), SystemError> {
+    if HostIdentity::exists(&config.data) {
+        return refuse(format!("{} has an identity already: start the host", config.data.display()));
+    }
+    let contents = sources.local_contents(key)?;
+    let record = contents.hosts.iter().find(|(_, host)| host.name == config.name && !host.revoked);
+    let (Some(signer), Some((id, record))) = (&contents.authority, record) else {
+        return refuse(format!("the cluster of these devices has no host named {}", config.name));
+    };
+    let mut identity = issue_host(signer, &HostConfig { roles: record.roles, ..config.clone() }, *id)?;
+    let members = contents.hosts.iter().filter(|(_, host)| host.roles.has(Role::Meta) && !host.revoked);
+    identity.members = members.map(|(_, host)| host.address.clone()).collect();
+    // If it was a member, it must not vote again.
+    identity.started = true;
+    identity.write(&config.data)?;
+    println!("{} is host {id} again. Start it, then recover the metadata on another host.", config.name);
+    Ok(())
+}
+
+fn devices_below(data: &Path) -> Result<Vec<PathBuf>, SystemError> {
+    let dir = data.join("devices");
+    let entries = std::fs::read_dir(&dir).map_err(io_at(&dir))?;
+    let mut dirs: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
+    dirs.sort();
+    Ok(dirs)
+}
+
+/// The lost members may not have agreed on the version that knows the command: this one is all that there is.
+async fn take_over_with(node: &MetaNode, take_over: Command) -> Result<(), SystemError> {
+    let raise = Command::RaiseClusterVersion { version: CLUSTER_VERSION };
+    settle::submit(&node.handle(), vec![Request::idempotent(raise)]).await?;
+    settle::submit(&node.handle(), vec![Request::idempotent(take_over)]).await?;
+    // Devices that have seen more than there is now do not take what is missing for deleted.
+    let renewed = sync::renew_epoch(&Meta::Local(node.handle())).await;
+    renewed.map_err(|error| SystemError::Cluster(error.to_string()))
+}
+
+fn start(config: &MetaConfig) -> Result<MetaNode, SystemError> {
+    Ok(MetaNode::start(config, Arc::new(NoPeers), MetaMetrics::new(&Registry::new())?)?)
+}
+
+/// The first metadata host of a cluster that has none left.
+async fn recover_host(
+    config: &HostConfig,
+    found: &Found,
+    operator: &Path,
+    single: bool,
+) -> Result<(), SystemError> {
+    if !config.roles.has(Role::Meta) {
+        return refuse("the host that is recovered keeps the metadata: give it the role meta");
+    }
+    check_same_cluster(&config.data, found)?;
+    let Some(signer) = &found.contents.authority else {
+        return refuse("these devices are a system's in one process: recover it with --data DIR");
+    };
+    // The member's number is known when the state is: it is a new one, since raft remembers the old.
+    let mut recovering = Recovering::begin(&config.data)?;
+    let restored = archive::restore(found, &recovering.meta).await?;
+    let hosts = query::hosts(restored.state()).map_err(MetaError::from)?;
+    // Hosts that joined behind the archive's end have certificates for the numbers that follow.
+    let id = HostId(hosts.last().map_or(HostId::LOCAL.0, |(id, _)| id.0) + SKIPPED_HOSTS);
+    restored.finish(MemberId(id.0))?;
+    recovering.meta.member = MemberId(id.0);
+    let node = start(&recovering.meta)?;
+    let take_over = Command::TakeOver { id, host: config.record(), skip_epochs: SKIPPED_EPOCHS };
+    take_over_with(&node, take_over).await?;
+    settle::compare(&node.handle(), &found.devices).await?;
+    if single {
+        restore_root_key(&config.data, &node)?;
+    }
+    drop(node);
+    if !HostIdentity::exists(operator) {
+        issue_operator(signer, config, operator)?;
+        println!("wrote a new operator identity to {}", operator.display());
+    }
+    let mut identity = issue_host(signer, config, id)?;
+    identity.started = true;
+    // An old identity must not start with the new member's metadata.
+    HostIdentity::remove(&config.data)?;
+    recovering.finish()?;
+    // Written last: what has an identity is whole.
+    identity.write(&config.data)?;
+    println!(
+        "recovered as host {id}. Start it with \"holdfast server --config FILE\". To make other hosts members again, \
+         use \"holdfast node rejoin NAME --meta\"."
+    );
+    println!(
+        "Hosts that do not find it by themselves: set members = [\"{}\"] in their configuration.",
+        config.advertise
+    );
+    Ok(())
+}
+
+/// Goes on with the one member that is left.
+async fn force_survivor(config: &HostConfig) -> Result<(), SystemError> {
+    let _lock = lock(&config.data)?;
+    let identity = HostIdentity::read(&config.data)?;
+    let Some(identity) = identity else { return refuse("this host belongs to no cluster") };
+    let id = identity.host();
+    let meta = MetaConfig::new(config.data.join("meta"), MemberId(id.0), false, rand::random());
+    survive(&meta)?;
+    let node = start(&meta)?;
+    let hosts = node.handle().glance(&holdfast_meta_raft_machine::ask::HostOf { id })?;
+    let Some(host) = hosts else { return refuse("the metadata does not know this host") };
+    let gone = node.handle().glance(&holdfast_meta_raft_machine::ask::TopologyNow {})?;
+    let gone: Vec<String> =
+        gone.members().filter(|(other, _)| *other != id).map(|(_, host)| host.name.clone()).collect();
+    let host = Host { revoked: false, roles: host.roles.with(Role::Meta), ..host };
+    let take_over = Command::TakeOver { id, host, skip_epochs: SKIPPED_EPOCHS };
+    take_over_with(&node, take_over).await?;
+    // What others moved lately is found where it is now; and another archive is begun, for theirs goes another way.
+    let compared = match archive::devices_of(&node.handle(), identity).await {
+        Ok(devices) => settle::compare(&node.handle(), &devices).await,
+        Err(error) => Err(error),
+    };
+    if let Err(error) = compared {
+        println!(
+            "The devices could not be compared with the metadata, which may miss what was moved lately: {error}"
+        );
+    }
+    let anew = Command::NoteArchive { archive: Archive::default() };
+    settle::submit(&node.handle(), vec![Request::idempotent(anew)]).await?;
+    drop(node);
+    println!("{} goes on alone, without {}.", config.name, gone.join(", "));
+    println!(
+        "What only the others had acknowledged is lost. Never start them with their old data. On each of them, remove"
+    );
+    println!("only DATA/meta, and run \"holdfast node rejoin NAME --meta\".");
+    Ok(())
+}
+
+impl Found {
+    /// What the operator should know of where this begins.
+    fn announce(&self) {
+        println!(
+            "found the archive of cluster {}: {} devices, {} hosts",
+            self.cluster,
+            self.contents.devices.len(),
+            self.contents.hosts.len()
+        );
+    }
+}

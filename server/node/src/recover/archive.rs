@@ -1,0 +1,391 @@
+//! Finding the archive on devices, and putting the metadata together from it.
+
+use bytes::Bytes;
+use futures::{Stream, StreamExt, TryStreamExt};
+use holdfast_core::{
+    buffer::BufferPool,
+    ids::{DeviceId, HostId, Incarnation, PgId},
+    roles::{Role, Roles},
+};
+use holdfast_meta_raft_archive::{
+    ATTEMPTS, ArchiveKey, Contents, Origin, Piece, RecoveryKey, Root, RootVersion, StreamId,
+};
+use holdfast_meta_raft_machine::{
+    ask::{AuthorityNow, TopologyNow},
+    records::Archive,
+};
+use holdfast_meta_raft_server::{MetaConfig, MetaHandle, Restore};
+use holdfast_net::{Remote, Target, Tls, authority, transport};
+use holdfast_proto as proto;
+use holdfast_proto::call::Method;
+use holdfast_server_admin::system::SystemError;
+use holdfast_server_config::host_identity::HostIdentity;
+use holdfast_storage_node_maintenance::{LooseDevices, LoosePack};
+use holdfast_storage_node_server::{
+    Device, DeviceAccess, DeviceError, DeviceSeries, RemoteDevice, Superblock,
+};
+use prometheus::Registry;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+    path::PathBuf,
+    pin::pin,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+/// Pieces that are looked for behind one that is not there.
+const LOOKED_AHEAD: u64 = 3;
+
+/// Pieces that are read at the same time. Each takes a few megabytes.
+const PIECES_AT_ONCE: usize = 16;
+
+/// How long a storage node may take to say what it has.
+const PATIENCE: Duration = Duration::from_secs(20);
+
+/// What can be read: directories of devices that are not in use, and storage nodes that run.
+pub struct Sources {
+    local: BTreeMap<DeviceId, Device>,
+    storage: Vec<String>,
+    operator: Option<HostIdentity>,
+}
+
+/// An archive, and the devices that it is on.
+pub struct Found {
+    pub cluster: String,
+    pub contents: Contents,
+    pub devices: LooseDevices,
+    key: ArchiveKey,
+    version: RootVersion,
+    /// The devices on which pieces of each group were found.
+    holders: Mutex<BTreeMap<PgId, BTreeSet<DeviceId>>>,
+}
+
+impl Sources {
+    pub async fn open(
+        dirs: &[PathBuf],
+        storage: &[String],
+        operator: Option<HostIdentity>,
+    ) -> Result<Self, SystemError> {
+        let mut known = BTreeMap::new();
+        for dir in dirs {
+            match Superblock::read(dir) {
+                Ok(Some(superblock)) => drop(known.insert(superblock.slot, (superblock, dir.clone()))),
+                Ok(None) => tracing::warn!(dir = %dir.display(), "the directory is empty: it is left out"),
+                Err(error) => tracing::warn!(%error, "a disk cannot be read: it is left out"),
+            }
+        }
+        let series = DeviceSeries::new(&Registry::new())?;
+        let mut local = BTreeMap::new();
+        for (slot, (superblock, dir)) in known {
+            let metrics = series.of(slot);
+            let open =
+                move || Device::open(&dir, &superblock.cluster, slot, Incarnation(rand::random()), metrics);
+            let opened = tokio::task::spawn_blocking(open).await;
+            match opened.map_err(|error| SystemError::Cluster(error.to_string()))? {
+                Ok((device, _)) => drop(local.insert(slot, device)),
+                Err(error @ DeviceError::InUse(_)) => return Err(error.into()),
+                Err(error) => tracing::warn!(device = %slot, %error, "the device is left out"),
+            }
+        }
+        Ok(Self { local, storage: storage.to_vec(), operator })
+    }
+
+    /// What the newest root on the local devices says about the cluster.
+    pub fn local_contents(self, key: &RecoveryKey) -> Result<Contents, SystemError> {
+        let roots = self.local.values().filter_map(Device::root);
+        Ok(newest(roots.filter_map(|(_, bytes)| Root::from_bytes(&bytes).ok()).collect(), key)?.2)
+    }
+
+    /// The newest root on the devices, opened.
+    pub async fn find(self, key: &RecoveryKey) -> Result<Found, SystemError> {
+        let mut roots: Vec<Root> = Vec::new();
+        let mut take = |bytes: Bytes, from: &str| match Root::from_bytes(&bytes) {
+            Ok(root) => roots.push(root),
+            Err(error) => tracing::warn!(%from, %error, "a root is left out"),
+        };
+        self.local.values().filter_map(Device::root).for_each(|(_, bytes)| take(bytes, "a device"));
+        for address in &self.storage {
+            let Some(operator) = &self.operator else {
+                return Err(SystemError::Cluster(
+                    "asking storage nodes needs the operator's identity: name it with --operator".to_owned(),
+                ));
+            };
+            let target = Target::Any(Role::Storage);
+            let node = Remote::new(operator.tls()?, target, address.clone(), BufferPool::new(0));
+            match node.call(Method::ReadRoot(proto::ReadRoot {}), Bytes::new(), PATIENCE).await {
+                Ok((_, bytes)) => take(bytes, address),
+                Err(error) => tracing::warn!(%address, %error, "a storage node has no root to give"),
+            }
+        }
+        let mut best = newest(roots, key)?;
+        // The hosts that it names may know a newer one.
+        let mut newer = Vec::new();
+        for (_, remote) in self.hosts(&best.2)? {
+            if let Ok((_, bytes)) =
+                remote.call(Method::ReadRoot(proto::ReadRoot {}), Bytes::new(), PATIENCE).await
+            {
+                newer.extend(Root::from_bytes(&bytes).ok().filter(|root| root.version > best.0.version));
+            }
+        }
+        if let Ok(found) = newest(newer, key) {
+            best = found;
+        }
+        let (root, key, contents) = best;
+        let devices = self.those_there(&root.cluster, &contents).await?;
+        let found = Found {
+            cluster: root.cluster,
+            contents,
+            devices,
+            key,
+            version: root.version,
+            holders: Mutex::default(),
+        };
+        found.announce();
+        Ok(found)
+    }
+
+    /// A certificate of the cluster's own authority, for as long as this takes.
+    fn member_tls(
+        &self,
+        signer: &holdfast_meta_raft_machine::records::Authority,
+    ) -> Result<Tls, SystemError> {
+        let (key, request) = authority::request()?;
+        let signed = authority::Signed { certificate: signer.certificate.clone(), key: signer.key.clone() };
+        let roles = Roles::NONE.with(Role::Meta);
+        // A number that no host has.
+        let nobody = HostId(u64::MAX);
+        let day = Duration::from_secs(24 * 60 * 60);
+        let certificate = authority::sign(&signed, &request, nobody, roles, day)?;
+        let transport = self.operator.as_ref().map_or("tcp", |operator| operator.transport.as_str());
+        let transport = transport::named(transport).map_err(SystemError::Cluster)?;
+        Ok(Tls::new(&key, &certificate, &signer.certificate)?.over(transport))
+    }
+
+    /// The ways to the hosts that keep devices.
+    fn hosts(&self, contents: &Contents) -> Result<BTreeMap<HostId, Remote>, SystemError> {
+        let Some(signer) = &contents.authority else { return Ok(BTreeMap::new()) };
+        let (tls, pool) = (self.member_tls(signer)?, BufferPool::new(0));
+        let keeps = |id: &HostId| contents.devices.iter().any(|(_, host)| host == id);
+        let hosts = contents.hosts.iter().filter(|(id, record)| keeps(id) && !record.revoked);
+        let remote = |(id, record): &(HostId, holdfast_meta_raft_machine::records::Host)| {
+            (*id, Remote::new(tls.clone(), Target::Host(*id), record.address.clone(), pool.clone()))
+        };
+        Ok(hosts.map(remote).collect())
+    }
+
+    async fn those_there(self, cluster: &str, contents: &Contents) -> Result<LooseDevices, SystemError> {
+        let mut devices = LooseDevices::new(self.reach(cluster, contents)?);
+        for (device, error) in devices.leave_out_absent().await {
+            tracing::warn!(%device, %error, "a device is left out: its shards are neither read nor missed");
+        }
+        Ok(devices)
+    }
+
+    /// The devices that the root names: those that are here, and those of storage nodes.
+    fn reach(
+        self,
+        cluster: &str,
+        contents: &Contents,
+    ) -> Result<BTreeMap<DeviceId, DeviceAccess>, SystemError> {
+        let hosts = self.hosts(contents)?;
+        let mut devices = BTreeMap::new();
+        for (id, host) in &contents.devices {
+            if let Some(device) = self.local.get(id) {
+                devices.insert(*id, DeviceAccess::Local(Arc::new(device.clone())));
+                continue;
+            }
+            if let Some(remote) = hosts.get(host) {
+                devices.insert(*id, DeviceAccess::Remote(RemoteDevice::new(*id, remote.clone())));
+            } else {
+                tracing::warn!(device = %id, %cluster, "a device is not there");
+            }
+        }
+        Ok(devices)
+    }
+}
+
+/// The devices that a metadata member knows, whose storage nodes run.
+pub async fn devices_of(meta: &MetaHandle, member: HostIdentity) -> Result<LooseDevices, SystemError> {
+    let topology = meta.glance(&TopologyNow {})?;
+    let pool = topology.pool.clone().ok_or_else(|| SystemError::Cluster("there is no pool".to_owned()))?;
+    let contents = Contents {
+        authority: meta.glance(&AuthorityNow {})?,
+        pool,
+        devices: topology.devices.iter().map(|(id, device)| (*id, device.host)).collect(),
+        origin: Origin::of(&topology),
+        hosts: topology.hosts,
+        archive: Archive::default(),
+    };
+    let cluster = member.cluster.clone();
+    let sources = Sources { local: BTreeMap::new(), storage: Vec::new(), operator: Some(member) };
+    sources.those_there(&cluster, &contents).await
+}
+
+impl Found {
+    /// A piece of the archive, if it was ever written.
+    async fn piece(&self, stream: &StreamId, number: u64) -> Result<Option<Piece>, SystemError> {
+        let mut there = false;
+        for attempt in 0..ATTEMPTS {
+            let id =
+                self.key.name(stream, number, attempt, self.contents.pool.pg_count, self.contents.origin);
+            // The pieces of a group lie on the same devices, unless the group has moved.
+            let holders = self.holders().get(&id.pg()).cloned().unwrap_or_default();
+            if let Ok(pack) = self.devices.find_on(id, |device| holders.contains(&device)).await
+                && let Some(piece) = self.open(&pack, stream, number).await
+            {
+                return Ok(Some(piece));
+            }
+            let pack = self.devices.find(id).await;
+            let pack =
+                pack.map_err(|error| SystemError::Cluster(format!("a device cannot be asked: {error}")))?;
+            // Of one that was cut off while it was written, nobody was told that it is there.
+            let shards = pack.shards.iter().map(|shard| shard.index).collect::<BTreeSet<_>>().len();
+            let unasked = self.contents.devices.len().saturating_sub(self.devices.ids().count());
+            there |= shards > 0 && shards + unasked >= self.contents.pool.profile.write_quorum();
+            if let Some(piece) = self.open(&pack, stream, number).await {
+                self.holders()
+                    .entry(id.pg())
+                    .or_default()
+                    .extend(pack.shards.iter().map(|shard| shard.device));
+                return Ok(Some(piece));
+            }
+        }
+        // The end of a stream is where nothing is, and not where too little is.
+        match there {
+            true => Err(SystemError::Cluster(format!(
+                "piece {number} of the archived metadata is there and cannot be read: bring back more devices, and try again"
+            ))),
+            false => Ok(None),
+        }
+    }
+
+    fn holders(&self) -> MutexGuard<'_, BTreeMap<PgId, BTreeSet<DeviceId>>> {
+        self.holders.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    async fn open(&self, pack: &LoosePack, stream: &StreamId, number: u64) -> Option<Piece> {
+        let (bytes, contents) = self.devices.read(pack, self.contents.pool.profile).await?;
+        let (entry, key, stream) = (*contents.entries.first()?, self.key.clone(), *stream);
+        let open = move || {
+            let stored = bytes.slice(entry.offset as usize..(entry.offset + entry.stored) as usize);
+            let sealed =
+                holdfast_gateway_object::open_chunk(entry.chunk, entry.codec, stored, entry.plain as usize);
+            Piece::open(&key, &stream, number, &sealed.ok()?).ok()
+        };
+        let piece = tokio::task::spawn_blocking(open).await.ok().flatten();
+        if piece.is_none() {
+            tracing::warn!(pack = %pack.id, "a piece of the archive cannot be opened");
+        }
+        piece
+    }
+
+    /// The pieces of a stream in order. Several are read at the same time.
+    fn pieces(
+        &self,
+        stream: StreamId,
+        numbers: Range<u64>,
+    ) -> impl Stream<Item = Result<Option<Piece>, SystemError>> {
+        futures::stream::iter(numbers)
+            .map(move |number| async move { self.piece(&stream, number).await })
+            .buffered(PIECES_AT_ONCE)
+    }
+
+    /// Whether anything is behind a piece that is not there: then it is lost, and not the end.
+    async fn goes_on(&self, stream: &StreamId, number: u64) -> Result<bool, SystemError> {
+        for later in number + 1..=number + LOOKED_AHEAD {
+            if self.piece(stream, later).await?.is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+/// The newest root that the key opens: one that is damaged must not hide the others.
+fn newest(mut roots: Vec<Root>, key: &RecoveryKey) -> Result<(Root, ArchiveKey, Contents), SystemError> {
+    roots.sort_by_key(|root| std::cmp::Reverse(root.version));
+    let mut refused = None;
+    for root in roots {
+        match root.open(key) {
+            Ok((archive, contents)) => return Ok((root, archive, contents)),
+            Err(error) => refused = Some(error.to_string()),
+        }
+    }
+    let text = "no device has a root of the metadata's archive: name devices with --device DIR, or storage nodes that run with \
+                --storage HOST:PORT";
+    Err(SystemError::Cluster(refused.unwrap_or_else(|| text.to_owned())))
+}
+
+/// Puts the metadata together: the whole state, then the log behind it as far as it goes without a gap.
+///
+/// # Errors
+/// Where a piece of the state cannot be read: nothing is made of it then.
+pub async fn restore(found: &Found, config: &MetaConfig) -> Result<Restore, SystemError> {
+    let archive = &found.contents.archive;
+    let state = archive.state.ok_or_else(|| SystemError::Cluster("the root names no state".to_owned()))?;
+    let missing =
+        |text: String| SystemError::Cluster(format!("{text}: bring back more devices, and try again"));
+    let mut restore = Restore::begin(config)?;
+    let mut pieces = pin!(found.pieces(state.stream, 0..state.pieces));
+    for number in 0..state.pieces {
+        match pieces.try_next().await?.flatten() {
+            Some(Piece::State(records)) => restore.records(records)?,
+            Some(Piece::Log(_)) | None => {
+                return Err(missing(format!(
+                    "piece {number} of {} of the archived state cannot be read",
+                    state.pieces
+                )));
+            }
+        }
+    }
+    let began = restore.settle()?;
+    restore.saw_term(found.version.0);
+    let mut last_ms = 0;
+    for (at, log) in archive.logs.iter().enumerate() {
+        let mut number = log.piece;
+        let mut pieces = Box::pin(found.pieces(log.stream, number..u64::MAX));
+        while let Some(Piece::Log(entries)) = pieces.try_next().await?.flatten() {
+            for entry in entries {
+                if !restore.entry(entry.index, entry.term, &entry.data)? {
+                    return Err(missing(format!(
+                        "the archived log has a gap behind entry {}",
+                        restore.applied()
+                    )));
+                }
+                last_ms = stamp(&entry.data).unwrap_or(last_ms);
+            }
+            number += 1;
+        }
+        drop(pieces);
+        if found.goes_on(&log.stream, number).await? {
+            return Err(missing(format!(
+                "the archived log cannot be read behind entry {}",
+                restore.applied()
+            )));
+        }
+        // A later stream begins where this one ended: what is missing between them was there.
+        if let Some(next) = archive.logs.get(at + 1)
+            && restore.applied() + 1 < next.index
+        {
+            return Err(missing(format!(
+                "the archived log cannot be read behind entry {}",
+                restore.applied()
+            )));
+        }
+    }
+    println!(
+        "restored the metadata up to entry {} ({began} in the state, the rest from the log)",
+        restore.applied()
+    );
+    if last_ms != 0 {
+        let last = std::time::UNIX_EPOCH + Duration::from_millis(last_ms);
+        println!("the last archived change is of {}", humantime::format_rfc3339_millis(last));
+    }
+    Ok(restore)
+}
+
+/// When an entry was proposed, in milliseconds since 1970.
+fn stamp(data: &[u8]) -> Option<u64> {
+    holdfast_meta_raft_machine::command::LogEntry::from_bytes(data).ok().map(|entry| entry.stamp_ms)
+}
