@@ -10,6 +10,7 @@ pub mod auth;
 pub mod author;
 pub mod buckets;
 pub mod classes;
+pub mod create;
 pub mod encryption;
 mod error;
 mod gateway;

@@ -1,12 +1,10 @@
 //! Lists, creates and removes the spaces of a user.
 
 use crate::{Caller, Files, Role, Space, fail};
-use holdfast_core::{
-    chunker::ChunkerProfile,
-    ids::{BucketId, PoolId},
-};
+use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
     Action, AuthContext, ErrorKind, Result, buckets,
+    create::{CreateError, NewBucket, create_bucket},
     encryption::BY_SYSTEM,
     lifecycle::{KEPT_MAX, SPACING},
 };
@@ -15,7 +13,7 @@ use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, BucketOwners, GrantingBuckets, UsageOf},
     cluster_version::BUCKET_INDEXES,
-    command::{Command, Rejection, Request},
+    command::Rejection,
     records::{Bucket, BucketConfig, ENCRYPTION, Versioning},
 };
 use holdfast_meta_raft_server::Meta;
@@ -132,13 +130,9 @@ impl NewSpace {
 pub async fn create_first_space(meta: &Meta, user: &str) {
     let stem = user.split('@').next().unwrap_or_default().to_ascii_lowercase();
     let stem = stem.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
-    for name in
-        [stem.clone(), format!("{stem}-files")].into_iter().filter(|name| buckets::is_valid_name(name))
-    {
+    for name in [stem.clone(), format!("{stem}-files")] {
         let config = NewSpace::named(name.clone()).config(user.to_owned());
-        let make =
-            Command::MakeBucket { name, domain: PoolId::FIRST.domain(), chunker: ChunkerProfile::V1, config };
-        if meta.request(Request::idempotent(make)).await.is_ok_and(|outcome| outcome.accepted().is_ok()) {
+        if create_bucket(meta, NewBucket::new(name, config), None).await.is_ok() {
             return;
         }
     }
@@ -224,20 +218,18 @@ impl Files {
         let owner = who.canonical().unwrap_or_default().to_owned();
         let resource = format!("arn:aws:s3:::{}", new.name);
         if !AuthContext::for_peer(who, None, caller.peer).is_allowed_on(Action::CreateBucket, &resource) {
-            return fail(ErrorKind::Denied, "you may not make spaces");
+            return fail(
+                ErrorKind::Denied,
+                "you do not have permission to create spaces: ask an administrator",
+            );
         }
-        let config = new.config(owner);
-        let (domain, chunker) = (PoolId::FIRST.domain(), ChunkerProfile::V1);
-        match self
-            .gateway()
-            .engine
-            .run(Command::MakeBucket { name: new.name.clone(), domain, chunker, config })
-            .await
-        {
-            Err(EngineError::Rejected(Rejection::BucketExists)) => {
-                fail(ErrorKind::Exists, format!("there is a space {} already: take another name", new.name))
+        let bucket = NewBucket::new(new.name.clone(), new.config(owner));
+        let engine = &self.gateway().engine;
+        match create_bucket(engine.meta(), bucket, Some(engine.new_request_id().await?)).await {
+            Err(CreateError::Exists(name)) => {
+                fail(ErrorKind::Exists, format!("a space named {name} already exists: choose another name"))
             }
-            created => Ok(created.map(drop)?),
+            created => Ok(created?),
         }
     }
 }

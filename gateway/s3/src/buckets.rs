@@ -10,20 +10,17 @@ use super::{
     objects::refuse_unknown,
 };
 use crate::http::RawBody;
-use holdfast_core::{chunker::ChunkerProfile, ids::PoolId};
+use holdfast_core::chunker::ChunkerProfile;
 use holdfast_gateway_bucket::{
     Action, BucketView,
     acl::{ACL, Acl, Of},
-    buckets::{
-        LARGE_CHUNKS_NEED_UPGRADE, LOCATION, is_hidden, is_reserved, is_valid_name, region_of, remove,
-        supports_chunker,
-    },
+    buckets::{LOCATION, is_hidden, is_reserved, is_valid_name, region_of, remove},
+    create::{self, CreateError, NewBucket},
     xml::{from_xml, tag_set},
 };
 use holdfast_gateway_common::REGION;
-use holdfast_gateway_pipeline::engine::EngineError;
 use holdfast_meta_raft_machine::{
-    command::{Command, Rejection},
+    command::Rejection,
     records::{BucketConfig, Versioning},
 };
 use hyper::{
@@ -148,19 +145,11 @@ pub async fn create_bucket(
     if let Some(region) = region.filter(|region| region != REGION) {
         config.documents.insert(LOCATION.to_owned(), region);
     }
-    let plain = config == BucketConfig::default();
-    let (domain, chunker) = (PoolId::FIRST.domain(), wanted_chunker.unwrap_or(ChunkerProfile::V1));
-    if !supports_chunker(door.engine.meta(), chunker).await.map_err(|failed| error::engine(failed.into()))? {
-        return Err(s3_error!(NotImplemented, "{LARGE_CHUNKS_NEED_UPGRADE}"));
-    }
-    let made = door.engine.run(match plain {
-        // What earlier versions know is said as they understand it.
-        true => Command::CreateBucket { name: name.clone(), domain, chunker },
-        false => Command::MakeBucket { name: name.clone(), domain, chunker, config },
-    });
-    match made.await {
-        Ok(_) => Ok(created(&name)),
-        Err(EngineError::Rejected(Rejection::BucketExists)) => {
+    let new = NewBucket { name: name.clone(), chunker: wanted_chunker.unwrap_or(ChunkerProfile::V1), config };
+    let request_id = door.engine.new_request_id().await.map_err(error::engine)?;
+    match create::create_bucket(door.engine.meta(), new, Some(request_id)).await {
+        Ok(()) => Ok(created(&name)),
+        Err(CreateError::Exists(_)) => {
             let (view, _) = door.look(&name, None).await?;
             let mine = view.filter(|view| scene.who.canonical() == Some(&view.config.owner));
             let is_elsewhere = mine.as_ref().is_some_and(|view| region_of(&view.config) != REGION);
@@ -177,7 +166,11 @@ pub async fn create_bucket(
                 false => Err(taken()),
             }
         }
-        Err(failed) => Err(error::engine(failed)),
+        Err(CreateError::InvalidName) => {
+            Err(s3_error!(InvalidBucketName, "The specified bucket is not valid."))
+        }
+        Err(failed @ CreateError::NeedsUpgrade) => Err(s3_error!(NotImplemented, "{failed}")),
+        Err(CreateError::Engine(failed)) => Err(error::engine(failed)),
     }
 }
 
