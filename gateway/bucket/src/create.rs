@@ -6,10 +6,13 @@ use crate::{
     ErrorKind, GatewayError,
     buckets::{LARGE_CHUNKS_NEED_UPGRADE, is_valid_name, supports_chunker},
 };
-use holdfast_core::{chunker::ChunkerProfile, ids::PoolId};
+use holdfast_core::{
+    chunker::ChunkerProfile,
+    ids::{PoolId, RequestId},
+};
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
-    command::{Command, Rejection, Request, RequestId},
+    command::{Command, Rejection, Request},
     records::BucketConfig,
 };
 use holdfast_meta_raft_server::{Meta, MetaError};
