@@ -1,4 +1,4 @@
-//! Creates a bucket. The S3 API, the files API, the admin API and `holdfast apply` all call [`create_bucket`].
+//! Creates a bucket. The S3 API, the files API, the admin API and `holdfast apply` all use this module.
 //!
 //! The caller authorizes the request and checks that the owner exists.
 
@@ -59,11 +59,32 @@ pub async fn create_bucket(
     request_id: Option<RequestId>,
 ) -> Result<(), CreateError> {
     let (name, chunker) = (new.name.clone(), new.chunker);
-    let command = new.into_command()?;
+    submit(meta, name, chunker, Request { id: request_id, command: new.into_command()? }).await
+}
+
+/// [`create_bucket`] for a metadata member or the operator identity, which may send only `MakeBucket`.
+///
+/// # Errors
+/// See [`CreateError`].
+pub async fn create_bucket_as_administrator(meta: &Meta, new: NewBucket) -> Result<(), CreateError> {
+    let NewBucket { name, chunker, config } = new;
+    let command = Command::MakeBucket { name: name.clone(), domain: PoolId::FIRST.domain(), chunker, config };
+    if !is_valid_name(&name) {
+        return Err(CreateError::InvalidName);
+    }
+    submit(meta, name, chunker, Request::idempotent(command)).await
+}
+
+async fn submit(
+    meta: &Meta,
+    name: String,
+    chunker: ChunkerProfile,
+    request: Request,
+) -> Result<(), CreateError> {
     if !supports_chunker(meta, chunker).await? {
         return Err(CreateError::NeedsUpgrade);
     }
-    match meta.request(Request { id: request_id, command }).await?.accepted() {
+    match meta.request(request).await?.accepted() {
         Ok(_) => Ok(()),
         Err(Rejection::BucketExists) => Err(CreateError::Exists(name)),
         Err(rejection) => Err(CreateError::Engine(rejection.into())),
