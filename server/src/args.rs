@@ -5,31 +5,35 @@ mod audit;
 mod examples;
 mod health;
 mod migrate;
+mod server;
 mod tools;
 mod users;
 
 pub use apply::ApplyArgs;
 pub use audit::AuditCommand;
-pub use health::{HealthCommand, MaintenanceCommand, ObjectCommand};
+pub use health::{HealthCommand, MaintenanceCommand, ObjectCommand, PageArgs};
 pub use migrate::MigrateArgs;
+pub use server::{ServerOptions, command_line, parse, subcommand};
 pub use tools::ToolCommand;
 pub use users::{
-    At, ConsoleRole, KeyCommand, KmsCommand, KmsKeyCommand, PolicyCommand, RemoteCommand, UserCommand,
-    UsersCommand, Way, WebhookCommand,
+    ConsoleRole, KeyCommand, KmsCommand, KmsKeyCommand, PolicyCommand, RemoteCommand, UserCommand,
+    UsersCommand, WebhookCommand,
 };
 
 use clap::{Args as ClapArgs, Parser, Subcommand};
 use holdfast_core::{profile::Profile, roles::Role, size, topology::FailureDomain};
 use holdfast_meta_raft_machine::records::Job;
+use holdfast_server_admin::tokens::TOKEN_LIFE_MAX;
 use holdfast_server_config::flags::{DATA, DevArgs, OPERATOR, RecoverArgs, ServerArgs, storage_class};
 use std::{path::PathBuf, time::Duration};
 
-/// Longest lifetime of an admin token: ten years.
-const TOKEN_LIFE_MAX: Duration = Duration::from_secs(10 * 366 * 24 * 60 * 60);
-
 fn token_life(text: &str) -> Result<Duration, String> {
     let life = holdfast_server_config::values::duration_flag(text)?;
-    if life <= TOKEN_LIFE_MAX { Ok(life) } else { Err("a token is good for ten years at most".to_owned()) }
+    if life <= TOKEN_LIFE_MAX {
+        Ok(life)
+    } else {
+        Err("the lifetime of a token must be ten years at most".to_owned())
+    }
 }
 
 /// Holdfast: a self-hosted S3 object store and file sync server
@@ -148,7 +152,7 @@ pub struct TokenArgs {
     pub ttl: Duration,
 }
 
-/// Cluster commands. All of them need the operator identity.
+/// Cluster commands.
 #[derive(Debug, Subcommand)]
 pub enum OperatorCommand {
     /// Show cluster health
@@ -160,8 +164,6 @@ pub enum OperatorCommand {
     },
     #[command(flatten)]
     Health(HealthCommand),
-    #[command(skip)]
-    Cluster(ClusterCommand),
     /// List, pause, resume and throttle background jobs
     #[command(subcommand, after_help = examples::JOB)]
     Job(JobCommand),
@@ -201,12 +203,6 @@ pub enum OperatorCommand {
         #[arg(long, value_delimiter = ',', value_name = "NAME=VALUE")]
         what_if: Vec<String>,
     },
-}
-
-#[derive(Debug)]
-pub enum ClusterCommand {
-    Token(TokenArgs),
-    RecoveryKey,
 }
 
 #[derive(Debug, Subcommand)]
@@ -433,11 +429,10 @@ pub enum MetaCommand {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use clap::CommandFactory;
 
     #[test]
     fn the_command_line_is_consistent() {
-        Args::command().debug_assert();
+        command_line().debug_assert();
     }
 
     #[test]

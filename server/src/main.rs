@@ -4,11 +4,12 @@ mod args;
 mod operator;
 mod tools;
 
-use args::{Args, ClusterCommand, Command, FoundCommand, OperatorArgs, OperatorCommand, TokenCommand};
-use clap::Parser;
-use holdfast_server_admin::system;
-use holdfast_server_config::{self as config, Config, host::HostConfig};
-use holdfast_server_node::{cluster, logging, recover, single, traces};
+use args::{Command, FoundCommand, OperatorArgs, OperatorCommand, ServerOptions, TokenCommand};
+use holdfast_server_admin::client::TargetOptions;
+use holdfast_server_config as config;
+use holdfast_server_config::{Config, host::HostConfig};
+use holdfast_server_node::{cluster, logging, recover, single, system, traces};
+use operator::Connection;
 use std::{process::ExitCode, time::Duration};
 
 /// Buffers of a megabyte are filled on one thread and freed on another, by RocksDB too: an allocator that gives them back
@@ -26,17 +27,13 @@ fn main() -> ExitCode {
     let mut files = rustix::process::getrlimit(rustix::process::Resource::Nofile);
     files.current = files.maximum;
     let _as_it_was = rustix::process::setrlimit(rustix::process::Resource::Nofile, files);
-    let args = Args::parse();
+    let matches = args::command_line().get_matches();
+    let (args, server) = args::parse(&matches).unwrap_or_else(|error| error.exit());
     logging::init();
     let _traces = matches!(args.command, Command::Dev(_) | Command::Server(_)).then(traces::start);
     let OperatorArgs { operator, json } = args.operator;
-    let writes_identity =
-        matches!(args.command, Command::Cluster(FoundCommand::Init { .. }) | Command::Recover(_));
-    // User commands fall back to `./data` themselves, unless their options name another system.
-    let finds_default = matches!(args.command, Command::Users(_))
-        && operator.as_os_str() == config::flags::OPERATOR
-        && single::packaged_data().is_none();
-    let operator = if writes_identity || finds_default { operator } else { single::operator_dir(operator) };
+    let ServerOptions { data, admin, token, ca } = server;
+    let target = TargetOptions { data, admin, token, ca, operator: operator.clone() };
     match args.command {
         Command::Dev(dev) => with(Config::from_dev(*dev), async |config| single::run(config, None).await),
         Command::Config(command) => config::check::run(command, json),
@@ -59,24 +56,23 @@ fn main() -> ExitCode {
                 cluster::found::init(&config, &operator).await
             })
         }
-        Command::Cluster(FoundCommand::RecoveryKey) => {
-            let command = OperatorCommand::Cluster(ClusterCommand::RecoveryKey);
-            with(Ok(()), async |()| operator::run(&operator, json, command).await)
-        }
-        Command::Cluster(FoundCommand::Token(TokenCommand::Create(token))) => {
-            let command = OperatorCommand::Cluster(ClusterCommand::Token(token));
-            with(Ok(()), async |()| operator::run(&operator, json, command).await)
-        }
-        Command::Operator(command) => with(Ok(()), async |()| operator::run(&operator, json, command).await),
-        Command::Users(command) => {
-            with(Ok(()), async |()| operator::users::run(&operator, json, command).await)
-        }
-        Command::Apply(args) => with(config::state::State::from_file(&args.file), async |state| {
-            operator::apply::run(&operator, json, &args, &state).await
+        Command::Cluster(FoundCommand::RecoveryKey) => with(Ok(()), async |()| {
+            Connection::open(target, json)?.audited(&matches).rotate_recovery_key().await
         }),
-        Command::Migrate(args) => {
-            with(Ok(()), async |()| operator::migrate::run(&operator, json, *args).await)
+        Command::Cluster(FoundCommand::Token(TokenCommand::Create(token))) => with(Ok(()), async |()| {
+            Connection::open(target, json)?.audited(&matches).create_join_token(token).await
+        }),
+        Command::Operator(OperatorCommand::Status { check: true }) => {
+            with(Ok(()), async |()| operator::check(target, json).await)
         }
+        Command::Operator(command) => {
+            with(Ok(()), async |()| Connection::open(target, json)?.audited(&matches).run(command).await)
+        }
+        Command::Users(command) => with(Ok(()), async |()| operator::users::run(target, json, command).await),
+        Command::Apply(args) => with(config::state::State::from_file(&args.file), async |state| {
+            Connection::open(target, json)?.apply(&args, state).await
+        }),
+        Command::Migrate(args) => with(Ok(()), async |()| operator::migrate::run(target, json, *args).await),
         Command::Tool(command) => finish(tools::run(command)),
         Command::Recover(recover) => with(Ok(()), async |()| recover::run(recover, &operator).await),
         Command::ResumeCollection(resume) => finish(single::resume_collection(&resume.data)),
@@ -102,7 +98,7 @@ fn with<C>(
     let runtime = match runtime {
         Ok(runtime) => runtime,
         Err(error) => {
-            eprintln!("holdfast: the runtime cannot start: {error}");
+            eprintln!("holdfast: cannot start the async runtime: {error}");
             return ExitCode::FAILURE;
         }
     };

@@ -1,8 +1,7 @@
 //! The commands for packages and containers: the readiness check, shell completions and man pages.
 
-use crate::args::{Args, ToolCommand};
-use clap::CommandFactory;
-use holdfast_server_admin::system::{SystemError, io_at, refuse};
+use crate::args::{ToolCommand, command_line};
+use holdfast_server_node::system::{SystemError, io_at, refuse};
 use std::{
     io::{self, Read, Write},
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream},
@@ -19,10 +18,10 @@ pub fn run(command: ToolCommand) -> Result<(), SystemError> {
         ToolCommand::Ready { metrics } => ready(metrics),
         ToolCommand::Completions { shell } => {
             let mut script = Vec::new();
-            clap_complete::generate(shell, &mut Args::command(), "holdfast", &mut script);
+            clap_complete::generate(shell, &mut command_line(), "holdfast", &mut script);
             io::stdout().write_all(&script).map_err(io_at("standard output"))
         }
-        ToolCommand::Manpages { dir } => clap_mangen::generate_to(Args::command(), &dir).map_err(io_at(&dir)),
+        ToolCommand::Manpages { dir } => clap_mangen::generate_to(command_line(), &dir).map_err(io_at(&dir)),
     }
 }
 
@@ -41,7 +40,9 @@ fn ready(mut address: SocketAddr) -> Result<(), SystemError> {
     }
     match body["reason"]["message"].as_str() {
         Some(reason) => refuse(format!("not ready: {reason}")),
-        None => refuse(format!("{address} is not a metrics address of Holdfast: pass --metrics")),
+        None => refuse(format!(
+            "{address} is not the metrics address of a Holdfast server: pass the right one with --metrics"
+        )),
     }
 }
 

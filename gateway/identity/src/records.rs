@@ -38,6 +38,28 @@ impl Records {
         self.map.contains_key(name)
     }
 
+    /// Whether a user of this name was deleted. The name cannot be used again.
+    pub fn was_deleted(&self, user: &str) -> bool {
+        self.contains_key(&format!("gone/{user}"))
+    }
+
+    /// The document of a shared policy.
+    pub fn policy(&self, name: &str) -> Option<&String> {
+        self.get(&format!("policy/{name}"))
+    }
+
+    /// The names and documents of the shared policies, by name.
+    pub fn policies_after<'a>(
+        &'a self,
+        after: Option<&str>,
+    ) -> impl Iterator<Item = (&'a str, &'a String)> + use<'a> {
+        self.page("policy/", after)
+    }
+
+    pub fn access_key(&self, access: &str) -> Option<crate::Key> {
+        self.parse(&format!("key/{access}"))
+    }
+
     /// A JSON record; `None` if it is missing or damaged.
     pub fn parse<T: serde::de::DeserializeOwned>(&self, name: &str) -> Option<T> {
         serde_json::from_str(self.get(name)?).ok()

@@ -6,7 +6,7 @@ mod records;
 
 pub use export::Export;
 
-use crate::{Migration, Mode};
+use crate::{Mode, Report};
 use async_recursion::async_recursion as boxed;
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{IdentityError, OWNER_ACCOUNT, change::change, current, root_key};
@@ -26,10 +26,12 @@ pub struct Keys<'a> {
 /// If `meta` is not the target's metadata service, or refuses the change.
 #[boxed]
 pub async fn import(
-    migration: &Migration,
     meta: &Meta,
     export: &Export,
     keys: &Keys<'_>,
+    mode: Mode,
+    mirror: bool,
+    report: &Report,
 ) -> Result<(), IdentityError> {
     let identities = current(meta).await?;
     let mut root_keys: Vec<String> =
@@ -54,21 +56,21 @@ pub async fn import(
         now_ms: unix_ms(),
     };
     let mut changes = Vec::new();
-    for (key, text) in records::plan(export, &context, &migration.report) {
+    for (key, text) in records::plan(export, &context, report) {
         // Outdated users and policies are replaced, because they may allow what the source now forbids.
-        match (migration.options.mode, &text) {
+        match (mode, &text) {
             (Mode::Verify, _) => {
-                migration.report.problem(&records::title(&key), None, "it differs from the source".to_owned())
+                report.problem(&records::title(&key), None, "it differs from the source".to_owned())
             }
-            (_, None) if !migration.options.mirror => {
+            (_, None) if !mirror => {
                 let problem = "the source no longer has it: --mirror removes it".to_owned();
-                migration.report.problem(&records::title(&key), None, problem);
+                report.problem(&records::title(&key), None, problem);
             }
             _ => changes.push((key, text)),
         }
     }
     let mut rest = &changes[..];
-    while migration.writes() && !rest.is_empty() {
+    while mode == Mode::Copy && !rest.is_empty() {
         let mut bytes = 0;
         let fits = |(key, text): &&(String, Option<String>)| {
             bytes += key.len() + text.as_ref().map_or(0, String::len);
@@ -92,6 +94,6 @@ pub async fn import(
         .await?;
         rest = later;
     }
-    migration.report.count().identities += changes.len() as u64;
+    report.count().identities += changes.len() as u64;
     Ok(())
 }

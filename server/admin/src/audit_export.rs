@@ -1,44 +1,22 @@
 //! The audit log as CSV.
 
-use super::{
-    audit::{AuditEntryShown, AuditQuery, audit_entries},
-    http::{Answer, Problem},
+use crate::{
+    Admin, AdminError,
+    audit::{AuditEntryShown, AuditQuery},
 };
-use axum::{
-    Json,
-    extract::{Query, State},
-};
-use holdfast_meta_raft_server::Meta;
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
 
 const COLUMNS: [&str; 8] = ["number", "time", "actor", "source", "action", "details", "result", "error"];
 
 #[derive(Serialize, ToSchema)]
-struct AuditCsv {
+pub struct AuditCsv {
     /// The first line of the file.
-    header: String,
+    pub header: String,
     /// Lines that end in CRLF.
-    rows: String,
+    pub rows: String,
     /// Pass it as `before` to continue. Null at the end of the log.
-    next: Option<u64>,
-}
-
-pub fn routes() -> OpenApiRouter<Meta> {
-    OpenApiRouter::new().routes(routes!(export_audit))
-}
-
-/// One page of the audit log as CSV. A spreadsheet takes no cell for a formula.
-#[utoipa::path(get, path = "/v1/audit/export", params(AuditQuery),
-    responses((status = 200, body = AuditCsv), (status = 409, body = Problem)))]
-async fn export_audit(meta: State<Meta>, query: Query<AuditQuery>) -> Answer<AuditCsv> {
-    let Json(page) = audit_entries(meta, query).await?;
-    Ok(Json(AuditCsv {
-        header: line(COLUMNS.map(str::to_owned)),
-        rows: page.entries.into_iter().map(row).collect(),
-        next: page.next,
-    }))
+    pub next: Option<u64>,
 }
 
 fn row(entry: AuditEntryShown) -> String {
@@ -71,4 +49,16 @@ fn cell(text: &str) -> String {
         safe.push(letter);
     }
     format!("\"{}\"", safe.replace('"', "\"\""))
+}
+
+impl Admin {
+    /// One page of the audit log as CSV. A spreadsheet takes no cell for a formula.
+    pub async fn export_audit(&self, query: AuditQuery) -> Result<AuditCsv, AdminError> {
+        let page = self.audit_entries(query).await?;
+        Ok(AuditCsv {
+            header: line(COLUMNS.map(str::to_owned)),
+            rows: page.entries.into_iter().map(row).collect(),
+            next: page.next,
+        })
+    }
 }

@@ -1,26 +1,16 @@
 //! Webhooks, and the journal of a bucket as a feed of its changes.
 
-use super::http::{Answer, Problem, Refused};
-use axum::{
-    Json,
-    extract::{Path, Query, State},
-    http::StatusCode,
-};
+use crate::{Admin, AdminError, Code};
 use holdfast_gateway_bucket::versions::version_id;
-use holdfast_gateway_identity::{
-    change::{self, IdentityError},
-    targets::Webhook,
-};
+use holdfast_gateway_identity::{change, targets::Webhook};
 use holdfast_meta_raft_machine::{
     ask::{BucketNamed, JournalFrom},
     records::{Change, JournalRecord},
 };
-use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tokio::time::Instant;
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::{router::OpenApiRouter, routes};
 
 /// Changes on one page, at most.
 const PAGE_MAX: u32 = 1000;
@@ -112,82 +102,70 @@ pub struct Changes {
     pub gap: bool,
 }
 
-/// The routes, for a state that is the metadata.
-pub fn routes() -> OpenApiRouter<Meta> {
-    OpenApiRouter::new()
-        .routes(routes!(webhooks, create_webhook))
-        .routes(routes!(delete_webhook))
-        .routes(routes!(changes))
-}
-
-/// Webhooks.
-#[utoipa::path(get, path = "/v1/webhooks", responses((status = 200, body = Vec<WebhookShown>)))]
-async fn webhooks(State(meta): State<Meta>) -> Answer<Vec<WebhookShown>> {
-    let identities = holdfast_gateway_identity::current(&meta).await?;
-    let stored = identities
-        .records
-        .below("webhook/")
-        .filter_map(|(_, text)| serde_json::from_str::<Webhook>(text).ok());
-    Ok(Json(stored.map(WebhookShown::from).collect()))
-}
-
-/// Makes a webhook, or gives one another address.
-#[utoipa::path(post, path = "/v1/webhooks", request_body = WebhookOrder,
-    responses((status = 200, body = WebhookShown), (status = 400, body = Problem)))]
-async fn create_webhook(State(meta): State<Meta>, Json(order): Json<WebhookOrder>) -> Answer<WebhookShown> {
-    let WebhookOrder { name, url, token } = order;
-    let webhook = Webhook { name, url, token };
-    change::put_webhook(&meta, &webhook).await?;
-    Ok(Json(webhook.into()))
-}
-
-/// Removes a webhook. Events of buckets that name it wait until there is one again.
-#[utoipa::path(delete, path = "/v1/webhooks/{name}", params(("name" = String, Path)),
-    responses((status = 200), (status = 404, body = Problem)))]
-async fn delete_webhook(State(meta): State<Meta>, Path(name): Path<String>) -> Answer<()> {
-    Ok(Json(change::delete_webhook(&meta, &name).await?))
-}
-
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-struct From_ {
+pub struct JournalQuery {
     /// The number of the first change that is wanted; 0 for the oldest that is kept.
     #[serde(default)]
-    from: u64,
+    pub from: u64,
     /// Changes on the page, at most 1000.
-    limit: Option<u32>,
+    pub limit: Option<u32>,
     /// How many seconds to wait for news where there are none, at most 25.
     #[serde(default)]
-    wait: u64,
+    pub wait: u64,
 }
 
-/// The changes of a bucket, in the order in which they were committed.
-#[utoipa::path(get, path = "/v1/buckets/{bucket}/changes", params(("bucket" = String, Path), From_),
-    responses((status = 200, body = Changes), (status = 404, body = Problem)))]
-async fn changes(
-    State(meta): State<Meta>,
-    Path(name): Path<String>,
-    Query(wanted): Query<From_>,
-) -> Answer<Changes> {
-    let bucket = meta.ask(BucketNamed { name }).await.map_err(IdentityError::from)?;
-    let missing = || Refused(StatusCode::NOT_FOUND, "there is no such bucket".to_owned());
-    let bucket = bucket.ok_or_else(missing)?.id;
-    let limit = wanted.limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX);
-    let until = Instant::now() + Duration::from_secs(wanted.wait.min(WAIT_MAX_S));
-    let mut ticks = tokio::time::interval(LOOK_EVERY);
-    let page = loop {
-        ticks.tick().await;
-        let page = meta.ask(JournalFrom { bucket, from: wanted.from, limit }).await;
-        let page = page.map_err(IdentityError::from)?;
-        if !page.records.is_empty() || Instant::now() >= until {
-            break page;
-        }
-    };
-    let first = page.records.first().map_or(page.next, |(number, _)| *number);
-    Ok(Json(Changes {
-        changes: page.records.iter().filter_map(show).collect(),
-        next: page.records.last().map_or(page.next, |(number, _)| number + 1),
-        // Or the bucket is another one of that name.
-        gap: first > wanted.from || wanted.from > page.next,
-    }))
+impl Admin {
+    /// Webhooks.
+    pub async fn webhooks(&self) -> Result<Vec<WebhookShown>, AdminError> {
+        let meta = self.metadata();
+        let identities = holdfast_gateway_identity::current(&meta).await?;
+        let stored = identities
+            .records
+            .below("webhook/")
+            .filter_map(|(_, text)| serde_json::from_str::<Webhook>(text).ok());
+        Ok(stored.map(WebhookShown::from).collect())
+    }
+
+    /// Makes a webhook, or gives one another address.
+    pub async fn create_webhook(&self, order: WebhookOrder) -> Result<WebhookShown, AdminError> {
+        let meta = self.metadata();
+        let WebhookOrder { name, url, token } = order;
+        let webhook = Webhook { name, url, token };
+        change::put_webhook(&meta, &webhook).await?;
+        Ok(webhook.into())
+    }
+
+    /// Removes a webhook. Events of buckets that name it wait until there is one again.
+    pub async fn delete_webhook(&self, name: String) -> Result<(), AdminError> {
+        let meta = self.metadata();
+        change::delete_webhook(&meta, &name).await?;
+        Ok(())
+    }
+
+    /// The changes of a bucket, in the order in which they were committed.
+    pub async fn changes(&self, name: String, wanted: JournalQuery) -> Result<Changes, AdminError> {
+        let meta = self.metadata();
+        let bucket = meta.ask(BucketNamed { name }).await?;
+        let missing = || AdminError::new(Code::BucketNotFound, "the bucket does not exist");
+        let bucket = bucket.ok_or_else(missing)?.id;
+        let limit = wanted.limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX);
+        let until = Instant::now() + Duration::from_secs(wanted.wait.min(WAIT_MAX_S));
+        let mut ticks = tokio::time::interval(LOOK_EVERY);
+        let page = loop {
+            ticks.tick().await;
+            let page = meta.ask(JournalFrom { bucket, from: wanted.from, limit }).await;
+            let page = page?;
+            if !page.records.is_empty() || Instant::now() >= until {
+                break page;
+            }
+        };
+        let first = page.records.first().map_or(page.next, |(number, _)| *number);
+        Ok(Changes {
+            changes: page.records.iter().filter_map(show).collect(),
+            next: page.records.last().map_or(page.next, |(number, _)| number + 1),
+            // Or the bucket is another one of that name.
+            gap: first > wanted.from || wanted.from > page.next,
+        })
+    }
 }

@@ -1,44 +1,31 @@
-//! Operations around health: simulated losses, maintenance mode, damaged objects and usage by bucket, with their routes.
+//! Operations around health: simulated losses, maintenance mode, damaged objects and usage by bucket.
 
-use super::{
-    Cluster,
-    http::{Answer, Api, Problem, Refused},
-    view::COUNTED,
-};
-use crate::system::{SystemError, refuse};
-use axum::{
-    Json,
-    extract::{Path, Query, State},
-    http::StatusCode,
-};
+use crate::{AdminError, Cluster, Code, error::fail, view::COUNTED};
 use holdfast_core::codec;
 use holdfast_gateway_bucket::versions;
 use holdfast_meta_raft_machine::{
     ask::{BucketNamed, BucketUsageAfter, DamagedObjects},
     cluster_version,
     command::Command,
-    health::{BUCKETS_MAX, DamageCursor, DamagedVersion},
+    health::{DamageCursor, DamagedVersion},
     records::Maintenance,
 };
-use holdfast_meta_raft_server::Meta;
 use holdfast_server_health::{
     Facts,
     impact::{Impact, Loss},
-    model::Said,
 };
 use serde::{Deserialize, Serialize};
 use std::time::{Duration, Instant, UNIX_EPOCH};
-use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa::ToSchema;
 
 /// The most damaged objects in one page.
-const DAMAGED_MAX: u32 = 1000;
+pub const DAMAGED_MAX: u32 = 1000;
 
 /// A page of damaged objects ends after this time, even if it is empty.
 const SEARCH_TIME: Duration = Duration::from_secs(10);
 
 /// A host in maintenance mode.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct MaintenanceWindow {
     pub host: String,
     /// When it ends by itself, in RFC 3339.
@@ -48,7 +35,7 @@ pub struct MaintenanceWindow {
 }
 
 /// An object version that cannot be read in full.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct DamagedObject {
     pub bucket: String,
     pub key: String,
@@ -74,14 +61,14 @@ impl From<DamagedVersion> for DamagedObject {
     }
 }
 
-#[derive(Debug, Default, Serialize, ToSchema)]
+#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
 pub struct DamagedPage {
     pub objects: Vec<DamagedObject>,
     /// Pass it as `after` to continue. The search is complete only when it is null.
     pub next: Option<String>,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct BucketUse {
     pub bucket: String,
     pub objects: u64,
@@ -91,7 +78,7 @@ pub struct BucketUse {
     pub uploads: u64,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct UsagePage {
     pub buckets: Vec<BucketUse>,
     /// Pass it as `after` to continue.
@@ -99,16 +86,12 @@ pub struct UsagePage {
 }
 
 impl Cluster {
-    fn metadata(&self) -> Meta {
-        Meta::Remote(self.meta.clone())
-    }
-
     /// The inputs of the health model, without the planner's.
-    pub async fn facts(&self) -> Result<Facts, SystemError> {
+    pub async fn facts(&self) -> Result<Facts, AdminError> {
         Ok(Facts::gather(&self.metadata(), self.topology.clone(), self.health().await?, COUNTED).await?)
     }
 
-    async fn impact(&self, mut facts: Facts, loss: &Loss) -> Result<Impact, SystemError> {
+    async fn impact(&self, mut facts: Facts, loss: &Loss) -> Result<Impact, AdminError> {
         loss.apply(&mut facts);
         let unreachable = facts.liveness().unreachable();
         facts.packs = Facts::count_packs(&self.metadata(), unreachable, COUNTED).await?;
@@ -116,16 +99,16 @@ impl Cluster {
     }
 
     /// The effect of losing hosts, devices, racks or zones.
-    pub async fn what_if(&self, names: &[String]) -> Result<Impact, SystemError> {
+    pub async fn what_if(&self, names: &[String]) -> Result<Impact, AdminError> {
         let mut loss = Loss::default();
         for name in names {
-            loss.add_named(&self.topology, name).map_err(SystemError::Cluster)?;
+            loss.add_named(&self.topology, name).map_err(AdminError::invalid)?;
         }
         self.impact(self.facts().await?, &loss).await
     }
 
     /// The effect of stopping a host. Hosts in maintenance count as stopped, because they may stop at any moment.
-    pub async fn ok_to_stop(&self, name: &str) -> Result<Impact, SystemError> {
+    pub async fn ok_to_stop(&self, name: &str) -> Result<Impact, AdminError> {
         let mut loss = Loss::default();
         loss.add_host(&self.topology, self.host_named(name)?.0);
         let facts = self.facts().await?;
@@ -133,11 +116,14 @@ impl Cluster {
         self.impact(facts, &loss).await
     }
 
-    async fn require_version(&self, version: u32, what: &str) -> Result<(), SystemError> {
+    async fn require_version(&self, version: u32, what: &str) -> Result<(), AdminError> {
         if self.metadata().has_version(version).await? {
             return Ok(());
         }
-        refuse(format!("{what} needs cluster version {version}: upgrade every host first"))
+        fail(
+            Code::UpgradeRequired,
+            format!("{what} needs cluster version {version}: upgrade every host first"),
+        )
     }
 
     pub async fn start_maintenance(
@@ -145,13 +131,16 @@ impl Cluster {
         name: &str,
         duration: Duration,
         reason: String,
-    ) -> Result<String, SystemError> {
+    ) -> Result<String, AdminError> {
         let (host, _) = self.host_named(name)?;
         if !(Duration::from_secs(1)..=Duration::from_millis(Maintenance::MAX_MS)).contains(&duration) {
-            return refuse("the duration of maintenance must be between 1s and 7d".to_owned());
+            return fail(Code::InvalidRequest, "the duration of maintenance must be between 1s and 7d");
         }
         if reason.len() > Maintenance::REASON_MAX {
-            return refuse(format!("the reason must not be longer than {} bytes", Maintenance::REASON_MAX));
+            return fail(
+                Code::InvalidRequest,
+                format!("the reason must not be longer than {} bytes", Maintenance::REASON_MAX),
+            );
         }
         self.require_version(cluster_version::MAINTENANCE_MODE, "maintenance mode").await?;
         let impact = self.ok_to_stop(name).await?;
@@ -165,14 +154,14 @@ impl Cluster {
         Ok(message)
     }
 
-    pub async fn stop_maintenance(&self, name: &str) -> Result<String, SystemError> {
+    pub async fn stop_maintenance(&self, name: &str) -> Result<String, AdminError> {
         let (host, _) = self.host_named(name)?;
         self.require_version(cluster_version::MAINTENANCE_MODE, "maintenance mode").await?;
         self.order(Command::SetMaintenance { host, for_ms: 0, reason: String::new() }).await?;
         Ok(format!("{name} is not in maintenance"))
     }
 
-    pub async fn maintenance(&self) -> Result<Vec<MaintenanceWindow>, SystemError> {
+    pub async fn maintenance(&self) -> Result<Vec<MaintenanceWindow>, AdminError> {
         let facts = self.facts().await?;
         let live = facts.liveness();
         let row = |(id, window): &(_, Maintenance)| MaintenanceWindow {
@@ -191,18 +180,18 @@ impl Cluster {
         bucket: Option<&str>,
         after: Option<&str>,
         limit: u32,
-    ) -> Result<DamagedPage, SystemError> {
+    ) -> Result<DamagedPage, AdminError> {
         let start = match after {
             None => Some(DamageCursor::start_of(bucket.unwrap_or_default().to_owned())),
             Some(text) => hex::decode(text).ok().and_then(|bytes| codec::decode("a cursor", &bytes).ok()),
         };
         if start.is_none() {
-            return refuse("`after` must be the value of `next` from the previous page".to_owned());
+            return fail(Code::InvalidRequest, "`after` must be the value of `next` from the previous page");
         }
         if let Some(name) = bucket
             && self.meta.ask(BucketNamed { name: name.to_owned() }).await?.is_none()
         {
-            return refuse(format!("there is no bucket {name:?}"));
+            return fail(Code::BucketNotFound, format!("there is no bucket {name:?}"));
         }
         let facts = self.facts().await?;
         let (unreadable_groups, unreachable) = {
@@ -230,7 +219,7 @@ impl Cluster {
     }
 
     /// One page of buckets with their usage, by name.
-    pub async fn bucket_usage(&self, after: Option<String>, limit: u32) -> Result<UsagePage, SystemError> {
+    pub async fn bucket_usage(&self, after: Option<String>, limit: u32) -> Result<UsagePage, AdminError> {
         // Internal buckets start with a dot, which sorts before the slash and before all other names.
         let after = after.unwrap_or_default().max("/".to_owned());
         let (found, more) = self.meta.ask(BucketUsageAfter { after, limit }).await?;
@@ -243,107 +232,4 @@ impl Cluster {
         });
         Ok(UsagePage { buckets: buckets.collect(), next })
     }
-}
-
-pub fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new()
-        .routes(routes!(ok_to_stop))
-        .routes(routes!(what_if))
-        .routes(routes!(maintenance))
-        .routes(routes!(start_maintenance, stop_maintenance))
-        .routes(routes!(damaged_objects))
-        .routes(routes!(bucket_usage))
-}
-
-/// Whether quorum, reads and writes would continue without a host.
-#[utoipa::path(get, path = "/v1/nodes/{node}/ok-to-stop", params(("node" = String, Path)),
-    responses((status = 200, body = Impact), (status = 409, body = Problem)))]
-async fn ok_to_stop(State(api): State<Api>, Path(node): Path<String>) -> Answer<Impact> {
-    Ok(Json(api.look().await?.ok_to_stop(&node).await?))
-}
-
-#[derive(Deserialize, IntoParams)]
-#[into_params(parameter_in = Query)]
-struct Lose {
-    /// Hosts, device IDs, racks or zones, separated by commas.
-    lose: String,
-}
-
-/// The effect of a loss. Nothing is changed.
-#[utoipa::path(get, path = "/v1/what-if", params(Lose),
-    responses((status = 200, body = Impact), (status = 409, body = Problem)))]
-async fn what_if(State(api): State<Api>, Query(wanted): Query<Lose>) -> Answer<Impact> {
-    let names: Vec<String> = wanted.lose.split(',').map(str::to_owned).collect();
-    Ok(Json(api.look().await?.what_if(&names).await?))
-}
-
-/// Hosts in maintenance mode.
-#[utoipa::path(get, path = "/v1/maintenance", responses((status = 200, body = Vec<MaintenanceWindow>)))]
-async fn maintenance(State(api): State<Api>) -> Answer<Vec<MaintenanceWindow>> {
-    Ok(Json(api.look().await?.maintenance().await?))
-}
-
-#[derive(Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-struct MaintenanceOrder {
-    /// Such as `30m`; at most `7d`.
-    duration: String,
-    #[serde(default)]
-    reason: String,
-}
-
-/// Starts or renews a host's maintenance mode.
-#[utoipa::path(put, path = "/v1/maintenance/{node}", params(("node" = String, Path)), request_body = MaintenanceOrder,
-    responses((status = 200, body = Said), (status = 400, body = Problem), (status = 409, body = Problem)))]
-async fn start_maintenance(
-    State(api): State<Api>,
-    Path(node): Path<String>,
-    Json(order): Json<MaintenanceOrder>,
-) -> Answer<Said> {
-    let duration = humantime::parse_duration(&order.duration)
-        .map_err(|error| Refused(StatusCode::BAD_REQUEST, format!("invalid duration: {error}")))?;
-    let message = api.look().await?.start_maintenance(&node, duration, order.reason).await?;
-    Ok(Json(Said { message }))
-}
-
-/// Ends a host's maintenance mode.
-#[utoipa::path(delete, path = "/v1/maintenance/{node}", params(("node" = String, Path)),
-    responses((status = 200, body = Said), (status = 409, body = Problem)))]
-async fn stop_maintenance(State(api): State<Api>, Path(node): Path<String>) -> Answer<Said> {
-    let message = api.look().await?.stop_maintenance(&node).await?;
-    Ok(Json(Said { message }))
-}
-
-#[derive(Deserialize, IntoParams)]
-#[into_params(parameter_in = Query)]
-struct Paging {
-    /// The `next` of the previous page.
-    after: Option<String>,
-    /// At most 1000, which is the default.
-    limit: Option<u32>,
-}
-
-#[derive(Deserialize, IntoParams)]
-#[into_params(parameter_in = Query)]
-struct InBucket {
-    /// Search only this bucket.
-    bucket: Option<String>,
-}
-
-/// Object versions that cannot be read.
-#[utoipa::path(get, path = "/v1/objects/damaged", params(InBucket, Paging),
-    responses((status = 200, body = DamagedPage), (status = 409, body = Problem)))]
-async fn damaged_objects(
-    State(api): State<Api>,
-    Query(only): Query<InBucket>,
-    Query(page): Query<Paging>,
-) -> Answer<DamagedPage> {
-    let (cluster, limit) = (api.look().await?, page.limit.unwrap_or(DAMAGED_MAX));
-    Ok(Json(cluster.damaged_objects(only.bucket.as_deref(), page.after.as_deref(), limit).await?))
-}
-
-/// Objects and bytes in each bucket.
-#[utoipa::path(get, path = "/v1/usage", params(Paging), responses((status = 200, body = UsagePage)))]
-async fn bucket_usage(State(api): State<Api>, Query(page): Query<Paging>) -> Answer<UsagePage> {
-    Ok(Json(api.look().await?.bucket_usage(page.after, page.limit.unwrap_or(BUCKETS_MAX)).await?))
 }

@@ -1,22 +1,13 @@
-//! Encryption keys over HTTP. Their material is never shown.
+//! Encryption keys. Their material is never shown.
 
-use super::{
-    http::{Answer, Problem, Refused},
-    users::now_ms,
-};
-use axum::{
-    Json,
-    extract::{Path, State},
-    http::StatusCode,
-};
+use crate::{Admin, AdminError, Code};
+use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{
     keyring::LocalKeys,
     kms::{self, KmsKey},
 };
-use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
 
 /// A key that objects are encrypted with.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
@@ -64,40 +55,33 @@ pub struct KmsKeyChange {
     pub enabled: Option<bool>,
 }
 
-/// The routes, for a state that is the metadata.
-pub fn routes() -> OpenApiRouter<Meta> {
-    OpenApiRouter::new().routes(routes!(keys, create_key)).routes(routes!(change_key))
-}
-
-/// Encryption keys.
-#[utoipa::path(get, path = "/v1/kms-keys", responses((status = 200, body = Vec<KmsKeyShown>)))]
-async fn keys(State(meta): State<Meta>) -> Answer<Vec<KmsKeyShown>> {
-    Ok(Json(kms::keys(&meta).await?.into_iter().map(KmsKeyShown::from).collect()))
-}
-
-/// Makes an encryption key.
-#[utoipa::path(post, path = "/v1/kms-keys", request_body = KmsKeyOrder,
-    responses((status = 200, body = KmsKeyShown), (status = 409, body = Problem)))]
-async fn create_key(State(meta): State<Meta>, Json(order): Json<KmsKeyOrder>) -> Answer<KmsKeyShown> {
-    let made = kms::create(&meta, &LocalKeys, &order.id, &order.description, now_ms()).await?;
-    Ok(Json(made.into()))
-}
-
-/// Gives an encryption key a new version, disables it, or enables it again.
-#[utoipa::path(patch, path = "/v1/kms-keys/{id}", params(("id" = String, Path)), request_body = KmsKeyChange,
-    responses((status = 200, body = KmsKeyShown), (status = 404, body = Problem)))]
-async fn change_key(
-    State(meta): State<Meta>,
-    Path(id): Path<String>,
-    Json(wanted): Json<KmsKeyChange>,
-) -> Answer<KmsKeyShown> {
-    let mut key = match wanted.enabled {
-        Some(enabled) => Some(kms::disable(&meta, &id, !enabled).await?),
-        None => None,
-    };
-    if wanted.rotate {
-        key = Some(kms::rotate(&meta, &LocalKeys, &id, now_ms()).await?);
+impl Admin {
+    /// Encryption keys.
+    pub async fn kms_keys(&self) -> Result<Vec<KmsKeyShown>, AdminError> {
+        let meta = self.metadata();
+        Ok(kms::keys(&meta).await?.into_iter().map(KmsKeyShown::from).collect())
     }
-    let key = key.ok_or_else(|| Refused(StatusCode::BAD_REQUEST, "nothing was to be changed".to_owned()))?;
-    Ok(Json(key.into()))
+
+    /// Makes an encryption key.
+    pub async fn create_kms_key(&self, order: KmsKeyOrder) -> Result<KmsKeyShown, AdminError> {
+        let meta = self.metadata();
+        let made = kms::create(&meta, &LocalKeys, &order.id, &order.description, unix_ms()).await?;
+        Ok(made.into())
+    }
+
+    /// Gives an encryption key a new version, disables it, or enables it again.
+    pub async fn change_kms_key(&self, id: String, wanted: KmsKeyChange) -> Result<KmsKeyShown, AdminError> {
+        let meta = self.metadata();
+        let mut key = match wanted.enabled {
+            Some(enabled) => Some(kms::disable(&meta, &id, !enabled).await?),
+            None => None,
+        };
+        if wanted.rotate {
+            key = Some(kms::rotate(&meta, &LocalKeys, &id, unix_ms()).await?);
+        }
+        let key = key.ok_or_else(|| {
+            AdminError::new(Code::InvalidRequest, "nothing to change: set `rotate` or `enabled`")
+        })?;
+        Ok(key.into())
+    }
 }

@@ -1,37 +1,106 @@
-//! The cluster as operators see and order it: one model, for the command line and for the HTTP API.
+//! Administration of a cluster: the [`Admin`] service, its HTTP API, and the client of the command line.
+//!
+//! The service makes every decision and fails with an [`AdminError`]. [`http`] authenticates, records requests in the audit log
+//! and translates. [`client`] reaches those routes through the admin socket, over HTTPS or with the operator identity.
 
 pub mod apply;
 pub mod audit;
-mod audit_export;
-mod buckets;
-pub mod console;
+pub mod audit_export;
+pub mod buckets;
+pub mod client;
 mod durability;
+mod error;
 pub mod events;
-mod groups;
-mod health;
+pub mod groups;
+pub mod health;
 pub mod history;
+pub mod hosts;
 pub mod http;
+pub mod import;
 pub mod kms;
-mod links;
-pub mod local;
-mod objects;
-mod operations;
+pub mod links;
+pub mod objects;
 mod orders;
+pub mod overview;
 pub mod people;
 pub mod pools;
 pub mod recorder;
 pub mod remotes;
-mod sign_on;
-pub mod system;
+pub mod sign_on;
+pub mod tokens;
 pub mod users;
 mod view;
 
-use crate::system::SystemError;
+pub use error::{AdminError, Code, ErrorKind};
+
+use holdfast_gateway_server::LocalS3;
 use holdfast_meta_raft_machine::{
     ask::Topology,
     command::{Command, Request},
 };
-use holdfast_meta_raft_server::RemoteMeta;
+use holdfast_meta_raft_server::{Meta, MetaHandle, RemoteMeta};
+use holdfast_net::Tls;
+use holdfast_server_config::host_identity::{HostIdentity, IdentityError};
+use std::sync::{Arc, OnceLock};
+
+/// The admin service. It runs on each metadata member, and in a command that has the operator identity. Cheap to clone.
+#[derive(Clone)]
+pub struct Admin {
+    meta: RemoteMeta,
+    tls: Tls,
+    cluster: String,
+    /// The certificate of the cluster's authority, which join tokens name.
+    authority: Arc<[u8]>,
+    /// The members' addresses in the identity file.
+    seeds: Arc<[String]>,
+    /// The metadata member in this process.
+    member: Option<MetaHandle>,
+    /// Set on a member once the cluster has a pool.
+    s3: Arc<OnceLock<LocalS3>>,
+    /// The caller has the operator identity or a member's data directory, and not only a token or a console role.
+    has_local_access: bool,
+}
+
+impl Admin {
+    /// The service for `identity`, whose connections use `tls`.
+    ///
+    /// # Errors
+    /// If the identity is damaged.
+    pub fn new(meta: RemoteMeta, identity: &HostIdentity, tls: Tls) -> Result<Self, IdentityError> {
+        Ok(Self {
+            meta,
+            tls,
+            cluster: identity.cluster.clone(),
+            authority: identity.authority()?.into(),
+            seeds: identity.members.as_slice().into(),
+            member: None,
+            s3: Arc::default(),
+            has_local_access: false,
+        })
+    }
+
+    /// Adds what only a metadata member can do: checking admin tokens, and bucket settings.
+    #[must_use]
+    pub fn on_member(self, member: MetaHandle, s3: Arc<OnceLock<LocalS3>>) -> Self {
+        Self { member: Some(member), s3, ..self }
+    }
+
+    fn with_local_access(self) -> Self {
+        Self { has_local_access: true, ..self }
+    }
+
+    fn metadata(&self) -> Meta {
+        Meta::Remote(self.meta.clone())
+    }
+
+    /// Reads the current topology, for the operations on devices, hosts, pools and jobs.
+    ///
+    /// # Errors
+    /// If the metadata cannot be reached.
+    pub async fn look(&self) -> Result<Cluster, AdminError> {
+        Cluster::look(self.meta.clone(), self.cluster.clone()).await
+    }
+}
 
 /// A cluster, as it was when it was looked at.
 pub struct Cluster {
@@ -46,15 +115,35 @@ impl Cluster {
     ///
     /// # Errors
     /// Where its metadata cannot be reached.
-    pub async fn look(meta: RemoteMeta, name: String) -> Result<Self, SystemError> {
+    pub async fn look(meta: RemoteMeta, name: String) -> Result<Self, AdminError> {
         let topology = Topology::clone(&*meta.refresh().await?);
         Ok(Self { meta, name, topology })
     }
 
-    pub async fn order(&self, command: Command) -> Result<(), SystemError> {
-        for outcome in self.meta.submit(vec![Request::idempotent(command)]).await? {
-            outcome.accepted().map_err(|rejection| SystemError::Cluster(rejection.to_string()))?;
-        }
-        Ok(())
+    fn metadata(&self) -> Meta {
+        Meta::Remote(self.meta.clone())
     }
+
+    async fn order(&self, command: Command) -> Result<(), AdminError> {
+        submit(&self.metadata(), command).await
+    }
+}
+
+/// Submits one command to the metadata.
+///
+/// # Errors
+/// If the metadata service fails or rejects the command.
+pub async fn submit(meta: &Meta, command: Command) -> Result<(), AdminError> {
+    submit_all(meta, vec![Request::idempotent(command)]).await
+}
+
+/// Submits requests to the metadata in order.
+///
+/// # Errors
+/// If the metadata service fails, or with the first rejection.
+pub async fn submit_all(meta: &Meta, requests: Vec<Request>) -> Result<(), AdminError> {
+    for outcome in meta.submit(requests).await? {
+        outcome.accepted()?;
+    }
+    Ok(())
 }

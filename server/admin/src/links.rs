@@ -1,44 +1,29 @@
 //! The public links of all users.
 
-use super::{
-    buckets::find,
-    http::{Answer, Api, Problem, Refused},
-    users::Search,
-};
-use axum::{
-    Json,
-    extract::{Path, Query, State},
-    http::StatusCode,
-};
+use crate::{Admin, AdminError, Code, buckets::find, users::Search};
 use holdfast_meta_raft_machine::{
     ask::LinksAfter,
     command::{Command, Request},
     people::PublicLink,
 };
-use holdfast_meta_raft_server::Meta;
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
-
-pub fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(public_links)).routes(routes!(delete_public_link))
-}
 
 /// A link without its secret, which is not stored.
 #[derive(Serialize, ToSchema)]
-struct LinkShown {
+pub struct LinkShown {
     /// Pass the last one as `after` to continue.
-    position: String,
-    id: String,
-    bucket: String,
-    path: String,
+    pub position: String,
+    pub id: String,
+    pub bucket: String,
+    pub path: String,
     /// `download` or `upload`.
-    kind: &'static str,
-    creator: String,
-    created_ms: u64,
-    expires_ms: Option<u64>,
-    has_password: bool,
-    downloads_left: Option<u64>,
+    pub kind: &'static str,
+    pub creator: String,
+    pub created_ms: u64,
+    pub expires_ms: Option<u64>,
+    pub has_password: bool,
+    pub downloads_left: Option<u64>,
 }
 
 impl From<PublicLink> for LinkShown {
@@ -58,34 +43,34 @@ impl From<PublicLink> for LinkShown {
     }
 }
 
-/// Public links, by bucket. The search looks at the bucket, the path and the creator.
-#[utoipa::path(get, path = "/v1/links", params(Search), responses((status = 200, body = Vec<LinkShown>), (status = 400, body = Problem)))]
-async fn public_links(State(meta): State<Meta>, Query(page): Query<Search>) -> Answer<Vec<LinkShown>> {
-    let after = hex::decode(page.after.as_deref().unwrap_or_default());
-    let mut after = after.map_err(|_| Refused::invalid("`after` must be the position of a link"))?;
-    let (matches, mut links, mut more) = (page.matcher(), Vec::new(), true);
-    while more && links.len() < page.limit() {
-        let found;
-        (found, more) = meta.ask(LinksAfter { after }).await?;
-        after = found.last().map(|link| link.position.clone()).unwrap_or_default();
-        let shown = found.into_iter().map(LinkShown::from);
-        links.extend(
-            shown.filter(|link| [&link.bucket, &link.path, &link.creator].iter().any(|text| matches(text))),
-        );
+impl Admin {
+    /// Public links, by bucket. The search looks at the bucket, the path and the creator.
+    pub async fn public_links(&self, page: Search) -> Result<Vec<LinkShown>, AdminError> {
+        let meta = self.metadata();
+        let after = hex::decode(page.after.as_deref().unwrap_or_default());
+        let mut after = after.map_err(|_| AdminError::invalid("`after` must be the position of a link"))?;
+        let (matches, mut links, mut more) = (page.matcher(), Vec::new(), true);
+        while more && links.len() < page.limit() {
+            let found;
+            (found, more) = meta.ask(LinksAfter { after }).await?;
+            after = found.last().map(|link| link.position.clone()).unwrap_or_default();
+            let shown = found.into_iter().map(LinkShown::from);
+            links.extend(
+                shown.filter(|link| {
+                    [&link.bucket, &link.path, &link.creator].iter().any(|text| matches(text))
+                }),
+            );
+        }
+        links.truncate(page.limit());
+        Ok(links)
     }
-    links.truncate(page.limit());
-    Ok(Json(links))
-}
 
-/// Revokes a public link.
-#[utoipa::path(delete, path = "/v1/links/{bucket}/{id}", params(("bucket" = String, Path), ("id" = String, Path)),
-    responses((status = 200), (status = 404, body = Problem)))]
-async fn delete_public_link(
-    State(meta): State<Meta>,
-    Path((bucket, id)): Path<(String, String)>,
-) -> Answer<()> {
-    let missing = || Refused(StatusCode::NOT_FOUND, "there is no such link".to_owned());
-    let id = hex::decode(id).ok().and_then(|id| id.try_into().ok()).ok_or_else(missing)?;
-    let remove = Command::RemoveLink { bucket: find(&meta, &bucket).await?.bucket.id, id };
-    meta.request(Request::idempotent(remove)).await?.accepted().map(|_| Json(())).map_err(|_| missing())
+    /// Revokes a public link.
+    pub async fn delete_public_link(&self, bucket: String, id: String) -> Result<(), AdminError> {
+        let meta = self.metadata();
+        let missing = || AdminError::new(Code::NotFound, "there is no such link");
+        let id = hex::decode(id).ok().and_then(|id| id.try_into().ok()).ok_or_else(missing)?;
+        let remove = Command::RemoveLink { bucket: find(&meta, &bucket).await?.bucket.id, id };
+        meta.request(Request::idempotent(remove)).await?.accepted().map(drop).map_err(|_| missing())
+    }
 }

@@ -1,68 +1,57 @@
 //! The object browser. Its routes are POSTs, so each use is audited and read-only administrators are refused.
 
-use super::{
+use crate::{
+    Admin, AdminError,
     buckets::{find, root_key},
-    http::{Answer, Api, Problem, Refused},
-    users::now_ms,
-};
-use axum::{
-    Json,
-    extract::{Path, State},
 };
 use holdfast_core::ids::VersionId;
 use holdfast_gateway_bucket::{buckets::region_of, versions};
-use holdfast_gateway_common::s3_client::Signer;
+use holdfast_gateway_common::{clock::unix_ms, s3_client::Signer};
 use holdfast_meta_raft_machine::{
     ask::{Listing, VersionListing},
     list::{Item, ListRequest, VersionItem},
     records::VersionName,
 };
-use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
 
 const PAGE: usize = 200;
 
 /// S3's limit for a presigned URL.
 const LIFETIME_SECONDS_MAX: u64 = 7 * 24 * 60 * 60;
 
-pub fn routes() -> OpenApiRouter<Api> {
-    OpenApiRouter::new().routes(routes!(list_objects)).routes(routes!(presign_object))
-}
-
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-struct ObjectQuery {
+pub struct ObjectQuery {
     /// A folder such as `photos/`, and perhaps the start of a name in it.
     #[serde(default)]
-    prefix: String,
+    pub prefix: String,
     /// Lists every version and delete marker, newest first for each key.
     #[serde(default)]
-    versions: bool,
+    pub versions: bool,
     /// The `next` of the previous page.
-    after: Option<String>,
+    pub after: Option<String>,
 }
 
 #[derive(Default, Serialize, ToSchema)]
-struct ObjectShown {
-    key: String,
+pub struct ObjectShown {
+    pub key: String,
     /// A common prefix. It has no size and no time.
-    folder: bool,
-    size: u64,
-    modified_ms: u64,
-    etag: String,
+    pub folder: bool,
+    pub size: u64,
+    pub modified_ms: u64,
+    pub etag: String,
     /// Only in a list of versions.
-    version_id: Option<String>,
-    latest: bool,
-    delete_marker: bool,
+    pub version_id: Option<String>,
+    pub latest: bool,
+    pub delete_marker: bool,
 }
 
 #[derive(Serialize, ToSchema)]
-struct ObjectPage {
-    objects: Vec<ObjectShown>,
-    next: Option<String>,
+pub struct ObjectPage {
+    pub objects: Vec<ObjectShown>,
+    pub next: Option<String>,
 }
 
 fn named(key: &[u8], folder: bool) -> ObjectShown {
@@ -74,102 +63,97 @@ fn named(key: &[u8], folder: bool) -> ObjectShown {
     }
 }
 
-/// One page of a folder in a bucket.
-#[utoipa::path(post, path = "/v1/buckets/{bucket}/list-objects", params(("bucket" = String, Path)), request_body = ObjectQuery,
-    responses((status = 200, body = ObjectPage), (status = 404, body = Problem)))]
-async fn list_objects(
-    State(meta): State<Meta>,
-    Path(name): Path<String>,
-    Json(query): Json<ObjectQuery>,
-) -> Answer<ObjectPage> {
-    let bucket = find(&meta, &name).await?.bucket.id;
-    let (version, key) = query.after.as_deref().and_then(|after| after.split_once(' ')).unwrap_or_default();
-    let wanted = ListRequest {
-        prefix: query.prefix.into_bytes(),
-        delimiter: b"/".to_vec(),
-        after: key.as_bytes().to_vec(),
-        max: PAGE,
-    };
-    let (objects, more): (Vec<ObjectShown>, bool) = if query.versions {
-        let by_id = u64::from_str_radix(version, 16).ok().map(|id| VersionName::Id(VersionId(id)));
-        let after = if version == "null" { Some(VersionName::Null) } else { by_id };
-        let page = meta.ask(VersionListing { bucket, wanted, after }).await?;
-        let show = |item| match item {
-            VersionItem::CommonPrefix(prefix) => named(&prefix, true),
-            VersionItem::Version(version) => ObjectShown {
-                size: version.bytes,
-                modified_ms: version.modified_ms,
-                etag: version.etag.to_string(),
-                version_id: Some(versions::show(version.name)),
-                latest: version.latest,
-                delete_marker: version.marker,
-                ..named(&version.key, false)
-            },
-        };
-        (page.items.into_iter().map(show).collect(), page.truncated)
-    } else {
-        let page = meta.ask(Listing { bucket, wanted }).await?;
-        let show = |name| match name {
-            Item::CommonPrefix(prefix) => named(&prefix, true),
-            Item::Object { key, summary } => ObjectShown {
-                size: summary.bytes,
-                modified_ms: summary.modified_ms,
-                etag: summary.etag.to_string(),
-                ..named(&key, false)
-            },
-        };
-        (page.items.into_iter().map(show).collect(), page.truncated)
-    };
-    let next = objects
-        .last()
-        .filter(|_| more)
-        .map(|last| format!("{} {}", last.version_id.as_deref().unwrap_or_default(), last.key));
-    Ok(Json(ObjectPage { objects, next }))
-}
-
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-struct PresignOrder {
+pub struct PresignOrder {
     /// The S3 address that the link will use.
-    endpoint: String,
-    key: String,
-    version_id: Option<String>,
+    pub endpoint: String,
+    pub key: String,
+    pub version_id: Option<String>,
     /// Seven days at most.
-    seconds: u64,
+    pub seconds: u64,
 }
 
 #[derive(Serialize, ToSchema)]
-struct Presigned {
-    url: String,
-    expires_ms: u64,
+pub struct Presigned {
+    pub url: String,
+    pub expires_ms: u64,
 }
 
-/// Makes a link that downloads an object. The root key signs it, so only rotating that key ends it early.
-#[utoipa::path(post, path = "/v1/buckets/{bucket}/presign", params(("bucket" = String, Path)), request_body = PresignOrder,
-    responses((status = 200, body = Presigned), (status = 400, body = Problem)))]
-async fn presign_object(
-    State(meta): State<Meta>,
-    Path(name): Path<String>,
-    Json(order): Json<PresignOrder>,
-) -> Answer<Presigned> {
-    if !(1..=LIFETIME_SECONDS_MAX).contains(&order.seconds) || order.key.is_empty() {
-        return Err(Refused::invalid(
-            "a link needs an object's key, and a lifetime of one second to seven days",
-        ));
+impl Admin {
+    /// One page of a folder in a bucket.
+    pub async fn list_objects(&self, name: String, query: ObjectQuery) -> Result<ObjectPage, AdminError> {
+        let meta = self.metadata();
+        let bucket = find(&meta, &name).await?.bucket.id;
+        let (version, key) =
+            query.after.as_deref().and_then(|after| after.split_once(' ')).unwrap_or_default();
+        let wanted = ListRequest {
+            prefix: query.prefix.into_bytes(),
+            delimiter: b"/".to_vec(),
+            after: key.as_bytes().to_vec(),
+            max: PAGE,
+        };
+        let (objects, more): (Vec<ObjectShown>, bool) = if query.versions {
+            let by_id = u64::from_str_radix(version, 16).ok().map(|id| VersionName::Id(VersionId(id)));
+            let after = if version == "null" { Some(VersionName::Null) } else { by_id };
+            let page = meta.ask(VersionListing { bucket, wanted, after }).await?;
+            let show = |item| match item {
+                VersionItem::CommonPrefix(prefix) => named(&prefix, true),
+                VersionItem::Version(version) => ObjectShown {
+                    size: version.bytes,
+                    modified_ms: version.modified_ms,
+                    etag: version.etag.to_string(),
+                    version_id: Some(versions::show(version.name)),
+                    latest: version.latest,
+                    delete_marker: version.marker,
+                    ..named(&version.key, false)
+                },
+            };
+            (page.items.into_iter().map(show).collect(), page.truncated)
+        } else {
+            let page = meta.ask(Listing { bucket, wanted }).await?;
+            let show = |name| match name {
+                Item::CommonPrefix(prefix) => named(&prefix, true),
+                Item::Object { key, summary } => ObjectShown {
+                    size: summary.bytes,
+                    modified_ms: summary.modified_ms,
+                    etag: summary.etag.to_string(),
+                    ..named(&key, false)
+                },
+            };
+            (page.items.into_iter().map(show).collect(), page.truncated)
+        };
+        let next = objects
+            .last()
+            .filter(|_| more)
+            .map(|last| format!("{} {}", last.version_id.as_deref().unwrap_or_default(), last.key));
+        Ok(ObjectPage { objects, next })
     }
-    let endpoint =
-        reqwest::Url::parse(&order.endpoint).ok().filter(|url| ["http", "https"].contains(&url.scheme()));
-    let endpoint = endpoint
-        .ok_or_else(|| Refused::invalid("the endpoint is the S3 address, such as https://s3.example.org"))?;
-    let (region, [access, secret]) = (region_of(&find(&meta, &name).await?.config), root_key(&meta).await?);
-    let signer = Signer::new(endpoint, &region, &access, &secret);
-    let mut query = vec![("response-content-disposition", "attachment")];
-    query.extend(order.version_id.as_deref().map(|id| ("versionId", id)));
-    let url = signer
-        .url(&name, &order.key, &query)
-        .ok_or_else(|| Refused::invalid("a URL cannot hold a key with . or .. between slashes"))?;
-    let url = signer
-        .presign(&url, Duration::from_secs(order.seconds))
-        .map_err(|error| Refused::invalid(error.to_string()))?;
-    Ok(Json(Presigned { url, expires_ms: now_ms() + order.seconds * 1000 }))
+
+    /// Makes a link that downloads an object. The root key signs it, so only rotating that key ends it early.
+    pub async fn presign_object(&self, name: String, order: PresignOrder) -> Result<Presigned, AdminError> {
+        let meta = self.metadata();
+        if !(1..=LIFETIME_SECONDS_MAX).contains(&order.seconds) || order.key.is_empty() {
+            return Err(AdminError::invalid(
+                "a link must have an object key and a lifetime between one second and seven days",
+            ));
+        }
+        let endpoint =
+            reqwest::Url::parse(&order.endpoint).ok().filter(|url| ["http", "https"].contains(&url.scheme()));
+        let endpoint = endpoint.ok_or_else(|| {
+            AdminError::invalid("the endpoint must be the S3 address, such as https://s3.example.org")
+        })?;
+        let (region, [access, secret]) =
+            (region_of(&find(&meta, &name).await?.config), root_key(&meta).await?);
+        let signer = Signer::new(endpoint, &region, &access, &secret);
+        let mut query = vec![("response-content-disposition", "attachment")];
+        query.extend(order.version_id.as_deref().map(|id| ("versionId", id)));
+        let url = signer.url(&name, &order.key, &query).ok_or_else(|| {
+            AdminError::invalid("a link cannot be created for a key with . or .. between slashes")
+        })?;
+        let url = signer
+            .presign(&url, Duration::from_secs(order.seconds))
+            .map_err(|error| AdminError::invalid(error.to_string()))?;
+        Ok(Presigned { url, expires_ms: unix_ms() + order.seconds * 1000 })
+    }
 }

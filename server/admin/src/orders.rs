@@ -2,8 +2,9 @@
 
 use super::{Cluster, pools::write_warning};
 use crate::{
-    pools::NewPool,
-    system::{SystemError, groups_of, refuse},
+    AdminError, Code,
+    error::fail,
+    pools::{NewPool, groups_of},
 };
 use bytes::Bytes;
 use holdfast_core::{
@@ -24,31 +25,32 @@ use holdfast_server_health::{
 };
 use std::time::Duration;
 
-type Said = Result<String, SystemError>;
+type Said = Result<String, AdminError>;
 
 impl Cluster {
     /// A token that lets one host join, once: its secret.
     ///
     /// # Errors
     /// As all here: where the metadata cannot be reached, or refuses.
-    pub async fn make_token(&self, roles: Roles, ttl: Duration) -> Result<[u8; 32], SystemError> {
-        holdfast_server_health::limits::check_new_host(&self.topology).map_err(SystemError::Cluster)?;
+    pub async fn make_token(&self, roles: Roles, ttl: Duration) -> Result<[u8; 32], AdminError> {
+        holdfast_server_health::limits::check_new_host(&self.topology)
+            .map_err(|text| AdminError::new(Code::LimitReached, text))?;
         self.make_rejoin_token(roles, ttl).await
     }
 
     /// The same for a host that replaces its own retired identity, which the limit on hosts does not prevent.
-    pub async fn make_rejoin_token(&self, roles: Roles, ttl: Duration) -> Result<[u8; 32], SystemError> {
+    pub async fn make_rejoin_token(&self, roles: Roles, ttl: Duration) -> Result<[u8; 32], AdminError> {
         let secret: [u8; 32] = rand::random();
         let ttl_ms = ttl.as_millis() as u64;
         self.order(Command::MakeToken { hash: *blake3::hash(&secret).as_bytes(), roles, ttl_ms }).await?;
         Ok(secret)
     }
 
-    fn device(&self, id: u32) -> Result<(DeviceId, &Device), SystemError> {
+    fn device(&self, id: u32) -> Result<(DeviceId, &Device), AdminError> {
         let known = self.topology.devices.iter().find(|(known, _)| known.0 == id);
         known
             .map(|(id, device)| (*id, device))
-            .ok_or_else(|| SystemError::Cluster(format!("there is no device {id}")))
+            .ok_or_else(|| AdminError::new(Code::DeviceNotFound, format!("there is no device {id}")))
     }
 
     /// Changes what becomes of a device.
@@ -57,37 +59,46 @@ impl Cluster {
         let mut said = Vec::new();
         if let Some(weight) = order.weight {
             self.order(Command::Reweigh { id, weight }).await?;
-            said.push(format!("device {id} weighs {weight}: groups move by themselves"));
+            said.push(format!("device {id} now has weight {weight}: data is rebalanced automatically"));
         }
         if let Some(class) = &order.class {
             let letter = |letter: char| letter.is_ascii_alphanumeric() || letter == '-';
             if class.len() > 64 || !class.chars().all(letter) {
-                return refuse("a device's class has letters, digits and hyphens, 64 at most");
+                return fail(
+                    Code::InvalidRequest,
+                    "a device class must have at most 64 letters, digits and hyphens",
+                );
             }
             let class = Some(class.clone()).filter(|class| !class.is_empty());
             said.push(match &class {
-                Some(class) => format!("device {id} serves the pools on {class}: shards of others move away"),
-                None => format!("device {id} serves the pools that name no class of devices"),
+                Some(class) => format!(
+                    "device {id} now has the class {class}: shards of pools on other classes move off it"
+                ),
+                None => format!(
+                    "device {id} now has no class: it serves the pools that were created without --on"
+                ),
             });
             self.order(Command::SetDeviceClass { id, class }).await?;
         }
         if order.replaceable {
             self.order(Command::AllowReplacement { id }).await?;
-            said.push(format!("an empty disk may take the place of device {id}"));
+            said.push(format!("device {id} can now be replaced by an empty disk"));
         }
         if let Some(duty) = order.duty {
             let (duty, text) = match duty {
-                DutyOrder::Serving => (Duty::Serving, "serves"),
-                DutyOrder::Draining => (
-                    Duty::Draining,
-                    "drains: \"holdfast device list\" says when it is empty and may be unplugged",
-                ),
-                DutyOrder::Removed if !order.force && self.uses(id) => {
-                    return refuse(format!(
-                        "shards are on device {id}: drain it first, or give it up with --force, and have them made anew"
-                    ));
+                DutyOrder::Serving => (Duty::Serving, "is in service"),
+                DutyOrder::Draining => {
+                    (Duty::Draining, "is draining: unplug it when \"holdfast device list\" shows it as empty")
                 }
-                DutyOrder::Removed => (Duty::Removed, "does not belong to the cluster any more"),
+                DutyOrder::Removed if !order.force && self.uses(id) => {
+                    return fail(
+                        Code::NotEmpty,
+                        format!(
+                            "device {id} still holds shards: drain it first, or pass --force to rebuild them on other devices"
+                        ),
+                    );
+                }
+                DutyOrder::Removed => (Duty::Removed, "was removed from the cluster"),
             };
             self.set_duty(id, device.duty, duty).await?;
             said.push(format!("device {id} {text}"));
@@ -95,7 +106,7 @@ impl Cluster {
         Ok(said.join("\n"))
     }
 
-    async fn set_duty(&self, id: DeviceId, was: Duty, duty: Duty) -> Result<(), SystemError> {
+    async fn set_duty(&self, id: DeviceId, was: Duty, duty: Duty) -> Result<(), AdminError> {
         let change = Request::idempotent(Command::ChangeDuty { id, was, duty });
         let outcome = self.meta.submit(vec![change]).await?.pop();
         match outcome {
@@ -103,7 +114,7 @@ impl Cluster {
             Some(Outcome::Rejected(Rejection::NeedsClusterVersion(_))) => {
                 self.order(Command::SetDuty { id, duty }).await
             }
-            Some(Outcome::Rejected(rejection)) => refuse(rejection.to_string()),
+            Some(Outcome::Rejected(rejection)) => Err(rejection.into()),
             Some(_) | None => Ok(()),
         }
     }
@@ -116,7 +127,7 @@ impl Cluster {
             self.set_duty(*id, *duty, Duty::Draining).await?;
         }
         Ok(format!(
-            "{} devices of {node} are draining: \"holdfast device list\" says when they are empty and may be unplugged",
+            "{} devices of {node} are draining: unplug them when \"holdfast device list\" shows them as empty",
             devices.len()
         ))
     }
@@ -126,20 +137,23 @@ impl Cluster {
         let (host, _) = self.host_named(node)?;
         let devices = self.devices_of(host);
         if !force && devices.iter().any(|(id, _)| self.uses(*id)) {
-            return refuse(format!(
-                "shards are on devices of {node}: drain it first, or give it up with --force"
-            ));
+            return fail(
+                Code::NotEmpty,
+                format!(
+                    "the devices of {node} still hold shards: drain it first, or pass --force to rebuild them on other hosts"
+                ),
+            );
         }
         self.check_members_left(host, node).await?;
         for (id, duty) in devices {
             self.set_duty(id, duty, Duty::Removed).await?;
         }
         self.order(Command::RevokeHost { id: host }).await?;
-        Ok(format!("{node} does not belong to the cluster any more, and may be unplugged"))
+        Ok(format!("{node} was removed from the cluster and can be unplugged"))
     }
 
     /// Revokes the identity of a stopped host and leaves its devices as they are. Returns its roles.
-    pub async fn retire_identity(&self, node: &str) -> Result<Roles, SystemError> {
+    pub async fn retire_identity(&self, node: &str) -> Result<Roles, AdminError> {
         // It may be revoked already, by a recovery or for an earlier token.
         let last = self.topology.hosts.iter().rfind(|(_, host)| host.name == node);
         let (id, host) = match (self.host_named(node), last) {
@@ -149,7 +163,7 @@ impl Cluster {
         };
         if !host.revoked {
             if Liveness::new(&self.topology, &self.health().await?).is_host_up(id) {
-                return refuse(format!("{node} is running: stop it first"));
+                return fail(Code::Conflict, format!("{node} is running: stop it first"));
             }
             self.check_members_left(id, node).await?;
             self.order(Command::RevokeHost { id }).await?;
@@ -158,11 +172,14 @@ impl Cluster {
     }
 
     /// Refuses to take a metadata member away without whom nothing could be agreed on any more.
-    async fn check_members_left(&self, host: HostId, name: &str) -> Result<(), SystemError> {
+    async fn check_members_left(&self, host: HostId, name: &str) -> Result<(), AdminError> {
         if !self.topology.members().any(|(id, _)| id != host) {
-            return refuse(format!(
-                "{name} is the last metadata member: the cluster would be without metadata"
-            ));
+            return fail(
+                Code::QuorumAtRisk,
+                format!(
+                    "{name} is the last metadata member and cannot be removed: add another with \"holdfast meta add\" first"
+                ),
+            );
         }
         let health = self.health().await?;
         let others: Vec<u64> = health.voters.iter().copied().filter(|id| *id != host.0).collect();
@@ -171,36 +188,44 @@ impl Cluster {
         if others.len() == health.voters.len() || 2 * up > others.len() {
             return Ok(());
         }
-        refuse(format!(
-            "only {up} of the {} other metadata members are up: without {name} the cluster would stand still. Start them, or \
-             remove those that are gone first",
-            others.len()
-        ))
+        fail(
+            Code::QuorumAtRisk,
+            format!(
+                "only {up} of the {} other metadata members are up, so the cluster would lose its quorum without {name}. Start them, \
+             or first remove the members that are permanently lost",
+                others.len()
+            ),
+        )
     }
 
     /// Makes a pool: the first one, or one for the objects of a storage class.
     pub async fn create_pool(&self, wanted: &NewPool) -> Said {
         let NewPool { profile, domain, groups, class, on } = wanted;
         if class.is_none() && self.topology.pool.is_some() {
-            return refuse(
+            return fail(
+                Code::AlreadyExists,
                 "there is a pool already: change it with \"holdfast pool set\", or add one for a storage class with --class",
             );
         }
         if class.is_some() && self.topology.pool.is_none() {
-            return refuse("the first pool takes every storage class: make it first, without --class");
+            return fail(Code::NoPool, "the cluster has no pool yet: create the first pool without --class");
         }
         if class.is_none() && on.is_some() {
-            return refuse("the first pool is on the devices that have no class");
+            return fail(
+                Code::InvalidRequest,
+                "the first pool must use the devices that have no class: --on needs --class",
+            );
         }
         let devices = self.topology.devices_of(on.as_deref());
         let (profile, domain) = default_layout(&devices, *profile, *domain)
-            .map_err(|error| SystemError::Cluster(error.to_string()))?;
+            .map_err(|error| AdminError::new(Code::LayoutImpossible, error.to_string()))?;
         let count = groups.unwrap_or(default_groups(profile, devices.len()));
         if count == 0 {
-            return refuse("a pool needs at least one placement group");
+            return fail(Code::InvalidRequest, "a pool must have at least one placement group");
         }
         let pool = Pool { profile, pg_count: count, domain };
-        let made = format!("made a pool of {profile} over {domain}s, with {count} placement groups");
+        let made =
+            format!("created a pool with profile {profile} over {domain}s, with {count} placement groups");
         let Some(class) = class else {
             let pgs = groups_of(PoolId::FIRST, &pool, &devices)?;
             let warning = write_warning(&pool, &devices, &pgs);
@@ -208,7 +233,9 @@ impl Cluster {
             self.order(Command::FoundPool { pool, domain, pgs }).await?;
             return Ok(made + &warning);
         };
-        let Some(id) = self.topology.next_pool() else { return refuse("there can be no more pools") };
+        let Some(id) = self.topology.next_pool() else {
+            return fail(Code::LimitReached, "the cluster already has the maximum number of pools");
+        };
         let pgs = groups_of(id, &pool, &devices)?;
         let warning = write_warning(&pool, &devices, &pgs);
         let pool = ClassPool { class: class.clone(), pool, devices: on.clone() };
@@ -221,26 +248,31 @@ impl Cluster {
         let (id, _) = self.host_named(host)?;
         let call = Method::TransferLeader(proto::TransferLeader { host: id.0 });
         self.meta.call(call, Bytes::new()).await?;
-        Ok(format!("{host} is asked to lead"))
+        Ok(format!("leadership is being transferred to {host}"))
     }
 
     /// Takes the metadata off a host: it leaves the group, and keeps its other roles.
     pub async fn remove_member(&self, host: &str) -> Said {
         let (id, record) = self.host_named(host)?;
         if !record.roles.has(Role::Meta) {
-            return refuse(format!("{host} keeps no metadata"));
+            return fail(
+                Code::Conflict,
+                format!("{host} is not a metadata member: see \"holdfast meta members\""),
+            );
         }
         self.check_members_left(id, host).await?;
         let roles = record.roles.without(Role::Meta);
         if roles == Roles::NONE {
             self.order(Command::RevokeHost { id }).await?;
-            return Ok(format!("{host} leaves the metadata, and the cluster: it had no other role"));
+            return Ok(format!(
+                "{host} was removed from the metadata group, and from the cluster because it had no other role"
+            ));
         }
         self.order(Command::ChangeRoles { id, roles }).await?;
-        Ok(format!("{host} leaves the metadata: take the role meta out of its configuration"))
+        Ok(format!("{host} was removed from the metadata group: remove the role meta from its configuration"))
     }
 
-    async fn change_settings(&self, change: impl Fn(&mut Settings)) -> Result<(), SystemError> {
+    async fn change_settings(&self, change: impl Fn(&mut Settings)) -> Result<(), AdminError> {
         let was = self.meta.ask(SettingsNow {}).await?;
         let mut settings = was.clone();
         change(&mut settings);
@@ -250,21 +282,21 @@ impl Cluster {
     /// Pauses a job, or lets it go on.
     pub async fn pause_job(&self, job: Job, paused: bool) -> Said {
         self.change_settings(|settings| settings.set_paused(job, paused)).await?;
-        Ok(format!("{job} {}", if paused { "is paused" } else { "goes on" }))
+        Ok(format!("{job} {}", if paused { "is paused" } else { "is resumed" }))
     }
 
     /// Ends a stop of garbage collection: the auditor looks again within the hour.
     pub async fn resume_collection(&self) -> Said {
         self.order(Command::ResumeCollection).await?;
-        Ok("garbage collection goes on".to_owned())
+        Ok("garbage collection is resumed".to_owned())
     }
 
     /// Limits what the cluster's own work takes of each node; 0 is the default.
     pub async fn limit_jobs(&self, bytes_per_s: u64) -> Said {
         self.change_settings(|settings| settings.upkeep_bytes_per_s = bytes_per_s).await?;
         Ok(match bytes_per_s {
-            0 => "jobs take the default rate again".to_owned(),
-            rate => format!("jobs read and write {rate} bytes a second on each node at most"),
+            0 => "background jobs use the default rate limit again".to_owned(),
+            rate => format!("background jobs are limited to {rate} bytes per second on each host"),
         })
     }
 
@@ -273,7 +305,7 @@ impl Cluster {
         let now = self.meta.ask(HeaderNow {}).await?.map_or(0, |header| header.clock_ms);
         self.change_settings(|settings| settings.scrub_asked_ms = now.max(settings.scrub_asked_ms + 1))
             .await?;
-        Ok("every device reads all its shards now: \"holdfast job list\" shows how far that is".to_owned())
+        Ok("a scrub of all devices has started: \"holdfast job list\" shows the progress".to_owned())
     }
 
     /// Whether any placement group has shards on a device.
@@ -285,10 +317,15 @@ impl Cluster {
     ///
     /// # Errors
     /// Where there is none.
-    pub fn host_named(&self, name: &str) -> Result<(HostId, &Host), SystemError> {
+    pub fn host_named(&self, name: &str) -> Result<(HostId, &Host), AdminError> {
         let found = self.topology.hosts.iter().find(|(_, host)| host.name == name && !host.revoked);
         let found = found.map(|(id, host)| (*id, host));
-        found.ok_or_else(|| SystemError::Cluster(format!("there is no host {name}")))
+        found.ok_or_else(|| {
+            AdminError::new(
+                Code::HostNotFound,
+                format!("there is no host {name}: see \"holdfast node list\""),
+            )
+        })
     }
 
     fn devices_of(&self, host: HostId) -> Vec<(DeviceId, Duty)> {

@@ -1,10 +1,10 @@
 //! Listing pools, and changing a pool's profile, failure domain and number of placement groups.
 
 use super::Cluster;
-use crate::system::{SystemError, groups_of, refuse};
+use crate::{AdminError, Code, error::fail};
 use bytesize::ByteSize;
 use holdfast_core::{
-    ids::{DeviceId, PgId},
+    ids::{DeviceId, PgId, PoolId},
     profile::Profile,
     topology::FailureDomain,
 };
@@ -14,7 +14,7 @@ use holdfast_meta_raft_machine::{
     command::{Command, PoolChange},
     records::{Device, Duty, Job, Layout, PgSpec, Pool},
 };
-use holdfast_meta_raft_planner::{GROUPS_MAX, default_groups, domains_that_stop_writes};
+use holdfast_meta_raft_planner::{GROUPS_MAX, default_groups, domains_that_stop_writes, first_table, lint};
 use holdfast_server_health::model;
 use std::collections::BTreeMap;
 
@@ -67,6 +67,28 @@ pub(super) fn write_warning(
     }
 }
 
+/// The placement groups of a new pool, held against the rules.
+///
+/// # Errors
+/// Where the devices cannot carry it.
+pub fn groups_of(
+    id: PoolId,
+    pool: &Pool,
+    devices: &BTreeMap<DeviceId, Device>,
+) -> Result<Vec<(PgId, PgSpec)>, AdminError> {
+    let impossible = |cause: String| {
+        AdminError::new(Code::LayoutImpossible, format!("the devices cannot carry the profile: {cause}"))
+    };
+    let Pool { profile, pg_count, domain } = *pool;
+    let table = first_table(profile, domain, devices, pg_count);
+    let table = table.map_err(|error| impossible(error.to_string()))?;
+    let breaches = lint(profile, domain, devices, &table);
+    if !breaches.is_empty() {
+        return Err(impossible(breaches.join("; ")));
+    }
+    Ok(table.into_iter().map(|(pg, record)| (id.group(pg.0), record.spec())).collect())
+}
+
 fn describe(pool: &Pool) -> String {
     format!("{} over {}s", pool.profile, pool.domain)
 }
@@ -81,7 +103,7 @@ impl Cluster {
     ///
     /// # Errors
     /// If the metadata cannot be reached.
-    pub async fn pools_with_progress(&self) -> Result<Vec<model::Pool>, SystemError> {
+    pub async fn pools_with_progress(&self) -> Result<Vec<model::Pool>, AdminError> {
         let mut rows = self.pools();
         for row in &mut rows {
             let id = holdfast_core::ids::PoolId(row.pool);
@@ -115,14 +137,15 @@ impl Cluster {
     ///
     /// # Errors
     /// If the devices cannot hold the new layout, or the metadata cannot be reached.
-    pub async fn set_pool(&self, wanted: &PoolUpdate) -> Result<String, SystemError> {
+    pub async fn set_pool(&self, wanted: &PoolUpdate) -> Result<String, AdminError> {
         let Some(shown) = self.topology.pools().find(|pool| pool.class == wanted.class.as_deref()) else {
-            return refuse(match &wanted.class {
-                Some(class) => {
-                    format!("the storage class {class} has no pool of its own: see \"holdfast pool list\"")
-                }
-                None => "there is no pool yet: make one with \"holdfast pool create\"".to_owned(),
-            });
+            return match &wanted.class {
+                Some(class) => fail(
+                    Code::NotFound,
+                    format!("the storage class {class} has no pool of its own: see \"holdfast pool list\""),
+                ),
+                None => fail(Code::NoPool, "there is no pool yet: create one with \"holdfast pool create\""),
+            };
         };
         let serving = shown.devices.values().filter(|device| device.duty == Duty::Serving).count();
         let pool = target(shown.pool, wanted, serving)?;
@@ -132,13 +155,15 @@ impl Cluster {
         }
         let version = self.meta.ask(HeaderNow {}).await?.map_or(0, |header| header.cluster_version);
         if version < cluster_version::POOL_CHANGES {
-            return refuse(
+            return fail(
+                Code::UpgradeRequired,
                 "a pool can be changed only after every host is upgraded: finish the upgrade first",
             );
         }
         let (layout, rewrites) = (self.topology.layout(shown.id), shown.pool.is_rewritten_by(&pool));
         if rewrites && layout.retired.len() >= Layout::RETIRED_MAX {
-            return refuse(
+            return fail(
+                Code::Conflict,
                 "too many changes of this pool are unfinished: wait until \"holdfast pool list\" shows none",
             );
         }
@@ -166,7 +191,7 @@ impl Cluster {
         shown: &PoolShown<'_>,
         pool: &Pool,
         table: &[(PgId, PgSpec)],
-    ) -> Result<(), SystemError> {
+    ) -> Result<(), AdminError> {
         let health = self.health().await?;
         let heard = |id: DeviceId| {
             health.devices.iter().find_map(|device| {
@@ -182,20 +207,26 @@ impl Cluster {
         table.iter().flat_map(|(_, group)| &group.devices).for_each(|id| *slots.entry(*id).or_default() += 1);
         for (id, count) in slots {
             let Some((beat, true)) = heard(id) else {
-                return refuse(format!(
-                    "device {id} is down: bring it back, or give it up with \"holdfast device remove {id} --force\""
-                ));
+                return fail(
+                    Code::Conflict,
+                    format!(
+                        "device {id} is down: bring it back, or remove it with \"holdfast device remove {id} --force\""
+                    ),
+                );
             };
             let (needed, room) =
                 (per_slot * f64::from(count), beat.live as f64 + beat.free as f64 * FILL_MAX);
             if needed > room {
-                return refuse(format!(
-                    "{} would put about {} on device {id}, which has room for {}: add devices, delete data, or choose a \
+                return fail(
+                    Code::LayoutImpossible,
+                    format!(
+                        "{} would put about {} on device {id}, which has room for {}: add devices, delete data, or choose a \
                      profile with less overhead",
-                    describe(pool),
-                    ByteSize(needed as u64),
-                    ByteSize(room as u64)
-                ));
+                        describe(pool),
+                        ByteSize(needed as u64),
+                        ByteSize(room as u64)
+                    ),
+                );
             }
         }
         Ok(())
@@ -203,12 +234,18 @@ impl Cluster {
 }
 
 /// The pool's settings after the change. What the operator leaves open stays, but new groups get the default count.
-fn target(current: &Pool, wanted: &PoolUpdate, devices: usize) -> Result<Pool, SystemError> {
+fn target(current: &Pool, wanted: &PoolUpdate, devices: usize) -> Result<Pool, AdminError> {
     if wanted.profile.is_none() && wanted.domain.is_none() && wanted.groups.is_none() {
-        return refuse("nothing to change: give a profile, a domain or a number of groups");
+        return fail(
+            Code::InvalidRequest,
+            "nothing to change: give a profile, a domain or a number of groups",
+        );
     }
     if wanted.groups.is_some_and(|groups| !(1..=GROUPS_MAX).contains(&groups)) {
-        return refuse(format!("the number of placement groups must be between 1 and {GROUPS_MAX}"));
+        return fail(
+            Code::InvalidRequest,
+            format!("the number of placement groups must be between 1 and {GROUPS_MAX}"),
+        );
     }
     let (profile, domain) =
         (wanted.profile.unwrap_or(current.profile), wanted.domain.unwrap_or(current.domain));

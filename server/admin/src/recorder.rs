@@ -1,7 +1,8 @@
 //! Each gateway keeps a day of its S3 traffic and a month of the cluster's growth in the metadata, for the console's charts.
 
-use crate::{system::SystemError, users::now_ms};
+use crate::AdminError;
 use holdfast_core::{codec, ids::HostId};
+use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_pipeline::GatewayMetrics;
 use holdfast_meta_raft_machine::{
     ask::ExpiringValue,
@@ -125,16 +126,11 @@ async fn update<T: Default + Serialize + DeserializeOwned>(
 }
 
 /// Records until the future is dropped. Traffic during an outage of the metadata is added afterwards, to its own minutes.
-pub async fn run(
-    meta: Meta,
-    host: HostId,
-    metrics: GatewayMetrics,
-    raw_stored: impl Fn() -> Option<u64>,
-) -> Result<(), SystemError> {
+pub async fn run(meta: Meta, host: HostId, metrics: GatewayMetrics, raw_stored: impl Fn() -> Option<u64>) {
     let (mut before, mut unwritten, mut sampled_ms) = (Traffic::default(), Vec::<(u64, Traffic)>::new(), 0);
     loop {
         tokio::time::sleep(PERIOD).await;
-        let (now_ms, total) = (now_ms(), Traffic::since_start(&metrics));
+        let (now_ms, total) = (unix_ms(), Traffic::since_start(&metrics));
         unwritten.retain(|(at_ms, _)| at_ms + 24 * HOUR_MS > now_ms);
         if total != before {
             unwritten.push((now_ms, total.combine(&before, u64::saturating_sub)));

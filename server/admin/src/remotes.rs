@@ -1,15 +1,9 @@
 //! Other clusters, to which buckets may be copied.
 
-use super::http::{Answer, Problem};
-use axum::{
-    Json,
-    extract::{Path, State},
-};
+use crate::{Admin, AdminError};
 use holdfast_gateway_identity::{change, targets::Remote};
-use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
 
 /// Another cluster.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
@@ -47,33 +41,31 @@ pub struct RemoteOrder {
     pub users: Vec<String>,
 }
 
-/// The routes, for a state that is the metadata.
-pub fn routes() -> OpenApiRouter<Meta> {
-    OpenApiRouter::new().routes(routes!(remotes, create_remote)).routes(routes!(delete_remote))
-}
+impl Admin {
+    /// Other clusters.
+    pub async fn remotes(&self) -> Result<Vec<RemoteShown>, AdminError> {
+        let meta = self.metadata();
+        let identities = holdfast_gateway_identity::current(&meta).await?;
+        let stored = identities
+            .records
+            .below("remote/")
+            .filter_map(|(_, text)| serde_json::from_str::<Remote>(text).ok());
+        Ok(stored.map(RemoteShown::from).collect())
+    }
 
-/// Other clusters.
-#[utoipa::path(get, path = "/v1/remotes", responses((status = 200, body = Vec<RemoteShown>)))]
-async fn remotes(State(meta): State<Meta>) -> Answer<Vec<RemoteShown>> {
-    let identities = holdfast_gateway_identity::current(&meta).await?;
-    let stored =
-        identities.records.below("remote/").filter_map(|(_, text)| serde_json::from_str::<Remote>(text).ok());
-    Ok(Json(stored.map(RemoteShown::from).collect()))
-}
+    /// Makes another cluster known, or changes how it is reached.
+    pub async fn create_remote(&self, order: RemoteOrder) -> Result<RemoteShown, AdminError> {
+        let meta = self.metadata();
+        let RemoteOrder { name, url, region, access_key, secret_key, users } = order;
+        let remote = Remote { name, url, region, access_key, secret_key, users };
+        change::put_remote(&meta, &remote).await?;
+        Ok(remote.into())
+    }
 
-/// Makes another cluster known, or changes how it is reached.
-#[utoipa::path(post, path = "/v1/remotes", request_body = RemoteOrder,
-    responses((status = 200, body = RemoteShown), (status = 400, body = Problem)))]
-async fn create_remote(State(meta): State<Meta>, Json(order): Json<RemoteOrder>) -> Answer<RemoteShown> {
-    let RemoteOrder { name, url, region, access_key, secret_key, users } = order;
-    let remote = Remote { name, url, region, access_key, secret_key, users };
-    change::put_remote(&meta, &remote).await?;
-    Ok(Json(remote.into()))
-}
-
-/// Forgets another cluster. What is to be copied there waits until there is one of that name again.
-#[utoipa::path(delete, path = "/v1/remotes/{name}", params(("name" = String, Path)),
-    responses((status = 200), (status = 404, body = Problem)))]
-async fn delete_remote(State(meta): State<Meta>, Path(name): Path<String>) -> Answer<()> {
-    Ok(Json(change::delete_remote(&meta, &name).await?))
+    /// Forgets another cluster. What is to be copied there waits until there is one of that name again.
+    pub async fn delete_remote(&self, name: String) -> Result<(), AdminError> {
+        let meta = self.metadata();
+        change::delete_remote(&meta, &name).await?;
+        Ok(())
+    }
 }

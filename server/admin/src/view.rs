@@ -1,7 +1,7 @@
 //! Looking at a cluster.
 
 use super::Cluster;
-use crate::system::{SystemError, refuse};
+use crate::{AdminError, Code, error::fail};
 use holdfast_core::ids::{DeviceId, HostId, PgId};
 use holdfast_meta_raft_machine::{
     ask::{BacklogNow, Packs, PoolShown, SettingsNow},
@@ -42,11 +42,11 @@ impl Cluster {
     ///
     /// # Errors
     /// As all here: where the metadata cannot be reached.
-    pub async fn health(&self) -> Result<HealthNow, SystemError> {
+    pub async fn health(&self) -> Result<HealthNow, AdminError> {
         Ok(self.meta.health().await?)
     }
 
-    pub async fn status(&self) -> Result<Status, SystemError> {
+    pub async fn status(&self) -> Result<Status, AdminError> {
         let mut facts = self.facts().await?;
         facts.stuck = self.plan().ok().and_then(|plan| plan.stuck.into_iter().next());
         let (topology, health, live) = (&self.topology, &facts.heartbeats, facts.liveness());
@@ -111,11 +111,11 @@ impl Cluster {
         self.topology.devices.iter().map(row).collect()
     }
 
-    pub async fn devices(&self) -> Result<Vec<Device>, SystemError> {
+    pub async fn devices(&self) -> Result<Vec<Device>, AdminError> {
         Ok(self.device_rows(&Liveness::new(&self.topology, &self.health().await?)))
     }
 
-    pub async fn nodes(&self) -> Result<Vec<Node>, SystemError> {
+    pub async fn nodes(&self) -> Result<Vec<Node>, AdminError> {
         let health = self.health().await?;
         let live = Liveness::new(&self.topology, &health);
         let node = |(id, host): &(HostId, records::Host)| Node {
@@ -163,17 +163,19 @@ impl Cluster {
         }
     }
 
-    pub async fn groups(&self) -> Result<Vec<Group>, SystemError> {
+    pub async fn groups(&self) -> Result<Vec<Group>, AdminError> {
         let health = self.health().await?;
         let live = Liveness::new(&self.topology, &health);
         Ok(self.topology.pgs.iter().map(|(id, pg)| self.group_row(*id, pg, &live)).collect())
     }
 
-    pub async fn group(&self, id: u32) -> Result<GroupDetail, SystemError> {
+    pub async fn group(&self, id: u32) -> Result<GroupDetail, AdminError> {
         let health = self.health().await?;
         let live = Liveness::new(&self.topology, &health);
         let found = self.topology.pgs.iter().find(|(known, _)| known.0 == id);
-        let Some((id, pg)) = found else { return refuse(format!("there is no placement group {id}")) };
+        let Some((id, pg)) = found else {
+            return fail(Code::NotFound, format!("there is no placement group {id}"));
+        };
         let packs = self.meta.ask(Packs { pg: Some(*id), after: None, limit: GROUP_PACKS }).await?;
         let shard = |(shard, device): (usize, &DeviceId)| {
             let record = self.topology.devices.iter().find(|(known, _)| known == device);
@@ -196,7 +198,7 @@ impl Cluster {
         })
     }
 
-    pub async fn members(&self) -> Result<Vec<Member>, SystemError> {
+    pub async fn members(&self) -> Result<Vec<Member>, AdminError> {
         let health = self.health().await?;
         let live = Liveness::new(&self.topology, &health);
         let voters = health.voters.iter().map(|id| (id, "voter"));
@@ -215,11 +217,11 @@ impl Cluster {
         Ok(members.map(member).collect())
     }
 
-    pub async fn jobs(&self) -> Result<Vec<JobStatus>, SystemError> {
+    pub async fn jobs(&self) -> Result<Vec<JobStatus>, AdminError> {
         self.job_rows(&self.health().await?).await
     }
 
-    async fn job_rows(&self, health: &HealthNow) -> Result<Vec<JobStatus>, SystemError> {
+    async fn job_rows(&self, health: &HealthNow) -> Result<Vec<JobStatus>, AdminError> {
         // Members of the version before know of no jobs.
         let settings = unless_refused(self.meta.ask(SettingsNow {}).await)?;
         let backlog = unless_refused(self.meta.ask(BacklogNow { limit: COUNTED }).await)?;
@@ -228,9 +230,9 @@ impl Cluster {
         Ok(Job::ALL.into_iter().map(row).collect())
     }
 
-    pub fn plan(&self) -> Result<Plan, SystemError> {
+    pub fn plan(&self) -> Result<Plan, AdminError> {
         if self.topology.pool.is_none() {
-            return refuse("there is no pool yet");
+            return fail(Code::NoPool, "there is no pool yet: create one with \"holdfast pool create\"");
         }
         let plan = plan(&self.topology);
         let change = |change: holdfast_meta_raft_planner::Change| PlannedChange {

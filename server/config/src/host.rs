@@ -63,7 +63,7 @@ pub struct HostConfig {
     /// Set if the host has a cluster secret.
     pub formation: Option<Formation>,
     /// The state file that is applied at start.
-    pub apply: Option<PathBuf>,
+    pub apply: Option<super::state::StateFile>,
     /// Whether the settings may come from the environment, as in a container.
     pub from_environment: bool,
 }

@@ -14,6 +14,9 @@ use thiserror::Error;
 const FILE: &str = "cluster.toml";
 const FORMAT: u32 = 1;
 
+/// The operator's identity, in the data directory of a host that started alone.
+pub const OPERATOR_DIR: &str = "operator";
+
 #[derive(Debug, Clone, Serialize, Deserialize, PartialEq, Eq)]
 #[serde(deny_unknown_fields)]
 pub struct Identity {

@@ -64,7 +64,7 @@ pub struct Config {
     pub cluster: single::ClusterPorts,
     pub resources: resources::Resources,
     /// The state file that is applied at start.
-    pub apply: Option<PathBuf>,
+    pub apply: Option<state::StateFile>,
     /// Whether the settings may come from the environment, as in a container.
     pub from_environment: bool,
 }

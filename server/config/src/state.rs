@@ -10,7 +10,9 @@ use holdfast_gateway_identity::{
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
-    path::Path,
+    fmt,
+    path::{Path, PathBuf},
+    sync::Arc,
 };
 
 /// Everything by its name. A setting that is `None` is left as it is.
@@ -47,7 +49,50 @@ pub struct Bucket {
     pub policy: Option<String>,
 }
 
+/// The state file that a host applies at start, as it was read with the configuration.
+#[derive(Clone)]
+pub struct StateFile {
+    pub path: PathBuf,
+    /// The state, or the errors in the file.
+    pub state: Result<Arc<State>, Vec<String>>,
+}
+
+/// Leaves out the state, which holds secrets.
+impl fmt::Debug for StateFile {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("StateFile").field("path", &self.path).finish_non_exhaustive()
+    }
+}
+
 impl State {
+    /// Applies the rules of a file to a state from another source.
+    ///
+    /// # Errors
+    /// With the first record that breaks one.
+    pub fn validate(&self) -> Result<(), String> {
+        for (name, document) in &self.policies {
+            let checked = check_name(name).and_then(|()| check_policy(document));
+            checked.map_err(|error| format!("policy {name}: {error}"))?;
+        }
+        for name in self.users.keys() {
+            user_name(name).map_err(|error| format!("user {name}: {error}"))?;
+        }
+        for (access, key) in &self.keys {
+            let pair = Pair { access: access.clone(), secret: key.secret.clone() };
+            pair.check().map_err(|error| format!("key {access}: {error}"))?;
+        }
+        for (name, bucket) in &self.buckets {
+            bucket_name(name)?;
+            if let Some(text) = bucket.policy.as_ref().filter(|text| !text.is_empty()) {
+                policy::parse_new(text, name).map_err(|error| format!("bucket {name}: {error}"))?;
+            }
+            if bucket.object_lock == Some(true) && bucket.versioning == Some(false) {
+                return Err(format!("bucket {name}: `object_lock` needs versioning"));
+            }
+        }
+        Ok(())
+    }
+
     /// # Errors
     /// With every error in the file and in the files that it names.
     pub fn from_file(path: &Path) -> Result<Self, ConfigError> {

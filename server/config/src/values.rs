@@ -1,9 +1,14 @@
 //! Checks of values that single hosts and cluster hosts share.
 
-use super::{GRACE_MAX, SCRUB_PERIOD, duration, file::File, state::State};
+use super::{
+    GRACE_MAX, SCRUB_PERIOD, duration,
+    file::File,
+    state::{State, StateFile},
+};
 use std::{
     net::{IpAddr, SocketAddr},
     path::PathBuf,
+    sync::Arc,
     time::Duration,
 };
 
@@ -128,12 +133,13 @@ impl File<'_> {
     }
 
     /// The state file that is applied at start. An error in it does not keep an existing host from starting.
-    pub fn state_file(&mut self) -> Option<PathBuf> {
+    pub fn state_file(&mut self) -> Option<StateFile> {
         let path = self.path("apply")?;
-        for error in State::from_file(&path).err().into_iter().flat_map(|error| error.0) {
-            self.error_if_new("apply", &error);
+        let state = State::from_file(&path).map(Arc::new).map_err(|error| error.0);
+        for error in state.as_ref().err().into_iter().flatten() {
+            self.error_if_new("apply", error);
         }
-        Some(path)
+        Some(StateFile { path, state })
     }
 
     /// Reports listeners that would need the same port. `None` is a listener that is off.

@@ -4,12 +4,12 @@ use super::{Facts, Liveness};
 use holdfast_core::ids::DeviceId;
 use holdfast_meta_raft_machine::ask::PoolShown;
 use holdfast_proto::DeviceBeat;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
 
 /// Capacity in bytes.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct Capacity {
     /// The size of the devices' file systems.
     pub raw_total: u64,
@@ -21,7 +21,7 @@ pub struct Capacity {
 }
 
 /// Object data that a pool can hold, after parity, reserves and the limits of its failure domain.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct PoolCapacity {
     pub pool: u8,
     pub usable_total: u64,

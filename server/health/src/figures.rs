@@ -12,7 +12,7 @@ use holdfast_meta_raft_planner::durability::{
     Durability, YEAR_HOURS, either, object_loss,
     stripe::{Hazard, Hazards, Stripe},
 };
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use utoipa::ToSchema;
 
@@ -20,7 +20,7 @@ use utoipa::ToSchema;
 const VOTERS_MAX: u32 = 32;
 
 /// Where an input came from.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Source {
     Measured,

@@ -4,7 +4,7 @@ use super::{Code, Facts, Level, Reason, assess, some_of};
 use crate::model::Groups;
 use holdfast_core::ids::{DeviceId, HostId};
 use holdfast_meta_raft_machine::{ask::Topology, records::Duty};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use utoipa::ToSchema;
 
@@ -75,7 +75,7 @@ impl Loss {
 }
 
 /// The cluster right after a loss, before anything is rebuilt. Whatever is down already stays down.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Impact {
     /// Quorum, reads and writes would all continue.
     pub ok: bool,

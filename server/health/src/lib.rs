@@ -17,11 +17,11 @@ pub(crate) mod tests;
 
 pub use facts::{Facts, GroupState, Liveness};
 
-use serde::{Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use utoipa::ToSchema;
 
 /// How urgently an operator must act.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Level {
     #[default]
@@ -110,8 +110,16 @@ impl Serialize for Code {
     }
 }
 
+impl<'de> Deserialize<'de> for Code {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let name = String::deserialize(deserializer)?;
+        let code = Self::ALL.iter().copied().find(|code| code.name() == name);
+        code.ok_or_else(|| serde::de::Error::custom(format!("unknown health code {name}")))
+    }
+}
+
 /// One finding about the cluster.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Reason {
     /// A stable name, such as `device_down`.
     #[schema(value_type = String)]
@@ -173,7 +181,7 @@ impl Reason {
 }
 
 /// The cluster's level, and the reasons for it with the worst first.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct Health {
     pub level: Level,
     pub reasons: Vec<Reason>,

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 /// The cluster's health.
-#[derive(Debug, Clone, PartialEq, Default, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 pub struct Status {
     /// The cluster's name for itself.
     pub cluster: String,
@@ -48,7 +48,7 @@ pub struct Status {
 }
 
 /// How many placement groups are how.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct Groups {
     pub clean: usize,
     /// Packs are on their way to other devices.
@@ -71,7 +71,7 @@ impl std::fmt::Display for Groups {
     }
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Device {
     pub device: u32,
     pub host: Option<String>,
@@ -98,7 +98,7 @@ pub struct Device {
     pub scrubbed: Option<f64>,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Node {
     pub host: u64,
     pub name: String,
@@ -114,7 +114,7 @@ pub struct Node {
     pub cluster_version: Option<u32>,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Pool {
     pub pool: u8,
     /// The storage class of what is written to it.
@@ -131,7 +131,7 @@ pub struct Pool {
 }
 
 /// What is left to rewrite after a change of a pool.
-#[derive(Debug, Clone, PartialEq, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct PoolProgress {
     /// The earlier layouts that data may still have.
     pub from: Vec<String>,
@@ -145,7 +145,7 @@ pub struct PoolProgress {
     pub waits_for: Option<String>,
 }
 
-#[derive(Debug, Clone, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PoolSetOrder {
     /// K+M
@@ -157,7 +157,7 @@ pub struct PoolSetOrder {
     pub class: Option<String>,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Group {
     pub group: u32,
     pub epoch: u64,
@@ -171,7 +171,7 @@ pub struct Group {
 }
 
 /// A placement group with its packs.
-#[derive(Debug, Clone, PartialEq, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct GroupDetail {
     #[serde(flatten)]
     pub group: Group,
@@ -187,7 +187,7 @@ pub struct GroupDetail {
     pub data: u64,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct GroupShard {
     pub shard: usize,
     pub device: u32,
@@ -196,7 +196,7 @@ pub struct GroupShard {
     pub up: bool,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Member {
     pub host: u64,
     pub name: Option<String>,
@@ -208,7 +208,7 @@ pub struct Member {
 }
 
 /// Long work of the cluster itself.
-#[derive(Debug, Clone, PartialEq, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct JobStatus {
     /// rebuild, rebalance, scrub or compaction
     pub job: String,
@@ -269,14 +269,14 @@ impl JobStatus {
 }
 
 /// What the placement planner would change.
-#[derive(Debug, Clone, PartialEq, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Plan {
     pub changes: Vec<PlannedChange>,
     /// Why a group cannot be as it should.
     pub stuck: Vec<String>,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct PlannedChange {
     pub group: u32,
     pub devices: Vec<u32>,
@@ -284,13 +284,13 @@ pub struct PlannedChange {
 }
 
 /// What an order came to, in words.
-#[derive(Debug, Clone, PartialEq, Serialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Said {
     pub message: String,
 }
 
 /// A device's duty, as ordered.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum DutyOrder {
     Serving,
@@ -298,7 +298,7 @@ pub enum DutyOrder {
     Removed,
 }
 
-#[derive(Debug, Clone, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DeviceOrder {
     pub duty: Option<DutyOrder>,
@@ -314,7 +314,7 @@ pub struct DeviceOrder {
     pub force: bool,
 }
 
-#[derive(Debug, Clone, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PoolOrder {
     /// K+M; by default the best that the devices carry.

@@ -5,4 +5,5 @@ pub mod logging;
 mod monitor;
 pub mod recover;
 pub mod single;
+pub mod system;
 pub mod traces;

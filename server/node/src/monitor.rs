@@ -2,6 +2,7 @@
 
 mod metrics;
 
+use crate::system::SystemError;
 use arc_swap::{ArcSwap, ArcSwapOption};
 use holdfast_core::{ids::HostId, roles::Role, text::in_one_line};
 use holdfast_gateway_server::{Probe, Probes};
@@ -11,7 +12,7 @@ use holdfast_meta_raft_planner::plan;
 use holdfast_meta_raft_server::{Meta, MetaError};
 use holdfast_net::{Tls, authority};
 use holdfast_proto::{CertificateLife, HealthNow, HostFacts};
-use holdfast_server_admin::{http::HealthSource, system::SystemError};
+use holdfast_server_admin::http::HealthSource;
 use holdfast_server_config::{
     host::HostConfig,
     host_identity::{HostIdentity, members_of},
@@ -193,7 +194,7 @@ impl Monitor {
                     members = members_of(&facts.topology);
                     let assessed =
                         tokio::task::spawn_blocking(move || assess_after(before.as_deref(), facts));
-                    assessed.await.map_err(holdfast_server_admin::system::panicked)?
+                    assessed.await.map_err(crate::system::panicked)?
                 }
                 Ok(Err(error)) => outage(Outage::other(&error)),
                 Err(lost) => outage(*lost),

@@ -3,9 +3,12 @@
 mod archive;
 mod settle;
 
-use crate::cluster::{
-    disk_map::dirs_of,
-    found::{issue_host, issue_operator},
+use crate::{
+    cluster::{
+        disk_map::dirs_of,
+        found::{issue_host, issue_operator},
+    },
+    system::{SystemError, io_at, lock, refuse},
 };
 use archive::{Found, Sources};
 use holdfast_core::{
@@ -25,7 +28,6 @@ use holdfast_meta_raft_machine::{
 use holdfast_meta_raft_server::{
     MemberId, Meta, MetaConfig, MetaError, MetaMetrics, MetaNode, NoPeers, survive,
 };
-use holdfast_server_admin::system::{SystemError, io_at, lock, refuse};
 use holdfast_server_config::{
     ConfigError, check::Source, credentials, flags::RecoverArgs, host::HostConfig,
     host_identity::HostIdentity, identity::Identity,

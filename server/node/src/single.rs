@@ -5,7 +5,10 @@
 
 mod setup;
 
-use crate::cluster::{self, DEVICES_MAX, Ports};
+use crate::{
+    cluster::{self, DEVICES_MAX, Ports},
+    system::{SystemError, io_at, lock, refuse},
+};
 use holdfast_core::ids::HostId;
 use holdfast_gateway_identity::root_key;
 use holdfast_meta_raft_machine::{
@@ -14,7 +17,7 @@ use holdfast_meta_raft_machine::{
     records::{AccessKey, ClassPool},
 };
 use holdfast_meta_raft_server::{MemberId, Meta, MetaConfig, MetaMetrics, MetaNode, NoPeers};
-use holdfast_server_admin::system::{SystemError, groups_of, io_at, lock, refuse, submit};
+use holdfast_server_admin::{pools::groups_of, submit};
 use holdfast_server_config::{
     Config, DeviceConfig,
     credentials::{self, Keys},
@@ -24,15 +27,12 @@ use holdfast_server_config::{
 use holdfast_storage_node_server::Device;
 use prometheus::Registry;
 use std::{
-    path::{Path, PathBuf},
+    path::Path,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
     },
 };
-
-/// The operator's identity, in the data directory of a host that started alone.
-pub const OPERATOR_DIR: &str = "operator";
 
 /// The settings of a single host that a cluster host does not have.
 pub struct SingleHost {
@@ -86,41 +86,6 @@ pub async fn run(mut config: Config, join: Option<(String, String)>) -> Result<(
 fn start_member(data: &Path) -> Result<MetaNode, SystemError> {
     let config = MetaConfig::new(data.join("meta"), MemberId(HostId::LOCAL.0), true, rand::random());
     Ok(MetaNode::start(&config, Arc::new(NoPeers), MetaMetrics::new(&Registry::new())?)?)
-}
-
-/// The data directory of the packages, if it is this user's and the working directory has no server of its own.
-pub fn packaged_data() -> Option<&'static Path> {
-    let data = Path::new("/var/lib/holdfast");
-    let has_own = [holdfast_server_config::flags::OPERATOR, holdfast_server_config::flags::DATA]
-        .iter()
-        .any(|dir| Path::new(dir).exists());
-    (!has_own && holdfast_server_admin::local::is_ours(data)).then_some(data)
-}
-
-/// Whether `dir` is the data directory of a single host, or of a member that joined with a cluster secret.
-fn has_operator(dir: &Path) -> bool {
-    Identity::exists(dir) || (HostIdentity::exists(dir) && HostIdentity::exists(&dir.join(OPERATOR_DIR)))
-}
-
-/// The directory of the operator's identity. `given` may also be a data directory that has one. If `./operator` does not
-/// exist, the default is `./data` or the data directory of the packages.
-pub fn operator_dir(given: PathBuf) -> PathBuf {
-    let default_data = Path::new(holdfast_server_config::flags::DATA);
-    let given = match packaged_data() {
-        Some(data) if given == Path::new(holdfast_server_config::flags::OPERATOR) => data.to_owned(),
-        Some(_) | None => given,
-    };
-    if has_operator(&given) {
-        given.join(OPERATOR_DIR)
-    } else if given == Path::new(holdfast_server_config::flags::OPERATOR)
-        && !given.exists()
-        && has_operator(default_data)
-        && holdfast_server_admin::local::is_ours(default_data)
-    {
-        default_data.join(OPERATOR_DIR)
-    } else {
-        given
-    }
 }
 
 /// Resumes garbage collection on a stopped single host.

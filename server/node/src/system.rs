@@ -1,18 +1,13 @@
-//! What all commands of the binary share: the error type, the data directory's lock, and signals.
+//! What the host and the commands share: the error type, the data directory's lock, and signals.
 
 use holdfast_client_link::LinkError;
-use holdfast_core::ids::{DeviceId, PgId, PoolId};
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_kv::durable::{self, DirLock};
-use holdfast_meta_raft_machine::{
-    command::{Command, Request},
-    records::{Device as DeviceRecord, PgSpec, Pool},
-};
-use holdfast_meta_raft_planner::{first_table, lint};
 use holdfast_meta_raft_server::{Meta, MetaError};
+use holdfast_server_admin::AdminError;
 use holdfast_server_config::identity::IdentityError;
 use holdfast_storage_node_server::DeviceError;
-use std::{collections::BTreeMap, io, path::Path};
+use std::{io, path::Path};
 use thiserror::Error;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -21,12 +16,14 @@ use tokio::signal::unix::{SignalKind, signal};
 pub enum SystemError {
     #[error("{0}: {1}")]
     Io(String, #[source] io::Error),
-    #[error("{0} holds no system: name its data directory with --data")]
+    #[error("{0} is not the data directory of a server: pass the right one with --data")]
     NoSystem(String),
     #[error("{0} is in use by another process")]
     InUse(String),
     #[error(transparent)]
     Identity(#[from] IdentityError),
+    #[error(transparent)]
+    Admin(#[from] AdminError),
     #[error(transparent)]
     Meta(#[from] MetaError),
     #[error(transparent)]
@@ -44,13 +41,13 @@ pub enum SystemError {
     HostIdentity(#[from] holdfast_server_config::host_identity::IdentityError),
     #[error(transparent)]
     Tls(#[from] holdfast_net::TlsError),
-    #[error("webhooks: {0}")]
+    #[error("cannot set up event notifications: {0}")]
     Webhooks(#[from] holdfast_gateway_workers::notify::ClientError),
-    #[error("TLS of S3: {0}")]
+    #[error("cannot load the TLS certificate for S3: {0}")]
     DoorTls(#[from] holdfast_gateway_server::TlsError),
-    #[error("the sync door: {0}")]
+    #[error("cannot start the sync service: {0}")]
     Sync(#[from] LinkError),
-    #[error("the sync door: {0}")]
+    #[error(transparent)]
     SyncIdentity(#[from] holdfast_gateway_identity::IdentityError),
     #[error(transparent)]
     Device(#[from] DeviceError),
@@ -62,15 +59,6 @@ pub enum SystemError {
 /// Always.
 pub fn refuse<T>(text: impl Into<String>) -> Result<T, SystemError> {
     Err(SystemError::Cluster(text.into()))
-}
-
-/// Submits one command to the metadata.
-///
-/// # Errors
-/// If the metadata service fails or rejects the command.
-pub async fn submit(meta: &Meta, command: Command) -> Result<(), SystemError> {
-    let outcome = meta.request(Request::idempotent(command)).await?;
-    outcome.accepted().map(drop).map_err(|rejection| SystemError::Cluster(rejection.to_string()))
 }
 
 pub fn io_at(path: impl AsRef<std::path::Path>) -> impl FnOnce(io::Error) -> SystemError {
@@ -97,7 +85,7 @@ pub fn flatten<E: Into<SystemError>>(
 }
 
 pub fn panicked(error: tokio::task::JoinError) -> SystemError {
-    SystemError::Io("a task panicked".to_owned(), io::Error::other(error))
+    SystemError::Io("an internal task failed".to_owned(), io::Error::other(error))
 }
 
 /// Ends when the process is told to stop. Signals are received from the call on, not from the first wait: whoever reads
@@ -106,7 +94,7 @@ pub fn told_to_stop() -> impl Future<Output = ()> {
     let signals = (signal(SignalKind::terminate()), signal(SignalKind::interrupt()));
     async move {
         let (Ok(mut terminate), Ok(mut interrupt)) = signals else {
-            tracing::error!("signals cannot be received: stopping");
+            tracing::error!("cannot install signal handlers: stopping");
             return;
         };
         tokio::select! {
@@ -114,23 +102,4 @@ pub fn told_to_stop() -> impl Future<Output = ()> {
             _ = interrupt.recv() => {}
         }
     }
-}
-
-/// The placement groups of a new pool, held against the rules.
-///
-/// # Errors
-/// Where the devices cannot carry it.
-pub fn groups_of(
-    id: PoolId,
-    pool: &Pool,
-    devices: &BTreeMap<DeviceId, DeviceRecord>,
-) -> Result<Vec<(PgId, PgSpec)>, SystemError> {
-    let Pool { profile, pg_count, domain } = *pool;
-    let table = first_table(profile, domain, devices, pg_count);
-    let table = table.map_err(|error| SystemError::Plan(error.to_string()))?;
-    let breaches = lint(profile, domain, devices, &table);
-    if !breaches.is_empty() {
-        return Err(SystemError::Plan(breaches.join("; ")));
-    }
-    Ok(table.into_iter().map(|(pg, record)| (id.group(pg.0), record.spec())).collect())
 }

@@ -36,7 +36,7 @@ pub struct MigrateArgs {
     /// Migrate only this bucket; can be repeated [default: all]
     #[arg(long = "bucket", value_name = "NAME", value_delimiter = ',')]
     pub buckets: Vec<String>,
-    /// Also import MinIO's users, groups, policies and keys, from the source or from an IAM export; needs --operator
+    /// Also import MinIO's users, groups, policies and keys, from the source or from an IAM export
     #[arg(long, value_name = "FILE")]
     pub users: Option<Option<PathBuf>>,
     /// Remove what the source no longer has, and replace bucket settings that differ

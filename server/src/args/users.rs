@@ -1,60 +1,34 @@
 //! Arguments about users, their keys, policies and encryption keys.
 
 use super::examples;
-use clap::{Args as ClapArgs, Subcommand};
+use clap::Subcommand;
 use holdfast_server_config::flags::{Quota, quota};
 use std::path::PathBuf;
-
-/// How to reach the server. Without these options: the operator identity, or else a server in `./data`.
-#[derive(Debug, Clone, ClapArgs)]
-pub struct Way {
-    /// Data directory of a single-host server or metadata member that is running on this host
-    #[arg(long, value_name = "DIR", global = true, conflicts_with = "admin")]
-    pub data: Option<PathBuf>,
-    /// URL of a cluster's admin API, as https://HOST:PORT
-    #[arg(long, value_name = "URL", global = true)]
-    pub admin: Option<String>,
-    /// Token for --admin, from "holdfast admin create"
-    #[arg(long, value_name = "T", global = true, env = "HOLDFAST_ADMIN_TOKEN", hide_env_values = true)]
-    pub token: Option<String>,
-    /// CA certificate (PEM) for --admin: ca.pem in the operator directory
-    #[arg(long, value_name = "FILE", global = true)]
-    pub ca: Option<PathBuf>,
-}
-
-/// A command and the server that it is sent to.
-#[derive(Debug, ClapArgs)]
-pub struct At<C: Subcommand> {
-    #[command(flatten)]
-    pub way: Way,
-    #[command(subcommand)]
-    pub command: C,
-}
 
 /// Commands that work on both a single-host server and a cluster.
 #[derive(Debug, Subcommand)]
 pub enum UsersCommand {
     /// Manage users, their passwords and quotas
-    #[command(after_help = examples::USER)]
-    User(At<UserCommand>),
+    #[command(subcommand, after_help = examples::USER)]
+    User(UserCommand),
     /// Manage S3 access keys
-    #[command(after_help = examples::KEY)]
-    Key(At<KeyCommand>),
+    #[command(subcommand, after_help = examples::KEY)]
+    Key(KeyCommand),
     /// Manage access policies and attach them to users
-    #[command(after_help = examples::POLICY)]
-    Policy(At<PolicyCommand>),
+    #[command(subcommand, after_help = examples::POLICY)]
+    Policy(PolicyCommand),
     /// Manage encryption keys
-    #[command(after_help = examples::KMS)]
-    Kms(At<KmsCommand>),
+    #[command(subcommand, after_help = examples::KMS)]
+    Kms(KmsCommand),
     /// Manage webhooks for bucket notifications, and read a bucket's change journal
-    #[command(after_help = examples::WEBHOOK)]
-    Webhook(At<WebhookCommand>),
+    #[command(subcommand, after_help = examples::WEBHOOK)]
+    Webhook(WebhookCommand),
     /// Manage remote clusters for bucket replication
-    #[command(after_help = examples::REMOTE)]
-    Remote(At<RemoteCommand>),
+    #[command(subcommand, after_help = examples::REMOTE)]
+    Remote(RemoteCommand),
     /// Read the audit log and set its retention
-    #[command(after_help = super::audit::EXAMPLES)]
-    Audit(At<super::AuditCommand>),
+    #[command(subcommand, after_help = super::audit::EXAMPLES)]
+    Audit(super::AuditCommand),
 }
 
 #[derive(Debug, Subcommand)]

@@ -1,72 +1,43 @@
-//! `holdfast status`, `ok-to-stop`, `what-if`, `maintenance`, `object damaged` and `usage`.
+//! `holdfast status`, `durability`, `ok-to-stop`, `what-if`, `maintenance`, `object damaged` and `usage`.
 
 use super::{
-    Operator,
-    show::{rows_of, say},
+    Connection,
+    show::{rows_of, say, say_json},
 };
-use crate::args::{HealthCommand, MaintenanceCommand, ObjectCommand};
+use crate::args::{HealthCommand, MaintenanceCommand, ObjectCommand, PageArgs};
 use holdfast_core::text::in_one_line;
-use holdfast_meta_raft_server::RemoteMeta;
-use holdfast_server_admin::{Cluster, system::SystemError};
-use holdfast_server_config::host_identity::HostIdentity;
-use holdfast_server_health::{
-    Health, Level,
-    impact::Impact,
-    model::Status,
-    quorum::{self, Outage},
+use holdfast_server_admin::{
+    client::{TargetOptions, encoded, with_query},
+    health::{DamagedPage, UsagePage},
 };
+use holdfast_server_health::{Health, Level, figures::DurabilityReport, impact::Impact};
+use holdfast_server_node::system::SystemError;
+use hyper::Method;
 use serde::Serialize;
-use std::path::Path;
+use serde_json::{Value, json};
 
 /// Reasons with one code that `status` prints. `--json` has all.
 const SHOWN_PER_CODE: usize = 8;
 
-fn say_json(value: &impl Serialize) {
-    say(format!("{:#}", serde_json::to_value(value).unwrap_or_default()));
+/// `holdfast status --check`. Monitoring must not take a failed check for a warning, so that exits with 3.
+///
+/// # Errors
+/// [`SystemError::Exit`], unless the health is ok.
+pub async fn check(options: TargetOptions, json: bool) -> Result<(), SystemError> {
+    match async { Connection::open(options, json)?.status(true).await }.await {
+        Err(error) if !matches!(error, SystemError::Exit(_)) => {
+            eprintln!("holdfast: {error}");
+            Err(SystemError::Exit(3))
+        }
+        result => result,
+    }
 }
 
-/// `holdfast status`. Unlike other commands, it also answers without a quorum.
-pub(super) async fn status(
-    dir: &Path,
-    identity: HostIdentity,
-    meta: RemoteMeta,
-    json: bool,
-    check: bool,
-) -> Result<(), SystemError> {
-    let look = async {
-        let cluster = Cluster::look(meta, identity.cluster.clone()).await?;
-        let status = cluster.status().await?;
-        Ok::<_, SystemError>((cluster, status))
-    };
-    let outage = match quorum::unless_lost(&identity.tls()?, &identity.members, look).await {
-        Ok(Ok((cluster, status))) => {
-            let operator = Operator { identity, cluster, json };
-            operator.keep_members(dir).await?;
-            operator.show_status(&status);
-            return match status.health.level {
-                level if check && level != Level::Ok => Err(SystemError::Exit(level as u8)),
-                Level::Ok | Level::Warning | Level::Critical => Ok(()),
-            };
-        }
-        Ok(Err(error)) => Outage::other(&error),
-        Err(outage) => *outage,
-    };
-    let health = Health::of(vec![outage.reason]);
-    if json {
-        say_json(&Status {
-            cluster: identity.cluster,
-            problems: health.problems(),
-            health,
-            voters: outage.heartbeats.voters,
-            learners: outage.heartbeats.learners,
-            members_down: outage.members_down,
-            ..Status::default()
-        });
-    } else {
-        say(format!("cluster   {}", identity.cluster));
-        print_health(&health);
-    }
-    Err(SystemError::Exit(if check { Level::Critical as u8 } else { 1 }))
+fn page_path(path: &str, bucket: Option<String>, page: &PageArgs) -> String {
+    with_query(
+        path,
+        &[("bucket", bucket), ("after", page.after.clone()), ("limit", Some(page.limit.to_string()))],
+    )
 }
 
 pub(super) fn print_health(health: &Health) {
@@ -88,12 +59,34 @@ pub(super) fn print_health(health: &Health) {
     }
 }
 
-impl Operator {
+impl Connection {
+    /// `holdfast status`. Unlike other commands, it also answers without a quorum.
+    pub(super) async fn status(&self, check: bool) -> Result<(), SystemError> {
+        let overview = self.client.overview().await?;
+        self.show_status(&overview);
+        match overview.status.health.level {
+            level if check && level != Level::Ok => Err(SystemError::Exit(level as u8)),
+            _ if !overview.metadata_available => Err(SystemError::Exit(1)),
+            Level::Ok | Level::Warning | Level::Critical => Ok(()),
+        }
+    }
+
+    pub(super) async fn durability(&self, what_if: &[String]) -> Result<(), SystemError> {
+        // The server reads a space as the plus sign of a profile.
+        let path = with_query("/v1/durability", &[("what_if", Some(what_if.join(",").replace(' ', "")))]);
+        match self.json {
+            true => say_json(&self.client.get::<Value>(&path).await?),
+            false => say(self.client.get::<DurabilityReport>(&path).await?.text()),
+        }
+        Ok(())
+    }
+
     pub(super) async fn health_command(&self, command: HealthCommand) -> Result<(), SystemError> {
-        let cluster = &self.cluster;
+        let maintenance = |host: &str| format!("/v1/maintenance/{}", encoded(host));
         match command {
             HealthCommand::OkToStop { host } => {
-                let impact = cluster.ok_to_stop(&host).await?;
+                let impact: Impact =
+                    self.client.get(&format!("/v1/nodes/{}/ok-to-stop", encoded(&host))).await?;
                 if !self.json {
                     say(format!(
                         "{} is {}ok to stop",
@@ -106,23 +99,31 @@ impl Operator {
                     return Err(SystemError::Exit(1));
                 }
             }
-            HealthCommand::WhatIf { lose } => self.show_impact(&cluster.what_if(&lose).await?),
+            HealthCommand::WhatIf { lose } => {
+                self.show_impact(
+                    &self.client.get(&with_query("/v1/what-if", &[("lose", Some(lose.join(",")))])).await?,
+                );
+            }
             HealthCommand::Maintenance(MaintenanceCommand::Start { host, duration, reason }) => {
-                self.said(cluster.start_maintenance(&host, duration, reason.unwrap_or_default()).await?)?;
+                let duration = humantime::format_duration(duration).to_string();
+                let order = json!({ "duration": duration, "reason": reason.unwrap_or_default() });
+                self.change(Method::PUT, &maintenance(&host), &order).await?;
             }
             HealthCommand::Maintenance(MaintenanceCommand::Stop { host }) => {
-                self.said(cluster.stop_maintenance(&host).await?)?;
+                self.change(Method::DELETE, &maintenance(&host), &()).await?;
             }
             HealthCommand::Maintenance(MaintenanceCommand::List) => {
-                self.print(&["host", "until", "up", "reason"], rows_of(&cluster.maintenance().await?));
+                self.list("/v1/maintenance", &["host", "until", "up", "reason"]).await?;
             }
-            HealthCommand::Object(ObjectCommand::Damaged { bucket, page }) => {
-                let mut found =
-                    cluster.damaged_objects(bucket.as_deref(), page.after.as_deref(), page.limit).await?;
-                while found.objects.is_empty() && found.next.is_some() {
-                    found =
-                        cluster.damaged_objects(bucket.as_deref(), found.next.as_deref(), page.limit).await?;
-                }
+            HealthCommand::Object(ObjectCommand::Damaged { bucket, mut page }) => {
+                let found = loop {
+                    let found: DamagedPage =
+                        self.client.get(&page_path("/v1/objects/damaged", bucket.clone(), &page)).await?;
+                    if !found.objects.is_empty() || found.next.is_none() {
+                        break found;
+                    }
+                    page.after = found.next;
+                };
                 if found.objects.is_empty() && !self.json {
                     say("no damaged objects found");
                     return Ok(());
@@ -131,7 +132,7 @@ impl Operator {
                 self.show_page(&found, &columns, &found.objects, found.next.as_deref());
             }
             HealthCommand::Usage(page) => {
-                let found = cluster.bucket_usage(page.after, page.limit).await?;
+                let found: UsagePage = self.client.get(&page_path("/v1/usage", None, &page)).await?;
                 let columns = ["bucket", "objects", "size", "uploads"];
                 self.show_page(&found, &columns, &found.buckets, found.next.as_deref());
             }

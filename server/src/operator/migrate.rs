@@ -1,14 +1,18 @@
 //! `holdfast migrate`: problems and the summary go to standard output, progress to standard error.
 
-use super::{audit, meta_of};
 use crate::args::MigrateArgs;
 use bytesize::ByteSize;
 use holdfast_core::text::in_one_line;
 use holdfast_gateway_migrate::{
     Connection, Migration, Mode, Options, Problem, Report, Totals,
-    iam::{self, Export, Keys},
+    iam::{Export, Keys},
 };
-use holdfast_server_admin::system::{SystemError, io_at};
+use holdfast_server_admin::{
+    client::TargetOptions,
+    import::{ImportRequest, Imported},
+};
+use holdfast_server_node::system::{SystemError, io_at};
+use hyper::Method;
 use serde_json::json;
 use std::{
     convert::Infallible,
@@ -23,7 +27,7 @@ const INCOMPLETE: u8 = 3;
 
 /// # Errors
 /// If a store cannot be used, or the run has listed problems.
-pub async fn run(operator: &Path, json: bool, args: MigrateArgs) -> Result<(), SystemError> {
+pub async fn run(server: TargetOptions, json: bool, args: MigrateArgs) -> Result<(), SystemError> {
     let connection = |url: &str, region: &str, access_key: &str, secret_key: &str| Connection {
         url: url.to_owned(),
         region: region.to_owned(),
@@ -42,15 +46,27 @@ pub async fn run(operator: &Path, json: bool, args: MigrateArgs) -> Result<(), S
     let report = Report::new(move |problem| print_problem(json, problem));
     let migration = Migration::connect(&source, &target, options, report).await.map_err(failed)?;
     let start = Instant::now();
+    let mut imported = Imported::default();
     if let Some(file) = &args.users {
+        let export = read_export(&migration, file.as_deref()).await?;
         let keys = Keys { source: &source.access_key, target: &target.access_key };
-        import_users(&migration, operator, file.as_deref(), (mode, &keys)).await?;
+        let request = ImportRequest::new(&export, &keys, mode, mirror);
+        imported =
+            super::Connection::open(server, json)?.client.send(Method::POST, "/v1/imports", &request).await?;
+        for found in &imported.problems {
+            print_problem(
+                json,
+                &Problem { item: &found.item, version: None, problem: found.problem.clone() },
+            );
+        }
     }
     let result = tokio::select! {
         result = migration.buckets() => result,
         never = show_progress(&migration, start) => match never {},
     };
-    let totals = migration.report.totals();
+    let mut totals = migration.report.totals();
+    totals.identities += imported.identities;
+    totals.problems += imported.problems.len() as u64;
     if json {
         print(
             json!({ "summary": totals, "seconds": start.elapsed().as_secs_f64(), "finished": result.is_ok() }),
@@ -66,26 +82,12 @@ fn failed(error: impl Display) -> SystemError {
     SystemError::Cluster(in_one_line(&error.to_string()))
 }
 
-async fn import_users(
-    migration: &Migration,
-    operator: &Path,
-    file: Option<&Path>,
-    (mode, keys): (Mode, &Keys<'_>),
-) -> Result<(), SystemError> {
-    let export = match file {
-        Some(path) => Export::read(&std::fs::read(path).map_err(io_at(path))?)
-            .map_err(|error| format!("{}: {error}", path.display())),
-        None => Export::read(&migration.minio_export().await.map_err(failed)?),
-    };
-    let (export, meta) = (export.map_err(failed)?, meta_of(operator).await?);
-    let import = iam::import(migration, &meta, &export, keys);
-    match mode {
-        Mode::Copy => {
-            meta.audited(audit::origin().action("user.migrate"), import, ToString::to_string).await?
-        }
-        Mode::DryRun | Mode::Verify => import.await,
-    }
-    .map_err(failed)
+/// Reads the IAM export from a file or from the source. It is checked here, so that an error names the file.
+async fn read_export(migration: &Migration, file: Option<&Path>) -> Result<Vec<u8>, SystemError> {
+    let Some(path) = file else { return migration.minio_export().await.map_err(failed) };
+    let export = std::fs::read(path).map_err(io_at(path))?;
+    Export::read(&export).map_err(|error| failed(format!("{}: {error}", path.display())))?;
+    Ok(export)
 }
 
 /// Goes on if the reader has gone, so that a closed pipe does not end the copy as a success.

@@ -1,13 +1,14 @@
 //! Tables for people, JSON for programs.
 
-use super::Operator;
+use super::Connection;
 use bytesize::ByteSize;
 use comfy_table::{Table, presets};
-use holdfast_core::{ids::HostId, text::in_one_line};
-use holdfast_server_admin::system::SystemError;
-use holdfast_server_health::model::Status;
+use holdfast_core::text::in_one_line;
+use holdfast_server_admin::overview::Overview;
+use holdfast_server_health::model::{GroupDetail, Plan, Pool};
+use holdfast_server_node::system::SystemError;
 use serde::Serialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::{fmt::Display, io::Write, time::Duration};
 
 /// Prints a line. Whoever reads them may have seen enough.
@@ -15,6 +16,10 @@ pub fn say(line: impl Display) {
     if writeln!(std::io::stdout(), "{line}").is_err() {
         std::process::exit(0);
     }
+}
+
+pub(super) fn say_json(value: &impl Serialize) {
+    say(format!("{:#}", serde_json::to_value(value).unwrap_or_default()));
 }
 
 pub(super) fn rows_of<T: Serialize>(rows: &[T]) -> Vec<Value> {
@@ -63,13 +68,13 @@ fn readable(rows: &mut [Value]) {
     }
 }
 
-const DEVICES: [&str; 12] = [
+pub const DEVICES: [&str; 12] = [
     "device", "host", "place", "duty", "up", "empty", "groups", "leaving", "live", "free", "scrubbed", "path",
 ];
-const JOBS: [&str; 6] = ["job", "state", "left", "left_bytes", "bytes_per_s", "estimate_s"];
-const GROUPS: [&str; 6] = ["group", "epoch", "devices", "from", "down", "state"];
+pub const JOBS: [&str; 6] = ["job", "state", "left", "left_bytes", "bytes_per_s", "estimate_s"];
+pub const GROUPS: [&str; 6] = ["group", "epoch", "devices", "from", "down", "state"];
 
-impl Operator {
+impl Connection {
     pub fn print(&self, columns: &[&str], mut rows: Vec<Value>) {
         if self.json {
             say(format!("{:#}", Value::Array(rows)));
@@ -79,20 +84,20 @@ impl Operator {
         }
     }
 
-    pub async fn devices(&self) -> Result<(), SystemError> {
-        self.print(&DEVICES, rows_of(&self.cluster.devices().await?));
-        Ok(())
+    /// Prints a single value: alone for people, and as the field `name` in JSON.
+    pub(super) fn print_field(&self, name: &str, value: &str) {
+        if self.json { say(json!({ name: value })) } else { say(value) }
     }
 
-    pub async fn nodes(&self) -> Result<(), SystemError> {
-        let columns = ["host", "name", "roles", "address", "place", "devices", "state", "version"];
-        self.print(&columns, rows_of(&self.cluster.nodes().await?));
+    /// Prints the list at `path`.
+    pub(super) async fn list(&self, path: &str, columns: &[&str]) -> Result<(), SystemError> {
+        self.print(columns, self.client.get(path).await?);
         Ok(())
     }
 
     pub async fn pools(&self) -> Result<(), SystemError> {
         let columns = ["pool", "class", "on", "devices", "profile", "domain", "groups", "survives"];
-        let pools = self.cluster.pools_with_progress().await?;
+        let pools: Vec<Pool> = self.client.get("/v1/pools").await?;
         self.print(&columns, rows_of(&pools));
         for pool in pools.iter().filter(|_| !self.json) {
             let Some(change) = &pool.change else { continue };
@@ -111,20 +116,15 @@ impl Operator {
         Ok(())
     }
 
-    pub async fn groups(&self) -> Result<(), SystemError> {
-        self.print(&GROUPS, rows_of(&self.cluster.groups().await?));
-        Ok(())
-    }
-
     pub async fn group(&self, id: u32) -> Result<(), SystemError> {
-        let group = self.cluster.group(id).await?;
+        let group: GroupDetail = self.client.get(&format!("/v1/groups/{id}")).await?;
         if self.json {
-            say(format!("{:#}", serde_json::to_value(&group).unwrap_or_default()));
+            say_json(&group);
             return Ok(());
         }
         self.print(&GROUPS, rows_of(&[&group.group]));
         say(format!(
-            "\n{} packs, {} of them where they were before, {} lack shards; {} alive of {}\n",
+            "\n{} packs, {} still to be moved, {} lack shards; {} of live data in {}\n",
             group.packs,
             group.left_behind,
             group.degraded,
@@ -135,26 +135,15 @@ impl Operator {
         Ok(())
     }
 
-    pub async fn members(&self) -> Result<(), SystemError> {
-        let columns = ["host", "name", "address", "member", "leads", "up"];
-        self.print(&columns, rows_of(&self.cluster.members().await?));
-        Ok(())
-    }
-
-    pub async fn jobs(&self) -> Result<(), SystemError> {
-        self.print(&JOBS, rows_of(&self.cluster.jobs().await?));
-        Ok(())
-    }
-
     /// What the planner would change now, and why.
-    pub fn plan(&self) -> Result<(), SystemError> {
-        let plan = self.cluster.plan()?;
+    pub async fn plan(&self) -> Result<(), SystemError> {
+        let plan: Plan = self.client.get("/v1/plan").await?;
         if self.json {
-            say(format!("{:#}", serde_json::to_value(&plan).unwrap_or_default()));
+            say_json(&plan);
             return Ok(());
         }
         if plan.changes.is_empty() && plan.stuck.is_empty() {
-            say("every placement group is where it should be");
+            say("no placement changes are planned");
         }
         plan.changes.iter().for_each(|change| say(format!("group {}: {}", change.group, change.reason)));
         plan.stuck.iter().for_each(say);
@@ -162,11 +151,19 @@ impl Operator {
     }
 
     /// The cluster's health in one screen.
-    pub(super) fn show_status(&self, status: &Status) {
+    pub(super) fn show_status(&self, overview: &Overview) {
+        let status = &overview.status;
         if self.json {
-            return say(format!("{:#}", serde_json::to_value(status).unwrap_or_default()));
+            return say_json(status);
         }
-        self.summary(status);
+        if !status.cluster.is_empty() {
+            say(format!("cluster   {}", status.cluster));
+        }
+        super::health::print_health(&status.health);
+        if !overview.metadata_available {
+            return;
+        }
+        Self::summary(overview);
         say("");
         let jobs: Vec<_> = status.jobs.iter().filter(|job| job.state != "idle").collect();
         if !jobs.is_empty() {
@@ -177,29 +174,27 @@ impl Operator {
         self.print(&columns, rows_of(&status.devices));
     }
 
-    fn summary(&self, status: &Status) {
-        say(format!("cluster   {}", status.cluster));
-        super::health::print_health(&status.health);
-        let leader = self.cluster.topology.host(HostId(status.leader));
+    fn summary(overview: &Overview) {
+        let status = &overview.status;
         say(format!(
             "members   {} voters, {} up, leader {}{}",
             status.voters.len(),
             status.voters.len() - status.members_down,
-            leader.map_or_else(|| status.leader.to_string(), |host| host.name.clone()),
+            overview.leader.clone().unwrap_or_else(|| status.leader.to_string()),
             match status.learners.len() {
                 0 => String::new(),
-                learners => format!(", {learners} learning"),
+                learners => format!(", {learners} catching up"),
             }
         ));
-        match self.cluster.pools().first() {
+        match &overview.pool {
             Some(pool) => {
                 say(format!("pool      {} over {}s: survives {}", pool.profile, pool.domain, pool.survives))
             }
-            None => say("pool      none yet: make one with \"holdfast pool create\""),
+            None => say("pool      none yet: create one with \"holdfast pool create\""),
         }
         say(format!("groups    {}", status.groups));
         match (status.worst_spare, status.unreadable_packs) {
-            (None, _) => say("packs     all whole"),
+            (None, _) => say("packs     all complete"),
             (Some(spare), 0) => say(format!(
                 "packs     {} lack shards; the worst can lose {spare} more",
                 status.degraded_packs

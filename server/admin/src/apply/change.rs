@@ -1,12 +1,11 @@
 //! One change of `holdfast apply`, and how it is made.
 
-use crate::{
-    system::{SystemError, submit},
-    users::now_ms,
-};
-use holdfast_core::{chunker::ChunkerProfile, ids::PoolId, text::in_one_line};
+use crate::{AdminError, Code, submit};
+use holdfast_core::{chunker::ChunkerProfile, text::in_one_line};
+use holdfast_gateway_bucket::create::{NewBucket, create_bucket_as_administrator};
+use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{
-    IdentityError, administrators,
+    administrators,
     change::{self, NewUser, Pair},
 };
 use holdfast_meta_raft_machine::{
@@ -15,18 +14,18 @@ use holdfast_meta_raft_machine::{
     records::BucketConfig,
 };
 use holdfast_meta_raft_server::Meta;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, fmt};
+use utoipa::ToSchema;
 
-#[derive(Serialize)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = AppliedChange)]
 pub struct Change {
     /// As in the audit log, such as `user.create`.
-    pub action: &'static str,
+    pub action: String,
     pub target: String,
     /// Never a secret.
     pub detail: String,
-    #[serde(skip)]
-    pub(super) step: Step,
 }
 
 impl fmt::Display for Change {
@@ -65,29 +64,23 @@ pub(super) struct UserUpdate {
     pub policies: Option<BTreeSet<String>>,
 }
 
-impl From<IdentityError> for Failed {
-    fn from(error: IdentityError) -> Self {
-        Self(error.to_string())
-    }
-}
-
-impl From<SystemError> for Failed {
-    fn from(error: SystemError) -> Self {
-        Self(error.to_string())
-    }
-}
-
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub(super) struct Failed(String);
-
 impl Step {
-    pub(super) async fn make(&self, meta: &Meta, name: &str) -> Result<(), Failed> {
+    /// Whether the step takes the console away from the user that it changes.
+    pub(super) fn ends_console_access(&self) -> bool {
+        matches!(
+            self,
+            Self::DeleteUser
+                | Self::SetAdministrator(false)
+                | Self::UpdateUser(UserUpdate { disabled: Some(true), .. })
+        )
+    }
+
+    pub(super) async fn make(&self, meta: &Meta, name: &str) -> Result<(), AdminError> {
         match self {
             Self::PutPolicy(document) => change::put_policy(meta, name, document).await?,
             Self::DeletePolicy => change::delete_policy(meta, name).await?,
             Self::CreateUser => {
-                let new = NewUser { name: name.to_owned(), created_ms: now_ms(), ..NewUser::default() };
+                let new = NewUser { name: name.to_owned(), created_ms: unix_ms(), ..NewUser::default() };
                 change::create_user(meta, &new).await?;
             }
             Self::UpdateUser(update) => {
@@ -113,21 +106,23 @@ impl Step {
                     change::delete_key(meta, name).await?;
                 }
                 let pair = Pair { access: name.to_owned(), secret: secret.clone() };
-                change::create_key(meta, user, Some(pair), now_ms()).await?;
+                change::create_key(meta, user, Some(pair), unix_ms()).await?;
             }
             Self::DeleteKey => change::delete_key(meta, name).await?,
             Self::CreateBucket(config, chunker) => {
-                let (domain, chunker) = (PoolId::FIRST.domain(), *chunker);
-                submit(
+                create_bucket_as_administrator(
                     meta,
-                    Command::MakeBucket { name: name.to_owned(), domain, chunker, config: config.clone() },
+                    NewBucket { name: name.to_owned(), chunker: *chunker, config: config.clone() },
                 )
                 .await?;
             }
             Self::ConfigureBucket(change) => {
-                let bucket =
-                    meta.ask(BucketNamed { name: name.to_owned() }).await.map_err(SystemError::from)?;
-                let bucket = bucket.ok_or_else(|| Failed("the bucket was deleted meanwhile".to_owned()))?.id;
+                let bucket = meta.ask(BucketNamed { name: name.to_owned() }).await?;
+                let bucket = bucket
+                    .ok_or_else(|| {
+                        AdminError::new(Code::BucketNotFound, "the bucket was deleted in the meantime")
+                    })?
+                    .id;
                 submit(meta, Command::ConfigureBucket { bucket, change: change.clone() }).await?;
             }
         }

@@ -1,15 +1,12 @@
 //! Compares a state file with the cluster.
 
 use super::change::{Change, Step, UserUpdate};
-use crate::{
-    apply::Prune,
-    system::{SystemError, refuse},
-};
+use crate::{AdminError, Code, apply::Prune, error::fail};
 use bytesize::ByteSize;
 use holdfast_core::chunker::ChunkerProfile;
 use holdfast_gateway_bucket::{BucketView, buckets, policy};
 use holdfast_gateway_identity::{
-    Identities, Key, OWNER, Records, User, administrators::AdminRole, current, devices,
+    Identities, OWNER, Records, User, administrators::AdminRole, current, devices,
 };
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, LookAt},
@@ -23,12 +20,23 @@ use holdfast_server_config::{
 };
 use std::sync::Arc;
 
+/// A change, and the operation that makes it.
+pub(super) struct Planned {
+    pub change: Change,
+    pub step: Step,
+}
+
+pub(super) struct Plan {
+    pub steps: Vec<Planned>,
+    pub warnings: Vec<String>,
+}
+
 struct Planner<'a> {
     state: &'a State,
     prune: &'a [Prune],
     records: Records,
     identities: Arc<Identities>,
-    changes: Vec<Change>,
+    changes: Vec<Planned>,
     conflicts: Vec<String>,
 }
 
@@ -36,11 +44,12 @@ struct Planner<'a> {
 ///
 /// # Errors
 /// With every part of the file that cannot be applied.
-pub async fn plan(meta: &Meta, state: &State, prune: &[Prune]) -> Result<Vec<Change>, SystemError> {
+pub(super) async fn plan(meta: &Meta, state: &State, prune: &[Prune]) -> Result<Plan, AdminError> {
     let identities = current(meta).await?;
     let (changes, conflicts) = Default::default();
     let mut planner =
         Planner { state, prune, records: identities.records.clone(), identities, changes, conflicts };
+    let mut warnings = Vec::new();
     planner.policies();
     for (name, wanted) in &state.users {
         let quota = meta.ask(AccountOf { owner: name.clone() }).await?.map(|account| account.quota);
@@ -58,7 +67,7 @@ pub async fn plan(meta: &Meta, state: &State, prune: &[Prune]) -> Result<Vec<Cha
         let has_policy =
             look.config.as_ref().is_some_and(|config| config.documents.contains_key(policy::DOCUMENT));
         if !wanted.policy.as_ref().map_or(has_policy, |text| !text.is_empty()) {
-            warn_about_other_users(state, name, owner.map_or("", String::as_str));
+            warn_about_other_users(state, name, owner.map_or("", String::as_str), &mut warnings);
         }
         match look.bucket {
             Some(bucket) => {
@@ -75,9 +84,12 @@ pub async fn plan(meta: &Meta, state: &State, prune: &[Prune]) -> Result<Vec<Cha
     }
     planner.deletions();
     if !planner.conflicts.is_empty() {
-        return refuse(format!("the file cannot be applied:\n  {}", planner.conflicts.join("\n  ")));
+        return fail(
+            Code::StateConflict,
+            format!("the file cannot be applied:\n  {}", planner.conflicts.join("\n  ")),
+        );
     }
-    Ok(planner.changes)
+    Ok(Plan { steps: planner.changes, warnings })
 }
 
 fn owner_name(owner: &str) -> &str {
@@ -85,24 +97,25 @@ fn owner_name(owner: &str) -> &str {
 }
 
 /// In other stores, a user's policy alone opens a bucket. Here each user is an account, so the owner must allow it too.
-fn warn_about_other_users(state: &State, bucket: &str, owner: &str) {
+fn warn_about_other_users(state: &State, bucket: &str, owner: &str, warnings: &mut Vec<String>) {
     let names_bucket = |text: &String| {
         [format!(":::{bucket}/"), format!(":::{bucket}\"")].iter().any(|arn| text.contains(arn))
     };
     for (name, user) in state.users.iter().filter(|(name, _)| *name != owner) {
         if user.policies.iter().flatten().filter_map(|policy| state.policies.get(policy)).any(names_bucket) {
-            tracing::warn!(
+            warnings.push(format!(
                 "a policy of {name} names the bucket {bucket}, which belongs to {}, so it grants nothing there. Make {name} \
                  the owner of a new bucket, or allow {name} in the bucket's policy",
                 owner_name(owner)
-            );
+            ));
         }
     }
 }
 
 impl Planner<'_> {
     fn push(&mut self, action: &'static str, target: &str, detail: impl Into<String>, step: Step) {
-        self.changes.push(Change { action, target: target.to_owned(), detail: detail.into(), step });
+        let change = Change { action: action.to_owned(), target: target.to_owned(), detail: detail.into() };
+        self.changes.push(Planned { change, step });
     }
 
     fn require_user(&mut self, user: &str, needed_by: &str) {
@@ -114,7 +127,7 @@ impl Planner<'_> {
 
     fn policies(&mut self) {
         for (name, document) in &self.state.policies {
-            let action = match self.records.get(&format!("policy/{name}")) {
+            let action = match self.records.policy(name) {
                 Some(stored) if is_same_json(stored, document) => continue,
                 Some(_) => "policy.update",
                 None => "policy.create",
@@ -124,7 +137,7 @@ impl Planner<'_> {
     }
 
     fn user(&mut self, name: &str, wanted: &state::User, quota: Option<u64>) {
-        if self.records.contains_key(&format!("gone/{name}")) {
+        if self.records.was_deleted(name) {
             return self
                 .conflicts
                 .push(format!("user {name}: a user of this name was deleted: choose another name"));
@@ -141,9 +154,7 @@ impl Planner<'_> {
         for policy in
             wanted.policies.iter().flatten().filter(|policy| !self.state.policies.contains_key(*policy))
         {
-            if !self.records.contains_key(&format!("policy/{policy}"))
-                || self.prune.contains(&Prune::Policies)
-            {
+            if self.records.policy(policy).is_none() || self.prune.contains(&Prune::Policies) {
                 self.conflicts
                     .push(format!("user {name}: the policy {policy:?} is unknown: add a [[policy]]"));
             }
@@ -186,10 +197,7 @@ impl Planner<'_> {
 
     fn key(&mut self, access: &str, wanted: &state::Key) {
         self.require_user(&wanted.user, &format!("key {access}"));
-        let stored = self
-            .records
-            .get(&format!("key/{access}"))
-            .and_then(|text| serde_json::from_str::<Key>(text).ok());
+        let stored = self.records.access_key(access);
         let step = Step::CreateKey {
             user: wanted.user.clone(),
             secret: wanted.secret.clone(),
@@ -293,7 +301,7 @@ impl Planner<'_> {
         deleted
             .iter()
             .for_each(|(name, _)| self.push("user.delete", name, "its buckets stay", Step::DeleteUser));
-        let policies = self.records.below("policy/").map(|(name, _)| name);
+        let policies = self.records.policies_after(None).map(|(name, _)| name);
         let unlisted = policies
             .filter(|name| self.prune.contains(&Prune::Policies) && !state.policies.contains_key(*name));
         for policy in unlisted.map(str::to_owned).collect::<Vec<_>>() {

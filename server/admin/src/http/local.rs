@@ -1,8 +1,18 @@
 //! The admin API of a system in one process, or of a member of the metadata: a socket in its data directory, which is for whoever may read that.
 
-use super::{audit, audit_export, events, groups, kms, people, remotes, sign_on, users};
-use axum::{Extension, Router, middleware};
-use holdfast_meta_raft_server::Meta;
+use super::{Answer, problem, recording};
+use crate::{
+    Admin,
+    audit::Origin,
+    tokens::{AdminTokenInfo, AdminTokenSecret, NewAdminToken, NewKeyring},
+};
+use axum::{
+    Extension, Json, Router,
+    extract::{self, State},
+    middleware,
+    routing::{delete, get, put},
+};
+use holdfast_server_health::model::Said;
 use hyper::server::conn::http1;
 use hyper_util::{rt::TokioIo, service::TowerToHyperService};
 use std::{
@@ -16,29 +26,42 @@ use std::{
     time::Duration,
 };
 use tokio::net::{UnixListener, UnixStream};
-use utoipa_axum::router::OpenApiRouter;
 
 const NAME: &str = "admin.sock";
 
-/// The routes that need only the metadata.
-pub(super) fn routes() -> OpenApiRouter<Meta> {
-    users::routes()
-        .merge(people::routes())
-        .merge(groups::routes())
-        .merge(sign_on::routes())
-        .merge(kms::routes())
-        .merge(events::routes())
-        .merge(remotes::routes())
-        .merge(audit::routes())
-        .merge(audit_export::routes())
+/// The API for the socket and for the operator identity. It also has the routes that admin tokens and the console must not
+/// reach: with them, a caller could keep access after its own has expired.
+pub fn router(admin: Admin) -> Router {
+    let admin = admin.with_local_access();
+    Router::from(super::routes())
+        .route("/v1/admin-tokens", get(admin_tokens).post(create_admin_token))
+        .route("/v1/admin-tokens/{id}", delete(revoke_admin_token))
+        .route("/v1/keyring", put(set_keyring))
+        .layer(middleware::from_fn_with_state(admin.metadata(), recording::layer))
+        .layer(middleware::map_response(problem::ensure))
+        .with_state(admin)
 }
 
-pub fn router(meta: Meta) -> Router {
-    routes()
-        .split_for_parts()
-        .0
-        .layer(middleware::from_fn_with_state(meta.clone(), audit::layer))
-        .with_state(meta)
+async fn admin_tokens(State(admin): State<Admin>) -> Answer<Vec<AdminTokenInfo>> {
+    admin.admin_tokens().await.map(Json)
+}
+
+async fn create_admin_token(
+    State(admin): State<Admin>,
+    Json(new): Json<NewAdminToken>,
+) -> Answer<AdminTokenSecret> {
+    admin.create_admin_token(new).await.map(Json)
+}
+
+async fn revoke_admin_token(
+    State(admin): State<Admin>,
+    extract::Path(id): extract::Path<String>,
+) -> Answer<Said> {
+    Ok(Json(Said { message: admin.revoke_admin_token(&id).await? }))
+}
+
+async fn set_keyring(State(admin): State<Admin>, Json(new): Json<NewKeyring>) -> Answer<()> {
+    admin.set_keyring(new).await.map(Json)
 }
 
 /// Whether a directory is that of a system which this user has started: nobody else's is given a password unasked.
@@ -84,18 +107,18 @@ pub async fn serve(listener: UnixListener, router: Router) {
         let stream = match listener.accept().await {
             Ok((stream, _)) => stream,
             Err(error) => {
-                tracing::warn!(%error, "a connection to the admin socket could not be taken");
+                tracing::warn!(%error, "cannot accept a connection to the admin socket");
                 tokio::time::sleep(PAUSE).await;
                 continue;
             }
         };
         let actor =
             stream.peer_cred().map_or_else(|_| "uid".to_owned(), |peer| format!("uid:{}", peer.uid()));
-        let origin = audit::Origin { actor, source: NAME.to_owned() };
+        let origin = Origin { actor, source: NAME.to_owned() };
         let service = TowerToHyperService::new(router.clone().layer(Extension(origin)));
         tokio::spawn(async move {
             if let Err(error) = http1::Builder::new().serve_connection(TokioIo::new(stream), service).await {
-                tracing::debug!(%error, "a connection to the admin socket ended");
+                tracing::debug!(%error, "admin socket connection failed");
             }
         });
     }

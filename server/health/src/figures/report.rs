@@ -3,12 +3,12 @@
 use super::{Figures, PoolFigures, Source};
 use bytesize::ByteSize;
 use holdfast_meta_raft_planner::durability::{nines, stripe::Stripe};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
 
 /// The annual durability of an object in the first pool's worst placement group. Nines are `-log10` of the chance of loss.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct DurabilityReport {
     /// Of the object's shards and the metadata together, with the current damage.
     pub nines: f64,

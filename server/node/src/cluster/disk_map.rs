@@ -3,13 +3,13 @@
 //! A device says in its superblock which one it is. For a disk that is dead or not mounted, the host remembers the
 //! device that was in its directory. An empty directory becomes a new device only if the operator has added it.
 
+use crate::system::{SystemError, io_at};
 use holdfast_core::ids::{DeviceId, HostId};
 use holdfast_kv::durable;
 use holdfast_meta_raft_machine::{
     ask::Topology,
     records::{Device, Duty},
 };
-use holdfast_server_admin::system::{SystemError, io_at};
 use holdfast_server_config::host::HostConfig;
 use holdfast_storage_node_server::Superblock;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};

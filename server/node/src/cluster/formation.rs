@@ -9,7 +9,7 @@ mod proof;
 pub use admission::Admission;
 
 use super::{found, ports::listening};
-use crate::single::OPERATOR_DIR;
+use crate::system::{SystemError, io_at, refuse, told_to_stop};
 use admission::NewHost;
 use bytes::Bytes;
 use holdfast_core::{
@@ -25,16 +25,13 @@ use holdfast_meta_raft_machine::ask::AuthorityNow;
 use holdfast_meta_raft_server::{MetaHandle, RemoteMeta};
 use holdfast_net::{Listener, NetError, Remote, Target, Tls, authority, transport, unauthenticated_client};
 use holdfast_proto::{Join, Joined, call::Method, failure::Code, reply};
-use holdfast_server_admin::{
-    Cluster,
-    pools::NewPool,
-    system::{SystemError, io_at, refuse, told_to_stop},
-};
+use holdfast_server_admin::{Cluster, pools::NewPool};
 use holdfast_server_config::{
     credentials::{self, Keys},
     formation::Formation,
     host::HostConfig,
     host_identity::HostIdentity,
+    identity::OPERATOR_DIR,
 };
 use holdfast_storage_node_server::Device;
 use prometheus::Registry;

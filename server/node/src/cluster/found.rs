@@ -1,6 +1,6 @@
 //! Making a cluster, and joining one.
 
-use crate::single::OPERATOR_DIR;
+use crate::system::{SystemError, io_at, lock, refuse};
 use holdfast_core::{
     buffer::BufferPool,
     ids::HostId,
@@ -15,12 +15,11 @@ use holdfast_meta_raft_machine::{
 use holdfast_meta_raft_server::{MemberId, MetaConfig, MetaMetrics, MetaNode, NoPeers};
 use holdfast_net::{NetError, Remote, Secret, Target, authority, join_client, transport};
 use holdfast_proto::{Join, Joined, call::Method, failure::Code, reply};
-use holdfast_server_admin::system::{SystemError, io_at, lock, refuse};
 use holdfast_server_config::{
     credentials::{self, Keys},
     host::HostConfig,
     host_identity::{HostIdentity, Parts},
-    identity::{Identity, has_metadata},
+    identity::{Identity, OPERATOR_DIR, has_metadata},
 };
 use holdfast_storage_node_server::Device;
 use prometheus::Registry;

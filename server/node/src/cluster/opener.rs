@@ -4,12 +4,12 @@
 //! service as they are, once the metadata has confirmed them.
 
 use super::disk_map::{absolute, dirs_of};
+use crate::system::SystemError;
 use futures::{
     FutureExt,
     future::{BoxFuture, Shared, join_all},
 };
 use holdfast_core::ids::{DeviceId, Incarnation};
-use holdfast_server_admin::system::SystemError;
 use holdfast_server_config::{host::HostConfig, resources::Budgets};
 use holdfast_storage_node_server::{Device, DeviceError, DeviceSeries, IndexOptions, Superblock};
 use prometheus::Registry;

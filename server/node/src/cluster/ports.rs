@@ -1,8 +1,8 @@
 //! The ports that a host serves its clients on.
 
+use crate::system::{SystemError, io_at};
 use holdfast_client_link::Bound;
 use holdfast_core::roles::Role;
-use holdfast_server_admin::system::{SystemError, io_at};
 use holdfast_server_config::host::HostConfig;
 use std::net::SocketAddr;
 use tokio::net::TcpListener;

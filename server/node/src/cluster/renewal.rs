@@ -1,12 +1,12 @@
 //! Keeping a host's identity file current.
 
 use super::storage::Seen;
+use crate::system::SystemError;
 use bytes::Bytes;
 use holdfast_meta_raft_server::RemoteMeta;
 use holdfast_net::{Tls, authority};
 use holdfast_proto as proto;
 use holdfast_proto::{call::Method, reply};
-use holdfast_server_admin::system::SystemError;
 use holdfast_server_config::{
     host::HostConfig,
     host_identity::{HostIdentity, members_of, now},

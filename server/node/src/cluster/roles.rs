@@ -13,6 +13,7 @@ use crate::{
     logging::output_is_logged,
     monitor::{Monitor, Phase},
     single::SingleHost,
+    system::{SystemError, flatten, io_at, panicked, refuse, told_to_stop},
 };
 use bytes::Bytes;
 use futures::{FutureExt, future::BoxFuture};
@@ -40,8 +41,9 @@ use holdfast_net::{Answer, Caller, Handler, Listener, at_once};
 use holdfast_proto as proto;
 use holdfast_proto::{Failure, call::Method, failure::Code, reply};
 use holdfast_server_admin::{
-    console, http as admin, local,
-    system::{SystemError, flatten, io_at, panicked, refuse, told_to_stop},
+    Admin, apply, http as admin,
+    http::{console, local},
+    recorder,
 };
 use holdfast_server_config::{host::HostConfig, host_identity::HostIdentity, resources::Budgets};
 use holdfast_storage_node_maintenance::{Archivist, Maintenance, MaintenanceConfig, OpenDevice};
@@ -73,6 +75,7 @@ const AUDIT_EVERY: Duration = Duration::from_secs(60 * 60);
 struct Services {
     meta: Option<MetaService>,
     shards: Option<ShardService>,
+    revoked: Revoked,
     shelf: Arc<Shelf>,
     /// Set once a metadata member with a cluster secret runs.
     admission: Arc<OnceLock<Admission>>,
@@ -99,6 +102,12 @@ impl Handler for Services {
                 | Method::ReadRoot(_)
         );
         if let (Method::AddDisk(wanted), Some(_)) = (&method, &self.shards) {
+            if from.host().is_some_and(|host| self.revoked.load().contains(&host)) {
+                return at_once(Err(Failure::new(
+                    Code::Denied,
+                    "the calling host was removed from the cluster",
+                )));
+            }
             return Box::pin(add_disk(self.shelf.clone(), from, wanted.dir.clone()));
         }
         match (&self.meta, &self.shards) {
@@ -116,7 +125,8 @@ impl Handler for Services {
 }
 
 async fn add_disk(shelf: Arc<Shelf>, from: Caller, dir: String) -> Answer {
-    if !from.has(Role::Operator) {
+    // Metadata members call it for the admin API.
+    if !from.has(Role::Operator) && !from.has(Role::Meta) {
         return Err(Failure::new(Code::Denied, "only operators may do that"));
     }
     let added = shelf.add_disk(std::path::Path::new(&dir)).await;
@@ -130,6 +140,8 @@ type Duties = JoinSet<Result<(), SystemError>>;
 struct Running {
     duties: Duties,
     node: Option<MetaNode>,
+    /// The routes of the admin socket, on a metadata member.
+    socket_api: Option<axum::Router>,
     _lock: DirLock,
     host: Host,
 }
@@ -180,9 +192,9 @@ pub async fn run(
     let stopping = told_to_stop();
     tokio::pin!(stopping);
     let serves_data = host.config.roles.has(Role::Gateway) || host.config.roles.has(Role::Storage);
-    if running.node.is_some() {
+    if let Some(router) = running.socket_api.take() {
         let socket = local::bind(&host.config.data).map_err(io_at(&host.config.data))?;
-        let serving = local::serve(socket, local::router(Meta::Remote(host.remote.clone())));
+        let serving = local::serve(socket, router);
         running.duties.spawn(serving.map(Ok));
     }
     let ready = format!("ready host={} name={} rpc={}", host.id.0, host.config.name, host.config.listen);
@@ -226,15 +238,9 @@ pub async fn run(
         let journals = Journals::new(node.handle(), vec![Box::new(notifier), Box::new(replicator)], unread);
         running.duties.spawn(async move { journals.run().await.map_err(SystemError::from) });
     }
-    if let Some(path) = host.config.apply.as_ref().filter(|_| gateway.is_some()) {
+    if let Some(file) = host.config.apply.as_ref().filter(|_| gateway.is_some()) {
         let is_leader = running.node.as_ref().is_some_and(|node| node.handle().leads());
-        holdfast_server_admin::apply::at_start(
-            &Meta::Remote(host.remote.clone()),
-            path,
-            &host.config.name,
-            is_leader,
-        )
-        .await;
+        apply::at_start(&Meta::Remote(host.remote.clone()), file, &host.config.name, is_leader).await;
     }
     let mut serving = None;
     let mut ready = ready;
@@ -251,12 +257,8 @@ pub async fn run(
         }
         let (meta, monitor) = (gateway.meta().clone(), host.watch.monitor.clone());
         let health = monitor.health_source();
-        running.duties.spawn(holdfast_server_admin::recorder::run(
-            meta,
-            host.id,
-            engine.metrics().clone(),
-            move || monitor.raw_stored(),
-        ));
+        let recording = recorder::run(meta, host.id, engine.metrics().clone(), move || monitor.raw_stored());
+        running.duties.spawn(recording.map(Ok));
         let console = console::admin_api(host.admin.get().cloned(), host.remote.clone(), health);
         let files = Files::new(gateway, host.config.door.url(address));
         let mut endpoints = Endpoints { s3_url: host.config.door.url(address), sync: None };
@@ -386,6 +388,7 @@ async fn start(
     let handler = Arc::new(Services {
         meta: meta_service.clone(),
         shards,
+        revoked: revoked.clone(),
         shelf: shelf.clone(),
         admission: admission.clone(),
         admin: admin.clone(),
@@ -435,16 +438,12 @@ async fn start(
     }
     let remote = RemoteMeta::start(tls.clone(), &members, pool.clone())
         .with_member(node.as_ref().map(MetaNode::handle));
+    let mut socket_api = None;
     if let Some(node) = &node {
-        let api = admin::Api {
-            meta: remote.clone(),
-            member: node.handle(),
-            cluster: identity.cluster.clone(),
-            health: monitor.health_source(),
-            authority: identity.authority()?.into(),
-            s3: local_s3.clone(),
-        };
-        admin.get_or_init(|| admin::router(api));
+        let service =
+            Admin::new(remote.clone(), &identity, tls.clone())?.on_member(node.handle(), local_s3.clone());
+        admin.get_or_init(|| admin::router(service.clone(), monitor.health_source()));
+        socket_api = Some(local::router(service));
     }
     let seen = Seen::default();
     let watch = Arc::new(Watch {
@@ -491,7 +490,7 @@ async fn start(
     }
     duties.spawn(monitor.watch_certificates(host.config.clone()));
     duties.spawn(renew_for_ever(host.config.clone(), identity, tls, remote, seen));
-    Ok(Running { duties, node, _lock: lock, host })
+    Ok(Running { duties, node, socket_api, _lock: lock, host })
 }
 
 /// Starts the metadata member and what its leader does.

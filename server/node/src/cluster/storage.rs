@@ -4,6 +4,7 @@ use super::{
     disk_map::{Added, DiskMap, absolute, assign, dirs_of, numbers_of, owned_by},
     opener::Opener,
 };
+use crate::system::{SystemError, io_at, refuse};
 use arc_swap::ArcSwap;
 use futures::future::join_all;
 use holdfast_core::ids::{DeviceId, HostId};
@@ -13,8 +14,8 @@ use holdfast_meta_raft_machine::{
     command::{Command, Request},
     records::{DeviceSpec, Duty},
 };
-use holdfast_meta_raft_server::RemoteMeta;
-use holdfast_server_admin::system::{SystemError, io_at, refuse};
+use holdfast_meta_raft_server::{Meta, RemoteMeta};
+use holdfast_server_admin::submit;
 use holdfast_server_config::host::HostConfig;
 use holdfast_storage_node_server::{Device, DeviceError, DeviceSet, Superblock};
 use std::{
@@ -321,10 +322,7 @@ impl Disks {
             weight: (space.total >> 30).max(1),
         };
         let command = Command::AddDevice { id: device.slot(), host: self.host, device: spec };
-        let outcomes = self.meta.submit(vec![Request::idempotent(command)]).await?;
-        for outcome in outcomes {
-            outcome.accepted().map_err(|rejection| SystemError::Cluster(rejection.to_string()))?;
-        }
+        submit(&Meta::Remote(self.meta.clone()), command).await?;
         tracing::info!(device = %device.slot(), "a new device belongs to the cluster");
         Ok(())
     }

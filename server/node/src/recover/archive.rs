@@ -1,5 +1,6 @@
 //! Finding the archive on devices, and putting the metadata together from it.
 
+use crate::system::SystemError;
 use bytes::Bytes;
 use futures::{Stream, StreamExt, TryStreamExt};
 use holdfast_core::{
@@ -18,7 +19,6 @@ use holdfast_meta_raft_server::{MetaConfig, MetaHandle, Restore};
 use holdfast_net::{Remote, Target, Tls, authority, transport};
 use holdfast_proto as proto;
 use holdfast_proto::call::Method;
-use holdfast_server_admin::system::SystemError;
 use holdfast_server_config::host_identity::HostIdentity;
 use holdfast_storage_node_maintenance::{LooseDevices, LoosePack};
 use holdfast_storage_node_server::{

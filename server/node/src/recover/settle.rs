@@ -1,5 +1,6 @@
 //! Comparing the metadata that was restored with what the devices have: it is a moment older than they are.
 
+use crate::system::SystemError;
 use holdfast_core::{
     ids::{DeviceId, PackId, PgId},
     profile::Profile,
@@ -9,8 +10,8 @@ use holdfast_meta_raft_machine::{
     command::{Command, NewPack, Outcome, PackChunk, Request},
     records::{Duty, Pack, Pg},
 };
-use holdfast_meta_raft_server::MetaHandle;
-use holdfast_server_admin::system::SystemError;
+use holdfast_meta_raft_server::{Meta, MetaHandle};
+use holdfast_server_admin::submit_all;
 use holdfast_storage_node_maintenance::{LooseDevices, LoosePack};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -22,10 +23,7 @@ const PAGE: u32 = 1000;
 /// # Errors
 /// With the first rejection.
 pub async fn submit(meta: &MetaHandle, requests: Vec<Request>) -> Result<(), SystemError> {
-    for outcome in meta.submit(requests).await? {
-        outcome.accepted().map_err(|rejection| SystemError::Cluster(rejection.to_string()))?;
-    }
-    Ok(())
+    Ok(submit_all(&Meta::Local(meta.clone()), requests).await?)
 }
 
 /// The packs of the metadata, in the order of their names.

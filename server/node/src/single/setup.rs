@@ -2,10 +2,13 @@
 //!
 //! Every step can be repeated. The host's identity is written last, so an interrupted run starts again.
 
-use super::{OPERATOR_DIR, start_member, submit};
-use crate::cluster::{
-    disk_map::DiskMap,
-    found::{self, issue_host, issue_operator},
+use super::{start_member, submit};
+use crate::{
+    cluster::{
+        disk_map::DiskMap,
+        found::{self, issue_host, issue_operator},
+    },
+    system::{SystemError, io_at},
 };
 use holdfast_core::{
     ids::{DeviceId, HostId, Incarnation, PoolId},
@@ -20,11 +23,11 @@ use holdfast_meta_raft_machine::{
     records::{AccessKey, DeviceSpec, Pool, PoolSpec},
 };
 use holdfast_meta_raft_server::Meta;
-use holdfast_server_admin::system::{SystemError, groups_of, io_at};
+use holdfast_server_admin::pools::groups_of;
 use holdfast_server_config::{
     Config,
     credentials::{self, Keys},
-    identity::Identity,
+    identity::{Identity, OPERATOR_DIR},
 };
 use holdfast_storage_node_server::{Device, DeviceError, Superblock};
 use std::{collections::BTreeMap, path::Path};

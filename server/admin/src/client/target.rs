@@ -1,0 +1,106 @@
+//! Decides which server a command addresses. All defaults for that are here.
+
+use crate::{AdminError, http::local};
+use holdfast_server_config::{
+    flags::{DATA, OPERATOR},
+    host_identity::HostIdentity,
+    identity::{Identity, OPERATOR_DIR},
+};
+use std::path::{Path, PathBuf};
+
+/// The data directory of the packages.
+const PACKAGED_DATA: &str = "/var/lib/holdfast";
+
+/// The values of `--data`, `--admin`, `--token`, `--ca` and `--operator`.
+pub struct TargetOptions {
+    pub data: Option<PathBuf>,
+    pub admin: Option<String>,
+    pub token: Option<String>,
+    pub ca: Option<PathBuf>,
+    pub operator: PathBuf,
+}
+
+/// How a server in `./data` is reached if no option names a server.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Fallback {
+    /// With its operator identity, which can also explain why the server does not answer.
+    Identity,
+    /// Through its socket, unless a token or a CA certificate suggests that another server is meant.
+    Socket,
+}
+
+pub enum Target {
+    /// The admin socket in a data directory.
+    Socket(PathBuf),
+    Https {
+        url: String,
+        token: String,
+        ca: Option<PathBuf>,
+    },
+    /// The directory of an operator identity.
+    Operator(PathBuf),
+}
+
+impl Target {
+    /// Without options, the target is `./operator`, or else this user's server in `./data` or in the packages' directory.
+    ///
+    /// # Errors
+    /// If the options name no server, and there is no default.
+    pub fn find(options: TargetOptions, fallback: Fallback) -> Result<Self, AdminError> {
+        let TargetOptions { data, admin, token, ca, operator } = options;
+        if let Some(data) = data {
+            return Ok(Self::Socket(data));
+        }
+        if let Some(url) = admin {
+            let missing = || {
+                AdminError::invalid(
+                    "--admin needs a token in --token or HOLDFAST_ADMIN_TOKEN: create one with \"holdfast admin create\"",
+                )
+            };
+            return Ok(Self::Https { url, token: token.ok_or_else(missing)?, ca });
+        }
+        let (data, packaged) = (Path::new(DATA), Path::new(PACKAGED_DATA));
+        if operator != Path::new(OPERATOR) || HostIdentity::exists(&operator) {
+            return Ok(Self::Operator(identity_dir(&operator)));
+        }
+        if local::is_ours(data) {
+            match fallback {
+                Fallback::Identity if has_operator(data) && !operator.exists() => {
+                    return Ok(Self::Operator(identity_dir(data)));
+                }
+                Fallback::Socket if token.is_none() && ca.is_none() => {
+                    return Ok(Self::Socket(data.to_owned()));
+                }
+                Fallback::Identity | Fallback::Socket => {}
+            }
+        }
+        if !operator.exists() && !data.exists() && local::is_ours(packaged) {
+            return Ok(Self::Operator(identity_dir(packaged)));
+        }
+        Err(no_identity(&operator))
+    }
+}
+
+/// Whether `dir` is the data directory of a single host, or of a member that joined with a cluster secret.
+fn has_operator(dir: &Path) -> bool {
+    Identity::exists(dir) || (HostIdentity::exists(dir) && HostIdentity::exists(&dir.join(OPERATOR_DIR)))
+}
+
+/// The directory of the operator identity. `given` may also be a data directory that contains one.
+fn identity_dir(given: &Path) -> PathBuf {
+    if has_operator(given) { given.join(OPERATOR_DIR) } else { given.to_owned() }
+}
+
+/// Where the recovery key belongs: in the data directory of a single host, and otherwise beside the operator identity.
+pub(super) fn recovery_key_dir(given: &Path) -> PathBuf {
+    let dir = identity_dir(given);
+    dir.parent().filter(|data| Identity::exists(data)).unwrap_or(&dir).to_owned()
+}
+
+pub(super) fn no_identity(dir: &Path) -> AdminError {
+    AdminError::invalid(format!(
+        "{} holds no operator identity. Name the server: --data DIR for one on this host, --operator DIR with the directory \
+         from \"holdfast cluster init\", or --admin URL. With the Debian package, run \"sudo -u holdfast holdfast ...\"",
+        dir.display()
+    ))
+}

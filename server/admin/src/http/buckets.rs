@@ -1,0 +1,93 @@
+//! The routes for buckets.
+
+use super::{Answer, Problem};
+use crate::{
+    Admin,
+    buckets::{BucketSetting, BucketShown, NewBucket, OfOwner, PolicyDraft, PolicyVerdict},
+    people::HandOver,
+    users::Search,
+};
+use axum::{
+    Json,
+    extract::{Path, Query, State},
+};
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+pub fn routes() -> OpenApiRouter<Admin> {
+    OpenApiRouter::new()
+        .routes(routes!(list_buckets, create_bucket))
+        .routes(routes!(bucket, delete_bucket))
+        .routes(routes!(hand_bucket_over))
+        .routes(routes!(bucket_setting, set_bucket_setting))
+        .routes(routes!(check_policy_text))
+}
+
+/// Buckets, by name.
+#[utoipa::path(get, path = "/v1/buckets", params(Search, OfOwner), responses((status = 200, body = Vec<BucketShown>)))]
+async fn list_buckets(
+    State(admin): State<Admin>,
+    Query(page): Query<Search>,
+    Query(only): Query<OfOwner>,
+) -> Answer<Vec<BucketShown>> {
+    admin.list_buckets(page, only).await.map(Json)
+}
+
+/// One bucket.
+#[utoipa::path(get, path = "/v1/buckets/{bucket}", params(("bucket" = String, Path)),
+    responses((status = 200, body = BucketShown), (status = 404, body = Problem)))]
+async fn bucket(State(admin): State<Admin>, Path(name): Path<String>) -> Answer<BucketShown> {
+    admin.bucket(name).await.map(Json)
+}
+
+/// Creates a bucket or a space.
+#[utoipa::path(post, path = "/v1/buckets", request_body = NewBucket,
+    responses((status = 200, body = BucketShown), (status = 400, body = Problem), (status = 409, body = Problem)))]
+async fn create_bucket(State(admin): State<Admin>, Json(new): Json<NewBucket>) -> Answer<BucketShown> {
+    admin.create_bucket(new).await.map(Json)
+}
+
+/// Deletes a bucket that holds no object and no version.
+#[utoipa::path(delete, path = "/v1/buckets/{bucket}", params(("bucket" = String, Path)),
+    responses((status = 200), (status = 409, body = Problem)))]
+async fn delete_bucket(State(admin): State<Admin>, Path(name): Path<String>) -> Answer<()> {
+    admin.delete_bucket(name).await.map(Json)
+}
+
+/// Gives a bucket and its objects to a new owner. Its ACLs stop working. Its policy and its shares stay.
+#[utoipa::path(post, path = "/v1/buckets/{bucket}/hand-over", params(("bucket" = String, Path)), request_body = HandOver,
+    responses((status = 200, body = BucketShown), (status = 400, body = Problem)))]
+async fn hand_bucket_over(
+    State(admin): State<Admin>,
+    Path(name): Path<String>,
+    Json(order): Json<HandOver>,
+) -> Answer<BucketShown> {
+    admin.hand_bucket_over(name, order).await.map(Json)
+}
+
+/// A setting, by its S3 subresource: cors, encryption, lifecycle, notification, object-lock, policy, publicAccessBlock,
+/// replication, tagging or versioning.
+#[utoipa::path(get, path = "/v1/buckets/{bucket}/settings/{setting}", params(("bucket" = String, Path), ("setting" = String, Path)),
+    responses((status = 200, body = BucketSetting), (status = 404, body = Problem)))]
+async fn bucket_setting(
+    State(admin): State<Admin>,
+    Path(which): Path<(String, String)>,
+) -> Answer<BucketSetting> {
+    admin.bucket_setting(which).await.map(Json)
+}
+
+/// Replaces a setting, or removes it with null. S3's rules apply. Returns the stored document.
+#[utoipa::path(put, path = "/v1/buckets/{bucket}/settings/{setting}", params(("bucket" = String, Path), ("setting" = String, Path)),
+    request_body = BucketSetting, responses((status = 200, body = BucketSetting), (status = 400, body = Problem)))]
+async fn set_bucket_setting(
+    State(admin): State<Admin>,
+    Path(which): Path<(String, String)>,
+    Json(new): Json<BucketSetting>,
+) -> Answer<BucketSetting> {
+    admin.set_bucket_setting(which, new).await.map(Json)
+}
+
+/// Checks a policy without storing it. Read-only administrators may call this, and it is not audited.
+#[utoipa::path(post, path = "/v1/policy-check", request_body = PolicyDraft, responses((status = 200, body = PolicyVerdict)))]
+async fn check_policy_text(Json(draft): Json<PolicyDraft>) -> Json<PolicyVerdict> {
+    Json(Admin::check_policy_text(draft))
+}

@@ -1,0 +1,40 @@
+//! The routes for encryption keys.
+
+use super::{Answer, Problem};
+use crate::{
+    Admin,
+    kms::{KmsKeyChange, KmsKeyOrder, KmsKeyShown},
+};
+use axum::{
+    Json,
+    extract::{Path, State},
+};
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+pub fn routes() -> OpenApiRouter<Admin> {
+    OpenApiRouter::new().routes(routes!(keys, create_key)).routes(routes!(change_key))
+}
+
+/// Encryption keys.
+#[utoipa::path(get, path = "/v1/kms-keys", responses((status = 200, body = Vec<KmsKeyShown>)))]
+async fn keys(State(admin): State<Admin>) -> Answer<Vec<KmsKeyShown>> {
+    admin.kms_keys().await.map(Json)
+}
+
+/// Makes an encryption key.
+#[utoipa::path(post, path = "/v1/kms-keys", request_body = KmsKeyOrder,
+    responses((status = 200, body = KmsKeyShown), (status = 409, body = Problem)))]
+async fn create_key(State(admin): State<Admin>, Json(order): Json<KmsKeyOrder>) -> Answer<KmsKeyShown> {
+    admin.create_kms_key(order).await.map(Json)
+}
+
+/// Gives an encryption key a new version, disables it, or enables it again.
+#[utoipa::path(patch, path = "/v1/kms-keys/{id}", params(("id" = String, Path)), request_body = KmsKeyChange,
+    responses((status = 200, body = KmsKeyShown), (status = 404, body = Problem)))]
+async fn change_key(
+    State(admin): State<Admin>,
+    Path(id): Path<String>,
+    Json(wanted): Json<KmsKeyChange>,
+) -> Answer<KmsKeyShown> {
+    admin.change_kms_key(id, wanted).await.map(Json)
+}

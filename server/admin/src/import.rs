@@ -1,0 +1,96 @@
+//! Imports MinIO's users, groups, policies and access keys, for `holdfast migrate --users`.
+
+use crate::{Admin, AdminError, audit::Origin};
+use base64::{Engine, engine::general_purpose::STANDARD};
+use holdfast_gateway_migrate::{
+    Mode, Report,
+    iam::{self, Export, Keys},
+};
+use serde::{Deserialize, Serialize};
+use std::sync::mpsc;
+use utoipa::ToSchema;
+
+#[derive(Clone, Copy, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum ImportMode {
+    Copy,
+    /// Counts what would change.
+    DryRun,
+    /// Reports each difference as a problem.
+    Verify,
+}
+
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ImportRequest {
+    /// The ZIP file of `mc admin cluster iam export`, in Base64.
+    pub export: String,
+    /// MinIO's root access key, unless the export lists it as a user.
+    pub source_access_key: String,
+    /// A Holdfast access key. Its account receives the users.
+    pub target_access_key: String,
+    pub mode: ImportMode,
+    /// Removes what an earlier import created and the export no longer has.
+    #[serde(default)]
+    pub mirror: bool,
+}
+
+impl ImportRequest {
+    pub fn new(export: &[u8], keys: &Keys<'_>, mode: Mode, mirror: bool) -> Self {
+        let mode = match mode {
+            Mode::Copy => ImportMode::Copy,
+            Mode::DryRun => ImportMode::DryRun,
+            Mode::Verify => ImportMode::Verify,
+        };
+        let (source_access_key, target_access_key) = (keys.source.to_owned(), keys.target.to_owned());
+        Self { export: STANDARD.encode(export), source_access_key, target_access_key, mode, mirror }
+    }
+}
+
+/// A user, group, policy or access key that was not carried over.
+#[derive(Serialize, Deserialize, ToSchema)]
+pub struct ImportProblem {
+    pub item: String,
+    pub problem: String,
+}
+
+#[derive(Default, Serialize, Deserialize, ToSchema)]
+pub struct Imported {
+    /// Records that were written or removed.
+    pub identities: u64,
+    pub problems: Vec<ImportProblem>,
+}
+
+impl Admin {
+    /// Imports an export. A run that writes makes one entry in the audit log.
+    pub async fn import_users(
+        &self,
+        origin: &Origin,
+        request: ImportRequest,
+    ) -> Result<Imported, AdminError> {
+        let zip = STANDARD
+            .decode(&request.export)
+            .map_err(|_| AdminError::invalid("`export` must be in Base64"))?;
+        let export = Export::read(&zip).map_err(AdminError::invalid)?;
+        let (sender, problems) = mpsc::channel();
+        let report = Report::new(move |found| {
+            let _receiver_outlives_the_import =
+                sender.send(ImportProblem { item: found.item.to_owned(), problem: found.problem.clone() });
+        });
+        let mode = match request.mode {
+            ImportMode::Copy => Mode::Copy,
+            ImportMode::DryRun => Mode::DryRun,
+            ImportMode::Verify => Mode::Verify,
+        };
+        let (meta, keys) = (
+            self.metadata(),
+            Keys { source: &request.source_access_key, target: &request.target_access_key },
+        );
+        let import = iam::import(&meta, &export, &keys, mode, request.mirror, &report);
+        match mode {
+            Mode::Copy => meta.audited(origin.action("user.migrate"), import, ToString::to_string).await??,
+            Mode::DryRun | Mode::Verify => import.await?,
+        }
+        Ok(Imported { identities: report.totals().identities, problems: problems.try_iter().collect() })
+    }
+}
