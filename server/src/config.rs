@@ -133,7 +133,7 @@ pub fn url(text: &str) -> Result<String, String> {
     let rest = text.strip_prefix("https://").or_else(|| text.strip_prefix("http://"));
     match rest.is_some_and(|rest| !rest.trim_matches('/').is_empty()) {
         true => Ok(text.to_owned()),
-        false => Err("it begins with https:// or http://, and a host follows".to_owned()),
+        false => Err("the URL must begin with https:// or http://, followed by a host".to_owned()),
     }
 }
 
@@ -206,7 +206,8 @@ pub fn address(text: &str) -> Result<SocketAddr, String> {
 /// # Errors
 /// What is wrong with it.
 pub fn duration(text: &str) -> Result<Duration, String> {
-    humantime::parse_duration(text).map_err(|error| format!("{text:?} is no duration: {error}"))
+    humantime::parse_duration(text)
+        .map_err(|error| format!("{text:?} is not a duration, such as \"30s\" or \"10m\": {error}"))
 }
 
 /// Reads the timeout for idle S3 clients.
@@ -328,10 +329,10 @@ impl Config {
             mistakes.push(format!("{error}: pass --advertise with this host's own address and port"));
         }
         if self.gc_grace > GRACE_MAX {
-            mistakes.push("the grace period is longer than a year".to_owned());
+            mistakes.push("the grace period must be at most one year".to_owned());
         }
         if self.scrub_period < Duration::from_secs(1) {
-            mistakes.push("the scrub period is shorter than a second".to_owned());
+            mistakes.push("the scrub period must be at least one second".to_owned());
         }
         mistakes
     }

@@ -64,7 +64,7 @@ pub fn load_or_make(data: &Path) -> io::Result<(Keys, bool)> {
         Ok(text) => {
             let keys = toml::from_str(&text).map_err(|_| {
                 let text =
-                    format!("{} is damaged: remove it to have new keys made, or give keys", path.display());
+                    format!("{} is damaged: remove it to generate a new root key, or configure the access key and secret key", path.display());
                 io::Error::new(io::ErrorKind::InvalidData, text)
             })?;
             Ok((keys, false))

@@ -158,7 +158,7 @@ impl Figures {
     /// What is wrong with the text.
     pub fn suppose(&mut self, text: &str) -> Result<(), String> {
         let (name, value) = text.split_once('=').ok_or_else(|| format!("{text:?} is not NAME=VALUE"))?;
-        let no_number = || format!("{value:?} is no number");
+        let no_number = || format!("{value:?} is not a number");
         let number = || value.parse::<f64>().ok().filter(|number| number.is_finite()).ok_or_else(no_number);
         let count = || value.parse::<u32>().map(|count| count.max(1)).map_err(|_| no_number());
         let hours = || {
@@ -195,8 +195,8 @@ impl Figures {
             "replace" => self.replace_hours = hours()?,
             _ => {
                 return Err(format!(
-                    "{name:?} is no figure: there are profile, hosts, groups, voters, packs, afr, host_afr, latent, \
-                     rate (MB/s), live (TB), detect, scrub and replace"
+                    "{name:?} is not an input of the estimate: use profile, hosts, groups, voters, packs, \
+                     afr, host_afr, latent, rate (MB/s), live (TB), detect, scrub and replace"
                 ));
             }
         }

@@ -35,9 +35,9 @@ pub enum IdentityError {
     #[error("{0} is damaged. Restore it from a backup: it names the cluster that the devices belong to")]
     Damaged(String),
     #[error(
-        "the metadata of this system is gone: {0} does not exist, but the system was set up before. Bring it back from the \
-             devices with \"holdfast recover --from-devices --data DIR\" (and --device DIR for each [[device]] of a configuration file). Nothing was \
-             changed"
+        "the metadata is missing: {0} does not exist, but this host was set up before. Recover it with \
+         \"holdfast recover --from-devices --data DIR\" (add --device DIR for each [[device]] in the \
+         configuration file). Nothing was changed"
     )]
     MetadataGone(String),
     #[error(

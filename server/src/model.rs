@@ -243,7 +243,7 @@ impl JobStatus {
             Job::Rebalance => {
                 (format!("{more}{} packs", backlog.moving_packs), Some(backlog.moving_bytes), rates.rebalance)
             }
-            Job::Scrub => (format!("{} shards of this round", scrub.0), Some(scrub.1), rates.scrub),
+            Job::Scrub => (format!("{} shards in this pass", scrub.0), Some(scrub.1), rates.scrub),
             Job::Compaction => (format!("{more}{} packs", backlog.reclaimable_packs), None, rates.compaction),
         };
         let idle = match job {

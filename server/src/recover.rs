@@ -76,7 +76,7 @@ pub async fn run(args: RecoverArgs, operator: &Path) -> Result<(), SystemError> 
             return recover_single(data, &found, &key).await;
         }
         (None, None) => {
-            return refuse("say what is to be recovered: --config FILE, or --data DIR of a single host");
+            return refuse("choose what to recover: pass --config FILE, or --data DIR for a single host");
         }
     };
     if args.force_survivor {
@@ -114,7 +114,7 @@ impl Recovering {
         let (target, dir) = (data.join("meta"), data.join("meta.recovering"));
         if target.join("db").exists() {
             return refuse(format!(
-                "{}: there is metadata already. If it is of no use, move the directory away first",
+                "{} already holds metadata. To replace it, move that directory away first",
                 target.display()
             ));
         }
@@ -154,7 +154,9 @@ async fn recover_single(data: &Path, found: &Found, key: &RecoveryKey) -> Result
         name: "local".to_owned(),
         roles: Roles::NONE,
         address: String::new(),
-        place: "local/local/local".parse().map_err(|_| SystemError::Cluster("a place".to_owned()))?,
+        place: "local/local/local"
+            .parse()
+            .map_err(|_| SystemError::Cluster("internal error: invalid default place".to_owned()))?,
         revoked: false,
     };
     let host = hosts.into_iter().find(|(id, _)| *id == HostId::LOCAL).map_or(unrecorded, |(_, host)| host);
@@ -165,11 +167,14 @@ async fn recover_single(data: &Path, found: &Found, key: &RecoveryKey) -> Result
     restore_single_files(data, found, key)?;
     recovering.finish()?;
     println!(
-        "recovered: start it as before, with \"holdfast dev --data {}\" or \"holdfast server\"",
+        "The metadata is recovered. Start the host as before, with \"holdfast dev --data {}\" or \
+         \"holdfast server\".",
         data.display()
     );
     if !has_root_key {
-        println!("This archive has no root key. Pass the old keys at the next start, or it prints new keys.");
+        println!(
+            "This archive has no root key. Pass the old keys at the next start, or the server generates new ones."
+        );
     }
     Ok(())
 }
@@ -211,7 +216,7 @@ fn check_same_cluster(data: &Path, found: &Found) -> Result<(), SystemError> {
 /// Gives a host that lost its data directory its identity back, from the archive's root on its own disks.
 fn recover_identity(config: &HostConfig, sources: Sources, key: &RecoveryKey) -> Result<(), SystemError> {
     if HostIdentity::exists(&config.data) {
-        return refuse(format!("{} has an identity already: start the host", config.data.display()));
+        return refuse(format!("{} already has a host identity: start the host", config.data.display()));
     }
     let contents = sources.local_contents(key)?;
     let record = contents.hosts.iter().find(|(_, host)| host.name == config.name && !host.revoked);
@@ -258,11 +263,11 @@ async fn recover_host(
     single: bool,
 ) -> Result<(), SystemError> {
     if !config.roles.has(Role::Meta) {
-        return refuse("the host that is recovered keeps the metadata: give it the role meta");
+        return refuse("the host to recover must have the role meta: add it to `roles`");
     }
     check_same_cluster(&config.data, found)?;
     let Some(signer) = &found.contents.authority else {
-        return refuse("these devices are a system's in one process: recover it with --data DIR");
+        return refuse("these devices belong to a single host: recover it with --data DIR");
     };
     // The member's number is known when the state is: it is a new one, since raft remembers the old.
     let mut recovering = Recovering::begin(&config.data)?;
@@ -282,7 +287,7 @@ async fn recover_host(
     drop(node);
     if !HostIdentity::exists(operator) {
         issue_operator(signer, config, operator)?;
-        println!("wrote a new operator identity to {}", operator.display());
+        println!("Wrote a new operator identity to {}.", operator.display());
     }
     let mut identity = issue_host(signer, config, id)?;
     identity.started = true;
@@ -292,11 +297,11 @@ async fn recover_host(
     // Written last: what has an identity is whole.
     identity.write(&config.data)?;
     println!(
-        "recovered as host {id}. Start it with \"holdfast server --config FILE\". To make other hosts members again, \
-         use \"holdfast node rejoin NAME --meta\"."
+        "Recovered as host {id}. Start it with \"holdfast server --config FILE\". To make other hosts \
+         members again, use \"holdfast node rejoin NAME --meta\"."
     );
     println!(
-        "Hosts that do not find it by themselves: set members = [\"{}\"] in their configuration.",
+        "If other hosts do not find this host, set members = [\"{}\"] in their configuration.",
         config.advertise
     );
     Ok(())
@@ -312,7 +317,7 @@ async fn force_survivor(config: &HostConfig) -> Result<(), SystemError> {
     survive(&meta)?;
     let node = start(&meta)?;
     let hosts = node.handle().glance(&holdfast_meta_raft_machine::ask::HostOf { id })?;
-    let Some(host) = hosts else { return refuse("the metadata does not know this host") };
+    let Some(host) = hosts else { return refuse("the metadata has no record of this host") };
     let gone = node.handle().glance(&holdfast_meta_raft_machine::ask::TopologyNow {})?;
     let gone: Vec<String> =
         gone.members().filter(|(other, _)| *other != id).map(|(_, host)| host.name.clone()).collect();
@@ -326,15 +331,16 @@ async fn force_survivor(config: &HostConfig) -> Result<(), SystemError> {
     };
     if let Err(error) = compared {
         println!(
-            "The devices could not be compared with the metadata, which may miss what was moved lately: {error}"
+            "Could not compare the devices with the metadata, which may lack recent data moves: {error}"
         );
     }
     let anew = Command::NoteArchive { archive: Archive::default() };
     settle::submit(&node.handle(), vec![Request::idempotent(anew)]).await?;
     drop(node);
-    println!("{} goes on alone, without {}.", config.name, gone.join(", "));
+    println!("{} is now the only metadata member. Removed members: {}.", config.name, gone.join(", "));
     println!(
-        "What only the others had acknowledged is lost. Never start them with their old data. On each of them, remove"
+        "Changes that only they had stored are lost. Never start them with their old metadata. On each of \
+         them, remove"
     );
     println!("only DATA/meta, and run \"holdfast node rejoin NAME --meta\".");
     Ok(())
@@ -344,7 +350,7 @@ impl Found {
     /// What the operator should know of where this begins.
     fn announce(&self) {
         println!(
-            "found the archive of cluster {}: {} devices, {} hosts",
+            "Found the metadata archive of cluster {}: {} devices, {} hosts.",
             self.cluster,
             self.contents.devices.len(),
             self.contents.hosts.len()

@@ -130,12 +130,12 @@ pub fn resume_collection(data: &Path) -> Result<(), SystemError> {
     }
     let has_peers = |host: HostIdentity| host.host() != HostId::LOCAL || host.members.len() > 1;
     if !Identity::exists(data) || HostIdentity::read(data)?.is_some_and(has_peers) {
-        return refuse("this is a host of a cluster: \"holdfast job resume-collection\" is for it");
+        return refuse("this host belongs to a cluster: use \"holdfast job resume-collection\"");
     }
     let _lock = lock(data)?;
     let node = start_member(data)?;
     futures::executor::block_on(submit(&Meta::Local(node.handle()), Command::ResumeCollection))?;
-    println!("garbage collection goes on when the system starts");
+    println!("Garbage collection resumes at the next start.");
     Ok(())
 }
 
@@ -198,7 +198,7 @@ impl SingleHost {
             }
             let id = topology
                 .next_pool()
-                .ok_or_else(|| SystemError::Plan("there can be no more pools".to_owned()))?;
+                .ok_or_else(|| SystemError::Plan("the cluster has reached its limit of pools".to_owned()))?;
             let pool = setup::pool_of(*profile);
             let pgs = groups_of(id, &pool, &topology.devices_of(None))?;
             let pool = ClassPool { class: class.clone(), pool, devices: None };
@@ -207,34 +207,32 @@ impl SingleHost {
         Ok(())
     }
 
-    /// Prints how to use the server at `url`, and the root key if it is new and the output is no log.
+    /// Prints the S3 endpoint `url`, and the root key if it is new and the output is no log.
     pub fn announce(&self, url: &str, is_logged: bool) {
         let data = &self.config.data;
         let kept = data.join(credentials::FILE);
+        let recovery = data.join(credentials::RECOVERY_FILE);
         if self.new_keys && !is_logged && !self.rotated.load(Ordering::Relaxed) {
-            println!(
-                "\nThese keys were just made. They are not shown again, and are kept in {}:",
-                kept.display()
-            );
+            println!("S3 root key, saved in {}:", kept.display());
             println!("  export AWS_ACCESS_KEY_ID={}", self.keys.access_key);
             println!("  export AWS_SECRET_ACCESS_KEY={}", self.keys.secret_key);
             println!("  export AWS_DEFAULT_REGION=us-east-1");
             println!(
-                "\nKeep a copy of {} elsewhere: with it the metadata can be brought back",
-                data.join(credentials::RECOVERY_FILE).display()
+                "\nBack up {} to another machine. Recovering lost metadata needs it.\n",
+                recovery.display()
             );
-            println!("from the devices, should its disk fail.");
-            println!("\nThen try:");
-            println!("  aws --endpoint-url {url} s3 mb s3://first");
-            println!("  aws --endpoint-url {url} s3 cp FILE s3://first/");
-            println!("  aws --endpoint-url {url} s3 ls s3://first/\n");
-        } else if self.config.keys.is_none() {
-            println!("The keys are in {}", kept.display());
+        } else {
+            if is_logged {
+                println!(
+                    "Back up {} to another machine. Recovering lost metadata needs it.",
+                    recovery.display()
+                );
+            }
+            if self.config.keys.is_none() {
+                println!("S3 root key:       {}", kept.display());
+            }
         }
-        if is_logged {
-            println!("Keep a copy of {} elsewhere", data.join(credentials::RECOVERY_FILE).display());
-        }
-        println!("Check its health with: holdfast status --operator {}", data.display());
+        println!("S3 endpoint:       {url}");
     }
 }
 

@@ -147,16 +147,16 @@ pub fn assign(
                     false => Some(dir),
                 };
                 if let Some(dir) = left_out {
-                    tracing::error!(device = %found.slot, path = %dir.display(), "a second copy of a device is left out");
+                    tracing::error!(device = %found.slot, path = %dir.display(), "ignoring a second copy of a device");
                 }
             }
             Ok(Some(found)) => {
-                tracing::error!(path = %dir.display(), cluster = found.cluster, "a disk of another cluster is left out");
+                tracing::error!(path = %dir.display(), cluster = found.cluster, "ignoring a disk of another cluster");
                 others.push((dir, false));
             }
             Ok(None) => others.push((dir, true)),
             Err(error) => {
-                tracing::error!(path = %dir.display(), %error, "a disk cannot be read, and is left out");
+                tracing::error!(path = %dir.display(), %error, "ignoring a disk that cannot be read");
                 others.push((dir, false));
             }
         }
@@ -166,11 +166,11 @@ pub fn assign(
     for (dir, empty) in others {
         match map.get(&dir).and_then(|id| Some((id, *mine.get(&id)?))) {
             Some((id, Duty::Removed)) => {
-                tracing::info!(device = %id, path = %dir.display(), "a removed device's directory is not used");
+                tracing::info!(device = %id, path = %dir.display(), "ignoring the directory of a removed device");
             }
             Some((id, _)) if !assigned.contains_key(&id) => drop(assigned.insert(id, dir)),
             Some((id, _)) => {
-                tracing::warn!(device = %id, path = %dir.display(), "a device has moved: its old directory is not used");
+                tracing::warn!(device = %id, path = %dir.display(), "device moved to another directory: ignoring its old directory");
             }
             None => unknown.push((dir, empty)),
         }
@@ -189,7 +189,8 @@ pub fn assign(
         if unknown.len() > missing.len() {
             // A new disk cannot be told from the mount point of a missing one.
             tracing::error!(
-                "empty directories are left out until every known disk of this host is there, or removed"
+                "ignoring empty device directories while a known disk of this host is missing: mount that \
+                 disk, or run \"holdfast device remove\" for it"
             );
         }
         assigned.extend(missing.into_iter().zip(unknown.into_iter().map(|(dir, _)| dir)));

@@ -71,7 +71,10 @@ pub async fn form(mut config: HostConfig) -> Result<Option<HostConfig>, SystemEr
         None => config.members.contains(&config.advertise),
     };
     if !is_member && config.roles.has(Role::Meta) {
-        tracing::info!("{} was not in `members` when it joined, so it keeps no metadata", config.advertise);
+        tracing::info!(
+            "{} was not in `members` when it joined, so it runs without the role meta",
+            config.advertise
+        );
         config.roles = config.roles.without(Role::Meta);
     }
     if config.roles == Roles::NONE {
@@ -135,7 +138,7 @@ async fn answer_as_new_host(config: &HostConfig, formation: &Formation) -> Resul
         objection: used_disk(config),
     });
     holdfast_net::serve(listener, handler, BufferPool::new(0)).await;
-    Err(io_at("the cluster port")(io::ErrorKind::NotConnected.into()))
+    Err(io_at("listening on the cluster port")(io::ErrorKind::NotConnected.into()))
 }
 
 async fn create_or_join(config: &HostConfig, formation: &Formation) -> Result<(), SystemError> {
@@ -169,7 +172,9 @@ async fn create_or_join(config: &HostConfig, formation: &Formation) -> Result<()
             match used_disk(config) {
                 Some(objection) => obstacles.push(objection),
                 None if is_first => return create(config, formation).await,
-                None => obstacles.push("the first of `members` has not created it yet".to_owned()),
+                None => {
+                    obstacles.push("the first host in `members` has not created the cluster yet".to_owned())
+                }
             }
         }
         let text = in_one_line(&obstacles.join("; "));
@@ -215,7 +220,7 @@ async fn ask(tls: &Tls, address: &str, (formation, first): (&Formation, &str), r
             Answer::New
         }
         Ok(_) => Answer::Failed(
-            "the host that answers has another `advertise`, cluster secret or first entry in `members`"
+            "the host at this address has a different `advertise`, cluster secret or first entry in `members`"
                 .to_owned(),
         ),
         Err(NetError::Failed(failure))
@@ -224,7 +229,7 @@ async fn ask(tls: &Tls, address: &str, (formation, first): (&Formation, &str), r
             Answer::Redirect(failure.message)
         }
         Err(NetError::Failed(failure)) if failure.code() == Code::BadRequest => {
-            Answer::Failed(format!("it has no cluster secret, or refuses this host ({})", failure.message))
+            Answer::Failed(format!("that host has no cluster secret, or refuses this host ({})", failure.message))
         }
         Err(error) => Answer::Failed(error.to_string()),
     }
@@ -244,7 +249,11 @@ async fn create(config: &HostConfig, formation: &Formation) -> Result<(), System
     let operator = config.data.join(OPERATOR_DIR);
     let cluster = found::create(config, &operator, &keys).await?;
     let recovery_key = operator.join(credentials::RECOVERY_FILE);
-    tracing::info!(cluster, "created the cluster: keep a copy of {} elsewhere", recovery_key.display());
+    tracing::info!(
+        cluster,
+        "created the cluster: back up the recovery key {} to another machine",
+        recovery_key.display()
+    );
     Ok(())
 }
 
@@ -269,7 +278,7 @@ pub async fn complete(
     while let Err(why) = create_pool(&config, &member, &remote, &cluster).await {
         let text = why.to_string();
         if member.leads() && text != logged {
-            tracing::info!("the first pool is not created yet: {text}");
+            tracing::info!("waiting to create the first pool: {text}");
             logged = text;
         }
         sleep(RETRY).await;
@@ -296,7 +305,7 @@ async fn create_pool(
     }
     // Without a pool nothing is stored, so no write is acknowledged while the metadata has too few copies.
     if let Some((_, host)) = cluster.topology.members().find(|(id, _)| !heartbeats.voters.contains(&id.0)) {
-        return refuse(format!("{} does not vote yet", host.name));
+        return refuse(format!("{} is not a metadata voter yet", host.name));
     }
     let is_reported = |id: u32| {
         heartbeats.devices.iter().any(|device| device.beat.as_ref().is_some_and(|beat| beat.device == id))
@@ -308,7 +317,7 @@ async fn create_pool(
             .iter()
             .any(|(number, device)| device.host == *id && is_reported(number.0))
         {
-            return refuse(format!("{} has reported no device", host.name));
+            return refuse(format!("{} has not reported a device yet", host.name));
         }
     }
     let wanted = PoolArgs { profile: formation.profile, domain: None, groups: None, class: None, on: None };

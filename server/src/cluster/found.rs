@@ -92,7 +92,7 @@ pub fn update_local_operator(config: &HostConfig) {
         }
         operator.members.insert(0, config.advertise.clone());
         if let Err(error) = operator.write(&dir) {
-            tracing::warn!(%error, "operator commands cannot find this host");
+            tracing::warn!(%error, "cannot save this host's address in the operator identity: operator commands may not find it");
         }
     }
 }
@@ -128,8 +128,9 @@ pub fn check_metadata(config: &HostConfig, identity: &HostIdentity) -> Result<bo
         return Ok(config.roles.has(Role::Meta));
     }
     let text = format!(
-        "the metadata of this member is gone from {}, so it does not vote. Mount its disk, or stop this host, run \
-         \"holdfast node rejoin {}\" and start it with the printed options. If no member is left, see \"holdfast recover\"",
+        "this member's metadata is missing from {}, so it does not vote. Mount its disk, or stop this \
+         host, run \"holdfast node rejoin {}\" and start it with the printed options. If no member is \
+         left, see \"holdfast recover\"",
         config.data.display(),
         config.name
     );
@@ -148,14 +149,14 @@ pub fn check_metadata(config: &HostConfig, identity: &HostIdentity) -> Result<bo
 pub async fn init(config: &HostConfig, operator: &Path) -> Result<(), SystemError> {
     let refuse = |text: &str| Err(SystemError::Cluster(text.to_owned()));
     if !config.roles.has(Role::Meta) {
-        return refuse("the first host of a cluster keeps its metadata: give it the role meta");
+        return refuse("the first host of a cluster must have the role meta: add it to `roles`");
     }
     let _lock = lock(&config.data)?;
     if HostIdentity::read(&config.data)?.is_some() && !Identity::exists(&config.data) {
-        return refuse("this host belongs to a cluster already");
+        return refuse("this host already belongs to a cluster");
     }
     if HostIdentity::read(operator)?.is_some() {
-        return refuse("there is an operator's identity already: choose another directory with --operator");
+        return refuse("an operator identity already exists: choose another directory with --operator");
     }
     check_unused(config)?;
     let formatted = config.devices.iter().find(|dir| Device::is_there(dir));
@@ -167,17 +168,16 @@ pub async fn init(config: &HostConfig, operator: &Path) -> Result<(), SystemErro
     }
     let keys = credentials::make();
     let cluster = create(config, operator, &keys).await?;
-    println!("made cluster {cluster}, with {} as its first host", config.name);
-    println!("the operator's identity is in {}: keep it safe", operator.display());
+    println!("Created cluster {cluster} with {} as its first host.", config.name);
+    println!("The operator identity is in {}. Keep it private.", operator.display());
     println!(
-        "the recovery key is {}: keep copies of it elsewhere. With it, and only with it, the metadata can be brought \
-         back from the devices",
+        "Back up the recovery key {} to another machine. Lost metadata cannot be recovered without it.",
         operator.join(credentials::RECOVERY_FILE).display()
     );
-    println!("\nThese S3 keys were just made. They are not shown again:");
+    println!("\nS3 root key (shown only once):");
     println!("  export AWS_ACCESS_KEY_ID={}", keys.access_key);
     println!("  export AWS_SECRET_ACCESS_KEY={}", keys.secret_key);
-    println!("\nStart it with: holdfast server --config FILE");
+    println!("\nStart the host with: holdfast server --config FILE");
     Ok(())
 }
 
@@ -202,7 +202,10 @@ pub(super) async fn create(config: &HostConfig, operator: &Path, keys: &Keys) ->
     if let Some(Outcome::Rejected(rejection)) =
         outcomes.iter().find(|outcome| matches!(outcome, Outcome::Rejected(_)))
     {
-        return refuse(format!("the metadata in {} refuses: {rejection}", config.data.display()));
+        return refuse(format!(
+            "the metadata in {} rejected the new cluster: {rejection}",
+            config.data.display()
+        ));
     }
     drop(node);
     // Written last: what has an identity is whole.
@@ -233,10 +236,10 @@ pub async fn join(config: &HostConfig, seed: &str, token: &str) -> Result<(), Sy
         // The token may be an old one that is still in the service's options.
         Some(secret) => {
             if let Err(error) = join_as_new_host(config, seed, &secret).await {
-                tracing::warn!(%error, "this host keeps its old identity");
+                tracing::warn!(%error, "could not join with the token: keeping this host's existing identity");
             }
         }
-        None => tracing::info!(host = known.host, "this host has joined before: the token is not needed"),
+        None => tracing::info!(host = known.host, "this host has already joined: ignoring the token"),
     }
     Ok(())
 }
@@ -256,7 +259,11 @@ async fn join_as_new_host(config: &HostConfig, seed: &str, secret: &Secret) -> R
             Ok((reply::Result::Joined(joined), _)) => {
                 return save_joined(config, joined, key, vec![address, seed.to_owned()]);
             }
-            Ok(_) => return Err(SystemError::Cluster(format!("{address} answered with something else"))),
+            Ok(_) => {
+                return Err(SystemError::Cluster(format!(
+                    "{address} sent an unexpected response to the join request"
+                )));
+            }
             Err(NetError::Failed(failure)) if failure.code() == Code::NotLeader => {
                 if failure.message.is_empty() {
                     tokio::time::sleep(Duration::from_millis(500)).await;
@@ -265,11 +272,11 @@ async fn join_as_new_host(config: &HostConfig, seed: &str, secret: &Secret) -> R
                 }
             }
             Err(error) => {
-                return Err(SystemError::Cluster(format!("the cluster did not let this host in: {error}")));
+                return Err(SystemError::Cluster(format!("cannot join the cluster: {error}")));
             }
         }
     }
-    Err(SystemError::Cluster("the cluster has no leader: try again when it has".to_owned()))
+    Err(SystemError::Cluster("the cluster has no leader: check \"holdfast status\" and try again".to_owned()))
 }
 
 /// The request to join, without its secret.

@@ -45,7 +45,7 @@ pub enum IdentityError {
     Damaged(String),
     #[error(transparent)]
     Tls(#[from] TlsError),
-    #[error("the host's identity: {0}")]
+    #[error("invalid transport in the host's identity: {0}")]
     Transport(String),
 }
 

@@ -73,7 +73,7 @@ impl Opener {
     pub fn open(&self, dir: &Path, slot: DeviceId) -> Result<Device, DeviceError> {
         let (fresh, metrics) = (Incarnation(rand::random()), self.series.of(slot));
         let (device, found) = Device::open_with(dir, &self.cluster, slot, fresh, metrics, &self.index)?;
-        tracing::info!(
+        tracing::debug!(
             device = %slot, shards = found.shards, reindexed = found.reindexed, recounted = found.recounted,
             "device opened"
         );
@@ -111,7 +111,7 @@ impl Opener {
                     early.device = Some(device);
                 }
             }
-            Err(error) => tracing::error!(device = %found.slot, %error, "the device cannot be opened"),
+            Err(error) => tracing::error!(device = %found.slot, %error, "cannot open device"),
         }
     }
 

@@ -20,7 +20,9 @@ pub struct Ports {
 
 /// The context of an error in listening, with the setting that avoids it.
 pub fn listening(key: &str, address: SocketAddr) -> String {
-    format!("listening on {address} (another address: --{key}, or {key} in the file)")
+    format!(
+        "cannot listen on {address} (choose another address with --{key}, or `{key}` in the configuration file)"
+    )
 }
 
 impl Ports {

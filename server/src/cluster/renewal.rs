@@ -31,7 +31,7 @@ pub async fn renew_for_ever(
         if !members.is_empty() && identity.members != members {
             identity.members = members;
             if let Err(error) = identity.write(&config.data) {
-                tracing::warn!(%error, "the members' addresses are kept later");
+                tracing::warn!(%error, "cannot save the metadata members' addresses; will retry");
             }
         }
         if now().saturating_sub(identity.issued) < authority::RENEWED_AFTER.as_secs() {
@@ -42,13 +42,15 @@ pub async fn renew_for_ever(
             Ok(reply::Result::Renewed(renewed)) => {
                 identity.renew(&tls, &key, &renewed.certificate)?;
                 match identity.write(&config.data) {
-                    Ok(()) => tracing::info!("the host's certificate was renewed"),
+                    Ok(()) => tracing::info!("host certificate renewed"),
                     // Made again in a moment; connections use the new one already.
-                    Err(error) => tracing::warn!(%error, "the renewed certificate cannot be kept yet"),
+                    Err(error) => {
+                        tracing::warn!(%error, "cannot save the renewed host certificate; will retry")
+                    }
                 }
             }
-            Ok(_) => tracing::warn!("the certificate could not be renewed yet: a strange answer"),
-            Err(error) => tracing::warn!(%error, "the certificate could not be renewed yet"),
+            Ok(_) => tracing::warn!("cannot renew the host certificate: unexpected response; will retry"),
+            Err(error) => tracing::warn!(%error, "cannot renew the host certificate; will retry"),
         }
     }
 }

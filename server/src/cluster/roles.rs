@@ -106,7 +106,7 @@ impl Handler for Services {
                 // Whoever took this host for a member asks another. Who joins knows no other.
                 let joins = matches!(method, Method::Join(_));
                 let code = if joins { Code::Unimplemented } else { Code::NotLeader };
-                let other = Failure::new(code, "this host does not have the role");
+                let other = Failure::new(code, "this host does not have the role that the request needs");
                 at_once(Err(other))
             }
         }
@@ -115,7 +115,7 @@ impl Handler for Services {
 
 async fn add_disk(shelf: Arc<Shelf>, from: Caller, dir: String) -> Answer {
     if !from.has(Role::Operator) {
-        return Err(Failure::new(Code::Denied, "only operators may do that"));
+        return Err(Failure::new(Code::Denied, "only an operator may add a disk"));
     }
     let added = shelf.add_disk(std::path::Path::new(&dir)).await;
     let id = added.map_err(|error| Failure::new(Code::BadRequest, error.to_string()))?;
@@ -235,7 +235,6 @@ pub async fn run(
         let url = format!("{}://{address}", host.config.door.scheme());
         match &host.single {
             Some(single) => {
-                println!("Holdfast serves S3 at {url}, metrics at http://{metrics_address}/metrics");
                 single.announce(&url, output_is_logged(&host.config));
                 ready = format!("ready s3={url} metrics=http://{metrics_address}");
             }
@@ -252,7 +251,7 @@ pub async fn run(
             let (sync, identity) = SyncDoor::new(files.clone(), connections).await?;
             let listener = SyncListener::over(bound, &identity)?;
             println!(
-                "Devices sync with {} (UDP and TCP), whose fingerprint is {}",
+                "Sync address:      {} (UDP and TCP)\nSync fingerprint:  {}",
                 listener.address().map_err(io_at("sync"))?,
                 identity.fingerprint()
             );
@@ -314,7 +313,8 @@ async fn start(
     let started = Instant::now();
     let identity = HostIdentity::read(&config.data)?.ok_or_else(|| {
         SystemError::Cluster(
-            "this host belongs to no cluster: make one with \"holdfast cluster init\", or join one with --join and --token"
+            "this host belongs to no cluster: create one with \"holdfast cluster init\", or join one with \
+             --join and --token"
                 .to_owned(),
         )
     })?;
@@ -325,7 +325,7 @@ async fn start(
         budgets.read_cache = ReadCacheConfig::default();
     }
     simd::set_limit(budgets.simd);
-    tracing::info!(
+    tracing::debug!(
         upload_mib = budgets.upload / MIB,
         download_mib = budgets.download / MIB,
         metadata_cache_mib = budgets.metadata_cache / MIB,
@@ -400,7 +400,10 @@ async fn start(
         let hosts = member.handle().glance(&TopologyNow {})?.hosts;
         let others = hosts.iter().any(|(id, host)| *id != identity.host() && !host.revoked);
         if others && any_port {
-            return refuse("other hosts must reach this one: set `listen` in the file, or pass --listen");
+            return refuse(
+                "the cluster has other hosts, so this host needs a fixed address: set `listen` in the \
+             configuration file, or pass --listen",
+            );
         }
         if !others && member.handle().leads_alone() && member.handle().cluster_version() < CLUSTER_VERSION {
             // Nobody else has to be upgraded first.
@@ -590,14 +593,16 @@ impl Host {
             let record = topology.host(self.id).cloned();
             self.watch.take(topology);
             let Some(record) = record else {
-                return Err(SystemError::Cluster("the cluster does not know this host".to_owned()));
+                return Err(SystemError::Cluster("the cluster has no record of this host: join with an empty data directory and a new token".to_owned()));
             };
             if record.revoked {
-                return Err(SystemError::Cluster("this host was revoked".to_owned()));
+                return Err(SystemError::Cluster(
+                    "this host was revoked: it is no longer part of the cluster".to_owned(),
+                ));
             }
             if self.peers.is_some() && !record.roles.has(Role::Meta) {
                 return Err(SystemError::Cluster(
-                    "this host does not keep the metadata any more: take the role meta out of its configuration".to_owned(),
+                    "this host is no longer a metadata member: remove \"meta\" from `roles` in its configuration".to_owned(),
                 ));
             }
             // A single host's file has no name or place.
@@ -637,7 +642,7 @@ impl Host {
                 return;
             }
             if !std::mem::replace(&mut said, true) {
-                tracing::warn!("there is no pool yet: make one with \"holdfast pool create\"");
+                tracing::warn!("there is no pool yet: create one with \"holdfast pool create\"");
             }
         }
     }
@@ -653,7 +658,7 @@ impl Host {
         let _set_before = self.watch.upkeep.set(maintenance.upkeep().clone());
         let mut ticks = interval(Duration::from_secs(1));
         while let Err(error) = maintenance.admit_all().await {
-            tracing::warn!(%error, "the devices are admitted later");
+            tracing::warn!(%error, "cannot put the devices into service yet; will retry");
             ticks.tick().await;
         }
         maintenance.run().await.map_err(SystemError::from)
@@ -663,7 +668,8 @@ impl Host {
     async fn gateway(&self, engine: &Engine) -> Result<Gateway, SystemError> {
         let keys = self.remote.ask(AccessKeys {}).await?;
         let key = keys.into_iter().next();
-        let key = key.ok_or_else(|| SystemError::Cluster("the cluster has no S3 keys".to_owned()))?;
+        let key =
+            key.ok_or_else(|| SystemError::Cluster("the cluster's metadata has no S3 root key".to_owned()))?;
         let gateway = Gateway::new(engine.clone(), Credentials::new(key.access, key.secret));
         Ok(gateway.encrypting(self.config.door.encrypt))
     }

@@ -198,11 +198,11 @@ impl Disks {
         let open = async |slot: &DeviceId| {
             let patience = if known.contains(slot) { OPEN_WAIT } else { Duration::MAX };
             let Ok(opened) = tokio::time::timeout(patience, self.open_blocking(*slot)).await else {
-                tracing::warn!(device = %slot, "the device is still being opened: the host starts without it");
+                tracing::warn!(device = %slot, "device is slow to open: starting without it");
                 return Ok(None);
             };
             let failed =
-                |error: &DeviceError| tracing::error!(device = %slot, %error, "the device is out of service");
+                |error: &DeviceError| tracing::error!(device = %slot, %error, "device out of service");
             Ok::<_, SystemError>(opened?.inspect_err(failed).ok())
         };
         let opened = join_all(ids.iter().map(open)).await;
@@ -213,7 +213,7 @@ impl Disks {
             let has_record = seen.devices.iter().any(|(id, _)| *id == slot);
             let introduced = match &device {
                 Some(device) if !known.contains(&slot) => self.introduce(device).await,
-                None if !has_record => refuse("it is not tried again before the next start"),
+                None if !has_record => refuse("the new disk cannot be opened: fix it and restart the host"),
                 Some(_) | None => Ok(()),
             };
             match introduced {
@@ -221,12 +221,12 @@ impl Disks {
                 Err(SystemError::Meta(error)) => return Err(error.into()),
                 Err(error) => {
                     let path = self.dirs().remove(&slot).unwrap_or_default();
-                    tracing::error!(device = %slot, path = %path.display(), %error, "a disk is left out");
+                    tracing::error!(device = %slot, path = %path.display(), %error, "ignoring a disk that cannot be added");
                 }
             }
         }
         if let Err(error) = DiskMap::record(&self.config.data, &self.dirs()) {
-            tracing::warn!(%error, "the directories of the devices cannot be recorded");
+            tracing::warn!(%error, "cannot save the list of device directories");
         }
         Ok(DeviceSlots::new(slots))
     }
@@ -251,7 +251,9 @@ impl Disks {
         let refuse = |text: String| Err(SystemError::Cluster(text));
         let shown = dir.display();
         if !dir.is_absolute() || !dir.is_dir() {
-            return refuse(format!("{shown} is no directory of this host: name it with its whole path"));
+            return refuse(format!(
+                "{shown} is not a directory on this host: give the absolute path of an existing directory"
+            ));
         }
         let known = self.seen.load().devices.iter().map(|(id, _)| *id).collect::<BTreeSet<_>>();
         // What an earlier try has formatted, and the metadata was not told of, is gone on with.
@@ -264,7 +266,7 @@ impl Disks {
             found.cluster == self.opener.cluster() && (!known.contains(&found.slot) || forgotten(found.slot))
         };
         if begun.as_ref().is_some_and(|found| !ours(found)) {
-            return refuse(format!("{shown} is a device already"));
+            return refuse(format!("{shown} is already a device: choose an empty directory"));
         }
         let mut taken = known.clone();
         for other in dirs_of(&self.config)?.iter().filter(|other| other.as_path() != dir) {
@@ -278,14 +280,16 @@ impl Disks {
             dirs.retain(|id, other| absolute(other) != dir || !is_removed(*id));
             if let Some((id, _)) = dirs.iter().find(|(_, other)| absolute(other) == dir) {
                 return refuse(format!(
-                    "{shown} is in the host's configuration already, as device {id}. If its disk is new, run \"holdfast \
-                     device replace {id}\""
+                    "{shown} is already in the host's configuration as device {id}. If its disk is new, \
+                     run \"holdfast device replace {id}\""
                 ));
             }
             let free = || numbers_of(self.host).find(|id| !taken.contains(id) && !dirs.contains_key(id));
             let slot = begun.map(|found| found.slot).or_else(free);
             let Some(slot) = slot else {
-                return refuse("the host has as many devices as it can have".to_owned());
+                return refuse(
+                    "the host has reached its limit of devices: add the disk to another host".to_owned(),
+                );
             };
             dirs.insert(slot, dir.to_owned());
             slot
@@ -315,7 +319,7 @@ impl Disks {
         if topology.devices.iter().all(|(id, _)| *id != device.slot()) {
             crate::health::limits::check_new_device(&topology).map_err(SystemError::Cluster)?;
         }
-        let space = device.space().map_err(io_at("a device"))?;
+        let space = device.space().map_err(io_at("reading the size of a device"))?;
         let spec = DeviceSpec {
             incarnation: device.incarnation(),
             place: self.config.place.clone(),
@@ -327,7 +331,7 @@ impl Disks {
         for outcome in outcomes {
             outcome.accepted().map_err(|rejection| SystemError::Cluster(rejection.to_string()))?;
         }
-        tracing::info!(device = %device.slot(), "a new device belongs to the cluster");
+        tracing::info!(device = %device.slot(), "device added to the cluster");
         Ok(())
     }
 }

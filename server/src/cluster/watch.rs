@@ -85,7 +85,7 @@ impl Watch {
                         self.engine.get().into_iter().for_each(|engine| engine.take_topology(&topology));
                     }
                     Ok(topology) => self.take(taken.insert(topology).clone()),
-                    Err(error) => tracing::warn!(%error, "the cluster's state cannot be read"),
+                    Err(error) => tracing::warn!(%error, "cannot read the cluster topology"),
                 }
                 self.look_after_devices().await;
             }

@@ -20,7 +20,7 @@ pub async fn announce(files: &Files, config: &HostConfig, address: SocketAddr) -
     if address.ip().is_unspecified() {
         reachable.set_ip(Ipv4Addr::LOCALHOST.into());
     }
-    println!("The web app is at {scheme}://{reachable}");
+    println!("Web app:           {scheme}://{reachable}");
     let token = tokio::time::timeout(TOKEN_TIMEOUT, files.new_setup_token()).await;
     match token.map_err(|error| error.to_string()).and_then(|token| token.map_err(|error| error.to_string()))
     {
@@ -29,7 +29,7 @@ pub async fn announce(files: &Files, config: &HostConfig, address: SocketAddr) -
             {
                 Ok(()) => println!("The link that creates the first administrator is in {}", file.display()),
                 Err(error) => {
-                    tracing::warn!(%error, "the setup link cannot be written to {}", file.display())
+                    tracing::warn!(%error, "cannot write the setup link to {}", file.display())
                 }
             }
         }

@@ -53,7 +53,8 @@ impl File<'_> {
         }
         if secret.as_ref().is_some_and(|secret| secret.len() < SECRET_MIN) {
             let text = format!(
-                "the cluster secret needs {SECRET_MIN} characters: make one with \"openssl rand -hex 32\""
+                "the cluster secret must have at least {SECRET_MIN} characters: generate one with \
+                 \"openssl rand -hex 32\""
             );
             self.error(key, &text);
         }

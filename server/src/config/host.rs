@@ -243,7 +243,7 @@ impl HostConfig {
 /// The host's roles, or `None` if none could be read.
 fn roles(file: &mut File<'_>) -> Option<Roles> {
     let listed = file.list("roles", |text| match from_str(text)? {
-        Role::Operator => Err("an operator is no host: the roles are meta, storage and gateway".to_owned()),
+        Role::Operator => Err("\"operator\" is not a host role: use meta, storage or gateway".to_owned()),
         role @ (Role::Meta | Role::Storage | Role::Gateway) => Ok(role),
     })?;
     if listed.is_empty() {
@@ -256,7 +256,7 @@ fn roles(file: &mut File<'_>) -> Option<Roles> {
 fn host_name(text: &str) -> Result<String, String> {
     let letter = |letter: char| letter.is_ascii_alphanumeric() || letter == '-' || letter == '.';
     if text.is_empty() || text.len() > 64 || !text.chars().all(letter) {
-        return Err("a host's name has 1 to 64 letters, digits, hyphens and dots".to_owned());
+        return Err("a host name must have 1 to 64 letters, digits, hyphens and dots".to_owned());
     }
     Ok(text.to_owned())
 }

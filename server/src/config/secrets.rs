@@ -20,7 +20,9 @@ pub fn check_root_key((access, secret): &(String, String)) -> Result<(), String>
     let is_separator = |c: char| c.is_whitespace() || c == '/' || c == ',';
     if access.len() < 3 || secret.len() < 8 || access.contains(is_separator) {
         return Err(
-            "an access key needs 3 characters, without spaces, slashes and commas, and a secret key 8".into(),
+            "the access key must have at least 3 characters and no spaces, slashes or commas, and the \
+             secret key at least 8 characters"
+                .into(),
         );
     }
     Ok(())
@@ -36,7 +38,7 @@ impl File<'_> {
             let _overridden = self.string(file_key);
             return Some(secret);
         }
-        self.reject(key, &format!("put the secret into a file of its own, and name that in `{file_key}`"));
+        self.reject(key, &format!("keep secrets out of this file: put the secret in its own file, and set `{file_key}` to that path"));
         self.parsed(file_key, |path| read(Path::new(path)))
     }
 

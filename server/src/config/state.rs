@@ -132,7 +132,7 @@ fn user_name(name: &str) -> Result<(), String> {
 fn bucket_name(name: &str) -> Result<(), String> {
     if !buckets::is_valid_name(name) || buckets::is_reserved(name) {
         return Err(format!(
-            "{name:?} is no bucket name: use 3 to 63 lower-case letters, digits, dots and hyphens"
+            "{name:?} is not a valid bucket name: use 3 to 63 lower-case letters, digits, dots and hyphens"
         ));
     }
     Ok(())

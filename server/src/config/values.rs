@@ -106,7 +106,7 @@ impl File<'_> {
         self.require(&["dir"]);
         let Some(dir) = self.path("dir") else { return PathBuf::new() };
         if earlier.any(|other| *other == dir) {
-            self.error("dir", &format!("device {} is there twice", dir.display()));
+            self.error("dir", &format!("device {} is listed twice", dir.display()));
         }
         dir
     }
@@ -122,7 +122,7 @@ impl File<'_> {
             Err(_) => Ok(PathBuf::from(dir)),
         })?;
         if let Some((_, twice)) = dirs.iter().enumerate().find(|(at, dir)| dirs[..*at].contains(dir)) {
-            self.error("devices", &format!("device {} is there twice", twice.display()));
+            self.error("devices", &format!("device {} is listed twice", twice.display()));
         }
         Some(dirs)
     }

@@ -142,7 +142,7 @@ impl Figures {
                  `holdfast durability --what-if profile=8+4,hosts=12`."
                     .to_owned(),
             ),
-            (metadata_nines < 11.0, format!("The metadata does not reach eleven nines: have 5 voters, not {}.", self.voters)),
+            (metadata_nines < 11.0, format!("The metadata does not reach eleven nines: use 5 voters instead of {}.", self.voters)),
         ];
         all.into_iter().filter_map(|(applies, text)| applies.then_some(text)).collect()
     }

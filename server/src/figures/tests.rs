@@ -102,8 +102,8 @@ fn mistakes_are_named_and_extremes_stay_numbers() {
     let facts = filled(3, 2, FailureDomain::Node);
     let mut figures = Figures::of(&facts, &[]).unwrap();
     for (text, mistake) in [
-        ("colour=red", "is no figure"),
-        ("afr=NaN", "is no number"),
+        ("colour=red", "is not an input of the estimate"),
+        ("afr=NaN", "is not a number"),
         ("voters", "NAME=VALUE"),
         ("voters=4000000000", "at most"),
     ] {

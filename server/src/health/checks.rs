@@ -121,7 +121,7 @@ impl<'a> Checks<'a> {
                     &format!(" with devices {}", some_of(devices.iter().map(|(id, _)| id.to_string())));
             }
             let action =
-                format!("start it; if it is gone for good, run `holdfast node remove {name} --force`");
+                format!("start it; if it is permanently lost, run `holdfast node remove {name} --force`");
             let is_problem = facts.heartbeats.voters.contains(&id.0)
                 || devices.iter().any(|(_, device)| device.duty == Duty::Serving);
             self.reasons
@@ -258,7 +258,7 @@ impl<'a> Checks<'a> {
             text,
             "stop nothing else; see `holdfast device list`",
         );
-        let text = "placement groups miss devices";
+        let text = "placement groups have devices down";
         count(groups.degraded as u64, Code::GroupsDegraded, text, "see `holdfast device list`");
         let wait = "wait; `holdfast job list` shows the progress";
         count(groups.moving as u64, Code::GroupsMoving, "placement groups are moving", wait);

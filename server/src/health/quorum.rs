@@ -112,8 +112,8 @@ pub(super) fn explain(
         message += ", but they have no leader";
         ("check the network between the members, and their logs", ELECTION_WAIT)
     } else {
-        let action = "start the members that are down, or check the network; if they are gone for good, see \
-                      `holdfast recover --help`";
+        let action = "start the members that are down, or check the network; if they are permanently lost, see \
+         `holdfast recover --help`";
         (action, MINORITY_WAIT)
     };
     if !down.is_empty() {

@@ -69,8 +69,8 @@ impl Sources {
         for dir in dirs {
             match Superblock::read(dir) {
                 Ok(Some(superblock)) => drop(known.insert(superblock.slot, (superblock, dir.clone()))),
-                Ok(None) => tracing::warn!(dir = %dir.display(), "the directory is empty: it is left out"),
-                Err(error) => tracing::warn!(%error, "a disk cannot be read: it is left out"),
+                Ok(None) => tracing::warn!(dir = %dir.display(), "ignoring an empty device directory"),
+                Err(error) => tracing::warn!(%error, "ignoring a disk that cannot be read"),
             }
         }
         let series = DeviceSeries::new(&Registry::new())?;
@@ -83,7 +83,9 @@ impl Sources {
             match opened.map_err(|error| SystemError::Cluster(error.to_string()))? {
                 Ok((device, _)) => drop(local.insert(slot, device)),
                 Err(error @ DeviceError::InUse(_)) => return Err(error.into()),
-                Err(error) => tracing::warn!(device = %slot, %error, "the device is left out"),
+                Err(error) => {
+                    tracing::warn!(device = %slot, %error, "ignoring a device that cannot be opened")
+                }
             }
         }
         Ok(Self { local, storage: storage.to_vec(), operator })
@@ -100,20 +102,24 @@ impl Sources {
         let mut roots: Vec<Root> = Vec::new();
         let mut take = |bytes: Bytes, from: &str| match Root::from_bytes(&bytes) {
             Ok(root) => roots.push(root),
-            Err(error) => tracing::warn!(%from, %error, "a root is left out"),
+            Err(error) => {
+                tracing::warn!(%from, %error, "ignoring an unreadable root record of the metadata archive")
+            }
         };
         self.local.values().filter_map(Device::root).for_each(|(_, bytes)| take(bytes, "a device"));
         for address in &self.storage {
             let Some(operator) = &self.operator else {
                 return Err(SystemError::Cluster(
-                    "asking storage nodes needs the operator's identity: name it with --operator".to_owned(),
+                    "--storage needs the operator identity: pass its directory with --operator".to_owned(),
                 ));
             };
             let target = Target::Any(Role::Storage);
             let node = Remote::new(operator.tls()?, target, address.clone(), BufferPool::new(0));
             match node.call(Method::ReadRoot(proto::ReadRoot {}), Bytes::new(), PATIENCE).await {
                 Ok((_, bytes)) => take(bytes, address),
-                Err(error) => tracing::warn!(%address, %error, "a storage node has no root to give"),
+                Err(error) => {
+                    tracing::warn!(%address, %error, "cannot get the metadata archive's root record from a storage node")
+                }
             }
         }
         let mut best = newest(roots, key)?;
@@ -175,7 +181,7 @@ impl Sources {
     async fn those_there(self, cluster: &str, contents: &Contents) -> Result<LooseDevices, SystemError> {
         let mut devices = LooseDevices::new(self.reach(cluster, contents)?);
         for (device, error) in devices.leave_out_absent().await {
-            tracing::warn!(%device, %error, "a device is left out: its shards are neither read nor missed");
+            tracing::warn!(%device, %error, "ignoring an unreachable device: its shards are not read, and not marked missing");
         }
         Ok(devices)
     }
@@ -196,7 +202,7 @@ impl Sources {
             if let Some(remote) = hosts.get(host) {
                 devices.insert(*id, DeviceAccess::Remote(RemoteDevice::new(*id, remote.clone())));
             } else {
-                tracing::warn!(device = %id, %cluster, "a device is not there");
+                tracing::warn!(device = %id, %cluster, "device not found");
             }
         }
         Ok(devices)
@@ -235,8 +241,9 @@ impl Found {
                 return Ok(Some(piece));
             }
             let pack = self.devices.find(id).await;
-            let pack =
-                pack.map_err(|error| SystemError::Cluster(format!("a device cannot be asked: {error}")))?;
+            let pack = pack.map_err(|error| {
+                SystemError::Cluster(format!("cannot search a device for the metadata archive: {error}"))
+            })?;
             // Of one that was cut off while it was written, nobody was told that it is there.
             let shards = pack.shards.iter().map(|shard| shard.index).collect::<BTreeSet<_>>().len();
             let unasked = self.contents.devices.len().saturating_sub(self.devices.ids().count());
@@ -252,7 +259,8 @@ impl Found {
         // The end of a stream is where nothing is, and not where too little is.
         match there {
             true => Err(SystemError::Cluster(format!(
-                "piece {number} of the archived metadata is there and cannot be read: bring back more devices, and try again"
+                "piece {number} of the metadata archive exists but cannot be read: make more devices \
+                 available, and try again"
             ))),
             false => Ok(None),
         }
@@ -273,7 +281,7 @@ impl Found {
         };
         let piece = tokio::task::spawn_blocking(open).await.ok().flatten();
         if piece.is_none() {
-            tracing::warn!(pack = %pack.id, "a piece of the archive cannot be opened");
+            tracing::warn!(pack = %pack.id, "cannot decrypt or decode a piece of the metadata archive");
         }
         piece
     }
@@ -310,8 +318,7 @@ fn newest(mut roots: Vec<Root>, key: &RecoveryKey) -> Result<(Root, ArchiveKey, 
             Err(error) => refused = Some(error.to_string()),
         }
     }
-    let text = "no device has a root of the metadata's archive: name devices with --device DIR, or storage nodes that run with \
-                --storage HOST:PORT";
+    let text = "no metadata archive was found: name devices with --device DIR, or running storage nodes with --storage HOST:PORT";
     Err(SystemError::Cluster(refused.unwrap_or_else(|| text.to_owned())))
 }
 
@@ -321,9 +328,11 @@ fn newest(mut roots: Vec<Root>, key: &RecoveryKey) -> Result<(Root, ArchiveKey, 
 /// Where a piece of the state cannot be read: nothing is made of it then.
 pub async fn restore(found: &Found, config: &MetaConfig) -> Result<Restore, SystemError> {
     let archive = &found.contents.archive;
-    let state = archive.state.ok_or_else(|| SystemError::Cluster("the root names no state".to_owned()))?;
+    let state = archive
+        .state
+        .ok_or_else(|| SystemError::Cluster("the metadata archive has no complete snapshot".to_owned()))?;
     let missing =
-        |text: String| SystemError::Cluster(format!("{text}: bring back more devices, and try again"));
+        |text: String| SystemError::Cluster(format!("{text}: make more devices available, and try again"));
     let mut restore = Restore::begin(config)?;
     let mut pieces = pin!(found.pieces(state.stream, 0..state.pieces));
     for number in 0..state.pieces {
@@ -331,7 +340,7 @@ pub async fn restore(found: &Found, config: &MetaConfig) -> Result<Restore, Syst
             Some(Piece::State(records)) => restore.records(records)?,
             Some(Piece::Log(_)) | None => {
                 return Err(missing(format!(
-                    "piece {number} of {} of the archived state cannot be read",
+                    "piece {number} of {} of the archived snapshot cannot be read",
                     state.pieces
                 )));
             }
@@ -347,7 +356,7 @@ pub async fn restore(found: &Found, config: &MetaConfig) -> Result<Restore, Syst
             for entry in entries {
                 if !restore.entry(entry.index, entry.term, &entry.data)? {
                     return Err(missing(format!(
-                        "the archived log has a gap behind entry {}",
+                        "the archived log has a gap after entry {}",
                         restore.applied()
                     )));
                 }
@@ -358,7 +367,7 @@ pub async fn restore(found: &Found, config: &MetaConfig) -> Result<Restore, Syst
         drop(pieces);
         if found.goes_on(&log.stream, number).await? {
             return Err(missing(format!(
-                "the archived log cannot be read behind entry {}",
+                "the archived log cannot be read after entry {}",
                 restore.applied()
             )));
         }
@@ -367,18 +376,18 @@ pub async fn restore(found: &Found, config: &MetaConfig) -> Result<Restore, Syst
             && restore.applied() + 1 < next.index
         {
             return Err(missing(format!(
-                "the archived log cannot be read behind entry {}",
+                "the archived log cannot be read after entry {}",
                 restore.applied()
             )));
         }
     }
     println!(
-        "restored the metadata up to entry {} ({began} in the state, the rest from the log)",
+        "Restored the metadata up to log entry {} (the snapshot ends at entry {began}).",
         restore.applied()
     );
     if last_ms != 0 {
         let last = std::time::UNIX_EPOCH + Duration::from_millis(last_ms);
-        println!("the last archived change is of {}", humantime::format_rfc3339_millis(last));
+        println!("The last archived change was made at {}.", humantime::format_rfc3339_millis(last));
     }
     Ok(restore)
 }

@@ -70,16 +70,16 @@ pub async fn compare(meta: &MetaHandle, devices: &LooseDevices) -> Result<(), Sy
         topology.devices.iter().filter(|(id, device)| !reached.contains(id) && device.duty != Duty::Removed);
     let unreached: Vec<String> = unreached.map(|(id, _)| id.to_string()).collect();
     if reached.is_empty() {
-        println!("no device could be reached, so the metadata was not compared with the devices");
+        println!("No device could be reached, so the metadata was not compared with the devices.");
         return Ok(());
     }
     if !unreached.is_empty() {
         println!(
-            "these devices could not be reached, and their shards were not checked: {}",
+            "These devices could not be reached, and their shards were not checked: {}",
             unreached.join(", ")
         );
     }
-    let device = |error| SystemError::Cluster(format!("a device's inventory cannot be read: {error}"));
+    let device = |error| SystemError::Cluster(format!("cannot list the shards of a device: {error}"));
     let mut known = Known { meta, page: VecDeque::new(), after: None, ended: false };
     let mut walk = devices.walk();
     let mut unknown = Vec::new();
@@ -124,8 +124,8 @@ pub async fn compare(meta: &MetaHandle, devices: &LooseDevices) -> Result<(), Sy
         tally.adopted += u64::from(adopt(meta, devices, &groups, &loose, profile).await?);
     }
     println!(
-        "compared the metadata with the devices: {} packs whole, {} lack shards (they are rebuilt), {} of these cannot be read \
-         now, {} taken up that the metadata did not know",
+        "Compared the metadata with the devices: {} packs complete, {} degraded and to be rebuilt ({} of \
+         them unreadable now), {} found only on the devices and registered.",
         tally.whole, tally.lacking, tally.lost, tally.adopted
     );
     Ok(())
@@ -178,7 +178,7 @@ async fn adopt(
     let register = Request::idempotent(Command::RegisterPack(pack));
     let outcome = meta.request(register).await?;
     if let Outcome::Rejected(rejection) = &outcome {
-        tracing::warn!(pack = %loose.id, %rejection, "a pack that the metadata does not know cannot be taken up");
+        tracing::warn!(pack = %loose.id, %rejection, "cannot register a pack found only on the devices");
     }
     if missing.len() > most {
         let report = Command::ReportMissing { shards: vec![(loose.id, pg.epoch, mask(&missing))] };

@@ -217,7 +217,7 @@ fn a_host_cannot_answer_for_another_member() {
     let own = node.variables["LISTEN"].clone();
     node.variables.insert("MEMBERS", format!("{own},{}", own.replace("127.0.0.1", "localhost")));
     node.start();
-    node.until_logged("the host that answers has another `advertise`");
+    node.until_logged("the host at this address has a different `advertise`");
     assert!(!node.dir.join("data/meta").exists());
 }
 
@@ -235,7 +235,10 @@ fn a_host_with_another_secret_is_not_admitted() {
     nodes[1].variables.insert("CLUSTER_SECRET", "short".into());
     let checked = nodes[1].command(&["config", "check", "--env"]).output().unwrap();
     let error = String::from_utf8_lossy(&checked.stderr);
-    assert!(error.contains("HOLDFAST_CLUSTER_SECRET: the cluster secret needs 32 characters"), "{error}");
+    assert!(
+        error.contains("HOLDFAST_CLUSTER_SECRET: the cluster secret must have at least 32 characters"),
+        "{error}"
+    );
 
     nodes[1].variables.insert("CLUSTER_SECRET", SECRET.into());
     nodes[1].start();

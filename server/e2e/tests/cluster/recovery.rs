@@ -70,9 +70,9 @@ fn a_system_whose_metadata_disk_is_lost_comes_back_from_its_devices() {
         holdfast(&["recover", "--from-devices", "--data", &shown, "--key", &other.display().to_string()]);
     assert!(!good && text.contains("a recovery key is written as"), "{text}");
     let text = recover(&["--from-devices", "--data", &shown]);
-    assert!(text.contains("restored the metadata up to entry"), "{text}");
+    assert!(text.contains("Restored the metadata up to log entry"), "{text}");
     let (good, text) = holdfast(&["recover", "--from-devices", "--data", &shown]);
-    assert!(!good && text.contains("there is metadata already"), "{text}");
+    assert!(!good && text.contains("already holds metadata"), "{text}");
 
     let server = Server::start(&data, &["--accept-lost"]);
     let client = server.client();
@@ -190,7 +190,7 @@ fn a_cluster_whose_members_are_all_wiped_comes_back_from_its_devices() {
         "--storage",
         &last,
     ]);
-    assert!(text.contains("recovered as host"), "{text}");
+    assert!(text.contains("Recovered as host"), "{text}");
     cluster.script("start", &["meta-1"]);
     cluster.script("start", &["storage-2"]);
     cluster.until("the recovered member leads", |status| {
@@ -217,7 +217,10 @@ fn one_member_that_is_left_goes_on_alone() {
     }
     let config = cluster.dir("meta-2").join("config.toml").display().to_string();
     let text = recover(&["--force-survivor", "--config", &config]);
-    assert!(text.contains("meta-2 goes on alone, without meta-1, meta-3"), "{text}");
+    assert!(
+        text.contains("meta-2 is now the only metadata member. Removed members: meta-1, meta-3"),
+        "{text}"
+    );
     cluster.script("start", &["meta-2"]);
     cluster.until_healthy();
     check_all(&cluster.client(1), 0..9);

@@ -165,7 +165,7 @@ fn damaged_metadata_is_refused_and_never_served() {
     assert!(cases >= 6 && refusals >= 3, "{refusals} of {cases} cases were refused: {meta:?}");
     // All of it gone, devices still there.
     std::fs::remove_dir_all(original.join("meta")).expect("a removal");
-    assert!(refused(&original, &[]).contains("metadata of this system is gone"));
+    assert!(refused(&original, &[]).contains("the metadata is missing"));
     for file in ["cluster.toml", "identity.toml"] {
         std::fs::remove_file(original.join(file)).expect("a removal");
     }
