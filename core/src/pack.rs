@@ -66,11 +66,11 @@ pub struct Entry {
 pub enum PackError {
     #[error("the pack has no footer")]
     NoFooter,
-    #[error("the pack's table of contents does not have the hash that its footer names")]
+    #[error("the pack's table of contents does not match the hash in its footer")]
     Hash,
     #[error("the pack's table of contents points outside the pack")]
     Bounds,
-    #[error("the pack names a codec that this version does not know")]
+    #[error("the pack uses a compression codec that this release does not support")]
     Codec,
 }
 

@@ -15,7 +15,7 @@ pub struct Profile {
 /// A profile that cannot be used.
 #[derive(Debug, Error, PartialEq, Eq)]
 pub enum ProfileError {
-    #[error("an erasure profile is written K+M, as in 4+2; got {0:?}")]
+    #[error("an erasure profile must be K+M, such as 4+2; got {0:?}")]
     Syntax(String),
     #[error(
         "an erasure profile needs at least 1 data and 1 parity shard, and {SHARDS_MAX} together at most; got {0}+{1}"

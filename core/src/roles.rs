@@ -94,7 +94,7 @@ impl fmt::Display for Roles {
 
 /// A name that is no role's.
 #[derive(Debug, Error, PartialEq, Eq)]
-#[error("{0:?} is no role: there are meta, storage and gateway")]
+#[error("{0:?} is not a role: use meta, storage or gateway")]
 pub struct RoleError(String);
 
 impl FromStr for Role {

@@ -14,7 +14,7 @@ pub struct Place {
 
 /// A place that is not written `zone/rack/node`.
 #[derive(Debug, Error, PartialEq, Eq)]
-#[error("a place is written ZONE/RACK/NODE, none of them empty; got {0:?}")]
+#[error("a place must be ZONE/RACK/NODE, with no empty part; got {0:?}")]
 pub struct PlaceError(String);
 
 impl FromStr for Place {
@@ -59,7 +59,7 @@ impl fmt::Display for FailureDomain {
 
 /// A name that is no failure domain's.
 #[derive(Debug, Error, PartialEq, Eq)]
-#[error("{0:?} is no failure domain: there are device, node, rack and zone")]
+#[error("{0:?} is not a failure domain: use device, node, rack or zone")]
 pub struct DomainError(String);
 
 impl FromStr for FailureDomain {

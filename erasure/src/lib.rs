@@ -21,7 +21,7 @@ pub enum ErasureError {
     TooFew { have: usize, need: usize },
     #[error("shards of one pack have different lengths")]
     Lengths,
-    #[error("a shard's index is not below the profile's total, or is there twice")]
+    #[error("a shard index is out of range for the profile, or appears twice")]
     Index,
 }
 

@@ -16,8 +16,8 @@ use std::{
 /// # Errors
 /// Where the file system refuses; the old content is still there then.
 pub fn replace(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
-    let parent = path.parent().ok_or_else(|| io::Error::other("a file needs a directory"))?;
-    let mut name = path.file_name().ok_or_else(|| io::Error::other("a file needs a name"))?.to_owned();
+    let parent = path.parent().ok_or_else(|| io::Error::other("the path has no parent directory"))?;
+    let mut name = path.file_name().ok_or_else(|| io::Error::other("the path has no file name"))?.to_owned();
     name.push(".new");
     let temporary = parent.join(name);
     let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(&temporary)?;

@@ -8,7 +8,7 @@
 ///
 /// This is for the metadata log and state. A data disk whose fsync fails is taken out of service instead.
 pub fn fail_stop(what: &str, error: &dyn std::fmt::Display) -> ! {
-    tracing::error!(what, %error, "stopping: the disk failed, and what is on it must be read again");
+    tracing::error!(what, %error, "stopping after a fatal metadata error: check the disk, then restart");
     eprintln!(
         "holdfast stops: {what}: {error}. Check the disk, then start again: nothing that was acknowledged is lost."
     );

@@ -240,7 +240,7 @@ impl Remote {
         let unreachable =
             |reason: String| NetError::Unreachable { address: self.inner.address.clone(), reason };
         if slot.retry_at.is_some_and(|at| at > Instant::now()) {
-            return Err(unreachable("it could not be reached a moment ago".to_owned()));
+            return Err(unreachable("the last connection attempt failed a moment ago".to_owned()));
         }
         match self.connect(&mut slot.lookup).await {
             Ok(connection) => {

@@ -54,7 +54,13 @@ impl Lookup {
 
 async fn look_up(address: String) -> Result<Vec<SocketAddr>, String> {
     let found = timeout(LOOKUP, lookup_host(address)).await.map_err(|_| "the name lookup timed out")?;
-    Ok(found.map_err(|error| error.to_string())?.collect())
+    Ok(found.map_err(|error| lookup_failure(&error))?.collect())
+}
+
+fn lookup_failure(error: &std::io::Error) -> String {
+    let text = error.to_string();
+    let cause = text.trim_start_matches("failed to lookup address information: ");
+    format!("the name cannot be resolved ({cause})")
 }
 
 /// Tries the addresses in order, with overlapping attempts, and returns the first connection.
@@ -84,7 +90,7 @@ pub(crate) async fn first_to_answer(
             }
         }
     };
-    timeout(CONNECT, racing).await.map_err(|_| "it does not answer")?
+    timeout(CONNECT, racing).await.map_err(|_| "the connection timed out")?
 }
 
 #[cfg(test)]

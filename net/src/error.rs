@@ -9,14 +9,14 @@ pub enum NetError {
     #[error("{address} cannot be reached: {reason}")]
     Unreachable { address: String, reason: String },
     /// The connection broke after the call was sent. It may have been carried out.
-    #[error("the connection to {0} broke before an answer came")]
+    #[error("the connection to {0} was lost before the response arrived")]
     Broken(String),
     #[error("{0} did not answer in time")]
     Deadline(String),
     /// The other side answered, and this is its answer.
     #[error(transparent)]
     Failed(#[from] Failure),
-    #[error("{0} answered with something else than was asked for")]
+    #[error("{0} sent an unexpected response")]
     Protocol(String),
 }
 

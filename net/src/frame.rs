@@ -57,7 +57,7 @@ pub struct Frame {
 }
 
 fn malformed(what: &str) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("a frame has {what}"))
+    io::Error::new(io::ErrorKind::InvalidData, format!("invalid frame: {what}"))
 }
 
 /// Reads the next frame; `None` where the connection ends between two.
@@ -77,19 +77,19 @@ pub async fn read(
     source.read_exact(&mut header[first..]).await?;
     let [version, kind, _, _, rest @ ..] = header;
     if version != VERSION {
-        return Err(malformed("a version that is not known"));
+        return Err(malformed("unknown protocol version"));
     }
     let kind = match kind {
         1 => Kind::Call,
         2 => Kind::Reply,
         3 => Kind::Cancel,
-        _ => return Err(malformed("a kind that is not known")),
+        _ => return Err(malformed("unknown kind")),
     };
     let mut rest = rest.as_slice();
     let (head_len, payload_len) = (rest.get_u32_le() as usize, rest.get_u32_le() as usize);
     let call = rest.get_u64_le();
     if head_len > limits.head || payload_len > limits.payload {
-        return Err(malformed("more bytes than frames may have"));
+        return Err(malformed("too large"));
     }
     let mut head = vec![0; head_len];
     source.read_exact(&mut head).await?;

@@ -16,16 +16,18 @@ const CONNECT: Duration = Duration::from_secs(10);
 /// What went wrong, in words for an operator.
 pub async fn connect(url: &str, authority: Option<&str>) -> Result<TlsStream<TcpStream>, String> {
     let Some(pem) = authority else {
-        return Err("name the cluster's authority with --ca: OPERATOR/ca.pem".to_owned());
+        return Err(
+            "pass the cluster's CA certificate with --ca: it is ca.pem in the operator directory".to_owned()
+        );
     };
     let address = url.strip_prefix("https://").map(|rest| rest.trim_end_matches('/'));
     let address = address.filter(|address| address.contains(':'));
     let address = address.ok_or_else(|| format!("{url} is not https://HOST:PORT"))?;
     let mut roots = RootCertStore::empty();
-    let certificate = pem::parse(pem).map_err(|error| format!("the authority's certificate: {error}"))?;
+    let certificate = pem::parse(pem).map_err(|error| format!("invalid CA certificate: {error}"))?;
     roots
         .add(CertificateDer::from(certificate.into_contents()))
-        .map_err(|error| format!("the authority's certificate: {error}"))?;
+        .map_err(|error| format!("invalid CA certificate: {error}"))?;
     let config = ClientConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&TLS13])
         .map_err(|error| error.to_string())?
@@ -37,5 +39,5 @@ pub async fn connect(url: &str, authority: Option<&str>) -> Result<TlsStream<Tcp
         TlsConnector::from(Arc::new(config)).connect(name, stream).await
     };
     let connected = timeout(CONNECT, connecting).await.map_err(|_| format!("{address} does not answer"))?;
-    connected.map_err(|error| format!("{address}: {error}"))
+    connected.map_err(|error| format!("{address}: {}", crate::transport::explain(&error)))
 }

@@ -104,7 +104,7 @@ pub async fn serve(listener: Listener, handler: Arc<dyn Handler>, pool: BufferPo
             Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => continue,
             // Out of descriptors or memory, or the network's own trouble: it passes.
             Err(error) => {
-                tracing::warn!(%error, "a connection could not be taken: others wait");
+                tracing::warn!(%error, "cannot accept a connection on the cluster port; will retry");
                 tokio::time::sleep(ACCEPT_PAUSE).await;
                 continue;
             }
@@ -124,7 +124,7 @@ pub async fn serve(listener: Listener, handler: Arc<dyn Handler>, pool: BufferPo
                 timeout(STRANGER_LIFE, served).await.unwrap_or(Ok(()))
             };
             if let Err(error) = CALLER_ADDRESS.scope(address, served).await {
-                tracing::debug!(%error, "a peer's connection ended");
+                tracing::debug!(%error, "peer connection closed");
             }
             drop(permit);
         });
@@ -166,7 +166,7 @@ async fn connection(
                 aborted.iter().for_each(AbortHandle::abort);
                 continue;
             }
-            Kind::Reply => return Err(io::Error::other("a caller sent a reply")),
+            Kind::Reply => return Err(io::Error::other("the peer sent a reply instead of a request")),
         }
         let Ok(permit) = calls.clone().acquire_owned().await else { return Ok(()) };
         let call = Call::decode(frame.head).map_err(io::Error::other)?;
@@ -178,9 +178,11 @@ async fn connection(
         let work = match call.method {
             Some(Method::Join(join)) => handler.call(caller, Method::Join(join), frame.payload),
             // Checked here, so that no handler can forget it.
-            Some(_) if caller == Caller::Stranger => refuse(Code::Denied, "a certificate is needed"),
+            Some(_) if caller == Caller::Stranger => {
+                refuse(Code::Denied, "this request needs a host or operator certificate")
+            }
             Some(method) => handler.call(caller, method, frame.payload),
-            None => refuse(Code::Unimplemented, "this process does not know the method: upgrade it"),
+            None => refuse(Code::Unimplemented, "this host does not support the request: upgrade it"),
         };
         let patience = Duration::from_millis(u64::from(call.timeout_ms)).min(PATIENCE_MAX);
         let task = async move {
@@ -189,7 +191,7 @@ async fn connection(
                 let _unheard = timeout(HANDSHAKE, work).await;
                 None
             } else {
-                let late = Err(Failure::new(Code::Deadline, "the call took too long"));
+                let late = Err(Failure::new(Code::Deadline, "the request timed out"));
                 Some(timeout(patience, work).await.unwrap_or(late))
             };
             done.lock().unwrap_or_else(PoisonError::into_inner).remove(&id);
@@ -224,7 +226,9 @@ fn span_name(method: &Method) -> &'static str {
 /// Refuses an answer that the caller would take for no frame: its connection would end, with all that others wait for.
 fn check_size((result, payload): (reply::Result, Bytes)) -> Answer {
     match payload.len() > PAYLOAD_MAX {
-        true => Err(Failure::new(Code::Range, "the answer is longer than a frame may be: ask for less")),
+        true => {
+            Err(Failure::new(Code::Range, "the response exceeds the frame size limit: request less data"))
+        }
         false => Ok((result, payload)),
     }
 }

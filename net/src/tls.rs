@@ -294,7 +294,7 @@ impl ServerCertVerifier for Pinned {
             self.authority.is_none_or(|hash| Sha256::digest(der.as_ref())[..] == hash)
         };
         let authority = intermediates.iter().find(pinned).ok_or_else(|| {
-            rustls::Error::General("it belongs to another cluster than the token".to_owned())
+            rustls::Error::General("the token is for another cluster than this host's".to_owned())
         })?;
         let mut roots = RootCertStore::empty();
         roots.add(authority.clone().into_owned())?;
@@ -310,7 +310,7 @@ impl ServerCertVerifier for Pinned {
         _: &CertificateDer<'_>,
         _: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        Err(rustls::Error::General("TLS 1.2 is not spoken".to_owned()))
+        Err(rustls::Error::General("TLS 1.2 is not supported".to_owned()))
     }
 
     fn verify_tls13_signature(

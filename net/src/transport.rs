@@ -76,6 +76,32 @@ fn buffered(stream: TcpStream) -> BufReader<TcpStream> {
     BufReader::with_capacity(128 << 10, stream)
 }
 
+/// Explains a failed connection or TLS handshake to an operator.
+pub(crate) fn explain(error: &io::Error) -> String {
+    use rustls::CertificateError::{
+        BadSignature, Expired, ExpiredContext, NotValidForName, NotValidForNameContext, NotValidYet,
+        NotValidYetContext, UnknownIssuer,
+    };
+    if error.kind() == io::ErrorKind::ConnectionRefused {
+        return "connection refused: check that Holdfast is running there".to_owned();
+    }
+    let text = match error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
+        Some(rustls::Error::General(text)) => text.as_str(),
+        Some(rustls::Error::InvalidCertificate(UnknownIssuer | BadSignature)) => {
+            "its certificate was not issued by this cluster"
+        }
+        Some(rustls::Error::InvalidCertificate(
+            Expired | ExpiredContext { .. } | NotValidYet | NotValidYetContext { .. },
+        )) => "its certificate has expired or is not valid yet: check the clocks of both hosts",
+        Some(rustls::Error::InvalidCertificate(NotValidForName | NotValidForNameContext { .. })) => {
+            "its certificate is for another host or role: check the address"
+        }
+        Some(rustls::Error::InvalidMessage(_)) => "the response is not TLS: check the port",
+        Some(_) | None => return error.to_string(),
+    };
+    text.to_owned()
+}
+
 /// TLS over TCP.
 pub struct Tcp;
 
@@ -87,7 +113,7 @@ impl Transport for Tcp {
         address: &'a str,
     ) -> BoxFuture<'a, Result<(Source, Sink), String>> {
         Box::pin(async move {
-            let say = |error: io::Error| error.to_string();
+            let say = |error: io::Error| explain(&error);
             let stream = TcpStream::connect(address).await.map_err(say)?;
             prepare(&stream).map_err(say)?;
             let (connector, name) = tls.connector(target).map_err(|error| error.to_string())?;
@@ -141,9 +167,8 @@ pub(crate) fn caller_of(
     certificates: Option<&[rustls::pki_types::CertificateDer<'static>]>,
 ) -> io::Result<Caller> {
     match certificates {
-        Some([certificate, ..]) => {
-            Caller::of(certificate).ok_or_else(|| io::Error::other("a certificate names nobody"))
-        }
+        Some([certificate, ..]) => Caller::of(certificate)
+            .ok_or_else(|| io::Error::other("the peer's certificate names no host or operator")),
         Some([]) | None => Ok(Caller::Stranger),
     }
 }
@@ -156,6 +181,6 @@ pub fn named(name: &str) -> Result<Arc<dyn Transport>, String> {
     match name {
         "tcp" => Ok(Arc::new(Tcp)),
         "quic" => Ok(Arc::new(Quic::default())),
-        _ => Err(format!("{name:?} is no transport: there are tcp and quic")),
+        _ => Err(format!("{name:?} is not a transport: use tcp or quic")),
     }
 }

@@ -9,15 +9,18 @@ use thiserror::Error;
 pub enum LinkError {
     #[error("the connection failed: {0}")]
     Io(#[from] io::Error),
-    #[error("the other side does not speak this protocol: {0}")]
+    #[error("sync protocol error: {0}")]
     Malformed(&'static str),
-    #[error("the server's certificate is another one than {0}: somebody may be in between")]
+    #[error(
+        "the server's certificate does not match the expected fingerprint {0}: the server was set up again, \
+     or the connection is intercepted"
+    )]
     OtherServer(String),
     #[error("{}", .0.message)]
     Refused(Failure),
-    #[error("{0} is no address: write HOST:PORT")]
+    #[error("{0} is not an address: use HOST:PORT")]
     BadAddress(String),
-    #[error("the certificate: {0}")]
+    #[error("TLS error: {0}")]
     Tls(String),
 }
 

@@ -440,7 +440,7 @@ mod tests {
             "f.toml:4: \"soon\"",
             "f.toml:5: access_key needs",
             "f.toml:8: a place",
-            "f.toml:10: device a is there twice",
+            "f.toml:10: device a is listed twice",
             "needs 6 devices, and there are 2",
         ] {
             assert!(error.contains(expected), "{expected:?} is missing in {error}");

@@ -105,7 +105,7 @@ fn until(what: &str, mut check: impl FnMut() -> bool) -> Result<(), String> {
     let start = Instant::now();
     while !check() {
         if start.elapsed() > SOON {
-            return Err(format!("{what} does not come about"));
+            return Err(format!("timed out waiting for {what}"));
         }
         thread::park_timeout(Duration::from_millis(100));
     }
@@ -231,7 +231,7 @@ impl Lab {
             })?;
             self.launch(at, &["--join", &seed, "--token", &token])?;
             let identity = self.hosts[at].dir.join("data/identity.toml");
-            until("a host joins", || identity.exists())?;
+            until("a host to join", || identity.exists())?;
         }
         self.until_healthy()?;
         (0..self.hosts.len()).try_for_each(|at| self.until_serving(at))
@@ -305,7 +305,9 @@ impl Lab {
         let address: SocketAddr = format!("{}:{port}", host.address)
             .parse()
             .map_err(|error: std::net::AddrParseError| error.to_string())?;
-        until("a host serves", || TcpStream::connect_timeout(&address, Duration::from_secs(1)).is_ok())
+        until("a host to accept connections", || {
+            TcpStream::connect_timeout(&address, Duration::from_secs(1)).is_ok()
+        })
     }
 
     /// Ends a host's process without a chance to do anything.

@@ -169,9 +169,9 @@ impl Worker {
 pub fn read(client: &Client, key: &str, seed: u64) -> Result<bool, String> {
     match client.try_request("GET", key, &[], &[], b"") {
         Ok(Response { status: 200, body: found, .. }) if found == body(seed) => Ok(true),
-        Ok(Response { status: 200, .. }) => Err(format!("{key} has other bytes than were written")),
+        Ok(Response { status: 200, .. }) => Err(format!("{key} returned different bytes than were written")),
         Ok(Response { status: 500.., .. }) | Err(_) => Ok(false),
-        Ok(other) => Err(format!("{key} was acknowledged, and is answered {}", other.status)),
+        Ok(other) => Err(format!("{key} was acknowledged, but reading it returned status {}", other.status)),
     }
 }
 

@@ -75,14 +75,14 @@ impl Fault {
             Self::KillTwo(one, two) => format!("kill -9 {} and {}", name(one), name(two)),
             Self::Pause(at) => format!("pause {}", name(at)),
             Self::Isolate(at) => format!("isolate {}", name(at)),
-            Self::Deafen(at) => format!("{} hears nobody", name(at)),
+            Self::Deafen(at) => format!("drop incoming packets of {}", name(at)),
             Self::CutRack(rack) => format!("cut off rack {rack}"),
             Self::Lose(percent) => format!("lose {percent} % of all packets"),
             Self::Wipe(at) => format!("wipe the disk of {}", name(at)),
             Self::Damage(at) => format!("flip bytes on the disk of {}", name(at)),
             Self::Fill(at) => format!("fill the disk of {}", name(at)),
-            Self::RollingRestart => "restart everything, one after another".to_owned(),
-            Self::Upgrade => "upgrade every other old process, one after another".to_owned(),
+            Self::RollingRestart => "rolling restart of all hosts".to_owned(),
+            Self::Upgrade => "rolling upgrade of every second host on the old release".to_owned(),
         }
     }
 
@@ -116,7 +116,7 @@ impl Fault {
                 }
             }
             Self::Wipe(at) => {
-                let device = lab.device_of(*at).ok_or("the device is not known")?;
+                let device = lab.device_of(*at).ok_or("the host has no device")?;
                 lab.kill(*at);
                 empty(&lab.disk(*at))?;
                 lab.order(&["device", "replace", &device])?;
@@ -212,5 +212,5 @@ fn damage(disk: &std::path::Path, random: &mut StdRng) -> Result<(), String> {
             }
         }
     }
-    if flipped > 0 { Ok(()) } else { Err("there was nothing to damage".to_owned()) }
+    if flipped > 0 { Ok(()) } else { Err("the disk has no data to damage".to_owned()) }
 }

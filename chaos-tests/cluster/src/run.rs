@@ -38,8 +38,8 @@ impl Report {
         }
         let _infallible = writeln!(
             text,
-            "\n{} operations answered, {} refused (503), {} unknown; {} registers checked for linearizability; {} acknowledged \
-             objects read back; well again {:.1} s after the last fault.\n",
+            "\n{} operations answered, {} refused (503), {} unknown; {} registers checked for \
+             linearizability; {} acknowledged objects read back; healthy {:.1} s after the last fault.\n",
             self.operations, self.refused, self.unknown, self.registers, self.objects, self.healed_after
         );
         match self.violations.as_slice() {
@@ -98,7 +98,7 @@ pub fn run(
         report.violations.push(format!("only {} operations were answered", report.operations));
     }
     if report.faults.is_empty() {
-        report.violations.push("no fault landed".to_owned());
+        report.violations.push("no fault was injected".to_owned());
     }
     if !report.violations.is_empty() {
         report.violations.push(lab.logs());
@@ -139,7 +139,7 @@ fn torment(
             thread::park_timeout(Duration::from_millis(50));
         }
         if load.done() < before + 50 {
-            return Err(format!("nothing goes on after: {}", fault.describe(lab)));
+            return Err(format!("the workload made no progress after this fault: {}", fault.describe(lab)));
         }
     }
     Ok(())

@@ -69,7 +69,8 @@ impl Registers {
         let tag = answer.headers.get("etag").cloned().unwrap_or_default();
         Ok(match (call, answer.status) {
             (Call::Read, 200) => {
-                let value = value_of(&answer.body).ok_or_else(|| format!("{key} holds what nobody wrote"))?;
+                let value = value_of(&answer.body)
+                    .ok_or_else(|| format!("{key} holds a value that no client wrote"))?;
                 self.known.insert(key.to_owned(), (value, tag));
                 Outcome::Found(Some(value))
             }

@@ -24,9 +24,11 @@ const PIECES: &str = "holdfast 2026 contents of archived pieces";
 /// Bytes that cannot be opened: another key's, or damaged.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum SealError {
-    #[error("the {0} cannot be opened with this key: it is another cluster's, or damaged")]
+    #[error(
+        "the {0} cannot be decrypted: the recovery key is wrong or belongs to another cluster, or the data is damaged"
+    )]
     Sealed(&'static str),
-    #[error("the {0} is malformed, or of a newer version")]
+    #[error("the {0} is malformed, or was written by a newer release")]
     Malformed(&'static str),
     #[error("a recovery key is written as {PREFIX} and {} digits", 64 + CHECK)]
     Written,
@@ -131,7 +133,7 @@ impl ArchiveKey {
     /// # Errors
     /// Where it was wrapped under another key.
     pub fn unwrap(recovery: &RecoveryKey, wrapped: &[u8]) -> Result<Self, SealError> {
-        let what = "recovery key's box";
+        let what = "metadata archive's key";
         let bytes = open(what, &recovery.0, b"archive key", wrapped)?;
         Ok(Self(bytes.try_into().map_err(|_| SealError::Malformed(what))?))
     }

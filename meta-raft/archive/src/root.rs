@@ -14,7 +14,7 @@ use holdfast_meta_raft_machine::{
 };
 use serde::{Deserialize, Serialize};
 
-const WHAT: &str = "root";
+const WHAT: &str = "metadata archive's root record";
 
 /// The newest root counts: raft's term, and a counter within it.
 pub type RootVersion = (u64, u64);

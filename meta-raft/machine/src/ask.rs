@@ -105,7 +105,7 @@ impl Ask {
     /// # Errors
     /// Where the bytes are no question that this binary knows.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, DecodeError> {
-        codec::decode("a question", bytes)
+        codec::decode("a metadata query", bytes)
     }
 }
 

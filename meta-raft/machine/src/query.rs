@@ -359,7 +359,8 @@ pub fn reclaimable(view: &(impl View + ?Sized), limit: usize) -> Result<Vec<Pack
     scan_prefix(view, &keys::table(Table::Reclaim), limit)?
         .iter()
         .map(|(key, _)| {
-            keys::parse_ranked_pack(key).ok_or_else(|| KvError::Storage("a queue names no pack".to_owned()))
+            keys::parse_ranked_pack(key)
+                .ok_or_else(|| KvError::Storage("a key of a pack queue is malformed".to_owned()))
         })
         .collect()
 }

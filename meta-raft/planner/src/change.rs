@@ -83,7 +83,7 @@ pub fn change(
 /// Why a device gives a slot away.
 fn why(device: Option<&Device>) -> &'static str {
     match device.map(|device| device.duty) {
-        None => "it is not the pool's",
+        None => "it is not in the pool",
         Some(Duty::Out) => "it is out",
         Some(Duty::Removed) => "it was removed",
         Some(Duty::Draining) => "it is draining",
@@ -203,7 +203,7 @@ impl<'a> Work<'a> {
             match best {
                 Some(to) => self.take(step(to)),
                 None => stuck.push(format!(
-                    "group {}: no device may take over from device {} ({}): add one in another {}",
+                    "group {}: no device can replace device {} ({}): add one in another {}",
                     self.groups[group].id,
                     old.id,
                     why(old.record),

@@ -44,7 +44,8 @@ impl std::fmt::Display for PlanError {
             Self::TooFewDomains { domain, have, need } => {
                 write!(
                     f,
-                    "to survive the loss of one {domain:?} the profile needs {need} of them, and there are {have}"
+                    "to survive the loss of one {domain}, the profile needs {need} {domain}s, and there \
+                     are {have}"
                 )
             }
         }

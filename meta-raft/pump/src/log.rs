@@ -39,9 +39,10 @@ pub enum LogError {
     #[error("the raft log is damaged: {0}")]
     Damaged(String),
     #[error(
-        "the raft log ends at entry {last}, but entry {watermark} was acknowledged: its end was lost. Do not start this \
-         member on it, nor on a copy of its directory from before: what it acknowledged would be forgotten. Remove this \
-         member, and let it join again with an empty directory; if it is the only one, see \"holdfast recover\""
+        "the raft log ends at entry {last}, but entry {watermark} was acknowledged: its end was lost. Do \
+         not start this member on this log or on an older copy, which would lose acknowledged changes. \
+         Remove this member, and let it join again with an empty directory; if it is the only member, see \
+         \"holdfast recover\""
     )]
     LostTail { last: u64, watermark: u64 },
 }
@@ -155,7 +156,9 @@ impl<S: Store, N: SnapshotSource> RaftLog<S, N> {
     }
 
     fn load(&mut self, truncated: &[u8]) -> Result<(), LogError> {
-        let pair: [u8; 16] = truncated.try_into().map_err(|_| LogError::Damaged("its start".to_owned()))?;
+        let pair: [u8; 16] = truncated
+            .try_into()
+            .map_err(|_| LogError::Damaged("its start marker is malformed".to_owned()))?;
         let (index, term) = pair.split_at(8);
         let number = |bytes: &[u8]| bytes.iter().fold(0, |sum, &byte| sum << 8 | u64::from(byte));
         self.truncated = (number(index), number(term));
@@ -421,7 +424,7 @@ pub fn read_entries(
 /// Where the store fails, or has a log.
 pub fn begin_at(store: &impl Store, index: u64, term: u64, member: MemberId) -> Result<(), LogError> {
     if store.get(b"t")?.is_some() {
-        return Err(LogError::Damaged("there is a log already".to_owned()));
+        return Err(LogError::Damaged("a log already exists".to_owned()));
     }
     let members = ConfState { voters: vec![member.0], ..ConfState::default() };
     let hard_state = HardState { term, vote: 0, commit: index };

@@ -363,14 +363,14 @@ impl<S: Store, N: SnapshotSource> Pump<S, N> {
         match kind {
             EntryType::EntryNormal => return Ok(CommittedEntry { index, context, data }),
             EntryType::EntryConfChange => {
-                return Err(LogError::Damaged("a change of no known kind".into()).into());
+                return Err(LogError::Damaged("unknown kind of membership change".into()).into());
             }
             EntryType::EntryConfChangeV2 => {}
         }
         // After a restart, changes come again that are in force already.
         if index > self.node.store().members_since() {
             let change = ConfChangeV2::decode(&data[..])
-                .map_err(|error| LogError::Damaged(format!("a change of members: {error}")))?;
+                .map_err(|error| LogError::Damaged(format!("cannot decode a membership change: {error}")))?;
             match self.node.apply_conf_change(&change) {
                 Ok(members) => self.node.mut_store().set_members(members, index)?,
                 // It makes no sense for these members, to any of them: nothing changes.

@@ -98,11 +98,11 @@ impl Collector {
         match result.await.map_err(|_| MetaError::Stopped)?? {
             Ok(audited) => {
                 self.meta.metrics().audits.inc();
-                tracing::info!(?audited, "every reference counter is right");
+                tracing::debug!(?audited, "reference audit passed");
             }
             Err(mismatch) => {
                 let reason = mismatch.0;
-                tracing::error!(%reason, "a reference counter is wrong: garbage collection is stopped, nothing more is deleted");
+                tracing::error!(%reason, "reference audit found a wrong counter: garbage collection is stopped");
                 self.meta.request(Request::idempotent(Command::StopCollection { reason })).await?;
             }
         }

@@ -162,7 +162,7 @@ impl Driver {
         let Ok((total, free)) = durable::space(&self.dir) else { return };
         let room = Room::on(total, free);
         if self.known.rooms.note(HostId(self.me.0), room) && room != Room::All {
-            tracing::error!(dir = %self.dir.display(), free, "the disk of the metadata is nearly full: give it more room");
+            tracing::error!(dir = %self.dir.display(), free, "metadata disk nearly full: free space on its file system");
         }
         // Who leads refuses for all: others send everything on.
         let voters = if self.pump.leads() { self.pump.log().voters() } else { &[] };
@@ -225,13 +225,13 @@ impl Driver {
                 self.gather(message, &snapshot.data, snapshot.index)
             }
             Ok(Envelope { snapshot: None, .. }) => self.step(&message),
-            Err(error) => tracing::warn!(%error, "a message of another member is ignored"),
+            Err(error) => tracing::warn!(%error, "ignoring an invalid message from another metadata member"),
         }
     }
 
     fn step(&mut self, message: &[u8]) {
         if let Err(error) = self.pump.step(message) {
-            tracing::warn!(%error, "a message of another member is ignored");
+            tracing::warn!(%error, "ignoring an invalid message from another metadata member");
         }
     }
 
@@ -244,14 +244,14 @@ impl Driver {
             Ticket::from_bytes(ticket).and_then(|ticket| Ok((ticket, self.store.begin_gathering(ticket)?)));
         let (ticket, gathering) = match begun {
             Ok(begun) => begun,
-            Err(error) => fail_stop("the metadata store, to take over a snapshot", &error),
+            Err(error) => fail_stop("preparing the metadata store for a snapshot", &error),
         };
         self.gathering = true;
         tracing::info!(
             index,
             from = ticket.member,
             resumed = gathering.is_resumed(),
-            "taking over the metadata from another member"
+            "copying the metadata from another member"
         );
         let (peers, back) = (self.peers.clone(), self.back.clone());
         runtime.spawn(async move {
@@ -265,7 +265,7 @@ impl Driver {
         match result.and_then(|index| self.store.gathered(index)) {
             Ok(()) => {
                 if let Err(error) = self.pump.take_snapshot(&message) {
-                    tracing::warn!(%error, "the metadata that was taken over is not used");
+                    tracing::warn!(%error, "cannot install the metadata copied from another member");
                 }
                 // Installed before another message can begin to gather anew.
                 if let Err(error) = self.drain() {
@@ -273,7 +273,7 @@ impl Driver {
                 }
             }
             // The leader sends it again.
-            Err(error) => tracing::warn!(%error, "the metadata could not be taken over yet"),
+            Err(error) => tracing::warn!(%error, "cannot copy the metadata from another member; will retry"),
         }
         self.gathering = false;
     }

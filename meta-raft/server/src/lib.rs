@@ -83,12 +83,13 @@ impl MetaConfig {
 #[derive(Debug, Error)]
 pub enum MetaError {
     #[error(
-        "the metadata store is damaged or unreadable: {0}. Nothing was changed. Where only the disk is at fault, repair it \
-             and start again. If other members are left, remove this one and let it join again with an empty directory; an \
-             older copy of its directory would forget what it has acknowledged. If it is the only one, see \"holdfast recover\""
+        "the metadata store is damaged or unreadable: {0}. Nothing was changed. If the disk is at fault, \
+         repair it and start again. Otherwise remove this member and let it join again with an empty \
+         directory. Do not restore an older copy, which would lose acknowledged changes. If it is the \
+         only member, see \"holdfast recover\""
     )]
     Store(#[from] KvError),
-    #[error("the metadata is of cluster version {0}, which this binary does not know: upgrade it")]
+    #[error("the metadata has cluster version {0}, which this binary does not support: upgrade it")]
     Version(u32),
     #[error("the metadata log cannot be used: {0}")]
     Log(#[from] LogError),
@@ -96,19 +97,19 @@ pub enum MetaError {
     Pump(#[from] PumpError),
     #[error("{path}: {source}")]
     Io { path: PathBuf, source: std::io::Error },
-    #[error("the metadata service has too much to do")]
+    #[error("the metadata service is overloaded: try again")]
     Busy,
     #[error("the metadata service has stopped")]
     Stopped,
-    #[error("this member does not lead")]
+    #[error("this member is not the metadata leader")]
     NotLeader(Option<MemberId>),
-    #[error("the leader changed: it is not known whether the request was carried out")]
+    #[error("the metadata leader changed: the request may or may not have been applied")]
     LostLeadership,
-    #[error("a snapshot could not be fetched: {0}")]
+    #[error("cannot fetch a metadata snapshot: {0}")]
     Snapshot(String),
     #[error("the metadata cannot be reached: {0}")]
     Unreachable(String),
-    #[error("the metadata refuses: {0}")]
+    #[error("the metadata service refused the request: {0}")]
     Refused(String),
 }
 

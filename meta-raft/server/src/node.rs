@@ -122,7 +122,8 @@ impl MetaNode {
             // Nothing was ever applied: so it must begin where every log begins.
             None if log.compacted() <= 1 => log.compacted(),
             None => {
-                let text = format!("it begins behind entry {}, and there is no state", log.compacted());
+                let text =
+                    format!("it begins after entry {}, but the metadata state is missing", log.compacted());
                 return Err(LogError::Damaged(text).into());
             }
         };

@@ -213,7 +213,7 @@ impl RemoteMeta {
         let ask: Ask = question.into();
         let payload = Bytes::from(ask.to_bytes());
         let (_, bytes) = self.inner.call(Method::Ask(proto::Ask {}), payload, PATIENCE).await?;
-        Ok(codec::decode("an answer of the metadata", &bytes).map_err(KvError::from)?)
+        Ok(codec::decode("a metadata response", &bytes).map_err(KvError::from)?)
     }
 
     /// See [`crate::Meta::has_version`].
@@ -241,7 +241,7 @@ impl RemoteMeta {
         let ask = async || {
             let answer = self.call(Method::Health(proto::Health::default()), Bytes::new()).await?;
             let reply::Result::Health(health) = answer else {
-                return Err(MetaError::Refused("the metadata answered with something else".to_owned()));
+                return Err(MetaError::Refused("unexpected response to a health request".to_owned()));
             };
             Ok(health)
         };
@@ -261,7 +261,7 @@ impl RemoteMeta {
     pub async fn device_exceptions(&self, topology: &Topology) -> Result<DeviceExceptions, MetaError> {
         let answer = self.call(Method::Health(proto::Health { exceptions_only: true }), Bytes::new()).await?;
         let reply::Result::Health(HealthNow { exceptions, hosts, devices, .. }) = answer else {
-            return Err(MetaError::Refused("the metadata answered with something else".to_owned()));
+            return Err(MetaError::Refused("unexpected response to a health request".to_owned()));
         };
         Ok(exceptions.unwrap_or_else(|| conditions::exceptions(topology, &hosts, &devices)))
     }
@@ -452,7 +452,7 @@ impl Inner {
         let mut tries = 0;
         loop {
             let Some(remote) = self.pick() else {
-                return Err(MetaError::Unreachable("no member is known".to_owned()));
+                return Err(MetaError::Unreachable("no address of a metadata member is known".to_owned()));
             };
             let error = match remote.call(method.clone(), payload.clone(), TRY).await {
                 Ok(answer) => {

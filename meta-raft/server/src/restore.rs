@@ -30,7 +30,7 @@ impl Restore {
         let io = |source| MetaError::Io { path: path.clone(), source };
         durable::create_dir(&config.dir).map_err(io)?;
         if path.exists() {
-            return Err(io(std::io::Error::other("there is metadata already")));
+            return Err(io(std::io::Error::other("the directory already holds metadata")));
         }
         let store = MetaStore::open(&path, &config.tuning)?;
         let state = store.state.read().unwrap_or_else(PoisonError::into_inner).clone();
@@ -54,7 +54,7 @@ impl Restore {
     pub fn settle(&mut self) -> Result<u64, MetaError> {
         let applied = self.store.applied()?;
         self.applied =
-            applied.ok_or_else(|| KvError::Storage("the archived state has no header".to_owned()))?;
+            applied.ok_or_else(|| KvError::Storage("the archived snapshot has no header".to_owned()))?;
         Ok(self.applied)
     }
 
@@ -111,7 +111,7 @@ impl Restore {
 pub fn survive(config: &MetaConfig) -> Result<(), MetaError> {
     let path = config.dir.join(DATABASE);
     if !path.join("CURRENT").exists() {
-        let source = std::io::Error::other("there is no metadata here");
+        let source = std::io::Error::other("the directory holds no metadata");
         return Err(MetaError::Io { path, source });
     }
     let store = MetaStore::open(&path, &config.tuning)?;

@@ -139,7 +139,7 @@ fn failure(error: MetaError) -> Failure {
 }
 
 fn denied(what: &str) -> Failure {
-    Failure::new(Code::Denied, format!("only {what} may do that"))
+    Failure::new(Code::Denied, format!("this request is only accepted from {what}"))
 }
 
 fn done(payload: Vec<u8>) -> Answer {
@@ -327,14 +327,14 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
 impl Handler for MetaService {
     fn call(&self, from: Caller, method: Method, payload: Bytes) -> BoxFuture<'static, Answer> {
         let Some(handle) = self.handle.get().cloned() else {
-            let starting = Failure::new(Code::Stopping, "the member is starting");
+            let starting = Failure::new(Code::Stopping, "the metadata member is starting");
             return at_once(Err(starting));
         };
         // A member that was revoked takes part until the group has agreed to go on without it.
         let raft = matches!(method, Method::Raft(_) | Method::SnapshotPage(_));
         let member = raft && from.host().is_some_and(|host| handle.is_member(host));
         if raft && !member && !may_become_member(&handle, from) {
-            return at_once(Err(denied("members")));
+            return at_once(Err(denied("metadata members")));
         }
         let known = if member { Ok(from) } else { check_caller(&handle, from) };
         let from = match known {
@@ -349,17 +349,17 @@ impl Handler for MetaService {
                 let result = if known {
                     handle.receive(payload.to_vec()).map_err(failure)
                 } else {
-                    Err(denied("members"))
+                    Err(denied("metadata members"))
                 };
                 at_once(result.map(|()| (reply::Result::Done(Done {}), Bytes::new())))
             }
             Method::SnapshotPage(wanted) => Box::pin(async move {
                 if !from.has(Role::Meta) {
-                    return Err(denied("members"));
+                    return Err(denied("metadata members"));
                 }
                 match handle.snapshot_page(wanted.snapshot, &wanted.after).map_err(failure)? {
                     Some(page) => done(page),
-                    None => Err(Failure::new(Code::NotFound, "the snapshot is not held any more")),
+                    None => Err(Failure::new(Code::NotFound, "the snapshot is no longer available")),
                 }
             }),
             Method::Join(wanted) => Box::pin(join(handle, wanted)),
@@ -401,7 +401,8 @@ impl Handler for MetaService {
             | Method::AddDisk(_)
             | Method::Admin(_)
             | Method::ReadRoot(_) => {
-                let nothing = Failure::new(Code::Unimplemented, "this process keeps no shards");
+                let nothing =
+                    Failure::new(Code::Unimplemented, "this request needs a host with the role storage");
                 at_once(Err(nothing))
             }
         }
@@ -440,7 +441,10 @@ fn submit(handle: &MetaHandle, from: Caller, payload: &[u8]) -> BoxFuture<'stati
         }
     };
     if let Some(request) = requests.iter().find(|request| !permitted(&request.command, from)) {
-        let text = format!("the caller may not do that: {:.40}", format!("{:?}", request.command));
+        // Only the name of the variant: its fields can be secret.
+        let command = format!("{:?}", request.command);
+        let kind: String = command.chars().take_while(char::is_ascii_alphanumeric).collect();
+        let text = format!("the caller's roles do not allow the command {kind}");
         return at_once(Err(Failure::new(Code::Denied, text)));
     }
     let unstored = match from.has(Role::Operator) {
@@ -459,7 +463,7 @@ fn submit(handle: &MetaHandle, from: Caller, payload: &[u8]) -> BoxFuture<'stati
 async fn ask(handle: MetaHandle, from: Caller, payload: Bytes) -> Answer {
     let ask = Ask::from_bytes(&payload).map_err(|error| Failure::new(Code::BadRequest, error.to_string()))?;
     if !may_know(&ask, from) {
-        return Err(denied("others"));
+        return Err(denied("hosts with another role"));
     }
     done(handle.ask_any(&ask).await.map_err(failure)?)
 }
@@ -484,7 +488,7 @@ fn health(handle: &MetaHandle, beats: &Beats) -> HealthNow {
 
 async fn authority_of(handle: &MetaHandle) -> Result<Authority, Failure> {
     let authority = handle.ask(AuthorityNow {}).await.map_err(failure)?;
-    authority.ok_or_else(|| Failure::new(Code::Internal, "this system is no cluster"))
+    authority.ok_or_else(|| Failure::new(Code::Internal, "the metadata has no cluster certificate authority"))
 }
 
 /// Lets a host in that knows a token's secret.
@@ -525,10 +529,10 @@ async fn join(handle: MetaHandle, wanted: proto::Join) -> Answer {
     let outcome =
         outcome.accepted().map_err(|rejection| Failure::new(Code::Denied, rejection.to_string()))?;
     let Outcome::Host(host) = outcome else {
-        return Err(Failure::new(Code::Internal, "the host was let in without a number"));
+        return Err(Failure::new(Code::Internal, "the host was admitted without a host ID"));
     };
     let certificate = certify(&authority, &wanted.request, host, roles).map_err(bad)?;
-    tracing::info!(%host, %roles, "a host joined");
+    tracing::info!(%host, %roles, "host joined");
     let joined =
         Joined { host: host.0, certificate, authority: authority.certificate, cluster: authority.cluster };
     Ok((reply::Result::Joined(joined), Bytes::new()))

@@ -115,7 +115,10 @@ pub async fn fetch(peers: &dyn Peers, mut gathering: Gathering, index: u64) -> R
     if found == Some(index) {
         return Ok(());
     }
-    Err(MetaError::Snapshot(format!("it is of entry {found:?}, and entry {index} was promised")))
+    Err(MetaError::Snapshot(match found {
+        Some(found) => format!("it ends at entry {found}, but entry {index} was expected"),
+        None => "it has no header".to_owned(),
+    }))
 }
 
 /// The snapshots that this member holds for others.
@@ -208,7 +211,7 @@ impl SnapshotSource for Snapshots {
                 last_asked: None,
             },
         );
-        tracing::info!(index, "holding a snapshot of the metadata for a member that is behind");
+        tracing::info!(index, "created a metadata snapshot for a member that is behind");
         Some(TakenSnapshot { index, data: ticket(id) })
     }
 }

@@ -81,7 +81,9 @@ impl Steward {
             let since = *leading_since.get_or_insert_with(Instant::now);
             match self.round(&topology, since, &mut planned).await {
                 Ok(()) => {}
-                Err(error) if error.is_passing() => tracing::debug!(%error, "housekeeping is tried again"),
+                Err(error) if error.is_passing() => {
+                    tracing::debug!(%error, "cluster housekeeping failed; will retry")
+                }
                 Err(error) => return Err(error),
             }
         }
@@ -128,7 +130,7 @@ impl Steward {
     async fn command(&self, command: Command) -> Result<(), MetaError> {
         let outcome = self.meta.request(Request::idempotent(command)).await?;
         if let Err(rejection) = outcome.accepted() {
-            tracing::debug!(%rejection, "a step of housekeeping came too late");
+            tracing::debug!(%rejection, "cluster housekeeping command rejected");
             self.was_rejected.store(true, Ordering::Relaxed);
         }
         Ok(())
@@ -158,7 +160,7 @@ impl Steward {
         if let Some(ready) =
             status.caught_up.iter().find(|member| wanted.contains(&member.0) && able(member.0))
         {
-            tracing::info!(member = ready.0, "a member has caught up, and votes from now on");
+            tracing::info!(member = ready.0, "metadata member caught up: promoting it to voter");
             return self.meta.change(MemberChange::Promote(*ready)).await;
         }
         let heir = status.voters.iter().find(|id| wanted.contains(id) && up(**id));
@@ -174,15 +176,15 @@ impl Steward {
         let unwanted = status.voters.iter().chain(&status.learners).filter(|id| !wanted.contains(id));
         match (unwanted.clone().filter(is_spare).min_by_key(|id| up(**id)), heir) {
             (Some(gone), Some(_)) => {
-                tracing::info!(member = gone, "a member is removed");
+                tracing::info!(member = gone, "removing metadata member");
                 return self.meta.change(MemberChange::Remove(MemberId(*gone))).await;
             }
             (None, _) if unwanted.clone().next().is_none() => {}
             // The group needs somebody who votes, and somebody else who leads.
-            _ => tracing::warn!("members are removed when enough others are up"),
+            _ => tracing::warn!("cannot remove a metadata member until enough other members are up"),
         }
         if let Some(fresh) = wanted.iter().find(|id| !known(id) && able(**id)) {
-            tracing::info!(member = fresh, "a member joins as a learner");
+            tracing::info!(member = fresh, "adding metadata member as a learner");
             return self.meta.change(MemberChange::AddLearner(MemberId(*fresh))).await;
         }
         Ok(())
@@ -203,12 +205,12 @@ impl Steward {
                 Duty::Serving | Duty::Draining
                     if silent > self.config.out_after && !in_maintenance(device.host) =>
                 {
-                    tracing::warn!(device = %id, ?silent, "a device is out: what it held is made anew elsewhere");
+                    tracing::warn!(device = %id, ?silent, "marking device out: its shards will be rebuilt on other devices");
                     self.set_duty(*id, device.duty, Duty::Out).await?;
                 }
                 // Clearly: what is on the edge would come and go.
                 Duty::Out if alive && silent < UP.min(self.config.out_after) / 2 => {
-                    tracing::info!(device = %id, "a device that was out is back");
+                    tracing::info!(device = %id, "device that was marked out is up again");
                     match self.meta.cluster_version() {
                         0..cluster_version::RESUMED_DRAINS => {
                             self.set_duty(*id, Duty::Out, Duty::Serving).await?
@@ -235,10 +237,10 @@ impl Steward {
         let planning = tokio::task::spawn_blocking(move || plan(&planned));
         let Plan { changes, stuck } = planning.await.map_err(|_| MetaError::Stopped)?;
         if let Some(text) = stuck.first() {
-            tracing::debug!(%text, "a placement group cannot be whole");
+            tracing::debug!(%text, "cannot find enough devices for a placement group");
         }
         for (pg, change) in changes_to_start(topology, changes) {
-            tracing::info!(pg = %change.pg, moves = change.reason, "a placement group moves");
+            tracing::info!(pg = %change.pg, moves = change.reason, "moving placement group");
             let command = Command::ReassignPg { pg: change.pg, epoch: pg.epoch, devices: change.devices };
             self.command(command).await?;
         }

@@ -152,7 +152,7 @@ impl MetaStore {
         self.log.write(&batch, Durability::Synced)?;
         *self.state.write().unwrap_or_else(PoisonError::into_inner) =
             self.database.family(STATES[self.current]);
-        tracing::info!(index, "the metadata was taken over from another member");
+        tracing::info!(index, "installed the metadata copied from another member");
         Ok(true)
     }
 }

@@ -52,9 +52,9 @@ pub fn read(path: &Path) -> io::Result<Watermark> {
         other => other?,
     };
     let newest = bytes.chunks_exact(SLOT).filter_map(parse).max();
-    newest
-        .map(Watermark)
-        .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "the watermark is damaged"))
+    newest.map(Watermark).ok_or_else(|| {
+        io::Error::new(io::ErrorKind::InvalidData, "the watermark file of the metadata log is damaged")
+    })
 }
 
 /// Writes the file behind the log, on a thread of its own.
@@ -99,7 +99,7 @@ impl Drop for Keeper {
         if let Some(thread) = self.thread.take() {
             thread.thread().unpark();
             if thread.join().is_err() {
-                tracing::error!("the watermark's thread panicked");
+                tracing::error!("the thread that writes the metadata log's watermark panicked");
             }
         }
     }

@@ -303,9 +303,9 @@ mod tests {
                     listen = \"here\"\nout_after = \"soon\"\ntransport = \"pigeon\"\n";
         let error = HostConfig::from_text("f", text).expect_err("mistakes").to_string();
         for expected in [
-            "f:2: a host's name",
+            "f:2: a host name",
             "f:3: \"boss\"",
-            "f:3: an operator",
+            "f:3: \"operator\" is not a host role",
             "f:4: a place",
             "f:5: \"here\"",
             "f:6: \"soon\"",

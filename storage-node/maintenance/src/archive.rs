@@ -165,7 +165,7 @@ impl Archivist {
                 Err(error) => {
                     pause = (pause + PACE).min(PAUSE_MAX);
                     if complained.is_none_or(|at| at.elapsed() > Duration::from_secs(60)) {
-                        tracing::warn!(%error, "the metadata cannot be archived now: it is tried again");
+                        tracing::warn!(%error, "cannot archive the metadata; will retry");
                         complained = Some(Instant::now());
                     }
                 }
@@ -209,7 +209,7 @@ impl Archivist {
         if run.whole {
             run.writer.commit(vec![Command::NoteArchive { archive: run.archive.clone() }]).await?;
         }
-        tracing::info!(from = run.archive.upto + 1, whole, "archiving the metadata");
+        tracing::debug!(from = run.archive.upto + 1, whole, "archiving the metadata");
         Ok(run)
     }
 
@@ -282,12 +282,7 @@ impl Archivist {
         run.archive = Archive { state: Some(state), logs: vec![behind], upto: run.archive.upto };
         (run.whole, run.logged, run.state_bytes, run.log_pieces) = (true, 0, bytes, run.piece - behind.piece);
         run.writer.commit(vec![Command::NoteArchive { archive: run.archive.clone() }]).await?;
-        tracing::info!(
-            index = state.index,
-            pieces = state.pieces,
-            bytes,
-            "a whole state of the metadata is archived"
-        );
+        tracing::debug!(index = state.index, pieces = state.pieces, bytes, "metadata snapshot archived");
         Ok(())
     }
 
@@ -343,13 +338,15 @@ impl Archivist {
         for (known, written) in futures::future::join_all(lacking).await {
             match written {
                 Ok(()) => drop(root.on.insert(known)),
-                Err(error) => tracing::debug!(device = %known.0, %error, "a device has no new root yet"),
+                Err(error) => {
+                    tracing::debug!(device = %known.0, %error, "cannot write the metadata archive's root record to a device; will retry")
+                }
             }
         }
         root.looked = Instant::now();
         let all = wanted.len();
         let settled = 2 * root.on.len() > all;
-        tracing::debug!(on = root.on.len(), all, settled, "the root of the metadata's archive");
+        tracing::debug!(on = root.on.len(), all, settled, "wrote the metadata archive's root record");
         if settled && !std::mem::replace(&mut root.settled, settled) {
             // Nothing leads to what was archived before.
             let writing = run.state.as_ref().map(|state| state.stream);

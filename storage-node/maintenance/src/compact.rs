@@ -87,7 +87,7 @@ impl Maintenance {
             match move_out(shared, *id, pack, &mut targets).await {
                 Ok(()) => self.engine.metrics().compacted_packs.inc(),
                 Err(error @ (EngineError::Meta(_) | EngineError::Kv(_))) => return Err(error),
-                Err(error) => tracing::warn!(pack = %id, %error, "a pack could not be compacted yet"),
+                Err(error) => tracing::warn!(pack = %id, %error, "cannot compact pack; will retry"),
             }
         }
         // One pool that takes nothing keeps no other from getting its room back.
@@ -98,7 +98,7 @@ impl Maintenance {
                 Err(error @ (EngineError::Meta(_) | EngineError::Kv(_) | EngineError::ShuttingDown)) => {
                     failed = Some(error);
                 }
-                Err(error) => tracing::warn!(%domain, %error, "packs could not be compacted yet"),
+                Err(error) => tracing::warn!(%domain, %error, "cannot compact packs; will retry"),
             }
         }
         self.delete_empty(&packs.into_iter().map(|(id, pack)| (id, pack.epoch)).collect()).await?;
@@ -114,7 +114,7 @@ impl Maintenance {
         let mut by_device: BTreeMap<_, Vec<ShardId>> = BTreeMap::new();
         for ((id, epoch), outcome) in packs.iter().zip(outcomes) {
             if let Err(rejection) = outcome.accepted() {
-                tracing::debug!(pack = %id, %rejection, "the pack is kept");
+                tracing::debug!(pack = %id, %rejection, "pack deletion rejected");
                 continue;
             }
             deleted += 1;
@@ -128,7 +128,7 @@ impl Maintenance {
             // A device that is away finds them when its inventory is compared.
             let Some(device) = shared.placement.devices.get(slot) else { continue };
             if let Err(error) = device.delete(shards).await {
-                tracing::warn!(device = %slot, %error, "shards could not be deleted yet");
+                tracing::warn!(device = %slot, %error, "cannot delete shards; will retry");
             }
         }
         Ok(())

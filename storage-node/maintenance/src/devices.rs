@@ -22,7 +22,7 @@ impl Maintenance {
             None => None,
         };
         if is_in_place == Some(false) {
-            tracing::error!(device = %slot, "the device's directory was emptied or replaced: it is taken out of service");
+            tracing::error!(device = %slot, "device out of service: its directory was emptied or replaced");
         }
         if is_in_place != Some(true) {
             slots.set(slot, None);
@@ -56,7 +56,7 @@ impl Maintenance {
                     return Ok(false);
                 }
                 self.engine.shared.placement.devices.set(slot, Some(device.clone()));
-                tracing::warn!(device = %slot, "the device is in service again: what it lacks will be rebuilt");
+                tracing::warn!(device = %slot, "device back in service: missing shards will be rebuilt");
                 self.reconcile(&Arc::new(device), Extent::Whole).await?;
                 Ok(true)
             }
@@ -64,7 +64,7 @@ impl Maintenance {
                 // It is tried every second, and said once.
                 let mut unopened = self.unopened.lock().unwrap_or_else(PoisonError::into_inner);
                 if unopened.insert(slot, error.to_string()) != Some(error.to_string()) {
-                    tracing::warn!(device = %slot, %error, "the device cannot be opened yet");
+                    tracing::warn!(device = %slot, %error, "cannot open device; will retry");
                 }
                 Ok(false)
             }
@@ -78,11 +78,11 @@ impl Maintenance {
         let replaced =
             known.devices.iter().any(|(id, record)| *id == slot && record.incarnation != incarnation);
         if replaced {
-            tracing::warn!(device = %slot, %incarnation, "a new disk counts as a replaced disk: everything that was on the old one is rebuilt");
+            tracing::warn!(device = %slot, %incarnation, "disk replaced: rebuilding the shards of the old disk");
             let command = Command::ReplaceDevice { id: slot, incarnation };
             if let Err(rejection) = self.engine.meta().request(Request::idempotent(command)).await?.accepted()
             {
-                tracing::error!(device = %slot, %rejection, "the disk is left out");
+                tracing::error!(device = %slot, %rejection, "disk replacement rejected: ignoring the disk");
                 return Ok(false);
             }
             self.engine.shared.placement.refresh().await?;

@@ -141,12 +141,12 @@ impl Maintenance {
             match step(self.clone()).await {
                 Ok(()) => {}
                 Err(EngineError::Meta(error)) if error.is_passing() => {
-                    tracing::debug!(%error, "maintenance waits for the metadata");
+                    tracing::debug!(%error, "background job is waiting for the metadata service");
                 }
                 Err(error @ (EngineError::Meta(_) | EngineError::Kv(_) | EngineError::ShuttingDown)) => {
                     return Err(error);
                 }
-                Err(error) => tracing::warn!(%error, "maintenance could not go on: it is tried again"),
+                Err(error) => tracing::warn!(%error, "background job failed; will retry"),
             }
         }
     }
@@ -176,7 +176,7 @@ impl Maintenance {
             let slot = device.slot();
             let result = timeout(PATIENCE, tokio::task::spawn_blocking(move || device.maintain())).await;
             if let Ok(Ok(Err(error))) = result {
-                tracing::warn!(device = %slot, %error, "a device could not give space back");
+                tracing::warn!(device = %slot, %error, "cannot reclaim space on device");
             }
         }))
         .await;

@@ -117,7 +117,7 @@ impl LooseDevices {
     ) -> Option<(usize, Bytes)> {
         let read = self.devices.get(&device)?.read(ShardId { pack, index }, 0, len).await;
         let bytes =
-            read.inspect_err(|error| tracing::warn!(%pack, index, %error, "a shard cannot be read")).ok()?;
+            read.inspect_err(|error| tracing::warn!(%pack, index, %error, "cannot read shard")).ok()?;
         Some((usize::from(index), bytes))
     }
 

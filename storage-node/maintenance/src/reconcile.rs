@@ -179,7 +179,7 @@ impl Maintenance {
         }
         let lacking = missing.len();
         if lacking > 0 {
-            tracing::warn!(device = %device.slot(), shards = lacking, "the device lacks shards: they will be rebuilt");
+            tracing::warn!(device = %device.slot(), shards = lacking, "shards missing from device: they will be rebuilt");
             let report = Command::ReportMissing { shards: missing };
             self.engine.meta().request(Request::idempotent(report)).await?;
         }
@@ -242,7 +242,7 @@ async fn save_cursor(device: &Arc<Device>, cursor: Cursor) {
     if let Err(error) =
         device.blocking(move |device| device.set_index_note(CURSOR_NOTE, codec::encode(&cursor))).await
     {
-        tracing::debug!(%error, "a part of the device will be compared again");
+        tracing::debug!(%error, "cannot save the progress of the device's inventory check");
     }
 }
 
@@ -252,7 +252,7 @@ async fn delete(device: &Arc<Device>, shards: Vec<ShardId>, why: &str) {
     }
     tracing::info!(device = %device.slot(), shards = shards.len(), "{why}");
     if let Err(error) = device.blocking(move |device| device.delete(&shards)).await {
-        tracing::warn!(%error, "shards could not be deleted yet");
+        tracing::warn!(%error, "cannot delete shards; will retry");
     }
 }
 
@@ -280,5 +280,5 @@ async fn inventory_between(
         }
     };
     let inventory = device.blocking(read).await;
-    inventory.inspect_err(|error| tracing::warn!(%error, "a device's inventory cannot be read")).ok()
+    inventory.inspect_err(|error| tracing::warn!(%error, "cannot list the shards of a device")).ok()
 }

@@ -115,7 +115,7 @@ impl Maintenance {
                     Err(error @ (EngineError::Meta(_) | EngineError::Kv(_))) => return Err(error),
                     Err(error) => {
                         whole = false;
-                        tracing::warn!(pack = %pack_id, %error, "a pack could not be moved yet");
+                        tracing::warn!(pack = %pack_id, %error, "cannot move pack; will retry");
                     }
                 }
             }
@@ -198,7 +198,7 @@ impl Maintenance {
         match self.engine.meta().request(Request::idempotent(place)).await?.accepted() {
             Ok(_) => Ok(true),
             Err(rejection) => {
-                tracing::debug!(pack = %id, %rejection, "a move came too late");
+                tracing::debug!(pack = %id, %rejection, "pack move rejected");
                 shared.placement.refresh().await?;
                 Ok(false)
             }
@@ -215,7 +215,8 @@ impl Maintenance {
         let missing = places.iter().enumerate().filter(|(index, _)| pack.missing >> index & 1 == 1);
         for (index, device) in missing.filter(|(_, device)| !placement.is_removed(**device)) {
             let Some(device) = placement.devices.get(*device) else {
-                tracing::warn!(pack = %id, %device, "a pack waits for a device that is away: should it never come back, remove it");
+                tracing::warn!(pack = %id, %device, "cannot move pack while a device is down: bring the device back, or run \"holdfast device \
+                 remove\" if it is lost");
                 return false;
             };
             let read = device.read(ShardId { pack: id, index: index as u8 }, 0, pack.shard_len).await;
@@ -244,11 +245,11 @@ impl Maintenance {
             match self.engine.meta().request(Request::idempotent(settle)).await?.accepted() {
                 Ok(Outcome::Settling { after: Some(seen) }) => after = Some(seen),
                 Ok(_) => {
-                    tracing::info!(pg = %id, "a placement group is settled on its new devices");
+                    tracing::info!(pg = %id, "placement group finished moving");
                     break;
                 }
                 Err(rejection) => {
-                    tracing::debug!(pg = %id, %rejection, "the group cannot be settled yet");
+                    tracing::debug!(pg = %id, %rejection, "placement group cannot finish moving yet");
                     break;
                 }
             }

@@ -83,7 +83,7 @@ impl Maintenance {
             Ok(in_vain) => in_vain,
             Err(error @ (EngineError::Meta(_) | EngineError::Kv(_))) => return Err(error),
             Err(error) => {
-                tracing::warn!(%pack, %error, "a pack could not be repaired: it is tried again later");
+                tracing::warn!(%pack, %error, "cannot rebuild pack; will retry");
                 true
             }
         };
@@ -130,7 +130,7 @@ impl Maintenance {
             outcome = shared.meta.request(Request::idempotent(command)).await?;
         }
         if let Err(rejection) = outcome.accepted() {
-            tracing::debug!(pack = %id, %rejection, "a repair came too late");
+            tracing::debug!(pack = %id, %rejection, "pack rebuild rejected");
             shared.placement.refresh().await?;
             return Ok(false);
         }

@@ -130,7 +130,7 @@ impl Maintenance {
                 match self.reconcile(&device, Extent::Whole).await {
                     Ok(()) => {}
                     Err(EngineError::Meta(error)) if error.is_passing() => {
-                        tracing::debug!(%error, "the scrub that was asked for begins later");
+                        tracing::debug!(%error, "cannot start the requested scrub; will retry");
                         continue;
                     }
                     Err(error) => return Err(error),
@@ -186,7 +186,7 @@ impl Maintenance {
         if read > 0 {
             let bytes = codec::encode(&(&round.progress, round.position));
             if let Err(error) = device.blocking(move |device| device.keep_scrub(&bytes)).await {
-                tracing::debug!(%error, "a restart would begin the scrub's round anew");
+                tracing::debug!(%error, "cannot save the scrub's progress");
             }
         }
         Ok(())
@@ -209,7 +209,7 @@ impl Maintenance {
             match self.report_damage(device.slot(), shard).await {
                 // The next round finds it again.
                 Err(EngineError::Meta(error)) if error.is_passing() => {
-                    tracing::debug!(%error, "damage is reported later")
+                    tracing::debug!(%error, "cannot report a damaged shard: the next scrub pass will find it again")
                 }
                 other => other?,
             }

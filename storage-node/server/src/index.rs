@@ -101,7 +101,7 @@ pub fn open_store(
     recent_errors(Instant::now()).retain(|(failed, _)| failed != dir);
     tracing::error!(
         dir = %dir.display(), error = %damage, old_index = %aside.display(),
-        "the device's index is damaged: making it anew from the segments"
+        "the device's index is damaged: rebuilding it from the segment files"
     );
     open(dir, incarnation, options)
 }
@@ -132,7 +132,7 @@ fn open(
         Err(error) => {
             tracing::warn!(
                 dir = %dir.display(), index_dir = %root.display(), %error,
-                "the device's index cannot move to index_dir, which must be a writable directory: it stays where it is"
+                "cannot move the device's index: index_dir must be a writable directory"
             );
             location::finish_move(dir).map_err(io)?;
         }
@@ -177,7 +177,7 @@ fn set_aside(dir: &Path) -> io::Result<PathBuf> {
     let aside = (1..u32::MAX)
         .map(|number| dir.join(format!("index.damaged-{number}")))
         .find(|path| path.symlink_metadata().is_err());
-    let aside = aside.ok_or_else(|| io::Error::other("no name is free for the damaged index"))?;
+    let aside = aside.ok_or_else(|| io::Error::other("no unused directory name for the damaged index"))?;
     std::fs::rename(dir.join(INDEX), &aside)?;
     durable::sync_dir(dir)?;
     Ok(aside)

@@ -67,7 +67,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 pub enum DeviceError {
     #[error("{path}: {source}")]
     Io { path: PathBuf, source: io::Error },
-    #[error("{0} is in use")]
+    #[error("{0} is in use by another process")]
     InUse(PathBuf),
     #[error(transparent)]
     Superblock(#[from] SuperblockError),
@@ -81,13 +81,13 @@ pub enum DeviceError {
     #[error("the device's shards cannot be opened: {0}")]
     Store(#[from] ShardError),
     #[error(
-        "{path} is empty, and device {slot} should be there. Mount its disk; or, if the disk was replaced, say so with \
-             \"holdfast device replace {slot}\""
+        "{path} is empty, but device {slot} should be there. Mount its disk or, if the disk was replaced, \
+         run \"holdfast device replace {slot}\""
     )]
     Empty { path: PathBuf, slot: DeviceId },
     #[error(
-        "{path} holds an earlier disk of device {slot}: it is left out. To use it in that place, say so with \
-             \"holdfast device replace {slot}\""
+        "{path} holds an earlier disk of device {slot}, and is ignored. To use this disk again, run \
+         \"holdfast device replace {slot}\""
     )]
     Another { path: PathBuf, slot: DeviceId },
 }

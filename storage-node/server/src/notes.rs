@@ -56,7 +56,7 @@ pub fn read(dir: &Path, name: &str) -> Option<(Version, Bytes)> {
     let (head, note) = bytes.split_at_checked(HEAD)?;
     let (version, sum) = head.split_at(16);
     if check(version, note) != sum {
-        tracing::warn!(dir = %dir.display(), name, "a note is damaged here, and made anew");
+        tracing::warn!(dir = %dir.display(), name, "ignoring a damaged state file on the device: it will be rewritten");
         return None;
     }
     let (term, counter) = version.split_at(8);

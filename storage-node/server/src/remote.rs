@@ -98,7 +98,9 @@ impl RemoteDevice {
         };
         let bytes = self.call(Method::ReadShard(read), Bytes::new()).await?;
         if bytes.len() != len as usize {
-            return Err(ShardError::Disk(io::Error::other("another length was sent than was asked for")));
+            return Err(ShardError::Disk(io::Error::other(
+                "the storage node returned the wrong number of bytes",
+            )));
         }
         Ok(bytes)
     }
@@ -123,7 +125,9 @@ impl RemoteDevice {
             limit,
         };
         let page = self.call(Method::ListShards(list), Bytes::new()).await?;
-        decode_page(&page).ok_or_else(|| ShardError::Unreachable("a malformed inventory was sent".to_owned()))
+        decode_page(&page).ok_or_else(|| {
+            ShardError::Unreachable("the storage node sent a malformed list of shards".to_owned())
+        })
     }
 
     /// As [`crate::Device::write_root`].

@@ -44,13 +44,13 @@ impl ShardService {
     }
 
     fn device(&self, id: u32, from: Caller) -> Result<Arc<Device>, Failure> {
-        let absent = || Failure::new(Code::NoDevice, format!("device {id} is not in service here"));
+        let absent = || Failure::new(Code::NoDevice, format!("device {id} is not in service on this host"));
         self.devices.find(DeviceId(id), from.has(Role::Meta)).ok_or_else(absent)
     }
 
     fn check(&self, from: Caller, method: &Method) -> Result<(), Failure> {
         if from.host().is_some_and(|host| self.revoked.load().contains(&host)) {
-            return Err(Failure::new(Code::Denied, "the caller was revoked"));
+            return Err(Failure::new(Code::Denied, "the calling host was revoked"));
         }
         let allowed = match method {
             // Members archive the metadata, and find it again.
@@ -73,7 +73,11 @@ impl ShardService {
             | Method::Health(_)
             | Method::TransferLeader(_) => true,
         };
-        if allowed { Ok(()) } else { Err(Failure::new(Code::Denied, "the caller may not use these shards")) }
+        if allowed {
+            Ok(())
+        } else {
+            Err(Failure::new(Code::Denied, "the calling host's roles do not allow this shard request"))
+        }
     }
 
     fn begin(
@@ -83,7 +87,7 @@ impl ShardService {
         payload: Bytes,
     ) -> Result<BoxFuture<'static, Answer>, Failure> {
         self.check(from, &method)?;
-        let bad = || Failure::new(Code::BadRequest, "a shard's name is malformed");
+        let bad = || Failure::new(Code::BadRequest, "the shard ID is malformed");
         let name = |pack: &[u8], index: u32| {
             let (pack, index) = (PackId::from_slice(pack), u8::try_from(index).ok());
             pack.zip(index).map(|(pack, index)| ShardId { pack, index }).ok_or_else(bad)
@@ -146,8 +150,12 @@ impl ShardService {
                     let newest = move || devices.iter().filter_map(|device| device.root()).max();
                     let newest = tokio::task::spawn_blocking(newest).await;
                     let newest = newest.map_err(|error| Failure::new(Code::Internal, error.to_string()))?;
-                    let (_, root) =
-                        newest.ok_or_else(|| Failure::new(Code::NotFound, "there is no root here"))?;
+                    let (_, root) = newest.ok_or_else(|| {
+                        Failure::new(
+                            Code::NotFound,
+                            "no device of this host has the metadata archive's root record",
+                        )
+                    })?;
                     Ok((reply::Result::Done(Done {}), root))
                 }))
             }
@@ -162,7 +170,7 @@ impl ShardService {
             | Method::Beat(_)
             | Method::Health(_)
             | Method::TransferLeader(_) => {
-                Err(Failure::new(Code::Unimplemented, "this is not what a device does"))
+                Err(Failure::new(Code::Unimplemented, "a storage node does not serve this request"))
             }
         }
     }

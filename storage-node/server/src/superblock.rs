@@ -44,13 +44,13 @@ impl Stored {
 pub enum SuperblockError {
     #[error("{path}: {source}")]
     Io { path: PathBuf, source: io::Error },
-    #[error("{path} is damaged: {reason}. If the disk is to be replaced, empty its directory")]
+    #[error("{path} is damaged: {reason}. To replace the disk, empty its directory")]
     Damaged { path: PathBuf, reason: String },
     #[error(
-        "{path} belongs to cluster {theirs}, slot {slot}: it is not used here, so that nothing of it is overwritten"
+        "{path} belongs to cluster {theirs} as device {slot}. It is ignored, so that its data is not overwritten"
     )]
     Foreign { path: PathBuf, theirs: String, slot: u32 },
-    #[error("{0} holds files and is no device: give a device an empty directory")]
+    #[error("{0} is not empty and is not a Holdfast device: use an empty directory")]
     NotEmpty(PathBuf),
 }
 
@@ -85,8 +85,8 @@ impl Superblock {
             return Err(damaged("its checksum is wrong".to_owned()));
         }
         let incarnation = Incarnation::from_hex(&stored.incarnation);
-        let incarnation =
-            incarnation.ok_or_else(|| damaged("its incarnation is not 32 hexadecimal digits".to_owned()))?;
+        let incarnation = incarnation
+            .ok_or_else(|| damaged("its `incarnation` is not 32 hexadecimal digits".to_owned()))?;
         Ok(Some(Self { cluster: stored.cluster, slot: DeviceId(stored.slot), incarnation }))
     }
 

@@ -40,7 +40,7 @@ pub struct Header {
 
 /// A page that is no header of this place.
 #[derive(Debug, Error, Clone, Copy, PartialEq, Eq)]
-#[error("no record begins here")]
+#[error("invalid record header")]
 pub struct BadHeader;
 
 /// CRC-32C (Castagnoli).

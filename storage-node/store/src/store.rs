@@ -81,13 +81,15 @@ pub enum ShardError {
     NotFound,
     #[error("the shard is damaged on the device")]
     Damaged,
-    #[error("the shard is of epoch {given}, and the device has seen epoch {seen} of its placement group")]
+    #[error(
+        "the shard was written for epoch {given} of its placement group, and the device has seen epoch {seen}"
+    )]
     StaleEpoch { given: Epoch, seen: Epoch },
     #[error(
         "the device is full: {free} bytes are free, and {reserved} are reserved; add devices or delete data"
     )]
     Full { free: u64, reserved: u64 },
-    #[error("the device has another, or a newer one, of that name")]
+    #[error("the device already has a different shard with this ID")]
     Another,
     #[error("the range is outside the shard")]
     Range,

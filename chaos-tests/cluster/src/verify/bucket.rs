@@ -49,7 +49,7 @@ pub fn remove(balancer: &Balancer, bucket: &str, threads: usize, wait: Duration)
     loop {
         let keys = send(0, &Request { query: LIST, ..Request::new("GET", &path) })?.elements("Key");
         if previous.as_ref() == Some(&keys) {
-            return Err("it does not become empty".to_owned());
+            return Err("objects remain after they were deleted".to_owned());
         }
         let failure = OnceLock::new();
         in_parallel(&keys, threads, |at, key| {

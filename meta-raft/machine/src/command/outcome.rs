@@ -73,7 +73,7 @@ pub struct Collected {
 pub enum Rejection {
     #[error("the bucket does not exist")]
     NoSuchBucket,
-    #[error("the bucket exists already")]
+    #[error("the bucket already exists")]
     BucketExists,
     #[error("the bucket is not empty")]
     BucketNotEmpty,
@@ -81,17 +81,17 @@ pub enum Rejection {
     NoSuchKey,
     #[error("the object's key is empty or longer than {} bytes", holdfast_core::limits::KEY_BYTES_MAX)]
     BadKey,
-    #[error("the object is not in the state that the request demands")]
+    #[error("the object does not meet the request's precondition")]
     PreconditionFailed,
     #[error("the upload does not exist: it was completed or aborted")]
     NoSuchUpload,
     #[error("part {0} was not uploaded, or has another ETag")]
     InvalidPart(u16),
-    #[error("parts are not named in ascending order")]
+    #[error("parts must be listed in ascending order")]
     InvalidPartOrder,
-    #[error("part {0} is smaller than the minimum, and not the last")]
+    #[error("part {0} is smaller than the minimum part size, which only the last part may be")]
     PartTooSmall(u16),
-    #[error("the object would be larger than the maximum")]
+    #[error("the object would be larger than the maximum object size")]
     TooLarge,
     #[error("chunk {0} is no longer stored")]
     ChunkGone(ChunkId),
@@ -103,29 +103,29 @@ pub enum Rejection {
     NoSuchPg,
     #[error("the pack has fewer durable shards than its write quorum")]
     BelowQuorum,
-    #[error("the pack was deleted, and its name is barred")]
+    #[error("the pack was deleted, and its ID cannot be used again")]
     Tombstoned,
     #[error("the pack does not exist")]
     NoSuchPack,
-    #[error("live chunks are in the pack")]
+    #[error("the pack still holds live chunks")]
     PackInUse,
     #[error("the device does not exist")]
     NoSuchDevice,
-    #[error("the pool exists already, with another profile")]
+    #[error("the pool already exists with a different profile")]
     PoolExists,
-    #[error("the request is older than outcomes are remembered")]
+    #[error("the request is too old to be retried safely: check the hosts' clocks")]
     RequestExpired,
     #[error("garbage collection is stopped: {0}")]
     CollectionStopped(String),
-    #[error("the command needs cluster version {0}")]
+    #[error("the command needs cluster version {0}: finish upgrading all hosts")]
     NeedsClusterVersion(u32),
     #[error("the command is malformed")]
     Malformed,
-    #[error("the cluster is founded already")]
+    #[error("the cluster already exists")]
     ClusterExists,
-    #[error("the token is not known: it was used, or never made here")]
+    #[error("the token is not known: it was already used, or this cluster did not issue it")]
     BadToken,
-    #[error("the token has expired: make a new one")]
+    #[error("the token has expired: create a new one with \"holdfast cluster token create\"")]
     TokenExpired,
     #[error("the token does not allow these roles")]
     RolesNotAllowed,
@@ -135,12 +135,12 @@ pub enum Rejection {
     NameTaken,
     #[error("the host does not exist")]
     NoSuchHost,
-    #[error("placement group {0} is moving already")]
+    #[error("placement group {0} is already moving")]
     PgMoving(PgId),
-    #[error("the device is another host's")]
+    #[error("the device belongs to another host")]
     NotYourDevice,
     #[error(
-        "another disk may not take the device's place: an operator must allow it with \"holdfast device replace\""
+        "the device has a different disk than before: if the disk was replaced, run \"holdfast device replace\""
     )]
     NotReplaceable,
     #[error("the version does not exist")]
@@ -149,16 +149,17 @@ pub enum Rejection {
     IsMarker,
     #[error("the version is locked")]
     Locked,
-    #[error("the bucket's other settings do not allow it")]
+    #[error("the change conflicts with the bucket's other settings")]
     BucketState,
-    #[error("identities were changed meanwhile")]
+    #[error("users, keys or policies were changed at the same time: try again")]
     IdentitiesChanged,
-    #[error("change {at} leans on what is no longer so")]
+    #[error("change {at} conflicts with a newer change")]
     Overtaken { at: u32 },
     #[error(
-        "the owner of the bucket may not store more: have the quota raised, or delete something for good (what is in the trash counts: \"hf trash SPACE --empty\")"
+        "the bucket owner's quota is used up: ask an administrator to raise it, or delete files \
+         permanently (the trash counts: \"hf trash SPACE --empty\")"
     )]
     OverQuota,
-    #[error("the disk of the metadata is nearly full: delete something, or give it more room")]
+    #[error("the metadata disk is nearly full: free space on it, or delete data")]
     Full,
 }

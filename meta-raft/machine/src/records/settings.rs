@@ -42,9 +42,7 @@ impl FromStr for Job {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let job = Self::ALL.into_iter().find(|job| job.name() == text);
-        job.ok_or_else(|| {
-            format!("{text:?} is no job: the jobs are rebuild, rebalance, scrub and compaction")
-        })
+        job.ok_or_else(|| format!("{text:?} is not a job: use rebuild, rebalance, scrub or compaction"))
     }
 }
 

@@ -166,7 +166,7 @@ fn an_emptied_device_is_rebuilt_once_it_is_declared_replaced() {
     // How many shards there are is no measure: small packs are merged meanwhile, and have none to be rebuilt then.
     let rebuilt = |server: &Server, devices: usize| {
         eventually("the shards are rebuilt", || {
-            let noticed = server.log().matches("counts as a replaced disk").count() == devices;
+            let noticed = server.log().matches("disk replaced: rebuilding").count() == devices;
             noticed
                 && server.metric("holdfast_repaired_shards_total") > 0.0
                 && server.metric("holdfast_degraded_packs") == 0.0

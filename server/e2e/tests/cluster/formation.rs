@@ -229,7 +229,7 @@ fn a_host_with_another_secret_is_not_admitted() {
     nodes[0].start();
     nodes[0].until_logged("1 of 2 hosts have joined");
     nodes[1].start();
-    nodes[1].until_logged("it has another cluster secret");
+    nodes[1].until_logged("the hosts have different cluster secrets");
     assert_eq!(length(&nodes[0].operator().json(&["node", "list"])), 1);
 
     nodes[1].variables.insert("CLUSTER_SECRET", "short".into());

@@ -20,7 +20,11 @@ fn denied(text: impl Into<String>) -> Failure {
 }
 
 fn verify(key: &[u8; 32], request: &Join) -> Result<(), Failure> {
-    if proof::is_signed(key, request) { Ok(()) } else { Err(denied("it has another cluster secret")) }
+    if proof::is_signed(key, request) {
+        Ok(())
+    } else {
+        Err(denied("the hosts have different cluster secrets"))
+    }
 }
 
 fn payload(proof: blake3::Hash) -> Bytes {

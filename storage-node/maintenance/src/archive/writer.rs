@@ -73,7 +73,7 @@ impl Writer {
                 let create = Command::CreateBucket { name: BUCKET.to_owned(), domain: DOMAIN, chunker };
                 let made = meta.request(Request::idempotent(create)).await?.accepted()?;
                 let Outcome::Bucket(id) = made else {
-                    return Err(EngineError::Archive("its bucket cannot be made"));
+                    return Err(EngineError::Archive("the archive's bucket cannot be created"));
                 };
                 id
             }
@@ -102,7 +102,8 @@ impl Writer {
         let sealing = tokio::task::spawn_blocking(move || piece.seal(&key, &stream, number, rand::random()));
         let sealed = sealing.await.map_err(|_| EngineError::ShuttingDown)?;
         // Every try writes these same bytes, because an earlier one may have been registered.
-        let sealed = sealed.map_err(|_| EngineError::Archive("a piece cannot be sealed"))?;
+        let sealed =
+            sealed.map_err(|_| EngineError::Archive("a piece of the archive cannot be encrypted"))?;
         let given_up = Instant::now() + PATIENCE;
         while let Err(error) = self.write_sealed(&stream, number, &sealed).await {
             let may_pass = matches!(error, EngineError::Archive(_) | EngineError::Meta(MetaError::Busy));
@@ -152,7 +153,7 @@ impl Writer {
                 result => return result,
             }
         }
-        Err(EngineError::Archive("no placement group takes its pieces"))
+        Err(EngineError::Archive("no placement group is writable"))
     }
 
     /// Archives the whole state as it is now: where it is, and how many bytes it was.
