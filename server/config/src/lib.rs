@@ -137,7 +137,7 @@ pub fn url(text: &str) -> Result<String, String> {
     let rest = text.strip_prefix("https://").or_else(|| text.strip_prefix("http://"));
     match rest.is_some_and(|rest| !rest.trim_matches('/').is_empty()) {
         true => Ok(text.to_owned()),
-        false => Err("it begins with https:// or http://, and a host follows".to_owned()),
+        false => Err("the URL must begin with https:// or http://, followed by a host".to_owned()),
     }
 }
 
@@ -210,7 +210,8 @@ pub fn address(text: &str) -> Result<SocketAddr, String> {
 /// # Errors
 /// What is wrong with it.
 pub fn duration(text: &str) -> Result<Duration, String> {
-    humantime::parse_duration(text).map_err(|error| format!("{text:?} is no duration: {error}"))
+    humantime::parse_duration(text)
+        .map_err(|error| format!("{text:?} is not a duration, such as \"30s\" or \"10m\": {error}"))
 }
 
 /// Reads the timeout for idle S3 clients.
@@ -332,10 +333,10 @@ impl Config {
             mistakes.push(format!("{error}: pass --advertise with this host's own address and port"));
         }
         if self.gc_grace > GRACE_MAX {
-            mistakes.push("the grace period is longer than a year".to_owned());
+            mistakes.push("the grace period must be at most one year".to_owned());
         }
         if self.scrub_period < Duration::from_secs(1) {
-            mistakes.push("the scrub period is shorter than a second".to_owned());
+            mistakes.push("the scrub period must be at least one second".to_owned());
         }
         mistakes
     }
@@ -443,7 +444,7 @@ mod tests {
             "f.toml:4: \"soon\"",
             "f.toml:5: access_key needs",
             "f.toml:8: a place",
-            "f.toml:10: device a is there twice",
+            "f.toml:10: device a is listed twice",
             "needs 6 devices, and there are 2",
         ] {
             assert!(error.contains(expected), "{expected:?} is missing in {error}");
