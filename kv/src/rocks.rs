@@ -139,6 +139,11 @@ impl Database {
 }
 
 impl Family {
+    /// The database that the family belongs to.
+    pub fn database(&self) -> Database {
+        Database { db: self.db.clone() }
+    }
+
     fn handle(&self) -> &rocksdb::ColumnFamily {
         self.db.cf_handle(self.name).expect("families are never dropped")
     }

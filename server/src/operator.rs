@@ -203,7 +203,7 @@ impl Connection {
     /// # Errors
     /// As [`Self::run`].
     pub async fn create_join_token(&self, args: TokenArgs) -> Result<(), SystemError> {
-        let roles = args.role.iter().map(ToString::to_string).collect();
+        let roles = args.role.iter().map(|role| role.name().to_owned()).collect();
         let order = JoinOrder { roles, ttl_ms: Some(args.ttl.as_millis() as u64) };
         let JoinToken { token, .. } = self.client.send(Method::POST, "/v1/join-tokens", &order).await?;
         self.print_field("token", &token);

@@ -281,6 +281,11 @@ impl MetaHandle {
         self.status.read().unwrap_or_else(PoisonError::into_inner).alone
     }
 
+    /// Bytes in the table files of this member's state and log.
+    pub fn stored_bytes(&self) -> u64 {
+        self.log.database().table_bytes()
+    }
+
     /// Waits until this member's state is as new as any that was acknowledged before the call.
     async fn catch_up(&self) -> Result<(), MetaError> {
         // Nobody else can have led since, and what was acknowledged is applied.

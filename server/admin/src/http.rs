@@ -86,7 +86,7 @@ impl SignedIn {
 
 #[derive(OpenApi)]
 #[openapi(
-    info(title = "Holdfast admin API", description = "Seeing and ordering a Holdfast cluster."),
+    info(title = "Holdfast admin API", description = "Monitors and administers a Holdfast cluster."),
     modifiers(&Bearer),
     security(("token" = []))
 )]

@@ -9,7 +9,7 @@ use holdfast_gateway_server::{Probe, Probes};
 use holdfast_gateway_sync::ConnectionLimit;
 use holdfast_kv::durable;
 use holdfast_meta_raft_planner::plan;
-use holdfast_meta_raft_server::{Meta, MetaError};
+use holdfast_meta_raft_server::{Meta, MetaError, MetaHandle};
 use holdfast_net::{Tls, authority};
 use holdfast_proto::{CertificateLife, HealthNow, HostFacts};
 use holdfast_server_admin::http::HealthSource;
@@ -24,7 +24,7 @@ use holdfast_server_health::{
 use prometheus::Registry;
 use serde_json::json;
 use std::{
-    path::{Path, PathBuf},
+    path::PathBuf,
     sync::{Arc, Mutex, OnceLock, PoisonError},
     time::{Duration, Instant},
 };
@@ -46,7 +46,7 @@ const PACKS_COUNTED: u32 = 10_000;
 /// How often certificate files are read.
 const CERTIFICATE_PACE: Duration = Duration::from_secs(30);
 
-/// How often the files of the metadata are measured. A large member has tens of thousands.
+/// How often RocksDB lists the table files of the metadata. A large member has tens of thousands.
 const METADATA_SIZE_PACE: Duration = Duration::from_secs(60);
 
 /// Where a host is in its life.
@@ -229,11 +229,15 @@ impl Monitor {
     }
 
     /// Keeps the size of the metadata in `dir` and the space on its disk current, until the future is dropped.
-    pub async fn watch_metadata_disk(self: Arc<Self>, dir: PathBuf) -> Result<(), SystemError> {
+    pub async fn watch_metadata_disk(
+        self: Arc<Self>,
+        member: MetaHandle,
+        dir: PathBuf,
+    ) -> Result<(), SystemError> {
         let mut next_size = Instant::now();
         loop {
-            let (dir, with_size) = (dir.clone(), Instant::now() >= next_size);
-            let measure = move || (durable::space(&dir), with_size.then(|| size_of_files(&dir)));
+            let (member, dir, with_size) = (member.clone(), dir.clone(), Instant::now() >= next_size);
+            let measure = move || (durable::space(&dir), with_size.then(|| member.stored_bytes()));
             if let Ok((Ok((meta_disk_total, meta_disk_free)), size)) =
                 tokio::task::spawn_blocking(measure).await
             {
@@ -248,16 +252,6 @@ impl Monitor {
             sleep(PACE).await;
         }
     }
-}
-
-/// The bytes of all files below `dir`. A file that is removed meanwhile is left out.
-fn size_of_files(dir: &Path) -> u64 {
-    let size = |entry: std::fs::DirEntry| match entry.metadata() {
-        Ok(metadata) if metadata.is_dir() => size_of_files(&entry.path()),
-        Ok(metadata) => metadata.len(),
-        Err(_) => 0,
-    };
-    std::fs::read_dir(dir).into_iter().flatten().flatten().map(size).sum()
 }
 
 /// Assesses the facts. The planner runs only if the topology has changed.

@@ -12,19 +12,19 @@ use axum::{
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 pub fn routes() -> OpenApiRouter<Admin> {
-    OpenApiRouter::new().routes(routes!(keys, create_key)).routes(routes!(change_key))
+    OpenApiRouter::new().routes(routes!(kms_keys, create_kms_key)).routes(routes!(change_key))
 }
 
 /// Encryption keys.
 #[utoipa::path(get, path = "/v1/kms-keys", responses((status = 200, body = Vec<KmsKeyShown>)))]
-async fn keys(State(admin): State<Admin>) -> Answer<Vec<KmsKeyShown>> {
+async fn kms_keys(State(admin): State<Admin>) -> Answer<Vec<KmsKeyShown>> {
     admin.kms_keys().await.map(Json)
 }
 
 /// Makes an encryption key.
 #[utoipa::path(post, path = "/v1/kms-keys", request_body = KmsKeyOrder,
     responses((status = 200, body = KmsKeyShown), (status = 409, body = Problem)))]
-async fn create_key(State(admin): State<Admin>, Json(order): Json<KmsKeyOrder>) -> Answer<KmsKeyShown> {
+async fn create_kms_key(State(admin): State<Admin>, Json(order): Json<KmsKeyOrder>) -> Answer<KmsKeyShown> {
     admin.create_kms_key(order).await.map(Json)
 }
 

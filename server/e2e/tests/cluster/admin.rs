@@ -1,9 +1,14 @@
 //! What operators order besides devices coming and going: jobs, scrubs, disks, members, and the HTTP API.
 
 use crate::common;
-use common::{Client, cluster::Cluster, eventually, noise, suites::make_user, suites::order};
+use common::{
+    Client,
+    cluster::Cluster,
+    eventually, noise,
+    suites::{make_user, order},
+};
 use serde_json::Value;
-use std::process::Command;
+use std::{path::Path, process::Command};
 
 /// Where the admin API of a member is.
 fn address(cluster: &Cluster) -> String {
@@ -184,7 +189,7 @@ fn jobs_pause_a_scrub_finds_damage_and_disks_and_members_come_and_go() {
     let said = cluster.order(&["device", "add", "storage-2", &fresh]);
     assert!(said.contains("is device"), "{said}");
     assert!(cluster.refused(&["device", "add", "storage-2", &fresh]).contains("already"));
-    assert!(cluster.refused(&["device", "add", "storage-2", "not/absolute"]).contains("whole path"));
+    assert!(cluster.refused(&["device", "add", "storage-2", "not/absolute"]).contains("absolute path"));
     cluster.until("seven devices share the groups", |status| {
         let devices = status["devices"].as_array().cloned().unwrap_or_default();
         devices.len() == 7 && devices.iter().all(|device| device["groups"].as_u64() > Some(0))
@@ -203,5 +208,123 @@ fn jobs_pause_a_scrub_finds_damage_and_disks_and_members_come_and_go() {
     eventually("objects are read", || client.get("/kept/3") == noise(3, 400_000));
     for seed in 0..12 {
         assert_eq!(client.get(&format!("/kept/{seed}")), noise(seed, 400_000));
+    }
+}
+
+/// Runs `holdfast` in `dir` with the options of one way to the server, and returns its exit code, output and errors.
+fn run_with(dir: &Path, way: &[&str], command: &str) -> (Option<i32>, String, String) {
+    let output = Command::new(common::holdfast())
+        .current_dir(dir)
+        .args(command.split(' '))
+        .args(way)
+        .output()
+        .expect("it runs");
+    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+    (output.status.code(), text(&output.stdout), text(&output.stderr))
+}
+
+#[test]
+fn operator_commands_work_with_data_operator_and_admin() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let options = ["--meta", "3", "--storage", "4", "--gateways", "1", "--profile", "2+1"];
+    let cluster = Cluster::up(&dir.path().join("c"), &options);
+    cluster.until_healthy();
+    let token = cluster.order(&["admin", "create", "robot"]).trim().to_owned();
+    let [data, operator, ca] =
+        [cluster.dir("meta-1").join("data"), cluster.operator(), cluster.operator().join("ca.pem")]
+            .map(|path| path.display().to_string());
+    let url = format!("https://{}", address(&cluster));
+    let ways: [&[&str]; 3] =
+        [&["--data", &data], &["--operator", &operator], &["--admin", &url, "--ca", &ca, "--token", &token]];
+    let run = |way: &[&str], command: &str| run_with(dir.path(), way, command);
+    std::fs::write(dir.path().join("state.toml"), "[[user]]\nname = 'app'\n[[bucket]]\nname = 'assets'")
+        .expect("a file");
+
+    // Each command, its exit code, and a part of its output. The output is the same for every way.
+    for (command, code, expected) in [
+        ("node list", 0, "storage-4"),
+        ("node list --json", 0, "\"name\": \"storage-4\""),
+        ("pool list", 0, "2+1"),
+        ("pool set --profile 2+1", 0, "already"),
+        ("pg list", 0, "clean"),
+        ("repair plan", 0, "no placement changes"),
+        ("what-if --lose storage-1,storage-2", 0, "reads     fail"),
+        ("ok-to-stop gateway-1", 1, "NOT ok"),
+        ("object damaged", 0, "no damaged objects"),
+        ("job pause scrub", 0, "scrub is paused"),
+        ("job resume scrub --json", 0, "{\"message\":\"scrub is resumed\"}"),
+        ("job limit 50MB", 0, "50000000"),
+        ("job resume-collection", 0, "resumed"),
+        ("maintenance start storage-1 --for 90m", 0, "1h 30m"),
+        ("maintenance list", 0, "storage-1"),
+        ("maintenance stop storage-1", 0, "not in maintenance"),
+        ("apply -f state.toml --dry-run", 0, "create bucket assets"),
+        ("device drain 99999", 1, "there is no device 99999"),
+        ("node rejoin storage-1", 1, "stop it first"),
+        ("meta remove storage-1", 1, "not a metadata member"),
+        ("user delete nobody", 1, "user"),
+        ("audit retention", 0, "365d"),
+    ] {
+        let results = ways.map(|way| run(way, command));
+        let (found, output, errors) = &results[0];
+        assert!(
+            *found == Some(code) && format!("{output}{errors}").contains(expected),
+            "{command}: {results:?}"
+        );
+        assert!(results.iter().all(|result| *result == results[0]), "{command}: {results:?}");
+    }
+
+    // Commands whose output differs from run to run.
+    for (number, way) in ways.into_iter().enumerate() {
+        std::fs::create_dir(dir.path().join(format!("disk-{number}"))).expect("a directory");
+        let state = format!("[[bucket]]\nname = 'bucket-{number}'");
+        std::fs::write(dir.path().join("state.toml"), state).expect("a file");
+        for (command, expected) in [
+            ("status", "pool      2+1"),
+            ("status --json", "\"profile\": \"2+1\""),
+            ("device list", "storage-4"),
+            ("meta members", "meta-3"),
+            ("job list", "rebuild"),
+            ("pg show 0", "SHARD"),
+            ("durability --what-if profile=3+1", "nines"),
+            ("apply -f state.toml", "Changes made: 1"),
+            ("usage", &format!("bucket-{number}")),
+            ("cluster token create --role storage --ttl 10m", "hf1."),
+            ("meta add", "--token hf1."),
+            (&format!("device add storage-2 {}/disk-{number}", dir.path().display()), "is device"),
+        ] {
+            let result = run(way, command);
+            assert!(result.0 == Some(0) && result.1.contains(expected), "{command} {way:?}: {result:?}");
+        }
+    }
+    let log = json(&cluster, &["audit", "list", "--action", "device"]);
+    let added = log["entries"].as_array().expect("entries").iter().filter(|entry| entry["result"] == "ok");
+    let actors = added.map(|entry| entry["actor"].as_str().and_then(|actor| actor.split(':').next()));
+    assert_eq!(Vec::from_iter(actors.flatten()), ["token", "operator", "uid"], "{log}");
+
+    for command in ["admin list", "admin create another", "cluster recovery-key"] {
+        let [by_data, by_operator, by_admin] = ways.map(|way| run(way, command));
+        assert_eq!(
+            [by_data.0, by_operator.0, by_admin.0],
+            [Some(0), Some(0), Some(1)],
+            "{command}: {by_data:?}"
+        );
+        assert!(by_admin.2.contains("an admin token cannot run"), "{by_admin:?}");
+    }
+
+    cluster.script("kill", &["storage-1"]);
+    eventually("the stopped host may rejoin", || run(ways[2], "node rejoin storage-1").0 == Some(0));
+    for way in ways {
+        assert!(run(way, "node rejoin storage-1").1.contains("--token hf1."), "{way:?}");
+    }
+
+    cluster.script("kill", &["meta-2"]);
+    cluster.script("kill", &["meta-3"]);
+    for way in ways {
+        let (code, output, errors) = run(way, "status --check");
+        assert!(
+            code == Some(2) && output.contains("health    critical"),
+            "{way:?}: {code:?} {output}{errors}"
+        );
     }
 }

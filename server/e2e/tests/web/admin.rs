@@ -53,7 +53,7 @@ fn every_admin_route_refuses_strangers_and_users_and_changes_nothing_for_a_read_
     let documented = std::fs::read(workspace_root().join("docs/reference/admin-api.json")).unwrap();
     assert!(
         serde_json::from_slice::<Value>(&documented).unwrap() == document,
-        "the API changed: save /v1/openapi.json of a running server as docs/reference/admin-api.json"
+        "the API changed: run the tests of holdfast-server-admin with UPDATE_REFERENCE=1"
     );
 }
 

@@ -1,54 +1,42 @@
 //! Running a host's roles: metadata member, storage node, gateway, in any mixture.
 
+mod gateway;
+mod member;
+mod rpc;
+mod storage;
+
 use super::{
-    formation::{self, Admission},
     found,
     opener::Opener,
     ports::{Ports, listening},
     renewal::renew_for_ever,
-    storage::{Disks, Seen, Shelf},
+    storage::{Seen, Shelf},
     watch::Watch,
 };
 use crate::{
-    logging::output_is_logged,
     monitor::{Monitor, Phase},
     single::SingleHost,
     system::{SystemError, flatten, io_at, panicked, refuse, told_to_stop},
 };
-use bytes::Bytes;
-use futures::{FutureExt, future::BoxFuture};
-use holdfast_client_link::Listener as SyncListener;
 use holdfast_core::{buffer::BufferPool, ids::HostId, roles::Role, simd, size::MIB};
 use holdfast_gateway_bucket::Gateway;
-use holdfast_gateway_files::Files;
 use holdfast_gateway_identity::Credentials;
 use holdfast_gateway_pipeline::{DeviceSlots, Engine, EngineConfig, GatewayMetrics, ReadCacheConfig};
-use holdfast_gateway_server::{Endpoints, LocalS3, WebApp, serve, serve_metrics};
-use holdfast_gateway_sync::{ConnectionLimit, SyncDoor};
-use holdfast_gateway_workers::{Lifecycle, journal::Journals, notify::Notifier, replicate::Replicator};
+use holdfast_gateway_server::{LocalS3, serve_metrics};
 use holdfast_kv::durable::DirLock;
 use holdfast_meta_raft_machine::{
-    CLUSTER_VERSION,
-    ask::{AccessKeys, Topology, TopologyNow},
+    ask::{AccessKeys, Topology},
     cluster_version::HOST_UPDATES,
     command::{Command, Outcome, Request},
 };
-use holdfast_meta_raft_server::{
-    Collector, CollectorConfig, MemberId, Meta, MetaConfig, MetaError, MetaMetrics, MetaNode, MetaService,
-    NetPeers, RemoteMeta, Steward, StewardConfig,
-};
-use holdfast_net::{Answer, Caller, Handler, Listener, at_once};
-use holdfast_proto as proto;
-use holdfast_proto::{Failure, call::Method, failure::Code, reply};
-use holdfast_server_admin::{
-    Admin, apply, http as admin,
-    http::{console, local},
-    recorder,
-};
+use holdfast_meta_raft_server::{Collector, Meta, MetaError, MetaNode, MetaService, NetPeers, RemoteMeta};
+use holdfast_net::Listener;
+use holdfast_server_admin::{Admin, apply, http as admin, http::local};
 use holdfast_server_config::{host::HostConfig, host_identity::HostIdentity, resources::Budgets};
-use holdfast_storage_node_maintenance::{Archivist, Maintenance, MaintenanceConfig, OpenDevice};
+use holdfast_storage_node_maintenance::OpenDevice;
 use holdfast_storage_node_server::{Foreground, Revoked, ShardService};
 use prometheus::Registry;
+use rpc::Services;
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex, OnceLock, atomic::AtomicBool},
@@ -63,76 +51,6 @@ use tokio::{
 
 /// Buffers for payloads that are kept for the next ones.
 const IDLE_BUFFERS: usize = 32;
-
-/// A host whose disks are not open this long after its start sends heartbeats without them. Until then the others could take
-/// its disks' last heartbeats for recent ones.
-const EARLY_HEARTBEATS_AFTER: Duration = Duration::from_secs(5);
-
-const RECONCILE_EVERY: Duration = Duration::from_secs(10 * 60);
-const AUDIT_EVERY: Duration = Duration::from_secs(60 * 60);
-
-/// Calls go to the role that they are for.
-struct Services {
-    meta: Option<MetaService>,
-    shards: Option<ShardService>,
-    revoked: Revoked,
-    shelf: Arc<Shelf>,
-    /// Set once a metadata member with a cluster secret runs.
-    admission: Arc<OnceLock<Admission>>,
-    /// Set once a metadata member runs.
-    admin: Arc<OnceLock<axum::Router>>,
-}
-
-impl Handler for Services {
-    fn call(&self, from: Caller, method: Method, payload: Bytes) -> BoxFuture<'static, Answer> {
-        if let Some(answer) = self.admission.get().and_then(|admission| admission.answer(&method)) {
-            return answer;
-        }
-        if let Method::Admin(request) = method {
-            return Box::pin(console::answer(self.admin.get().cloned(), from, request, payload));
-        }
-        let for_shards = matches!(
-            method,
-            Method::PutShard(_)
-                | Method::ReadShard(_)
-                | Method::DeleteShards(_)
-                | Method::ListDevices(_)
-                | Method::ListShards(_)
-                | Method::WriteRoot(_)
-                | Method::ReadRoot(_)
-        );
-        if let (Method::AddDisk(wanted), Some(_)) = (&method, &self.shards) {
-            if from.host().is_some_and(|host| self.revoked.load().contains(&host)) {
-                return at_once(Err(Failure::new(
-                    Code::Denied,
-                    "the calling host was removed from the cluster",
-                )));
-            }
-            return Box::pin(add_disk(self.shelf.clone(), from, wanted.dir.clone()));
-        }
-        match (&self.meta, &self.shards) {
-            (_, Some(shards)) if for_shards => shards.call(from, method, payload),
-            (Some(meta), _) if !for_shards => meta.call(from, method, payload),
-            _ => {
-                // Whoever took this host for a member asks another. Who joins knows no other.
-                let joins = matches!(method, Method::Join(_));
-                let code = if joins { Code::Unimplemented } else { Code::NotLeader };
-                let other = Failure::new(code, "this host does not have the role that the request needs");
-                at_once(Err(other))
-            }
-        }
-    }
-}
-
-async fn add_disk(shelf: Arc<Shelf>, from: Caller, dir: String) -> Answer {
-    // Metadata members call it for the admin API.
-    if !from.has(Role::Operator) && !from.has(Role::Meta) {
-        return Err(Failure::new(Code::Denied, "only an operator or a metadata member may add a disk"));
-    }
-    let added = shelf.add_disk(std::path::Path::new(&dir)).await;
-    let id = added.map_err(|error| Failure::new(Code::BadRequest, error.to_string()))?;
-    Ok((reply::Result::Devices(proto::DeviceList { devices: vec![id.0] }), Bytes::new()))
-}
 
 type Duties = JoinSet<Result<(), SystemError>>;
 
@@ -192,26 +110,15 @@ pub async fn run(
     let stopping = told_to_stop();
     tokio::pin!(stopping);
     let serves_data = host.config.roles.has(Role::Gateway) || host.config.roles.has(Role::Storage);
-    if let Some(router) = running.socket_api.take() {
-        let socket = local::bind(&host.config.data).map_err(io_at(&host.config.data))?;
-        let serving = local::serve(socket, router);
-        running.duties.spawn(serving.map(Ok));
-    }
+    member::serve_socket(&mut running)?;
     let ready = format!("ready host={} name={} rpc={}", host.id.0, host.config.name, host.config.listen);
     if running.node.is_some() && !serves_data {
         // A member is of use before there is a leader.
         println!("{ready}");
     }
     let admin_address = admin.as_ref().and_then(|listener| listener.local_addr().ok());
-    if let Some((listener, router)) = admin.zip(host.admin.get()) {
-        // Before there is a pool: it is how one is made.
-        let serving = admin::serve(listener, host.watch.tls.clone(), router.clone());
-        running.duties.spawn(async move { serving.await.map_err(io_at("the admin API")) });
-    }
-    if let Some(node) = running.node.as_ref().filter(|_| host.config.formation.is_some()) {
-        let (remote, cluster) = (host.remote.clone(), host.cluster.clone());
-        running.duties.spawn(formation::complete(host.config.clone(), node.handle(), remote, cluster));
-    }
+    member::serve_admin_api(&mut running, admin);
+    member::complete_formation(&mut running);
     let assembled = tokio::select! {
         () = &mut stopping => return Ok(()),
         result = host.assemble() => result?,
@@ -227,16 +134,7 @@ pub async fn run(
         false => None,
     };
     if let (Some(node), Some(gateway)) = (&running.node, &gateway) {
-        host.local_s3.get_or_init(|| LocalS3::new(gateway.clone()));
-        let archivist = Archivist::new(node.handle(), engine.clone(), host.cluster.clone());
-        running.duties.spawn(async move { archivist.run().await.map_err(SystemError::from) });
-        let lifecycle = Lifecycle::new(node.handle(), engine.clone(), host.config.lifecycle_day);
-        running.duties.spawn(async move { lifecycle.run().await.map_err(SystemError::from) });
-        let notifier = Notifier::new(node.handle())?;
-        let replicator = Replicator::new(node.handle(), gateway.clone(), host.cluster.clone());
-        let unread = engine.metrics().journal_unread.clone();
-        let journals = Journals::new(node.handle(), vec![Box::new(notifier), Box::new(replicator)], unread);
-        running.duties.spawn(async move { journals.run().await.map_err(SystemError::from) });
+        member::start_workers(&host, node, gateway, &engine, &mut running.duties)?;
     }
     if let Some(file) = host.config.apply.as_ref().filter(|_| gateway.is_some()) {
         let is_leader = running.node.as_ref().is_some_and(|node| node.handle().leads());
@@ -245,49 +143,9 @@ pub async fn run(
     let mut serving = None;
     let mut ready = ready;
     if let (Some(listener), Some(gateway)) = (s3, gateway) {
-        let address = listener.local_addr().map_err(io_at("S3"))?;
-        let url = format!("{}://{address}", host.config.door.scheme());
-        match &host.single {
-            Some(single) => {
-                single.announce(&url, output_is_logged(&host.config));
-                ready = format!("ready s3={url} metrics=http://{metrics_address}");
-            }
-            None => ready.push_str(&format!(" s3={url}")),
-        }
-        let (meta, monitor) = (gateway.meta().clone(), host.watch.monitor.clone());
-        let health = monitor.health_source();
-        let recording = recorder::run(meta, host.id, engine.metrics().clone(), move || monitor.raw_stored());
-        running.duties.spawn(recording.map(Ok));
-        let console = console::admin_api(host.admin.get().cloned(), host.remote.clone(), health);
-        let files = Files::new(gateway, host.config.door.url(address));
-        let mut endpoints = Endpoints { s3_url: host.config.door.url(address), sync: None };
-        if let Some(bound) = sync {
-            let connections = ConnectionLimit::new(host.budgets.sync_connections);
-            host.watch.monitor.report_sync_connections(connections.clone());
-            let (sync, identity) = SyncDoor::new(files.clone(), connections).await?;
-            let listener = SyncListener::over(bound, &identity)?;
-            println!(
-                "Sync address:      {} (UDP and TCP)\nSync fingerprint:  {}",
-                listener.address().map_err(io_at("sync"))?,
-                identity.fingerprint()
-            );
-            ready.push_str(&format!(" sync={}", listener.address().map_err(io_at("sync"))?));
-            endpoints.sync =
-                Some((listener.address().map_err(io_at("sync"))?, identity.fingerprint().to_string()));
-            let (proxies, stop) = (host.config.door.proxies.clone(), until(host.stopped.clone()));
-            running.duties.spawn(async move {
-                sync.serve(listener, proxies, stop).await;
-                Ok(())
-            });
-        }
-        if let Some(listener) = &web {
-            let address = listener.local_addr().map_err(io_at("web"))?;
-            ready.push_str(&format!(" web={}", super::web::announce(&files, &host.config, address).await));
-        }
-        let web = web
-            .map(|listener| (listener, WebApp::new(files.clone(), endpoints, console, host.stopped.clone())));
-        let (doorway, stop) = (host.config.door.open()?, Box::pin(until(host.stopped.clone())));
-        serving = Some(tokio::spawn(serve(listener, web, files, doorway, stop)));
+        let listeners = gateway::Listeners { s3: listener, sync, web, metrics_address };
+        serving =
+            Some(gateway::start(&host, gateway, &engine, listeners, &mut ready, &mut running.duties).await?);
     }
     host.watch.monitor.set_phase(Phase::Serving);
     if serves_data {
@@ -336,19 +194,7 @@ async fn start(
     })?;
     let keeps_metadata = found::check_metadata(&config, &identity)?;
     let tls = identity.tls()?;
-    let mut budgets = config.resources.budgets();
-    if !config.roles.has(Role::Gateway) {
-        budgets.read_cache = ReadCacheConfig::default();
-    }
-    simd::set_limit(budgets.simd);
-    tracing::debug!(
-        upload_mib = budgets.upload / MIB,
-        download_mib = budgets.download / MIB,
-        metadata_cache_mib = budgets.metadata_cache / MIB,
-        index_cache_mib = budgets.index_cache / MIB,
-        read_cache_mib = budgets.read_cache.memory_bytes / MIB,
-        "memory budgets"
-    );
+    let budgets = apply_budgets(&config);
     let pool = BufferPool::new(IDLE_BUFFERS);
     let listener = Listener::bind(config.listen, tls.clone()).await;
     let listener = listener.map_err(io_at(listening("listen", config.listen)))?;
@@ -402,7 +248,7 @@ async fn start(
     let mut identity = identity;
     if let Some(service) = meta_service {
         let known = Arc::new(NetPeers::new(tls.clone(), pool.clone()));
-        let member = start_member(
+        let member = member::start(
             &config,
             &budgets,
             &identity,
@@ -414,24 +260,8 @@ async fn start(
         if let Some(formation) = &config.formation {
             admission.get_or_init(|| Admission { key: formation.key, member: member.handle(), service });
         }
-        let hosts = member.handle().glance(&TopologyNow {})?.hosts;
-        let others = hosts.iter().any(|(id, host)| *id != identity.host() && !host.revoked);
-        if others && any_port {
-            return refuse(
-                "the cluster has other hosts, so this host needs a fixed address: set `listen` in the \
-             configuration file, or pass --listen",
-            );
-        }
-        if !others && member.handle().leads_alone() && member.handle().cluster_version() < CLUSTER_VERSION {
-            // Nobody else has to be upgraded first.
-            let raise = Command::RaiseClusterVersion { version: CLUSTER_VERSION };
-            member.handle().request(Request::idempotent(raise)).await?;
-        }
+        member::prepare(&member, &config.data, &mut identity, any_port).await?;
         node = Some(member);
-        if !identity.started {
-            identity.started = true;
-            identity.write(&config.data)?;
-        }
         peers = Some(known);
     }
     let mut members = [identity.members.clone(), config.members.clone()].concat();
@@ -448,20 +278,19 @@ async fn start(
         admin.get_or_init(|| admin::router(service.clone(), monitor.health_source()));
         socket_api = Some(local::router(service));
     }
-    let seen = Seen::default();
     let watch = Arc::new(Watch {
         host: identity.host(),
         address: config.advertise.clone(),
-        tls: tls.clone(),
+        tls,
         pool,
         meta: remote.clone(),
-        seen: seen.clone(),
+        seen: Seen::default(),
         revoked,
         shelf: shelf.clone(),
         engine: OnceLock::new(),
         member: node.as_ref().map(MetaNode::handle),
         upkeep: OnceLock::new(),
-        monitor: monitor.clone(),
+        monitor,
         stopping: AtomicBool::new(false),
         hosts: Mutex::new(BTreeMap::new()),
     });
@@ -472,7 +301,7 @@ async fn start(
         id: identity.host(),
         cluster: identity.cluster.clone(),
         registry,
-        remote: remote.clone(),
+        remote,
         peers,
         shelf,
         foreground,
@@ -482,44 +311,43 @@ async fn start(
         stopped,
         started,
     };
+    start_monitoring(&host, identity, members, &mut duties);
+    Ok(Running { duties, node, socket_api, _lock: lock, host })
+}
+
+/// The memory budgets of the host's roles. Also sets the limit on SIMD instructions.
+fn apply_budgets(config: &HostConfig) -> Budgets {
+    let mut budgets = config.resources.budgets();
+    if !config.roles.has(Role::Gateway) {
+        budgets.read_cache = ReadCacheConfig::default();
+    }
+    simd::set_limit(budgets.simd);
+    tracing::debug!(
+        upload_mib = budgets.upload / MIB,
+        download_mib = budgets.download / MIB,
+        metadata_cache_mib = budgets.metadata_cache / MIB,
+        index_cache_mib = budgets.index_cache / MIB,
+        read_cache_mib = budgets.read_cache.memory_bytes / MIB,
+        "memory budgets"
+    );
+    budgets
+}
+
+/// Starts the health monitor and the renewal of the host's certificate.
+fn start_monitoring(host: &Host, identity: HostIdentity, members: Vec<String>, duties: &mut Duties) {
+    let Watch { monitor, tls, seen, member, .. } = &*host.watch;
+    let remote = host.remote.clone();
     let asked = remote.clone();
     let heartbeats = move || {
         let asked = asked.clone();
         async move { asked.health().await }
     };
     duties.spawn(monitor.clone().run(Meta::Remote(remote.clone()), heartbeats, tls.clone(), members));
-    if keeps_metadata {
-        duties.spawn(monitor.clone().watch_metadata_disk(host.config.data.join("meta")));
+    if let Some(member) = member {
+        duties.spawn(monitor.clone().watch_metadata_disk(member.clone(), host.config.data.join("meta")));
     }
-    duties.spawn(monitor.watch_certificates(host.config.clone()));
-    duties.spawn(renew_for_ever(host.config.clone(), identity, tls, remote, seen));
-    Ok(Running { duties, node, socket_api, _lock: lock, host })
-}
-
-/// Starts the metadata member and what its leader does.
-fn start_member(
-    config: &HostConfig,
-    budgets: &Budgets,
-    identity: &HostIdentity,
-    peers: Arc<NetPeers>,
-    service: MetaService,
-    registry: &Registry,
-    duties: &mut Duties,
-) -> Result<MetaNode, SystemError> {
-    let member = MemberId(identity.host().0);
-    let mut meta_config = MetaConfig::new(config.data.join("meta"), member, false, rand::random());
-    meta_config.tuning.block_cache_bytes = budgets.metadata_cache as usize;
-    meta_config.log_bytes = budgets.metadata_log;
-    let node = MetaNode::start(&meta_config, peers.clone(), MetaMetrics::new(registry)?)?;
-    let handle = node.handle();
-    service.open(handle.clone());
-    let steward_config = StewardConfig { out_after: config.out_after };
-    let steward = Steward::new(handle.clone(), service.beats().clone(), peers, steward_config);
-    duties.spawn(async move { steward.run().await.map_err(SystemError::from) });
-    let collector_config = CollectorConfig { grace: config.gc_grace, audit_every: AUDIT_EVERY };
-    let collector = Collector::new(handle, collector_config);
-    duties.spawn(async move { collector.run().await.map_err(SystemError::from) });
-    Ok(node)
+    duties.spawn(monitor.clone().watch_certificates(host.config.clone()));
+    duties.spawn(renew_for_ever(host.config.clone(), identity, tls.clone(), remote, seen.clone()));
 }
 
 /// What needs a pool.
@@ -536,19 +364,7 @@ impl Host {
         self.introduce().await?;
         let mut opener = None;
         if self.config.roles.has(Role::Storage) {
-            let (config, seen) = (self.config.clone(), self.watch.seen.clone());
-            let (remote, disk_opener) = (self.remote.clone(), self.shelf.opener.clone());
-            let disks = Arc::new(Disks::new(config, self.id, remote, seen, disk_opener)?);
-            if self.single.as_ref().is_some_and(|single| single.accepts_lost()) {
-                disks.replace_empty().await?;
-            }
-            let slots = tokio::select! {
-                opened = disks.open_all() => opened?,
-                never = self.watch.beat_from(self.started + EARLY_HEARTBEATS_AFTER) => match never {},
-            };
-            self.shelf.serve(slots, disks.clone());
-            let open_device: OpenDevice = Arc::new(move |slot| disks.open(slot));
-            opener = Some(open_device);
+            opener = Some(self.open_disks().await?);
         }
         if let Some(single) = &self.single {
             single.apply(&Meta::Remote(self.remote.clone())).await?;
@@ -658,23 +474,6 @@ impl Host {
                 tracing::warn!("there is no pool yet: create one with \"holdfast pool create\"");
             }
         }
-    }
-
-    /// Looks after the host's devices and their packs.
-    async fn maintain(self, engine: Engine, open_device: OpenDevice) -> Result<(), SystemError> {
-        let config = MaintenanceConfig {
-            open_device,
-            scrub_period: self.config.scrub_period,
-            reconcile_every: RECONCILE_EVERY,
-        };
-        let maintenance = Maintenance::new(engine, config);
-        let _set_before = self.watch.upkeep.set(maintenance.upkeep().clone());
-        let mut ticks = interval(Duration::from_secs(1));
-        while let Err(error) = maintenance.admit_all().await {
-            tracing::warn!(%error, "cannot put the devices into service yet; will retry");
-            ticks.tick().await;
-        }
-        maintenance.run().await.map_err(SystemError::from)
     }
 
     /// The service layer, with the key pair of the cluster's owner.

@@ -1,0 +1,92 @@
+//! Planning and applying a declared state.
+
+use crate::support::{Service, code, origin, parse};
+use holdfast_server_admin::{AdminError, Code};
+use serde_json::{Value, json};
+
+const READ: &str = r#"{"Statement": [{"Effect": "Allow", "Action": "s3:GetObject", "Resource": "*"}]}"#;
+
+fn state() -> Value {
+    json!({
+        "policies": { "read": READ },
+        "users": { "app": { "policies": ["read"], "quota": 1000, "administrator": true } },
+        "keys": { "app-key": { "user": "app", "secret_key": "the-secret-key" } },
+        "buckets": { "assets": { "owner": "app", "versioning": true } },
+    })
+}
+
+/// The action and the target of each change.
+async fn apply(service: &Service, actor: &str, request: Value) -> Result<Vec<String>, AdminError> {
+    let applied = service.admin.apply(&origin(actor), parse(request)).await?;
+    Ok(applied.changes.iter().map(|change| format!("{} {}", change.action, change.target)).collect())
+}
+
+#[tokio::test]
+async fn a_dry_run_lists_the_changes_and_a_second_run_has_none() {
+    let service = Service::start().await;
+    let run = async |dry_run| {
+        apply(&service, "uid:0", json!({ "state": state(), "dry_run": dry_run })).await.expect("a plan")
+    };
+    let expected = [
+        "policy.create read",
+        "user.create app",
+        "user.update app",
+        "user.update app",
+        "user.update app",
+        "key.create app-key",
+        "bucket.create assets",
+    ];
+    assert_eq!(run(true).await, expected);
+    assert!(service.audit_log().await.is_empty());
+    assert_eq!(run(false).await, expected);
+    assert!(run(false).await.is_empty());
+    let log = service.audit_log().await;
+    assert_eq!(log.len(), expected.len());
+    assert!(!json!(log).to_string().contains("the-secret-key"));
+}
+
+#[tokio::test]
+async fn an_absent_quota_stays_and_no_quota_removes_it() {
+    let service = Service::start().await;
+    apply(&service, "uid:0", json!({ "state": state() })).await.expect("the state applies");
+    for (user, expected) in [(json!({}), Some(1000)), (json!({ "no_quota": true }), None)] {
+        apply(&service, "uid:0", json!({ "state": { "users": { "app": user } } }))
+            .await
+            .expect("the state applies");
+        assert_eq!(service.admin.user("app".to_owned()).await.expect("the user").quota, expected);
+    }
+}
+
+#[tokio::test]
+async fn pruning_deletes_keys_before_policies_and_keeps_buckets() {
+    let service = Service::start().await;
+    apply(&service, "uid:0", json!({ "state": state() })).await.expect("the state applies");
+    let request =
+        json!({ "state": { "users": { "app": { "policies": [] } } }, "prune": ["keys", "policies"] });
+    let changes = apply(&service, "uid:0", request).await.expect("the state applies");
+    assert_eq!(changes, ["user.update app", "key.delete app-key", "policy.delete read"]);
+    assert_eq!(service.admin.bucket("assets".to_owned()).await.expect("the bucket").owner, "app");
+}
+
+#[tokio::test]
+async fn an_invalid_or_conflicting_state_changes_nothing() {
+    let service = Service::start().await;
+    apply(&service, "uid:0", json!({ "state": state() })).await.expect("the state applies");
+    let entries = service.audit_log().await.len();
+    for (mut state, expected) in [
+        (json!({ "buckets": { "assets": { "owner": "holdfast" } } }), Code::StateConflict),
+        (
+            json!({ "keys": { "other-key": { "user": "nobody", "secret_key": "another-secret" } } }),
+            Code::StateConflict,
+        ),
+        (json!({ "buckets": { "assets": { "policy": "{" } } }), Code::InvalidRequest),
+        (json!({ "buckets": { ".internal": {} } }), Code::InvalidRequest),
+        (json!({ "users": { "holdfast": {} } }), Code::InvalidRequest),
+        (json!({ "users": { "app": { "administrator": false } } }), Code::OwnAccount),
+        (json!({ "users": { "app": { "disabled": true } } }), Code::OwnAccount),
+    ] {
+        state["policies"] = json!({ "first-change": READ });
+        assert_eq!(code(apply(&service, "user:app", json!({ "state": state })).await), expected, "{state}");
+    }
+    assert_eq!(service.audit_log().await.len(), entries);
+}

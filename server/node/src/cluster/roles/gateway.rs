@@ -1,0 +1,94 @@
+//! Starts the role `gateway`: S3, the sync service and the web app.
+
+use super::{Duties, Host, until};
+use crate::{
+    logging::output_is_logged,
+    system::{SystemError, io_at},
+};
+use futures::FutureExt;
+use holdfast_client_link::{Bound, Listener as SyncListener};
+use holdfast_gateway_bucket::Gateway;
+use holdfast_gateway_files::Files;
+use holdfast_gateway_pipeline::Engine;
+use holdfast_gateway_server::{Endpoints, WebApp, serve};
+use holdfast_gateway_sync::{ConnectionLimit, SyncDoor};
+use holdfast_meta_raft_server::Collector;
+use holdfast_server_admin::{http::console, recorder};
+use std::net::SocketAddr;
+use tokio::{net::TcpListener, task::JoinHandle};
+
+pub(super) struct Listeners {
+    pub s3: TcpListener,
+    pub sync: Option<Bound>,
+    pub web: Option<TcpListener>,
+    pub metrics_address: SocketAddr,
+}
+
+/// Adds the addresses to the `ready` line. The returned task ends when all requests have drained after a stop.
+pub(super) async fn start(
+    host: &Host,
+    gateway: Gateway,
+    engine: &Engine,
+    listeners: Listeners,
+    ready: &mut String,
+    duties: &mut Duties,
+) -> Result<JoinHandle<()>, SystemError> {
+    let Listeners { s3: listener, sync, web, metrics_address } = listeners;
+    let address = listener.local_addr().map_err(io_at("S3"))?;
+    let url = format!("{}://{address}", host.config.door.scheme());
+    match &host.single {
+        Some(single) => {
+            single.announce(&url, output_is_logged(&host.config));
+            *ready = format!("ready s3={url} metrics=http://{metrics_address}");
+        }
+        None => ready.push_str(&format!(" s3={url}")),
+    }
+    let (meta, monitor) = (gateway.meta().clone(), host.watch.monitor.clone());
+    let health = monitor.health_source();
+    let recording = recorder::run(meta, host.id, engine.metrics().clone(), move || monitor.raw_stored());
+    duties.spawn(recording.map(Ok));
+    let console = console::admin_api(host.admin.get().cloned(), host.remote.clone(), health);
+    let files = Files::new(gateway, host.config.door.url(address));
+    let mut endpoints = Endpoints { s3_url: host.config.door.url(address), sync: None };
+    if let Some(bound) = sync {
+        endpoints.sync = Some(start_sync(host, &files, bound, ready, duties).await?);
+    }
+    if let Some(listener) = &web {
+        let address = listener.local_addr().map_err(io_at("web"))?;
+        ready.push_str(&format!(
+            " web={}",
+            crate::cluster::web::announce(&files, &host.config, address).await
+        ));
+    }
+    let web =
+        web.map(|listener| (listener, WebApp::new(files.clone(), endpoints, console, host.stopped.clone())));
+    let (doorway, stop) = (host.config.door.open()?, Box::pin(until(host.stopped.clone())));
+    Ok(tokio::spawn(serve(listener, web, files, doorway, stop)))
+}
+
+/// Returns the address and the fingerprint of the sync service.
+async fn start_sync(
+    host: &Host,
+    files: &Files,
+    bound: Bound,
+    ready: &mut String,
+    duties: &mut Duties,
+) -> Result<(SocketAddr, String), SystemError> {
+    let connections = ConnectionLimit::new(host.budgets.sync_connections);
+    host.watch.monitor.report_sync_connections(connections.clone());
+    let (sync, identity) = SyncDoor::new(files.clone(), connections).await?;
+    let listener = SyncListener::over(bound, &identity)?;
+    println!(
+        "Sync address:      {} (UDP and TCP)\nSync fingerprint:  {}",
+        listener.address().map_err(io_at("sync"))?,
+        identity.fingerprint()
+    );
+    ready.push_str(&format!(" sync={}", listener.address().map_err(io_at("sync"))?));
+    let endpoint = (listener.address().map_err(io_at("sync"))?, identity.fingerprint().to_string());
+    let (proxies, stop) = (host.config.door.proxies.clone(), until(host.stopped.clone()));
+    duties.spawn(async move {
+        sync.serve(listener, proxies, stop).await;
+        Ok(())
+    });
+    Ok(endpoint)
+}
