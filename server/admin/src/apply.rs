@@ -76,7 +76,7 @@ async fn carry_out(
 ) -> Result<(), AdminError> {
     for (made, Planned { change, step }) in steps.iter().enumerate() {
         let action = origin.action(&change.action).with("target", &change.target).with("apply", change);
-        let result = meta.audited(action, step.make(meta, &change.target), ToString::to_string).await;
+        let result = meta.audited(action, step.make(meta, &change.target), |error| error.to_string()).await;
         if let Err(error) = result.unwrap_or_else(|error| Err(error.into())) {
             let text = format!("{change}: {error}. Changes made before this one: {made} of {}", steps.len());
             return Err(AdminError::new(error.code(), text));

@@ -31,14 +31,14 @@ pub use problem::Problem;
 use crate::{Admin, AdminError, Code, audit::Origin};
 use axum::{
     Extension, Json, Router,
-    extract::{FromRef, Request, State},
+    extract::{Request, State},
     http::header,
     middleware::{self, Next},
-    response::Response,
+    response::{IntoResponse, Response},
 };
 use holdfast_core::seats::{Seats, address_of};
 use holdfast_meta_raft_machine::records::AuditClass;
-use holdfast_meta_raft_server::{Meta, audit_log::Action};
+use holdfast_meta_raft_server::audit_log::Action;
 use holdfast_net::{Tls, accept_anybody};
 use holdfast_server_health::Health;
 use hyper::server::conn::http1;
@@ -53,16 +53,10 @@ use utoipa::{
     Modify, OpenApi,
     openapi::security::{Http, HttpAuthScheme, SecurityScheme},
 };
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::router::OpenApiRouter;
 
 /// Returns this host's last health assessment.
 pub type HealthSource = Arc<dyn Fn() -> Health + Send + Sync>;
-
-impl FromRef<Admin> for Meta {
-    fn from_ref(admin: &Admin) -> Self {
-        admin.metadata()
-    }
-}
 
 /// An administrator whom a gateway has authenticated. Only code in this process can add it to a request.
 #[derive(Clone)]

@@ -88,7 +88,9 @@ impl Admin {
         );
         let import = iam::import(&meta, &export, &keys, mode, request.mirror, &report);
         match mode {
-            Mode::Copy => meta.audited(origin.action("user.migrate"), import, ToString::to_string).await??,
+            Mode::Copy => {
+                meta.audited(origin.action("user.migrate"), import, |error| error.to_string()).await??
+            }
             Mode::DryRun | Mode::Verify => import.await?,
         }
         Ok(Imported { identities: report.totals().identities, problems: problems.try_iter().collect() })

@@ -1,6 +1,5 @@
 //! Each gateway keeps a day of its S3 traffic and a month of the cluster's growth in the metadata, for the console's charts.
 
-use crate::AdminError;
 use holdfast_core::{codec, ids::HostId};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_pipeline::GatewayMetrics;

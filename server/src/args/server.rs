@@ -36,7 +36,7 @@ fn add_server_options(command: clap::Command, words: &[&str]) -> clap::Command {
     }
     command.mut_subcommands(|inner| {
         let name = inner.get_name().to_owned();
-        add_server_options(inner, &[words, &[&name]].concat())
+        add_server_options(inner, &[words, &[name.as_str()]].concat())
     })
 }
 

@@ -29,7 +29,7 @@ use holdfast_meta_raft_machine::{
     cluster_version::HOST_UPDATES,
     command::{Command, Outcome, Request},
 };
-use holdfast_meta_raft_server::{Collector, Meta, MetaError, MetaNode, MetaService, NetPeers, RemoteMeta};
+use holdfast_meta_raft_server::{Meta, MetaError, MetaNode, MetaService, NetPeers, RemoteMeta};
 use holdfast_net::Listener;
 use holdfast_server_admin::{Admin, apply, http as admin, http::local};
 use holdfast_server_config::{host::HostConfig, host_identity::HostIdentity, resources::Budgets};

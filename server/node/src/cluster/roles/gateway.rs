@@ -12,7 +12,6 @@ use holdfast_gateway_files::Files;
 use holdfast_gateway_pipeline::Engine;
 use holdfast_gateway_server::{Endpoints, WebApp, serve};
 use holdfast_gateway_sync::{ConnectionLimit, SyncDoor};
-use holdfast_meta_raft_server::Collector;
 use holdfast_server_admin::{http::console, recorder};
 use std::net::SocketAddr;
 use tokio::{net::TcpListener, task::JoinHandle};

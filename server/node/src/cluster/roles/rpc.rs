@@ -4,7 +4,7 @@ use crate::cluster::{formation::Admission, storage::Shelf};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use holdfast_core::roles::Role;
-use holdfast_meta_raft_server::{Collector, MetaService};
+use holdfast_meta_raft_server::MetaService;
 use holdfast_net::{Answer, Caller, Handler, at_once};
 use holdfast_proto as proto;
 use holdfast_proto::{Failure, call::Method, failure::Code, reply};

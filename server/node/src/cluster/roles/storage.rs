@@ -3,7 +3,6 @@
 use super::Host;
 use crate::{cluster::storage::Disks, system::SystemError};
 use holdfast_gateway_pipeline::Engine;
-use holdfast_meta_raft_server::Collector;
 use holdfast_storage_node_maintenance::{Maintenance, MaintenanceConfig, OpenDevice};
 use std::{sync::Arc, time::Duration};
 use tokio::time::interval;
