@@ -3,7 +3,7 @@
 use holdfast_client_link::LinkError;
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_kv::durable::{self, DirLock};
-use holdfast_meta_raft_server::{Meta, MetaError};
+use holdfast_meta_raft_server::MetaError;
 use holdfast_server_admin::AdminError;
 use holdfast_server_config::identity::IdentityError;
 use holdfast_storage_node_server::DeviceError;

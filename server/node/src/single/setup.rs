@@ -89,7 +89,8 @@ async fn create_pool(config: &Config, cluster: &str, meta: &Meta) -> Result<(), 
     }
     let pgs = groups_of(PoolId::FIRST, &pool_of(config.profile), &records)?;
     submit(meta, Command::CreatePool { pool: PoolSpec { profile: config.profile, pg_count: PG_COUNT }, pgs })
-        .await
+        .await?;
+    Ok(())
 }
 
 /// Records the directory of each device, and weighs it in GiB as the devices of other hosts will be.
