@@ -122,7 +122,8 @@ impl MetaNode {
             // Nothing was ever applied: so it must begin where every log begins.
             None if log.compacted() <= 1 => log.compacted(),
             None => {
-                let text = format!("it begins behind entry {}, and there is no state", log.compacted());
+                let text =
+                    format!("it begins after entry {}, but the metadata state is missing", log.compacted());
                 return Err(LogError::Damaged(text).into());
             }
         };
@@ -278,6 +279,11 @@ impl MetaHandle {
     /// Whether this member leads and is the only voter.
     pub fn leads_alone(&self) -> bool {
         self.status.read().unwrap_or_else(PoisonError::into_inner).alone
+    }
+
+    /// Bytes in the table files of this member's state and log.
+    pub fn stored_bytes(&self) -> u64 {
+        self.log.database().table_bytes()
     }
 
     /// Waits until this member's state is as new as any that was acknowledged before the call.

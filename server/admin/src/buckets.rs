@@ -1,0 +1,310 @@
+//! Buckets of all owners: list, create, delete, hand over, and their settings as S3 documents.
+
+use crate::{Admin, AdminError, Code, people::HandOver, submit, users::Search};
+use holdfast_core::{chunker::ChunkerProfile, ids::BucketId};
+use holdfast_gateway_bucket::{BucketView, buckets, create, policy};
+use holdfast_gateway_files::{NewSpace, OWNERSHIP};
+use holdfast_gateway_identity::{change::check_policy, current, groups, root_key, shown};
+use holdfast_meta_raft_machine::{
+    ask::{AccountOf, BucketUsageAfter, LookAt, UsageOf},
+    command::{Command, ConfigChange},
+    health::BUCKETS_MAX,
+    records::{BucketConfig, Versioning},
+};
+use holdfast_meta_raft_server::Meta;
+use hyper::{Method, StatusCode};
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+/// The S3 subresources that the API reads and writes.
+const SETTINGS: [&str; 10] = [
+    "cors",
+    "encryption",
+    "lifecycle",
+    "notification",
+    "object-lock",
+    "policy",
+    "publicAccessBlock",
+    "replication",
+    "tagging",
+    "versioning",
+];
+
+#[derive(Serialize, ToSchema)]
+pub struct BucketShown {
+    pub name: String,
+    /// A user, `group:NAME`, or `holdfast` for the root key.
+    pub owner: String,
+    pub created_ms: u64,
+    /// Versions and delete markers.
+    pub objects: u64,
+    pub size: u64,
+    /// The quota is the owner's, for all of the owner's buckets.
+    pub owner_quota: Option<u64>,
+    /// `off`, `enabled` or `suspended`.
+    pub versioning: &'static str,
+    pub object_lock: bool,
+    /// `standard` or `large`.
+    pub chunk_size: &'static str,
+    /// It has a default encryption of its own.
+    pub encrypted: bool,
+    /// Its policy or its ACL lets in anybody, and no public access block prevents that.
+    pub public: bool,
+    pub lifecycle_rules: usize,
+    pub replication_rules: usize,
+    pub events: bool,
+}
+
+pub(super) async fn find(meta: &Meta, name: &str) -> Result<BucketView, AdminError> {
+    let look = meta.ask(LookAt { bucket: name.to_owned(), seen: None, key: None }).await?;
+    let missing = || AdminError::new(Code::BucketNotFound, format!("there is no bucket {name}"));
+    let bucket = look.bucket.filter(|_| !buckets::is_hidden(name)).ok_or_else(missing)?;
+    Ok(BucketView::new(bucket, look.config.unwrap_or_default()))
+}
+
+async fn show(meta: &Meta, name: &str) -> Result<BucketShown, AdminError> {
+    let view = find(meta, name).await?;
+    let usage = meta.ask(UsageOf { bucket: view.bucket.id }).await?.unwrap_or_default();
+    let account = meta.ask(AccountOf { owner: view.config.owner.clone() }).await?;
+    Ok(BucketShown {
+        name: name.to_owned(),
+        owner: shown(&view.config.owner).to_owned(),
+        created_ms: view.bucket.created_ms,
+        objects: usage.objects,
+        size: usage.bytes,
+        owner_quota: account.map(|account| account.quota),
+        versioning: match view.config.versioning {
+            Versioning::Off => "off",
+            Versioning::Enabled => "enabled",
+            Versioning::Suspended => "suspended",
+        },
+        object_lock: view.config.object_lock,
+        chunk_size: view.bucket.chunker.name(),
+        encrypted: view.encryption.is_some(),
+        public: (view.policy_is_public() && !view.block.restrict_public_buckets)
+            || (view.acl.is_public() && !view.block.ignore_public_acls),
+        lifecycle_rules: view.lifecycle.len(),
+        replication_rules: view.replication.len(),
+        events: view.notifies,
+    })
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct OfOwner {
+    /// Only the buckets of this user or `group:NAME`.
+    pub owner: Option<String>,
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewBucket {
+    pub name: String,
+    /// A user, or `group:NAME` for a team space. Without one, the bucket is the root key's.
+    pub owner: Option<String>,
+    /// With the settings of a space for people: versioning, and a rule that keeps 30 versions. A team space always has them.
+    #[serde(default)]
+    pub space: bool,
+    #[serde(default)]
+    pub versioning: bool,
+    /// Turns versioning on too.
+    #[serde(default)]
+    pub object_lock: bool,
+    /// `standard` (the default), or `large` for a fifth of the metadata in a bucket of large objects. It cannot be changed.
+    pub chunk_size: Option<String>,
+}
+
+pub(super) async fn check_owner(meta: &Meta, owner: &str) -> Result<(), AdminError> {
+    match current(meta).await?.is_subject(owner) {
+        true => Ok(()),
+        false => Err(AdminError::invalid(format!(
+            "the owner must be an existing user or group:NAME, and {owner} is neither"
+        ))),
+    }
+}
+
+/// The new owner also gets the objects that other users wrote, so ACLs stop working.
+pub(super) async fn change_owner(meta: &Meta, bucket: BucketId, owner: &str) -> Result<(), AdminError> {
+    let ownership = ConfigChange::Document("ownership".to_owned(), Some(OWNERSHIP.to_owned()));
+    for change in [ConfigChange::Owner(owner.to_owned()), ownership] {
+        submit(meta, Command::ConfigureBucket { bucket, change }).await?;
+    }
+    Ok(())
+}
+
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BucketSetting {
+    /// S3's XML, or JSON for the policy. Null if the bucket has no such setting.
+    pub document: Option<String>,
+}
+
+/// The current root access key and its secret.
+pub(super) async fn root_key(meta: &Meta) -> Result<[String; 2], AdminError> {
+    let key = root_key::list(meta).await?.pop();
+    let key = key.ok_or_else(|| {
+        AdminError::new(Code::Conflict, "there is no root key: run \"holdfast key rotate-root\"")
+    })?;
+    Ok([key.access, key.secret])
+}
+
+/// Sends a request for a setting to S3, as root. `None` if S3 has no such document.
+async fn through_s3(
+    api: &Admin,
+    method: Method,
+    (name, setting): &(String, String),
+    body: String,
+) -> Result<Option<String>, AdminError> {
+    let meta = api.metadata();
+    let unknown =
+        || AdminError::new(Code::NotFound, format!("the setting must be one of {}", SETTINGS.join(", ")));
+    let setting = SETTINGS.into_iter().find(|known| known == setting).ok_or_else(unknown)?;
+    find(&meta, name).await?;
+    let s3 = api.s3.get().ok_or_else(|| AdminError::new(Code::Unavailable, "the cluster has no pool yet"))?;
+    let sent = s3.send(root_key(&meta).await?, method.clone(), name, Some(setting), body).await;
+    let (status, body) = sent.map_err(|error| AdminError::new(Code::Internal, error.to_string()))?;
+    if status.is_success() {
+        return Ok(Some(String::from_utf8_lossy(&body).into_owned()));
+    }
+    let error = xmltree::Element::parse(&*body).ok();
+    let message = error.and_then(|error| {
+        Some(error.get_child("Message").or(error.get_child("Code"))?.get_text()?.into_owned())
+    });
+    match status {
+        StatusCode::NOT_FOUND if method == Method::GET => Ok(None),
+        StatusCode::SERVICE_UNAVAILABLE => {
+            Err(AdminError::new(Code::Unavailable, message.unwrap_or_default()))
+        }
+        _ => Err(AdminError::invalid(message.unwrap_or_else(|| status.to_string()))),
+    }
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PolicyDraft {
+    pub document: String,
+    /// The bucket that the policy is for. Without it, the policy is one for users.
+    pub bucket: Option<String>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub struct PolicyVerdict {
+    /// Null if the policy is valid.
+    pub error: Option<String>,
+    /// It lets in anybody.
+    pub public: bool,
+}
+
+impl Admin {
+    /// Buckets, by name.
+    pub async fn list_buckets(&self, page: Search, only: OfOwner) -> Result<Vec<BucketShown>, AdminError> {
+        let meta = self.metadata();
+        // Internal buckets start with a dot, which sorts before the slash.
+        let (mut after, matches) =
+            (page.after.clone().unwrap_or_default().max("/".to_owned()), page.matcher());
+        let mut names = Vec::new();
+        if let Some(owner) = &only.owner {
+            let owned = meta.buckets(Some(owner)).await?.into_iter().map(|(bucket, _)| bucket.name);
+            names.extend(owned.filter(|name| *name > after && matches(name)));
+        }
+        let mut more = only.owner.is_none();
+        while more && names.len() < page.limit() {
+            let found;
+            (found, more) = meta.ask(BucketUsageAfter { after, limit: BUCKETS_MAX }).await?;
+            after = found.last().map(|(name, _)| name.clone()).unwrap_or_default();
+            names.extend(found.into_iter().map(|(name, _)| name).filter(|name| matches(name)));
+        }
+        let reads: Vec<_> = names.iter().take(page.limit()).map(|name| show(&meta, name)).collect();
+        futures::future::try_join_all(reads).await
+    }
+
+    /// One bucket.
+    pub async fn bucket(&self, name: String) -> Result<BucketShown, AdminError> {
+        let meta = self.metadata();
+        show(&meta, &name).await
+    }
+
+    /// Creates a bucket or a space.
+    pub async fn create_bucket(&self, new: NewBucket) -> Result<BucketShown, AdminError> {
+        let meta = self.metadata();
+        let chunker = new.chunk_size.as_deref().map_or(Ok(ChunkerProfile::V1), str::parse);
+        let chunker = chunker.map_err(|unknown| AdminError::invalid(unknown.to_string()))?;
+        let owner = new.owner.unwrap_or_default();
+        if !owner.is_empty() {
+            check_owner(&meta, &owner).await?;
+        }
+        let mut config = match new.space || groups::name_of(&owner).is_some() {
+            true => NewSpace::named(new.name.clone()).config(owner),
+            false => BucketConfig { owner, ..BucketConfig::default() },
+        };
+        config.object_lock = new.object_lock;
+        if new.versioning || new.object_lock {
+            config.versioning = Versioning::Enabled;
+        }
+        create::create_bucket_as_administrator(
+            &meta,
+            create::NewBucket { name: new.name.clone(), chunker, config },
+        )
+        .await?;
+        show(&meta, &new.name).await
+    }
+
+    /// Deletes a bucket that holds no object and no version.
+    pub async fn delete_bucket(&self, name: String) -> Result<(), AdminError> {
+        let meta = self.metadata();
+        let bucket = find(&meta, &name).await?.bucket.id;
+        if let Some(usage) = meta.ask(UsageOf { bucket }).await?.filter(|usage| usage.objects > 0) {
+            return Err(AdminError::new(
+                Code::NotEmpty,
+                format!("{name} still holds {} objects or versions: delete them first", usage.objects),
+            ));
+        }
+        submit(&meta, Command::RemoveBucket { bucket }).await
+    }
+
+    /// Gives a bucket and its objects to a new owner. Its ACLs stop working. Its policy and its shares stay.
+    pub async fn hand_bucket_over(&self, name: String, order: HandOver) -> Result<BucketShown, AdminError> {
+        let meta = self.metadata();
+        check_owner(&meta, &order.to).await?;
+        change_owner(&meta, find(&meta, &name).await?.bucket.id, &order.to).await?;
+        show(&meta, &name).await
+    }
+
+    /// A setting, by its S3 subresource: cors, encryption, lifecycle, notification, object-lock, policy, publicAccessBlock,
+    /// replication, tagging or versioning.
+    pub async fn bucket_setting(&self, which: (String, String)) -> Result<BucketSetting, AdminError> {
+        Ok(BucketSetting { document: through_s3(self, Method::GET, &which, String::new()).await? })
+    }
+
+    /// Replaces a setting, or removes it with null. S3's rules apply. Returns the stored document.
+    pub async fn set_bucket_setting(
+        &self,
+        which: (String, String),
+        new: BucketSetting,
+    ) -> Result<BucketSetting, AdminError> {
+        let (method, body) = match (new.document, &*which.1) {
+            (Some(document), _) => (Method::PUT, document.trim_start_matches('\u{feff}').to_owned()),
+            (None, "notification") => (Method::PUT, "<NotificationConfiguration/>".to_owned()),
+            (None, "versioning" | "object-lock") => {
+                return Err(AdminError::invalid(
+                    "this setting cannot be removed: versioning can only be suspended, and Object Lock is permanent",
+                ));
+            }
+            (None, _) => (Method::DELETE, String::new()),
+        };
+        through_s3(self, method, &which, body).await?;
+        self.bucket_setting(which).await
+    }
+
+    /// Checks a policy without storing it.
+    pub fn check_policy_text(draft: PolicyDraft) -> PolicyVerdict {
+        let checked = match (&draft.bucket, serde_json::from_str::<serde::de::IgnoredAny>(&draft.document)) {
+            (Some(_), Err(error)) => Err(format!("the policy is not valid JSON: {error}")),
+            (Some(bucket), Ok(_)) => policy::parse_new(&draft.document, bucket)
+                .map(|policy| policy.is_public())
+                .map_err(|error| error.to_string()),
+            (None, _) => check_policy(&draft.document).map(|()| false).map_err(|error| error.to_string()),
+        };
+        PolicyVerdict { public: checked == Ok(true), error: checked.err() }
+    }
+}

@@ -1,0 +1,40 @@
+//! The durability estimate, for `holdfast durability`, `status` and the admin API.
+
+use crate::{AdminError, Cluster, Code, error::fail};
+use holdfast_meta_raft_machine::ask::{DegradedPacks, PackOf};
+use holdfast_server_health::{
+    Facts,
+    figures::{DurabilityReport, Figures},
+};
+
+/// How many of the most endangered packs are read.
+const PACKS_READ: u32 = 32;
+
+impl Cluster {
+    async fn figures(&self, facts: &Facts) -> Result<Option<Figures>, AdminError> {
+        let mut packs = Vec::new();
+        if facts.packs.degraded > 0 {
+            let worst = self.meta.ask(DegradedPacks { after: None, limit: PACKS_READ }).await?;
+            let reads: Vec<_> = worst.iter().map(|(_, id)| self.meta.ask(PackOf { id: *id })).collect();
+            let found = futures::future::try_join_all(reads).await?;
+            packs.extend(worst.iter().zip(found).filter_map(|((_, id), pack)| Some((*id, pack?))));
+        }
+        Ok(Figures::of(facts, &packs))
+    }
+
+    /// The `durable` line of `status`, if there is a pool.
+    pub(super) async fn durability_line(&self, facts: &Facts) -> Result<Option<String>, AdminError> {
+        Ok(self.figures(facts).await?.map(|figures| figures.report().line()))
+    }
+
+    /// The estimate, with some inputs overridden as NAME=VALUE.
+    pub async fn durability(&self, what_if: &[String]) -> Result<DurabilityReport, AdminError> {
+        let Some(mut figures) = self.figures(&self.facts().await?).await? else {
+            return fail(Code::NoPool, "there is no pool yet: create one with \"holdfast pool create\"");
+        };
+        for text in what_if {
+            figures.suppose(text).map_err(AdminError::invalid)?;
+        }
+        Ok(figures.report())
+    }
+}

@@ -1,0 +1,128 @@
+//! One user in detail: devices and sessions, password links, two-step verification, and handing spaces over.
+
+use crate::{
+    Admin, AdminError, Code,
+    audit::Origin,
+    buckets,
+    users::{PolicyShown, UserShown},
+};
+use holdfast_gateway_common::clock::unix_ms;
+use holdfast_gateway_files::{CredentialKind, credentials_of};
+use holdfast_gateway_identity::{IdentityError, current, devices, invitations, logins, totp};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// Administrators cannot take away their own access, so the console always keeps one.
+pub(super) fn refuse_lockout(origin: &Origin, user: &str) -> Result<(), AdminError> {
+    match origin.actor.strip_prefix("user:") == Some(user) {
+        true => Err(AdminError::new(
+            Code::OwnAccount,
+            "you cannot do this to your own account: ask another administrator",
+        )),
+        false => Ok(()),
+    }
+}
+
+#[derive(Serialize, ToSchema)]
+pub struct CredentialShown {
+    pub id: String,
+    /// `device`, `browser` or `app_password`.
+    pub kind: &'static str,
+    pub name: String,
+    pub created_ms: u64,
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Revocation {
+    pub id: String,
+}
+
+#[derive(Serialize, ToSchema)]
+pub struct InvitationShown {
+    /// Append it to the web app's address.
+    pub path: String,
+    pub expires_ms: u64,
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct HandOver {
+    /// A user, or `group:NAME`.
+    pub to: String,
+}
+
+impl Admin {
+    /// One user.
+    pub async fn user(&self, name: String) -> Result<UserShown, AdminError> {
+        let meta = self.metadata();
+        let user = current(&meta).await?.users.get(&name).ok_or(IdentityError::Unknown("user"))?.user.clone();
+        Ok(UserShown::of(&meta, user).await?)
+    }
+
+    /// A user's own policies.
+    pub async fn user_policies(&self, name: String) -> Result<Vec<PolicyShown>, AdminError> {
+        let meta = self.metadata();
+        let user = current(&meta).await?.users.get(&name).ok_or(IdentityError::Unknown("user"))?.user.clone();
+        Ok(user.policies.into_iter().map(|(name, document)| PolicyShown { name, document }).collect())
+    }
+
+    /// A user's sync devices, browser sessions and app passwords, newest first.
+    pub async fn user_credentials(&self, name: String) -> Result<Vec<CredentialShown>, AdminError> {
+        let meta = self.metadata();
+        let shown =
+            credentials_of(&*current(&meta).await?, &name).into_iter().map(|credential| CredentialShown {
+                id: credential.id,
+                kind: match credential.kind {
+                    CredentialKind::SyncDevice => "device",
+                    CredentialKind::Browser => "browser",
+                    CredentialKind::AppPassword => "app_password",
+                },
+                name: credential.name,
+                created_ms: credential.created_ms,
+            });
+        Ok(shown.collect())
+    }
+
+    /// Revokes a device, a session or an app password.
+    pub async fn revoke_credential(&self, name: String, revocation: Revocation) -> Result<(), AdminError> {
+        let meta = self.metadata();
+        let id = revocation.id;
+        match current(&meta).await?.devices.contains_key(&id) {
+            true => devices::revoke(&meta, &name, &id).await?,
+            false => logins::revoke(&meta, &name, &id).await?,
+        }
+        Ok(())
+    }
+
+    /// Makes a link with which the user sets a password, once. It replaces an earlier link.
+    pub async fn invite_user(&self, name: String) -> Result<InvitationShown, AdminError> {
+        let meta = self.metadata();
+        let now_ms = unix_ms();
+        let token = invitations::create(&meta, &name, now_ms).await?;
+        Ok(InvitationShown {
+            path: format!("/invitation#{token}"),
+            expires_ms: now_ms + invitations::LIFETIME_MS,
+        })
+    }
+
+    /// Turns a user's two-step verification off, as after the loss of a phone.
+    pub async fn reset_totp(&self, origin: Origin, name: String) -> Result<(), AdminError> {
+        let meta = self.metadata();
+        refuse_lockout(&origin, &name)?;
+        totp::remove(&meta, &name).await?;
+        Ok(())
+    }
+
+    /// Gives all buckets of a user, who may be deleted already, to a new owner. Returns their names.
+    pub async fn hand_over(&self, name: String, order: HandOver) -> Result<Vec<String>, AdminError> {
+        let meta = self.metadata();
+        buckets::check_owner(&meta, &order.to).await?;
+        let mut names = Vec::new();
+        for (bucket, _) in meta.buckets(Some(&name)).await? {
+            buckets::change_owner(&meta, bucket.id, &order.to).await?;
+            names.push(bucket.name);
+        }
+        Ok(names)
+    }
+}

@@ -1,0 +1,272 @@
+//! What a host keeps knowing of the others: who they are, where they are, and how they are.
+
+use super::storage::{Seen, Shelf};
+use crate::monitor::{Monitor, file_system_id};
+use bytes::Bytes;
+use holdfast_core::{
+    buffer::BufferPool,
+    ids::{HostId, Incarnation},
+};
+use holdfast_gateway_pipeline::Engine;
+use holdfast_meta_raft_machine::{CLUSTER_VERSION, ask::Topology, records::Job};
+use holdfast_meta_raft_server::{MetaHandle, RemoteMeta};
+use holdfast_net::{Remote, Target, Tls};
+use holdfast_proto::{self as proto, Beat, DeviceBeat, DevicePath, HostFacts, JobBytes, call::Method};
+use holdfast_storage_node_maintenance::Upkeep;
+use holdfast_storage_node_server::{Device, RemoteDevice, Revoked};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    convert::Infallible,
+    sync::{
+        Arc, Mutex, MutexGuard, OnceLock, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
+use tokio::{
+    task::JoinHandle,
+    time::{Instant, MissedTickBehavior, interval, interval_at, timeout},
+};
+
+/// How often a host says that it is alive, and looks at the others.
+const PACE: Duration = Duration::from_millis(500);
+
+/// How long a host that could not be reached may take to answer.
+const PROBE: Duration = Duration::from_secs(2);
+
+/// A host's view of the others.
+pub struct Watch {
+    pub host: HostId,
+    /// Where others reach it.
+    pub address: String,
+    pub tls: Tls,
+    pub pool: BufferPool,
+    pub meta: RemoteMeta,
+    pub seen: Seen,
+    pub revoked: Revoked,
+    /// The host's own devices.
+    pub shelf: Arc<Shelf>,
+    /// What must know where devices are, once there is a pool.
+    pub engine: OnceLock<Engine>,
+    /// The metadata member of the host.
+    pub member: Option<MetaHandle>,
+    /// What its jobs have done, once they run.
+    pub upkeep: OnceLock<Upkeep>,
+    pub monitor: Arc<Monitor>,
+    /// The host was told to stop.
+    pub stopping: AtomicBool,
+    /// The other hosts that keep devices.
+    pub hosts: Mutex<BTreeMap<HostId, Remote>>,
+}
+
+impl Watch {
+    fn hosts(&self) -> MutexGuard<'_, BTreeMap<HostId, Remote>> {
+        self.hosts.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Tells a pipeline of the other devices from now on.
+    pub fn attach(&self, engine: Engine) {
+        let hosts = self.hosts();
+        let _attached_before = self.engine.set(engine);
+        self.take_with(hosts, self.seen.load_full());
+    }
+
+    /// Watches until the future is dropped. What cannot be read now is read later.
+    pub async fn run(&self) {
+        let mut ticks = interval(PACE);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let look = async {
+            let mut taken: Option<Arc<Topology>> = None;
+            loop {
+                ticks.tick().await;
+                match self.meta.refresh().await {
+                    // The pipeline also reads topologies itself, and may have taken an older one last.
+                    Ok(topology) if taken.as_ref().is_some_and(|taken| Arc::ptr_eq(taken, &topology)) => {
+                        self.engine.get().into_iter().for_each(|engine| engine.take_topology(&topology));
+                    }
+                    Ok(topology) => self.take(taken.insert(topology).clone()),
+                    Err(error) => tracing::warn!(%error, "cannot read the cluster topology"),
+                }
+                self.look_after_devices().await;
+            }
+        };
+        // Whoever waits for an answer still is alive.
+        tokio::join!(look, self.beat());
+    }
+
+    async fn beat(&self) {
+        let mut ticks = interval(PACE);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        // A disk that hangs says nothing; the others, and the host, are alive. It is not asked again before it has answered.
+        let mut hanging: BTreeMap<Incarnation, JoinHandle<DeviceBeat>> = BTreeMap::new();
+        loop {
+            ticks.tick().await;
+            let devices = self.shelf.slots().map(|slots| slots.in_service()).unwrap_or_default();
+            let asked = devices.into_iter().map(|device| {
+                let incarnation = device.incarnation();
+                let ask = || tokio::task::spawn_blocking(move || beat_of(&device));
+                let mut beat = hanging.remove(&incarnation).unwrap_or_else(ask);
+                async move {
+                    let answer = timeout(PACE, &mut beat).await;
+                    answer.map_err(|_| (incarnation, beat))
+                }
+            });
+            let asked: Vec<_> = asked.collect();
+            // Devices that are out of service.
+            hanging.clear();
+            let mut beats = Vec::new();
+            for answer in futures::future::join_all(asked).await {
+                match answer {
+                    Ok(beat) => beats.extend(beat.ok()),
+                    Err((incarnation, beat)) => drop(hanging.insert(incarnation, beat)),
+                }
+            }
+            self.meta.tell_all(&self.beat_with(beats));
+        }
+    }
+
+    fn beat_with(&self, devices: Vec<DeviceBeat>) -> Method {
+        let paths = self.shelf.paths().into_iter();
+        let paths = paths.map(|(id, dir)| DevicePath { device: id.0, path: dir.display().to_string() });
+        let (rebuilt_bytes, time) =
+            self.upkeep.get().map(|upkeep| upkeep.done.rebuild_timer.totals()).unwrap_or_default();
+        let own =
+            HostFacts { rebuilt_bytes, rebuild_ms: time.as_millis() as u64, ..self.monitor.own_facts() };
+        let unreachable =
+            self.hosts().iter().filter(|(_, remote)| remote.is_down()).map(|(id, _)| id.0).collect();
+        Method::Beat(Beat {
+            facts: Some(HostFacts {
+                paths: paths.collect(),
+                without_member: self.member.is_none(),
+                unreachable,
+                ..own
+            }),
+            devices,
+            version: CLUSTER_VERSION,
+            done: self.upkeep.get().map(done_by),
+            stops: self.stopping.load(Ordering::Acquire),
+            address: self.address.clone(),
+            meta_room: self.member.as_ref().map_or(0, |member| member.room_of(self.host) as u32),
+        })
+    }
+
+    /// Sends heartbeats without devices from `start` on, until the future is dropped.
+    pub async fn beat_from(&self, start: Instant) -> Infallible {
+        let mut ticks = interval_at(start, PACE);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            ticks.tick().await;
+            self.say_hello();
+        }
+    }
+
+    /// Says where the host is, before its devices are in service.
+    pub fn say_hello(&self) {
+        self.meta.tell_all(&self.beat_with(Vec::new()));
+    }
+
+    /// Says that the host stops: whoever goes on to the next host when all is well must not take this one for alive until
+    /// it has come back.
+    pub async fn say_goodbye(&self) {
+        self.stopping.store(true, Ordering::Release);
+        self.meta.say_to_all(&self.beat_with(Vec::new()), PACE).await;
+    }
+
+    /// Takes note of a topology.
+    pub fn take(&self, topology: Arc<Topology>) {
+        self.take_with(self.hosts(), topology);
+    }
+
+    /// The lock on `hosts` orders the callers, so an older topology never replaces a newer one.
+    fn take_with(&self, mut hosts: MutexGuard<'_, BTreeMap<HostId, Remote>>, topology: Arc<Topology>) {
+        let gone = topology.hosts.iter().filter(|(_, host)| host.revoked).map(|(id, _)| *id);
+        self.revoked.store(Arc::new(gone.collect::<BTreeSet<_>>()));
+        if let Some(engine) = self.engine.get() {
+            engine.take_topology(&topology);
+            let slots = engine.devices();
+            let known = slots.remote();
+            hosts.retain(|id, _| topology.host(*id).is_some_and(|host| !host.revoked));
+            // A host that rejoins keeps its devices and its address, but has a new ID and certificate.
+            let before: BTreeMap<_, _> =
+                self.seen.load().devices.iter().map(|(id, old)| (*id, old.host)).collect();
+            let mut remote = BTreeMap::new();
+            for (id, device) in topology.devices.iter().filter(|(_, device)| device.host != self.host) {
+                let Some(host) = topology.host(device.host).filter(|host| !host.revoked) else { continue };
+                let same_host = before.get(id) == Some(&device.host);
+                let entry = match known.get(id).filter(|device| same_host && device.is_at(&host.address)) {
+                    Some(known) => known.clone(),
+                    None => RemoteDevice::new(*id, self.remote(&mut hosts, device.host, &host.address)),
+                };
+                remote.insert(*id, entry);
+            }
+            slots.set_remote(remote);
+        }
+        self.seen.store(topology);
+    }
+
+    /// The way to another host.
+    fn remote(&self, hosts: &mut BTreeMap<HostId, Remote>, id: HostId, address: &str) -> Remote {
+        let fresh = || Remote::new(self.tls.clone(), Target::Host(id), address.to_owned(), self.pool.clone());
+        let remote = hosts.entry(id).or_insert_with(fresh);
+        if remote.address() != address {
+            *remote = fresh();
+        }
+        remote.clone()
+    }
+
+    /// Learns how the other devices are, and finds out whether hosts that could not be reached are back.
+    async fn look_after_devices(&self) {
+        let Some(engine) = self.engine.get() else { return };
+        let down: Vec<Remote> = self.hosts().values().filter(|remote| remote.is_down()).cloned().collect();
+        for remote in down {
+            tokio::spawn(async move {
+                // Any answer is a sign of life, a refusal too.
+                let _alive = remote.call(Method::Health(proto::Health::default()), Bytes::new(), PROBE).await;
+            });
+        }
+        let Ok(exceptions) = self.meta.device_exceptions(&self.seen.load_full()).await else { return };
+        let exceptions: BTreeMap<u32, _> =
+            exceptions.devices.iter().map(|device| (device.device, device)).collect();
+        for (id, device) in &*engine.devices().remote() {
+            match exceptions.get(&id.0) {
+                Some(condition) => {
+                    device.set_condition(condition.up, condition.nearly_full, condition.backed_up)
+                }
+                None => device.set_condition(true, false, false),
+            }
+        }
+    }
+}
+
+fn done_by(upkeep: &Upkeep) -> JobBytes {
+    let done = |job| upkeep.done.of(job).load(Ordering::Relaxed);
+    JobBytes {
+        rebuild: done(Job::Rebuild),
+        rebalance: done(Job::Rebalance),
+        scrub: done(Job::Scrub),
+        compaction: done(Job::Compaction),
+    }
+}
+
+fn beat_of(device: &Device) -> DeviceBeat {
+    let space = device.space().ok();
+    let usage = device.usage();
+    let scrub = device.scrub();
+    DeviceBeat {
+        device: device.slot().0,
+        incarnation: device.incarnation().as_bytes().to_vec(),
+        total: space.map_or(0, |space| space.total),
+        free: space.map_or(0, |space| space.free),
+        file_system: device.file_system().map_or(0, file_system_id),
+        reserve: space.map_or(0, |space| Device::reserve_of(space.total)),
+        live: usage.live,
+        shards: usage.shards,
+        nearly_full: device.nearly_full(),
+        backed_up: device.is_backed_up(),
+        scrub_done: scrub.done,
+        scrub_total: scrub.total,
+        scrub_began_ms: scrub.began_ms,
+        scrub_finished_ms: scrub.finished_ms,
+        scrub_asked_ms: scrub.asked_ms,
+    }
+}
