@@ -5,7 +5,7 @@ use std::path::Path;
 
 /// Each layered crate, and the layered crates that it may depend on. A front end (`dav`, `iam`, `s3`, `sync`, `web`) appears on
 /// the right only for `server`, which routes to them.
-const LAYERS: [(&str, &[&str]); 15] = [
+const LAYERS: [(&str, &[&str]); 16] = [
     ("common", &[]),
     ("pipeline", &["common"]),
     ("identity", &["common"]),
@@ -16,7 +16,8 @@ const LAYERS: [(&str, &[&str]); 15] = [
     ("files", &["common", "pipeline", "identity", "bucket", "signon"]),
     ("iam", &["common", "identity", "signon"]),
     ("migrate", &["common", "identity"]),
-    ("s3", &["common", "pipeline", "identity", "bucket", "workers"]),
+    ("s3-wire", &["common", "pipeline", "identity", "bucket"]),
+    ("s3", &["common", "pipeline", "identity", "bucket", "workers", "s3-wire"]),
     ("sync", &["common", "pipeline", "identity", "bucket", "files"]),
     ("web", &["common", "pipeline", "identity", "bucket", "files"]),
     ("dav", &["common", "pipeline", "identity", "bucket", "files"]),

@@ -4,12 +4,12 @@
 mod actions;
 mod changes;
 mod facts;
-mod preconditions;
 mod sender;
 mod signature;
 
 pub use actions::Target;
-pub use facts::{Named, Query};
+pub use facts::Named;
+pub use holdfast_gateway_s3_wire::Query;
 pub use sender::Guard;
 
 use super::{
@@ -27,6 +27,7 @@ use holdfast_core::limits::LIST_KEYS_MAX;
 use holdfast_gateway_bucket::{Action, AuthContext, BucketView, auth::Grant, encryption::Told};
 use holdfast_gateway_common::Peer;
 use holdfast_gateway_identity::Who;
+use holdfast_gateway_s3_wire::preconditions;
 use holdfast_gateway_workers::access_log::{Note, Noted};
 use holdfast_meta_raft_machine::{
     ask::{LookedUp, Object},

@@ -1,7 +1,9 @@
 //! Settings of buckets that are kept as documents: policies, rules for browsers, public access, ownership.
 
-use super::{S3Door, XML_BYTES_MAX, access::scene, cors::METHODS, error};
-use holdfast_gateway_bucket::{BucketView, policy, xml::from_xml, xml_input::normalize};
+pub use holdfast_gateway_s3_wire::xml::{malformed, plain_xml};
+
+use super::{S3Door, access::scene, cors::METHODS, error};
+use holdfast_gateway_bucket::{BucketView, policy, xml::from_xml};
 use holdfast_meta_raft_machine::command::Command;
 use hyper::{StatusCode, header::HeaderName};
 use s3s::{
@@ -48,26 +50,6 @@ pub async fn set(door: &S3Door, bucket: &BucketView, name: &str, text: Option<St
 /// Where all that the bucket keeps would be too large.
 pub fn setting(bucket: &BucketView, name: &str, text: Option<String>) -> S3Result<Command> {
     bucket.set_document(name, text).map_err(error::gateway)
-}
-
-pub fn malformed() -> S3Error {
-    s3_error!(
-        MalformedXML,
-        "The XML you provided was not well-formed or did not validate against our published schema"
-    )
-}
-
-/// A client's XML document in the plain form that s3s reads correctly.
-///
-/// # Errors
-/// If it is malformed or too long.
-pub fn plain_xml(document: &[u8]) -> S3Result<String> {
-    let too_long = || s3_error!(MaxMessageLengthExceeded, "Your request was too big.");
-    if document.len() > XML_BYTES_MAX {
-        return Err(too_long());
-    }
-    let plain = normalize(document).map_err(|error| s3_error!(MalformedXML, "{error}"))?.text;
-    if plain.len() > XML_BYTES_MAX { Err(too_long()) } else { Ok(plain) }
 }
 
 fn absent(code: &'static str, message: &'static str) -> S3Error {

@@ -1,5 +1,7 @@
 //! What a write says beside bytes and metadata: tags, grants, locks, redirects, storage class.
 
+pub use holdfast_gateway_s3_wire::http::header;
+
 use super::{
     S3Door,
     access::Scene,
@@ -41,15 +43,6 @@ const TAG_VALUE_MAX: usize = 256;
 
 /// A hundred years, as in S3.
 const RETENTION_DAYS_MAX: u64 = 36_500;
-
-/// A header's text.
-///
-/// # Errors
-/// Where it is none.
-pub fn header<'a>(headers: &'a HeaderMap, name: &str) -> S3Result<Option<&'a str>> {
-    let value = headers.get(name).map(|value| value.to_str());
-    value.transpose().map_err(|_| s3_error!(InvalidArgument, "{name} is malformed"))
-}
 
 /// Pairs of names and values, in the order of their names.
 ///

@@ -1,11 +1,9 @@
 //! Uploads by browsers' forms. What a form asks for, and its policy foresees, is a PUT of whoever signed it: from there on it is
 //! judged and carried out as any other.
 
-mod policy;
-mod reading;
 mod signature;
 
-pub use reading::Form;
+pub use holdfast_gateway_s3_wire::forms::Form;
 
 use super::{
     S3Door, amended::Original, attributes::METADATA, buckets::BucketNames, digest::CHECKSUM,
@@ -18,21 +16,18 @@ use holdfast_gateway_common::{
     Peer,
     text::{PATH, escaped},
 };
+use holdfast_gateway_s3_wire::forms::{Fields, Policy};
 use hyper::{
     HeaderMap, Method, Request, Response, StatusCode, Uri,
     header::{CONTENT_TYPE, ETAG, HOST, HeaderName, HeaderValue, LOCATION, REFERER, USER_AGENT},
     http::request::Parts,
 };
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use policy::Policy;
 use s3s::{S3Result, dto::Tagging, s3_error, validation::NameValidation};
 use signature::signer;
-use std::{collections::BTreeMap, ops::RangeInclusive};
+use std::ops::RangeInclusive;
 use time::OffsetDateTime;
 use url::Url;
-
-/// What a form says, by its fields' names in small letters.
-type Fields = BTreeMap<String, String>;
 
 /// Fields that say what headers of the same name do. Others have no say: a form copies nothing, and grants nothing.
 const HEADERS: [&str; 14] = [
@@ -109,53 +104,51 @@ fn headers_of(fields: &Fields, own: &HeaderMap) -> S3Result<HeaderMap> {
     Ok(headers)
 }
 
-impl Form {
-    /// The upload that a form with this head asks for, which is to be carried out as it is, and what its sender is to hear then.
-    ///
-    /// # Errors
-    /// Where it is malformed, is signed by nobody who is known here, or asks for what its policy does not foresee.
-    pub async fn upload(
-        mut self,
-        door: &S3Door,
-        bucket: &str,
-        mut head: Parts,
-    ) -> S3Result<(Request<s3s::Body>, Reply)> {
-        // It is to lead nowhere else.
-        if !BucketNames.validate_bucket_name(bucket) {
-            return Err(s3_error!(InvalidBucketName, "The specified bucket is not valid."));
-        }
-        let now = OffsetDateTime::now_utc();
-        let signer = signer(door, &self.fields, now).await?;
-        // What the form says of that does not count.
-        self.fields.insert("bucket".to_owned(), bucket.to_owned());
-        let policy = self.fields.get("policy").map(|policy| Policy::parse(policy)).transpose()?;
-        policy.iter().try_for_each(|policy| policy.check(&self.fields, now))?;
-        // Without a key it would be about the bucket.
-        let key = self.fields.get("key").filter(|key| !key.is_empty()).ok_or_else(|| {
-            argument(
-                "key",
-                "Bucket POST must contain a field named 'key'.  If it is specified, please check the order of the fields.",
-            )
-        })?;
-        let location = address_of(&head.headers, head.extensions.get::<Peer>().copied(), bucket, key);
-        let reply = Reply::wanted(&self.fields, bucket, key, location);
-        let headers = headers_of(&self.fields, &head.headers)?;
-        if let Some(refused) = oversized(&headers) {
-            return Err(refused);
-        }
-        let path = format!("/{bucket}/{}", utf8_percent_encode(key, PATH));
-        let uri: Uri = path.parse().map_err(|_| s3_error!(KeyTooLongError, "Your key is too long"))?;
-        head.extensions.insert(Posted {
-            bytes: policy.map_or(0..=PUT_BYTES_MAX, |policy| policy.bytes()),
-            by_version_2: signer.as_ref().is_some_and(|signer| signer.by_version_2),
-        });
-        let credentials = signer.map(|signer| signer.credentials);
-        let original = Original { uri, headers, credentials, trailing_headers: None };
-        let mut request = original.again(Method::PUT, self.file, head.extensions);
-        // A name of the service itself: the path says which bucket.
-        request.headers_mut().insert(HOST, HeaderValue::from_static("localhost"));
-        Ok((request, reply))
+/// The upload that a form with this head asks for, which is to be carried out as it is, and what its sender is to hear then.
+///
+/// # Errors
+/// Where it is malformed, is signed by nobody who is known here, or asks for what its policy does not foresee.
+pub async fn upload(
+    mut form: Form,
+    door: &S3Door,
+    bucket: &str,
+    mut head: Parts,
+) -> S3Result<(Request<s3s::Body>, Reply)> {
+    // It is to lead nowhere else.
+    if !BucketNames.validate_bucket_name(bucket) {
+        return Err(s3_error!(InvalidBucketName, "The specified bucket is not valid."));
     }
+    let now = OffsetDateTime::now_utc();
+    let signer = signer(door, &form.fields, now).await?;
+    // What the form says of that does not count.
+    form.fields.insert("bucket".to_owned(), bucket.to_owned());
+    let policy = form.fields.get("policy").map(|policy| Policy::parse(policy)).transpose()?;
+    policy.iter().try_for_each(|policy| policy.check(&form.fields, now))?;
+    // Without a key it would be about the bucket.
+    let key = form.fields.get("key").filter(|key| !key.is_empty()).ok_or_else(|| {
+        argument(
+            "key",
+            "Bucket POST must contain a field named 'key'.  If it is specified, please check the order of the fields.",
+        )
+    })?;
+    let location = address_of(&head.headers, head.extensions.get::<Peer>().copied(), bucket, key);
+    let reply = Reply::wanted(&form.fields, bucket, key, location);
+    let headers = headers_of(&form.fields, &head.headers)?;
+    if let Some(refused) = oversized(&headers) {
+        return Err(refused);
+    }
+    let path = format!("/{bucket}/{}", utf8_percent_encode(key, PATH));
+    let uri: Uri = path.parse().map_err(|_| s3_error!(KeyTooLongError, "Your key is too long"))?;
+    head.extensions.insert(Posted {
+        bytes: policy.map_or(0..=PUT_BYTES_MAX, |policy| policy.bytes()),
+        by_version_2: signer.as_ref().is_some_and(|signer| signer.by_version_2),
+    });
+    let credentials = signer.map(|signer| signer.credentials);
+    let original = Original { uri, headers, credentials, trailing_headers: None };
+    let mut request = original.again(Method::PUT, form.file, head.extensions);
+    // A name of the service itself: the path says which bucket.
+    request.headers_mut().insert(HOST, HeaderValue::from_static("localhost"));
+    Ok((request, reply))
 }
 
 impl Reply {

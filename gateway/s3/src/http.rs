@@ -1,21 +1,14 @@
 //! One HTTP request on the S3 port: finds its bucket, passes it to s3s, and completes the response.
 
-mod asked;
-mod bodies;
 mod details;
-mod early;
 mod forms;
 mod heard;
-mod hoisted;
 mod misaddressed;
-mod refusals;
-pub mod scope;
-mod unsigned;
-mod version_2;
 mod website;
 
 pub use asked::RequestBody;
 pub use bodies::{RawBody, read_whole, sender};
+pub use holdfast_gateway_s3_wire::http::{READ_BUFFER, scope};
 pub use refusals::{oversized, refuse, slow_down};
 
 use crate::{
@@ -34,6 +27,7 @@ use holdfast_core::seats::{Seats, address_of};
 use holdfast_gateway_bucket::{BucketView, Gateway};
 use holdfast_gateway_common::{LINK_PREFIX, Operation, Peer, RequestIds};
 use holdfast_gateway_pipeline::metrics::GatewayMetrics;
+use holdfast_gateway_s3_wire::http::{asked, bodies, early, hoisted, refusals, version_2};
 use holdfast_gateway_workers::access_log::AccessLog;
 use hyper::{Method, Request, Response, StatusCode, body::Incoming, header};
 use percent_encoding::percent_decode_str;
@@ -47,9 +41,6 @@ use website::{Visit, page_of};
 
 /// How long a form's fields may take to come.
 const FORM_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// Bytes that a connection reads at once, at most: large bodies come in few pieces.
-pub const READ_BUFFER: usize = 512 << 10;
 
 /// A status that an operation sets where s3s knows only its own.
 #[derive(Debug, Clone, Copy)]

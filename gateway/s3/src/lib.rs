@@ -5,10 +5,7 @@
 
 mod access;
 mod acl;
-mod addressing;
 mod amended;
-mod attributes;
-mod aws_chunked;
 mod buckets;
 mod caching;
 mod catalogue;
@@ -18,10 +15,8 @@ mod control;
 mod copy;
 mod cors;
 mod deletes;
-mod digest;
 mod documents;
 mod encryption;
-mod error;
 mod extras;
 mod forms;
 mod grants;
@@ -33,18 +28,17 @@ mod listing;
 mod locks;
 mod logging;
 mod multipart;
-mod newer_checksums;
 mod notification;
 mod objects;
 mod owners;
 mod replication;
 mod restores;
 mod tagging;
-mod upload_checksums;
 mod versions;
 mod website;
 
 pub use addressing::Domains;
+pub use holdfast_gateway_s3_wire::XML_BYTES_MAX;
 pub use http::{
     ExtraRoutes, Front, READ_BUFFER, RequestBody, method_label, read_whole, refuse, sender, slow_down,
 };
@@ -58,6 +52,7 @@ use holdfast_gateway_bucket::{
     write::{NewVersion, PreparedVersion, Writer},
 };
 use holdfast_gateway_common::RequestIds;
+use holdfast_gateway_s3_wire::{addressing, attributes, digest, error, newer_checksums, upload_checksums};
 use holdfast_gateway_workers::access_log::AccessLog;
 use holdfast_meta_raft_machine::{
     ask::{LookedUp, Question},
@@ -71,9 +66,6 @@ use s3s::{
     service::{S3Service, S3ServiceBuilder},
 };
 use std::{ops::Deref, sync::Arc, time::Duration};
-
-/// The largest body that is read as XML: a completion of ten thousand parts has two MiB.
-pub const XML_BYTES_MAX: usize = 4 << 20;
 
 /// How far clients' clocks may be from this one.
 const SKEW: Duration = Duration::from_secs(15 * 60);

@@ -3,48 +3,12 @@
 use crate::{attributes::date_ms, forms::Posted};
 use holdfast_gateway_bucket::{auth::RequestAttributes, lifecycle::rules::Day};
 use holdfast_gateway_common::{Peer, clock::unix_ms};
+use holdfast_gateway_s3_wire::Query;
 use hyper::{HeaderMap, Uri};
-use percent_encoding::percent_decode_str;
 use s3s::dto::CopySource;
 
 /// Until when an object that is written is retained.
 const RETAINED_UNTIL: &str = "x-amz-object-lock-retain-until-date";
-
-/// A request's query with names and values decoded once, as s3s reads them.
-#[derive(Debug, Clone, Default)]
-pub struct Query(Vec<(String, String)>);
-
-impl Query {
-    pub fn parse(text: &str) -> Self {
-        let decode =
-            |text: &str| percent_decode_str(&text.replace('+', " ")).decode_utf8_lossy().into_owned();
-        let pair = |pair: &str| {
-            let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-            (decode(name), decode(value))
-        };
-        Self(text.split('&').filter(|pair| !pair.is_empty()).map(pair).collect())
-    }
-
-    /// The query of a listing.
-    pub fn of_prefix(prefix: &str) -> Self {
-        Self(vec![("prefix".to_owned(), prefix.to_owned())])
-    }
-
-    /// Says what holds where the query does not say it.
-    pub fn add(&mut self, name: &str, value: impl ToString) {
-        if self.get(name).is_none() {
-            self.0.push((name.to_owned(), value.to_string()));
-        }
-    }
-
-    pub fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
-    }
-
-    pub fn get(&self, name: &str) -> Option<&str> {
-        self.0.iter().find(|(other, _)| other == name).map(|(_, value)| value.as_str())
-    }
-}
 
 /// Which version of an object is meant, and the entity tag that it must have.
 #[derive(Clone, Default)]

@@ -1,6 +1,6 @@
 //! What a signature must cover. s3s checks that it is right; what it does not demand is demanded here.
 
-use super::facts::{Facts, Query};
+use super::{Query, facts::Facts};
 use crate::error::{self, Detailed};
 use holdfast_gateway_common::clock::unix_ms;
 use hyper::HeaderMap;

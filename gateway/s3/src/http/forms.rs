@@ -5,7 +5,10 @@ use super::{
     asked::RequestBody,
     refusals::{not_allowed, refusal_of, refuse, with_references},
 };
-use crate::{forms::Form, newer_checksums};
+use crate::{
+    forms::{Form, upload},
+    newer_checksums,
+};
 use hyper::{Method, Request, Response, StatusCode, header};
 use tokio::time::timeout;
 
@@ -41,7 +44,7 @@ impl Front {
             return Ok(refuse(StatusCode::BAD_REQUEST, "RequestTimeout", text));
         };
         let upload = match read {
-            Ok(form) => form.upload(&self.door, bucket, head).await,
+            Ok(form) => upload(form, &self.door, bucket, head).await,
             Err(refused) => Err(refused),
         };
         let (upload, reply) = match upload {

@@ -1,6 +1,6 @@
 //! Between S3's types and the metadata's.
 
-use super::extras::header;
+use super::http::header;
 use holdfast_core::limits::USER_METADATA_BYTES_MAX;
 use holdfast_gateway_bucket::xml::unix_ms_of;
 use holdfast_meta_raft_machine::records::{Attributes, ChecksumAlgorithm, Etag};
@@ -75,6 +75,7 @@ pub struct AttributeFields {
 }
 
 /// Collects the fields that several inputs share.
+#[macro_export]
 macro_rules! attribute_fields {
     ($input:expr) => {
         $crate::attributes::AttributeFields {
@@ -87,7 +88,7 @@ macro_rules! attribute_fields {
         }
     };
 }
-pub(crate) use attribute_fields;
+pub use attribute_fields;
 
 /// What is kept of a write's fields and headers: when an object expires is kept in the words in which it came.
 ///
@@ -190,6 +191,7 @@ pub fn parse_algorithm(name: &str) -> S3Result<ChecksumAlgorithm> {
 }
 
 /// Sets the checksum fields that several outputs share.
+#[macro_export]
 macro_rules! set_checksum {
     ($output:expr, $checksum:expr) => {
         if let Some(checksum) = $checksum {
@@ -209,7 +211,7 @@ macro_rules! set_checksum {
         }
     };
 }
-pub(crate) use set_checksum;
+pub use set_checksum;
 
 #[cfg(test)]
 mod tests {

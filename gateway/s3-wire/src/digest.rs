@@ -2,8 +2,8 @@
 
 use super::{
     attributes::parse_algorithm,
-    documents::malformed,
     error::{self, Detailed},
+    xml::malformed,
 };
 use crate::http::RawBody;
 use base64::{Engine as _, prelude::BASE64_STANDARD};
