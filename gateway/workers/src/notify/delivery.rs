@@ -3,7 +3,7 @@
 use super::{kafka::Kafka, nats::Nats};
 use holdfast_gateway_common::outbound;
 use holdfast_gateway_identity::targets::{BrokerAddress, BrokerKind, Webhook};
-use std::time::Duration;
+use std::{error::Error, time::Duration};
 use tokio::{sync::OnceCell, time::timeout};
 
 /// How long a target may take to accept a connection, and to acknowledge an event.
@@ -24,6 +24,22 @@ pub enum Failure {
 impl Failure {
     pub(super) fn unavailable(error: impl std::fmt::Display) -> Self {
         Self::Unavailable(error.to_string())
+    }
+
+    /// A failed connection to `peer`, described by the innermost cause of `error`.
+    pub(super) fn of_connection(peer: &str, error: &(dyn Error + 'static)) -> Self {
+        let causes = std::iter::successors(Some(error), |&error| error.source());
+        let cause = causes.last().map(ToString::to_string).unwrap_or_default();
+        let cause = if cause.contains("UnknownIssuer") {
+            "its certificate is not trusted. Add its CA to this host's CA certificates or to SSL_CERT_FILE"
+        } else if cause.contains("does not offer it") {
+            "the URL has +tls, but the server does not offer TLS"
+        } else if cause.contains("failed to lookup address") {
+            "its host name cannot be resolved"
+        } else {
+            &cause
+        };
+        Self::Unavailable(format!("the connection to {peer} failed: {cause}"))
     }
 }
 

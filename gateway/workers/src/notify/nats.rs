@@ -1,9 +1,13 @@
 //! Publishes events to a subject that a JetStream stream stores.
 
 use super::delivery::{Failure, TIMEOUT};
-use async_nats::{Client, ConnectOptions, RequestErrorKind};
+use async_nats::{Client, ConnectErrorKind, ConnectOptions, RequestErrorKind};
 use holdfast_gateway_identity::targets::BrokerAddress;
 use serde_json::Value;
+use std::time::Duration;
+
+/// The shortest time that one server gets to accept a connection.
+const CONNECT_TIMEOUT_MIN: Duration = Duration::from_secs(2);
 
 pub struct Nats {
     client: Client,
@@ -21,13 +25,31 @@ impl Nats {
             (None, Some(token)) => ConnectOptions::with_token(token),
             (_, None) => ConnectOptions::new(),
         };
+        // A server that does not answer must leave time for the next one.
+        let servers = address.servers.len();
+        let connect_timeout = TIMEOUT.div_f64(servers as f64 + 1.0).max(CONNECT_TIMEOUT_MIN);
         let options = options
             .name("holdfast")
-            .require_tls(address.tls)
             .tls_client_config(tls)
+            .connection_timeout(connect_timeout)
             .request_timeout(Some(TIMEOUT))
-            .max_reconnects(1);
-        let client = options.connect(address.servers).await.map_err(Failure::unavailable)?;
+            // The client counts one attempt for each server that it tries.
+            .max_reconnects(servers);
+        // Without `tls_optional`, the TLS configuration alone makes the client require TLS.
+        let options = if address.tls { options.require_tls(true) } else { options.tls_optional() };
+        let client = options.connect(address.servers).await.map_err(|error| match error.kind() {
+            ConnectErrorKind::AuthorizationViolation => {
+                Failure::unavailable("NATS rejected the credentials: check the URL's user and --secret")
+            }
+            ConnectErrorKind::ServerParse
+            | ConnectErrorKind::Dns
+            | ConnectErrorKind::Authentication
+            | ConnectErrorKind::TimedOut
+            | ConnectErrorKind::Tls
+            | ConnectErrorKind::Io
+            | ConnectErrorKind::MaxReconnects
+            | ConnectErrorKind::Configuration => Failure::of_connection("NATS", &error),
+        })?;
         Ok(Self { client, subject: address.topic })
     }
 
@@ -39,7 +61,7 @@ impl Nats {
             if error.kind() == RequestErrorKind::NoResponders {
                 no_stream()
             } else {
-                Failure::unavailable(error)
+                Failure::unavailable(format!("cannot publish to NATS: {error}"))
             }
         })?;
         let ack: Value = serde_json::from_slice(&reply.payload).unwrap_or_default();
