@@ -26,6 +26,10 @@ impl Failure {
         Self::Unavailable(error.to_string())
     }
 
+    pub(super) fn timed_out() -> Self {
+        Self::Unavailable(format!("the broker did not answer within {} seconds", TIMEOUT.as_secs()))
+    }
+
     /// A failed connection to `peer`, described by the innermost cause of `error`.
     pub(super) fn of_connection(peer: &str, error: &(dyn Error + 'static)) -> Self {
         let causes = std::iter::successors(Some(error), |&error| error.source());
@@ -67,13 +71,11 @@ impl Sender {
 
     /// Returns when the target has stored the event. `object` is `BUCKET/KEY`.
     pub async fn send(&self, object: &str, body: String) -> Result<(), Failure> {
-        let late = |_| Failure::unavailable(format!("the broker did not answer within {TIMEOUT:?}"));
+        let late = |_| Failure::timed_out();
         let connect = || async { timeout(TIMEOUT, self.connect()).await.map_err(late)? };
         match self.broker.get_or_init(connect).await.as_ref().map_err(Failure::clone)? {
             Some(Broker::Nats(nats)) => timeout(TIMEOUT, nats.publish(body)).await.map_err(late)?,
-            Some(Broker::Kafka(kafka)) => {
-                timeout(TIMEOUT, kafka.publish(object, body)).await.map_err(late)?
-            }
+            Some(Broker::Kafka(kafka)) => kafka.publish(object, body).await,
             None => self.post(body).await,
         }
     }
