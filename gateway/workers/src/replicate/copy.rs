@@ -1,6 +1,6 @@
 //! One version on its way to another cluster.
 
-use super::remote::{Fault, Pairs, RemoteBucket, between, text_of};
+use super::remote::{Fault, Pairs, RemoteBucket, child_text, text_of};
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use futures::TryStreamExt;
 use holdfast_core::limits::PUT_BYTES_MAX;
@@ -251,13 +251,19 @@ impl Outgoing<'_> {
         let begun =
             target.send(Method::POST, self.key, &[("uploads", "")], pairs, (Body::default(), 0)).await?;
         let text = text_of(begun).await?;
-        let id = between(&text, "UploadId");
-        let id = id.ok_or_else(|| Fault::Unreachable("it answered with no upload's id".to_owned()))?;
-        let sent = self.parts(target, id, checksum).await;
+        let id = child_text(&text, "UploadId");
+        let id = id.ok_or_else(|| Fault::Response("it has no upload ID".to_owned()))?;
+        let sent = self.parts(target, &id, checksum).await;
         if sent.is_err() {
             // What was sent in vain takes space there.
             let _later = target
-                .send(Method::DELETE, self.key, &[("uploadId", id)], Pairs::new(), (Body::default(), 0))
+                .send(
+                    Method::DELETE,
+                    self.key,
+                    &[("uploadId", id.as_str())],
+                    Pairs::new(),
+                    (Body::default(), 0),
+                )
                 .await;
         }
         sent
@@ -291,20 +297,18 @@ impl Outgoing<'_> {
             target.send(Method::POST, self.key, &[("uploadId", id)], pairs, (list.into(), bytes)).await?;
         let text = text_of(answer).await?;
         // S3 may begin to answer before it knows.
-        if let Some(code) = between(&text, "Code") {
-            return Err(Fault::Unreachable(code.to_owned()));
+        if let Some(code) = child_text(&text, "Code") {
+            return Err(Fault::Response(format!("completing the upload failed with {code}")));
         }
         // Parts need not have checksums of their own: the whole has this one, unless it is under a key there.
-        let tag =
-            between(&text, "ETag").map(|tag| tag.replace("&quot;", "").replace("&#34;", "").replace('"', ""));
+        let no_tag = || Fault::Response("it has no ETag for the completed upload".to_owned());
+        let tag = child_text(&text, "ETag").ok_or_else(no_tag)?.replace('"', "");
         let is_plain = self.encryption.is_none_or(|(method, _)| method == "AES256");
         let wanted = self.version.etag.to_string().replace('"', "");
-        match tag.filter(|tag| is_plain && !self.version.parts.is_empty() && *tag != wanted) {
-            Some(tag) => {
-                Err(Fault::Unreachable(format!("the copy has the entity tag {tag}, and not {wanted}")))
-            }
-            None => Ok(()),
+        if is_plain && !self.version.parts.is_empty() && tag != wanted {
+            return Err(Fault::Response(format!("the replica has the ETag {tag} instead of {wanted}")));
         }
+        Ok(())
     }
 
     /// The parts' lengths, with their checksums where they are of the same kind as that of the whole.

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use holdfast_gateway_bucket::replication::SOURCE_HEADER;
 use holdfast_gateway_common::{outbound, s3_client::Signer};
 use holdfast_gateway_identity::targets::Remote;
+use quick_xml::{Reader, escape::unescape, events::Event};
 use reqwest::{
     Body, Method, Response, Url,
     header::{HeaderMap, HeaderValue},
@@ -23,6 +24,8 @@ const ANSWER_MAX: usize = 64 << 10;
 pub enum Fault {
     #[error("the remote cannot be reached: {0}")]
     Unreachable(String),
+    #[error("the remote sent an unexpected response: {0}")]
+    Response(String),
     #[error("the remote answered {0} {1}")]
     Refused(u16, String),
     #[error("the remote is set up wrongly: {0}")]
@@ -63,6 +66,7 @@ impl Fault {
         match self {
             Self::Refused(status, code) => [429, 503, 507].contains(status) || code == "QuotaExceeded",
             Self::Unreachable(_)
+            | Self::Response(_)
             | Self::Setup(_)
             | Self::Key
             | Self::Headers(_)
@@ -76,7 +80,7 @@ impl Fault {
         match self {
             Self::Refused(_, code) => FINAL.contains(&code.as_str()),
             Self::Key | Self::Headers(_) | Self::NotHoldfast => true,
-            Self::Unreachable(_) | Self::Setup(_) | Self::Source(_) => false,
+            Self::Unreachable(_) | Self::Response(_) | Self::Setup(_) | Self::Source(_) => false,
         }
     }
 }
@@ -132,7 +136,7 @@ impl RemoteBucket {
         }
         let status = answer.status().as_u16();
         let text = if is_head { String::new() } else { text_of(answer).await.unwrap_or_default() };
-        Err(Fault::Refused(status, between(&text, "Code").unwrap_or_default().to_owned()))
+        Err(Fault::Refused(status, child_text(&text, "Code").unwrap_or_default()))
     }
 
     /// Whether the bucket keeps versions.
@@ -153,7 +157,7 @@ impl RemoteBucket {
         let is_holdfast = is_from_holdfast(answer.headers());
         Ok(Probe {
             is_holdfast,
-            keeps_versions: between(&text_of(answer).await?, "Status") == Some("Enabled"),
+            keeps_versions: child_text(&text_of(answer).await?, "Status").as_deref() == Some("Enabled"),
         })
     }
 
@@ -194,21 +198,45 @@ pub fn is_from_holdfast(headers: &HeaderMap) -> bool {
 /// Where it does not come, or is longer than any that is expected.
 pub async fn text_of(mut answer: Response) -> Result<String, Fault> {
     let mut bytes: Vec<u8> = Vec::new();
-    let unreachable = |error: reqwest::Error| Fault::Unreachable(error.without_url().to_string());
+    let unreachable = |error: reqwest::Error| Fault::Unreachable(outbound::explain(error));
     while let Some(piece) = answer.chunk().await.map_err(unreachable)? {
         let piece: Bytes = piece;
         if bytes.len() + piece.len() > ANSWER_MAX {
-            return Err(Fault::Unreachable("it sends too long an answer".to_owned()));
+            return Err(Fault::Response(format!("it is larger than {} KiB", ANSWER_MAX >> 10)));
         }
         bytes.extend_from_slice(&piece);
     }
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-/// The text of the first element of that name, which has no attributes.
-pub fn between<'a>(text: &'a str, name: &str) -> Option<&'a str> {
-    let (_, rest) = text.split_once(&format!("<{name}>"))?;
-    rest.split_once(&format!("</{name}>")).map(|(found, _)| found)
+/// The text of a direct child of the document's root. `None` if there is none, or if the document is not well-formed XML.
+pub fn child_text(document: &str, name: &str) -> Option<String> {
+    let mut reader = Reader::from_str(document);
+    let (mut depth, mut text, mut found) = (0_usize, String::new(), None);
+    loop {
+        match reader.read_event().ok()? {
+            Event::Start(_) => {
+                depth += 1;
+                text.clear();
+            }
+            Event::Text(piece) => text.push_str(&piece.decode().ok()?),
+            Event::CData(piece) => text.push_str(&piece.decode().ok()?),
+            Event::GeneralRef(entity) => {
+                text.push_str(&unescape(&format!("&{};", entity.decode().ok()?)).ok()?)
+            }
+            Event::End(element) => {
+                depth = depth.checked_sub(1)?;
+                if depth == 0 {
+                    return found;
+                }
+                if depth == 1 && found.is_none() && element.local_name().as_ref() == name.as_bytes() {
+                    found = Some(text.trim().to_owned());
+                }
+            }
+            Event::Eof => return None,
+            Event::Empty(_) | Event::Comment(_) | Event::Decl(_) | Event::PI(_) | Event::DocType(_) => {}
+        }
+    }
 }
 
 #[cfg(test)]
@@ -229,6 +257,21 @@ mod tests {
     #[test]
     fn a_remote_serves_those_it_is_for() {
         assert!(remote().serves("") && remote().serves("alice") && !remote().serves("bob"));
+    }
+
+    #[test]
+    fn responses_are_parsed_as_xml() {
+        for document in [
+            "<Result><Id>a&amp;b</Id></Result>",
+            "  <?xml version='1.0'?>\n  <Result xmlns='urn:s3'><Id kind='x'>\n a&#38;b\n</Id></Result>",
+            "<s3:Result xmlns:s3='urn:s3'><s3:Id><![CDATA[a&b]]></s3:Id></s3:Result>",
+            "<Result><!-- <Id>no</Id> --><Owner><Id>no</Id></Owner><Id>a&amp;b</Id></Result>",
+        ] {
+            assert_eq!(child_text(document, "Id").as_deref(), Some("a&b"), "{document}");
+        }
+        for document in ["", "Bad Gateway", "<Result/>", "<Result><Id>a</Id>"] {
+            assert_eq!(child_text(document, "Id"), None, "{document}");
+        }
     }
 
     #[test]
