@@ -129,7 +129,7 @@ pub fn tags_in(params: &Params) -> Result<BTreeMap<String, String>, Refusal> {
         tags.iter().find(|(name, value)| name.is_empty() || !fits(name, 128) || !fits(value, 256))
     {
         return Err(Refusal::invalid(format!(
-            "1 validation error detected: The tag '{name}' failed to satisfy constraint: keys have 1 to 128 and values up to 256 letters, digits, spaces and any of _.:/=+-@"
+            "1 validation error detected: The tag '{name}' failed to satisfy constraint: keys must have 1 to 128 and values at most 256 letters, digits, spaces and any of _.:/=+-@"
         )));
     }
     let names: BTreeSet<String> = tags.iter().map(|(name, _)| name.to_lowercase()).collect();
@@ -193,7 +193,7 @@ fn entity(records: &Records, call: &Call<'_>, kind: Kind, name: &str) -> Result<
 /// Where it is none that an identity may have, or could never apply.
 pub fn check_policy(text: &str) -> Result<(), Refusal> {
     if text.len() > POLICY_BYTES_MAX {
-        return Err(Refusal::limit(format!("A policy has {POLICY_BYTES_MAX} bytes at most")));
+        return Err(Refusal::limit(format!("A policy must have at most {POLICY_BYTES_MAX} bytes")));
     }
     let policy = Policy::of_identity(text).and_then(|policy| policy.check_ids().map(|()| policy));
     let policy = policy.map_err(|wrong| Refusal::malformed_policy(wrong.to_string()))?;
@@ -294,7 +294,9 @@ pub fn check_room(call: &Call<'_>, records: &Records) -> Result<(), Refusal> {
     let own = below(&format!("iam/{}/", call.account));
     match own <= ACCOUNT_BYTES_MAX && below("iam/") <= ACCOUNTS_BYTES_MAX {
         true => Ok(()),
-        false => Err(Refusal::limit("The identities and policies of the account would be too large")),
+        false => Err(Refusal::limit(
+            "Cannot exceed the size limit for IAM users, groups, roles and policies. Delete unused ones.",
+        )),
     }
 }
 

@@ -77,7 +77,13 @@ impl Request for Asked<'_> {
 
 /// A form's fields.
 fn params(body: &[u8]) -> Result<Params, Refusal> {
-    let malformed = || Refusal::new(StatusCode::BAD_REQUEST, "MalformedQueryString", "The form is malformed");
+    let malformed = || {
+        Refusal::new(
+            StatusCode::BAD_REQUEST,
+            "MalformedQueryString",
+            "The request body must be UTF-8 form data without repeated parameters",
+        )
+    };
     let text = std::str::from_utf8(body).map_err(|_| malformed())?;
     let mut params = Params::new();
     for (name, value) in form_urlencoded::parse(text.as_bytes()) {
@@ -139,7 +145,11 @@ impl Iam {
         let params = params(body)?;
         let action = params.get("Action").cloned().unwrap_or_default();
         if !action.bytes().all(|byte| byte.is_ascii_alphanumeric()) || action.is_empty() {
-            return Err(Refusal::new(StatusCode::BAD_REQUEST, "MissingAction", "The request has no action"));
+            return Err(Refusal::new(
+                StatusCode::BAD_REQUEST,
+                "MissingAction",
+                "The request must contain a valid Action parameter",
+            ));
         }
         let now_ms = unix_ms();
         let signed = signed?;
@@ -200,7 +210,7 @@ impl Iam {
                     Who::Owner | Who::Anonymous => by_token,
                 };
                 if borrowed {
-                    return Err(Refusal::denied("Sessions of GetSessionToken cannot call IAM"));
+                    return Err(Refusal::denied("Credentials from GetSessionToken cannot call IAM"));
                 }
                 self.iam(action, params, Global { who, peer: Some(peer), now_ms }, holder).await
             }

@@ -93,7 +93,7 @@ impl<'a> Signed<'a> {
         let matters = |name: &str| name == "host" || name.starts_with("x-amz-");
         let covers = |name: &str| self.headers.contains(&name);
         if !covers("host") || headers.keys().any(|name| matters(name.as_str()) && !covers(name.as_str())) {
-            return Err(wrong("A header that must be signed is not"));
+            return Err(wrong("The Host header and all x-amz-* headers must be signed"));
         }
         let mut lines = String::new();
         for name in &self.headers {

@@ -112,7 +112,7 @@ fn life_s(params: &Params, default: u64, max: u64) -> Result<u64, Refusal> {
     let seconds = text.parse().ok().filter(|seconds| (LIFE_MIN_S..=max).contains(seconds));
     seconds.ok_or_else(|| {
         Refusal::invalid(format!(
-            "The requested DurationSeconds must be {LIFE_MIN_S} at least and {max}, the MaxSessionDuration set for this role, at most."
+            "The requested DurationSeconds must be between {LIFE_MIN_S} and {max}. For a role, MaxSessionDuration sets the maximum."
         ))
     })
 }
@@ -121,17 +121,21 @@ fn life_s(params: &Params, default: u64, max: u64) -> Result<u64, Refusal> {
 fn session_policy(params: &Params, identities: &Identities, account: &str) -> Result<Limit, Refusal> {
     let own = params.get("Policy").cloned();
     if own.as_ref().is_some_and(|text| text.len() > POLICY_BYTES_MAX) {
-        return Err(Refusal::new(StatusCode::BAD_REQUEST, "PackedPolicyTooLarge", "The policy is too large"));
+        return Err(Refusal::new(
+            StatusCode::BAD_REQUEST,
+            "PackedPolicyTooLarge",
+            "The session policy is too large",
+        ));
     }
     own.as_deref().map_or(Ok(()), check_policy)?;
     let named = |number| params.get(&format!("PolicyArns.member.{number}.arn")).cloned();
     let managed: Vec<String> = (1_usize..).map_while(named).collect();
     if params.keys().filter(|name| name.starts_with("PolicyArns.")).count() != managed.len() {
         // To leave one out would be to allow more than was meant.
-        return Err(Refusal::invalid("The managed policies of the session are not numbered from 1 on"));
+        return Err(Refusal::invalid("The members of PolicyArns must be numbered consecutively from 1"));
     }
     if managed.len() > MANAGED_MAX {
-        return Err(Refusal::invalid(format!("A session has {MANAGED_MAX} managed policies at most")));
+        return Err(Refusal::invalid(format!("A session must have at most {MANAGED_MAX} managed policies")));
     }
     if let Some(missing) = managed.iter().find(|arn| identities.managed(account, arn).is_none()) {
         return Err(Refusal::missing(format!("Policy {missing} does not exist or is not attachable.")));
@@ -166,9 +170,9 @@ fn session_name(params: &Params) -> Result<&str, Refusal> {
     let known = |byte: u8| byte.is_ascii_alphanumeric() || b"+=,.@_-".contains(&byte);
     match (2..=64).contains(&name.len()) && name.bytes().all(known) {
         true => Ok(name),
-        false => {
-            Err(Refusal::invalid("RoleSessionName has 2 to 64 letters, digits or characters of +=,.@_-"))
-        }
+        false => Err(Refusal::invalid(
+            "RoleSessionName must have 2 to 64 letters, digits or characters of +=,.@_-",
+        )),
     }
 }
 
@@ -330,7 +334,8 @@ impl Iam {
     async fn assume_with_token(&self, params: &Params, peer: Peer, now_ms: u64) -> Result<Xml, Refusal> {
         let bad = |text: String| Refusal::new(StatusCode::BAD_REQUEST, "InvalidIdentityToken", text);
         let (role_arn, token) = (role_arn(params)?, need(params, "WebIdentityToken")?);
-        let issuer = claimed_issuer(token).ok_or_else(|| bad("The token is no JSON Web Token".to_owned()))?;
+        let issuer =
+            claimed_issuer(token).ok_or_else(|| bad("The token is not a valid JSON Web Token".to_owned()))?;
         let issuer = issuer.trim_end_matches('/');
         let account = role_arn.split(':').nth(4).unwrap_or_default();
         let found = self.provider(account, issuer).await?;
@@ -338,7 +343,7 @@ impl Iam {
             found.ok_or_else(|| bad(format!("No OpenIDConnect provider found for {issuer}")))?;
         // What gateways ask without encryption, the system's owner answers for.
         if account != OWNER_ACCOUNT && !provider.url.starts_with("https://") {
-            return Err(bad("The provider is not asked: its URL does not begin with https://".to_owned()));
+            return Err(bad("The identity provider's URL must begin with https://".to_owned()));
         }
         let trusted = account == OWNER_ACCOUNT;
         let audiences: Vec<&String> = provider.client_ids.iter().collect();
@@ -350,11 +355,11 @@ impl Iam {
             }
             ProviderError::Unavailable(error) => {
                 // An account's owner chose the address, so only operators learn what it answers.
-                tracing::warn!(%error, "an identity provider cannot be asked");
+                tracing::warn!(%error, "cannot fetch the identity provider's keys");
                 Refusal::new(
                     StatusCode::BAD_REQUEST,
                     "IDPCommunicationError",
-                    "The identity provider's keys cannot be read",
+                    "The identity provider's signing keys could not be fetched",
                 )
             }
         })?;

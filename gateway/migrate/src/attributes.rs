@@ -119,7 +119,7 @@ pub async fn compare(
         let hashes =
             tokio::try_join!(hash(&migration.source, &in_source), hash(&migration.target, &in_target))?;
         if hashes.0 != hashes.1 {
-            key.problem(Some(original), "the content differs");
+            key.problem(Some(original), "the content differs from the source");
         }
     }
     let wanted = Attributes::read(&migration.source, in_source, &headers).await?;
@@ -131,7 +131,7 @@ pub async fn compare(
         let outcome = match migration.options.mode {
             Mode::Verify => Err(String::new()),
             _ if !migration.options.mirror && !wanted.extends(&stored, name) => {
-                Err(": --mirror makes it the source's".to_owned())
+                Err(": use --mirror to overwrite it".to_owned())
             }
             Mode::DryRun => Ok(()),
             Mode::Copy => {
@@ -145,7 +145,7 @@ pub async fn compare(
         };
         match outcome {
             Ok(()) => is_updated = true,
-            Err(reason) => key.problem(Some(original), format!("the {name} differs{reason}")),
+            Err(reason) => key.problem(Some(original), format!("the {name} differs from the source{reason}")),
         }
     }
     migration.report.count().updated += u64::from(is_updated);

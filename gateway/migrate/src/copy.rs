@@ -90,7 +90,7 @@ pub async fn version(key: &Key, version: &Version, after: Option<String>) -> Res
 pub fn check_etag(key: &Key, original: &Version, of_copy: Option<&str>) {
     if original.etag.as_deref() != of_copy {
         let reason = "the source encrypts it, hides its parts, or holds damaged data";
-        key.problem(Some(original), format!("the version is copied, but has another ETag: {reason}"));
+        key.problem(Some(original), format!("the version is copied, but has a different ETag: {reason}"));
     }
 }
 
@@ -129,7 +129,9 @@ impl Transfer<'_> {
     async fn whole(&self) -> Result<String, Error> {
         let response = self.key.migration().source.get(&self.read()).await?;
         if response.content_length().is_some_and(|bytes| bytes != self.version.bytes) {
-            return Err(Error::Temporary("the source sends another size than it lists".to_owned()));
+            return Err(Error::Temporary(
+                "the size that the source sent differs from its listing".to_owned(),
+            ));
         }
         let mut request = self.describe(response.headers()).await?;
         if let Some(md5) = hex::decode(self.etag).ok().filter(|md5| self.demands_etag && md5.len() == 16) {
@@ -220,7 +222,9 @@ impl Transfer<'_> {
             return Ok(None);
         }
         if !is_whole {
-            return Err(Error::Temporary("the source sends another size than it lists".to_owned()));
+            return Err(Error::Temporary(
+                "the size that the source sent differs from its listing".to_owned(),
+            ));
         }
         let entry = |(number, (etag, _)): (u32, &(String, u64))| {
             format!("<Part><PartNumber>{number}</PartNumber><ETag>{etag}</ETag></Part>")

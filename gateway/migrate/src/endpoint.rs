@@ -139,7 +139,7 @@ impl Endpoint {
             let parsed = Element::parse(&*self.document_once(request).await?).ok();
             parsed.filter(|element| element.name == root).ok_or_else(|| {
                 Error::Temporary(format!(
-                    "{} sent no complete {root}. Is {} its S3 address?",
+                    "{} did not send a complete {root} document. Is {} its S3 address?",
                     self.name, self.base
                 ))
             })
@@ -200,8 +200,9 @@ impl Endpoint {
             Error::Unsupported("a key with . or .. between slashes cannot be copied".to_owned())
         })?;
         let headers = self.signer.sign(&method, &url, &request.headers, signed);
-        let headers = headers
-            .map_err(|error| Error::Unsupported(format!("its metadata is not valid in HTTP: {error}")))?;
+        let headers = headers.map_err(|error| {
+            Error::Unsupported(format!("the object's metadata is not valid in HTTP headers: {error}"))
+        })?;
         let (mut sending, mut limit) = (self.client.request(method.clone(), url).headers(headers), TIMEOUT);
         if let Some((body, bytes)) = body {
             sending = sending.header("content-length", bytes).body(body);

@@ -61,7 +61,7 @@ pub async fn import(
                 migration.report.problem(&records::title(&key), None, "it differs from the source".to_owned())
             }
             (_, None) if !migration.options.mirror => {
-                let problem = "the source no longer has it: --mirror removes it".to_owned();
+                let problem = "it was deleted at the source: use --mirror to remove it".to_owned();
                 migration.report.problem(&records::title(&key), None, problem);
             }
             _ => changes.push((key, text)),

@@ -76,7 +76,7 @@ pub async fn migrate(key: Key, histories: Histories) {
         Ok(()) => failures.store(0, Ordering::Relaxed),
         Err(error) => {
             failures.fetch_add(1, Ordering::Relaxed);
-            key.problem(None, format!("the key is incomplete: {error}"));
+            key.problem(None, format!("the key is not fully migrated: {error}"));
         }
     }
 }
@@ -126,7 +126,7 @@ async fn attempt(
     }
     let plan = plan(&key.name, source, &stored);
     if !is_relisted && (!plan.stale.is_empty() || !plan.gaps.is_empty()) {
-        return Err(Error::Temporary("the key must be listed again".to_owned()));
+        return Err(Error::Temporary("the key's versions changed after they were listed".to_owned()));
     }
     for (original, copy) in plan.copied.iter().map(|(original, copy)| (&source[*original], *copy)) {
         copy::check_etag(key, original, target[copy].etag.as_deref());
@@ -196,7 +196,7 @@ fn is_permanent(error: &Error) -> bool {
 async fn remove(key: &Key, Stored { version, import_id }: &Stored<'_>) -> Result<(), Error> {
     let migration = key.migration();
     if !migration.options.mirror || migration.options.mode == Mode::Verify {
-        key.problem(Some(version), "the source no longer has this version: --mirror removes it");
+        key.problem(Some(version), "this version was deleted at the source: use --mirror to remove it");
         return Ok(());
     }
     // A listing can be incomplete, so the source must confirm that the version is gone.
@@ -206,7 +206,10 @@ async fn remove(key: &Key, Stored { version, import_id }: &Stored<'_>) -> Result
         Err(error) if error.status() == Some(404) => {}
         Err(error) => return Err(error),
         Ok(_) => {
-            key.problem(Some(version), "the source has this version, but does not list it as it was copied");
+            key.problem(
+                Some(version),
+                "the source still has this version, but its listing does not match the copy",
+            );
             return Ok(());
         }
     }
@@ -221,7 +224,9 @@ async fn remove(key: &Key, Stored { version, import_id }: &Stored<'_>) -> Result
             Err(error) if error.status() == Some(403) => {
                 key.problem(
                     Some(version),
-                    format!("the source no longer has this version, but it stays: {error}"),
+                    format!(
+                        "this version was deleted at the source, but cannot be removed from Holdfast: {error}"
+                    ),
                 );
                 return Ok(());
             }

@@ -110,7 +110,9 @@ impl Migration {
             match bucket::migrate(self, &name, existing.contains(&name)).await {
                 Ok(()) => {}
                 Err(error @ Error::Setup(_)) => return Err(error),
-                Err(error) => self.report.problem(&name, None, format!("the bucket is incomplete: {error}")),
+                Err(error) => {
+                    self.report.problem(&name, None, format!("the bucket is not fully migrated: {error}"))
+                }
             }
         }
         Ok(())

@@ -172,7 +172,7 @@ impl<'a> Listing<'a> {
         ];
         let values: Vec<_> = markers.iter().map(|(_, value)| value.clone()).collect();
         if values == self.last_markers || values.iter().all(Option::is_none) {
-            return Err(malformed("does not advance"));
+            return Err(malformed("repeats a page or has no marker for the next one"));
         }
         self.last_markers = values;
         let given = markers.into_iter().filter_map(|(name, value)| Some((name, value?)));

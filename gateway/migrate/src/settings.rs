@@ -73,7 +73,7 @@ pub async fn carry(
         migration.report.problem(
             bucket,
             None,
-            format!("the {} differs: --mirror makes it the source's", setting.title),
+            format!("the {} differs from the source: use --mirror to overwrite it", setting.title),
         );
         return Ok(());
     }

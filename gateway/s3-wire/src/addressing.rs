@@ -70,7 +70,9 @@ impl Domains {
             !domain.is_empty() && !domain.starts_with('.') && domain.bytes().all(plain)
         };
         match domains.iter().find(|domain| !good(domain)) {
-            Some(bad) => Err(format!("{bad:?} is no domain, in lower case and without a port")),
+            Some(bad) => Err(format!(
+                "{bad:?} is not a valid domain: it must be in lower case, without a port or a leading dot"
+            )),
             None => {
                 // The longest first: one may lie in another.
                 let mut domains = domains.to_vec();

@@ -34,19 +34,19 @@ const TRAILERS_SIGNATURE: &str = "x-amz-trailer-signature";
 /// The framing is not that of `aws-chunked`, or asks for too much memory. Names that are S3's codes are told to the client.
 #[derive(Debug, Error, PartialEq, Eq)]
 pub enum FramingError {
-    #[error("a chunk's head is longer than {HEAD_MAX} bytes")]
+    #[error("a chunk header is longer than {HEAD_MAX} bytes")]
     LongHead,
-    #[error("a chunk's head does not begin with a size")]
+    #[error("a chunk header does not begin with a size")]
     BadSize,
-    #[error("a signed chunk of {0} bytes is larger than {SIGNED_MAX}: send smaller ones")]
+    #[error("a signed chunk has {0} bytes, but must have at most {SIGNED_MAX}")]
     LargeChunk(u64),
     #[error("InvalidChunkSizeError: only the last chunk may have less than {CHUNK_MIN} bytes")]
     SmallChunk,
-    #[error("MalformedTrailerError: what follows the last chunk are not the trailers that the head declares")]
+    #[error("MalformedTrailerError: the trailers do not match the x-amz-trailer header")]
     Trailers,
-    #[error("the body ends before its last chunk, or within what follows it")]
+    #[error("the body ends before its last chunk or inside its trailers")]
     Cut,
-    #[error("something follows the last chunk")]
+    #[error("the body has data after its last chunk")]
     Extended,
 }
 

@@ -75,7 +75,7 @@ pub fn wrong_sha256() -> S3Error {
 }
 
 pub fn kv(error: KvError) -> S3Error {
-    tracing::error!(%error, "the metadata cannot be read");
+    tracing::error!(%error, "cannot read the metadata");
     s3_error!(InternalError, "We encountered an internal error. Please try again.")
 }
 
@@ -122,7 +122,7 @@ pub fn rejection(rejection: &Rejection) -> S3Error {
         }
         Rejection::Malformed => s3_error!(InvalidRequest, "The request is malformed"),
         Rejection::ChunkGone(_) | Rejection::SegmentGone | Rejection::StaleEpoch { .. } => {
-            s3_error!(SlowDown, "Please try again: the request raced with maintenance")
+            s3_error!(SlowDown, "The request conflicted with background maintenance. Please try again.")
         }
         Rejection::RequestExpired => s3_error!(RequestTimeTooSkewed, "The request is too old"),
         Rejection::NoSuchVersion => no_such_version(),
@@ -138,14 +138,14 @@ pub fn rejection(rejection: &Rejection) -> S3Error {
         Rejection::OverQuota => custom(
             "QuotaExceeded",
             hyper::StatusCode::FORBIDDEN,
-            "The owner of the bucket may not store more",
+            "The bucket owner's storage quota is used up. Delete data or ask an administrator to raise the quota.",
         ),
-        Rejection::Full => full("The disk of the metadata is nearly full. Delete data or give it more room."),
-        Rejection::IdentitiesChanged => s3_error!(SlowDown, "Please try again"),
+        Rejection::Full => full("The metadata disk is nearly full. Delete data or enlarge the disk."),
+        Rejection::IdentitiesChanged => s3_error!(SlowDown, "Users or policies changed during the request. Please try again."),
         Rejection::NeedsClusterVersion(_) => custom(
             "NotImplemented",
             hyper::StatusCode::NOT_IMPLEMENTED,
-            "Not all hosts of the cluster know this yet: it is being upgraded",
+            "This operation is not available until every host of the cluster is upgraded",
         ),
         Rejection::NoSuchPg
         | Rejection::BelowQuorum
@@ -164,7 +164,7 @@ pub fn rejection(rejection: &Rejection) -> S3Error {
         | Rejection::PgMoving(_)
         | Rejection::NotYourDevice
         | Rejection::NotReplaceable => {
-            tracing::error!(%rejection, "a request was rejected for a reason that no client should see");
+            tracing::error!(%rejection, "the metadata service rejected a request unexpectedly");
             s3_error!(InternalError, "We encountered an internal error. Please try again.")
         }
     }
@@ -201,19 +201,19 @@ pub fn engine(error: EngineError) -> S3Error {
             Err(source) => body(&*source),
         },
         EngineError::Full => {
-            tracing::warn!("the devices are full: new data is refused");
+            tracing::warn!("write refused: the devices are full");
             full("The devices are full. Delete data or add devices.")
         }
         EngineError::BelowQuorum { durable, quorum } => {
-            tracing::warn!(durable, quorum, "a write was refused: too few devices");
+            tracing::warn!(durable, quorum, "write refused: too few devices are available");
             s3_error!(
                 ServiceUnavailable,
                 "Too few devices are available to store the object durably. Please try again."
             )
         }
         EngineError::Meta(error) if error.is_passing() && !matches!(error, MetaError::Busy) => {
-            tracing::warn!(%error, "the metadata did not answer in time");
-            s3_error!(ServiceUnavailable, "The metadata cannot be reached. Please try again.")
+            tracing::warn!(%error, "the metadata service is unavailable");
+            s3_error!(ServiceUnavailable, "The metadata service is unavailable. Please try again.")
         }
         EngineError::Meta(MetaError::Busy) | EngineError::Busy | EngineError::Gone => {
             s3_error!(SlowDown, "Please reduce your request rate")
@@ -226,12 +226,12 @@ pub fn engine(error: EngineError) -> S3Error {
             s3_error!(ServiceUnavailable, "The server is shutting down. Please try again.")
         }
         EngineError::OtherKey => {
-            tracing::error!("an encrypted object does not open with the key that its record names");
+            tracing::error!("cannot decrypt an object with its recorded key");
             s3_error!(InternalError, "The object cannot be decrypted")
         }
         EngineError::Unreadable(pack) => {
             tracing::error!(%pack, "an object cannot be read: more shards are lost than parity can replace");
-            s3_error!(InternalError, "The object cannot be read now: too many devices are missing")
+            s3_error!(InternalError, "The object cannot be read because too many devices are unavailable")
         }
         EngineError::Meta(error) => {
             tracing::error!(%error, "the metadata service failed");
@@ -263,7 +263,7 @@ pub fn body(error: &(dyn std::error::Error + Send + Sync + 'static)) -> S3Error 
     if has("MalformedTrailerError") {
         return malformed_trailer();
     }
-    tracing::debug!(error = %text, "a body ended early");
+    tracing::debug!(error = %text, "request body ended early");
     if has("before its last chunk") {
         return s3_error!(IncompleteBody, "The request body terminated unexpectedly");
     }

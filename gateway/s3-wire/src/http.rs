@@ -23,5 +23,7 @@ pub const READ_BUFFER: usize = 512 << 10;
 /// Where it is none.
 pub fn header<'a>(headers: &'a HeaderMap, name: &str) -> S3Result<Option<&'a str>> {
     let value = headers.get(name).map(|value| value.to_str());
-    value.transpose().map_err(|_| s3_error!(InvalidArgument, "{name} is malformed"))
+    value.transpose().map_err(|_| {
+        s3_error!(InvalidArgument, "The {name} header must contain only printable ASCII characters")
+    })
 }

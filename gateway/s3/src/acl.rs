@@ -74,7 +74,7 @@ pub fn from_headers(
         }
     }
     if acl.grants.len() > GRANTS_MAX {
-        return Err(s3_error!(InvalidRequest, "An access control list has {GRANTS_MAX} grants at most"));
+        return Err(s3_error!(InvalidRequest, "An ACL must have at most {GRANTS_MAX} grants"));
     }
     match canned_name {
         Some(name) => canned(name, owner, of).map(Some),
@@ -88,7 +88,7 @@ pub fn from_body(policy: AccessControlPolicy, owner: &str, identities: &Identiti
     let named = policy.owner.and_then(|owner| owner.id).ok_or_else(malformed)?;
     if named != shown(owner) {
         return Err(match identities.is_user(&named) {
-            true => s3_error!(AccessDenied, "The owner of a list cannot be changed"),
+            true => s3_error!(AccessDenied, "The Owner in an ACL must be the current owner"),
             false => argument("CanonicalUser/ID", "Invalid id").detail("ArgumentValue", named),
         });
     }
@@ -110,7 +110,7 @@ pub fn from_body(policy: AccessControlPolicy, owner: &str, identities: &Identiti
 /// # Errors
 /// Where it names nobody.
 pub fn of_log(grants: &[TargetGrant], identities: &Identities) -> S3Result<Acl> {
-    let malformed = || s3_error!(MalformedXML, "A grant on the objects of a log is malformed");
+    let malformed = || s3_error!(MalformedXML, "A grant in TargetGrants is malformed");
     let read = |grant: &TargetGrant| -> S3Result<Grant> {
         let wanted = grant.permission.as_ref().ok_or_else(malformed)?.as_str();
         let permission = PERMISSIONS.iter().find(|(_, name, _)| *name == wanted);

@@ -107,7 +107,7 @@ pub async fn create_bucket(
         return Err(error::custom(
             "InvalidNamespaceHeader",
             StatusCode::BAD_REQUEST,
-            "Buckets are in the global namespace alone",
+            "The x-amz-bucket-namespace header must be global",
         ));
     }
     let region =

@@ -104,7 +104,10 @@ impl S3Route for Control {
         let resource = request.uri.path().trim_start_matches(TAGS);
         let resource = percent_decode_str(resource).decode_utf8_lossy().into_owned();
         let Some(bucket) = resource.strip_prefix("arn:aws:s3:::").filter(|name| !name.contains('/')) else {
-            return Err(s3_error!(NotImplemented, "Only buckets have tags here, by arn:aws:s3:::NAME"));
+            return Err(s3_error!(
+                NotImplemented,
+                "Only buckets can be tagged. The resource ARN must be arn:aws:s3:::BUCKET"
+            ));
         };
         match request.method {
             Method::GET => self.list(request, bucket).await,

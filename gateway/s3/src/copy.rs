@@ -263,7 +263,10 @@ pub async fn copy_object(
             }
         }
     }
-    Err(s3_error!(SlowDown, "The source is being replaced too quickly"))
+    Err(s3_error!(
+        SlowDown,
+        "The source object was overwritten repeatedly during the copy. Please try again."
+    ))
 }
 
 /// Headers that make a copy onto itself a change.

@@ -188,7 +188,10 @@ pub async fn put_bucket_cors(
     rules.iter().try_for_each(check_cors)?;
     let text = to_xml(&request.input.cors_configuration)?;
     if text.len() > CORS_BYTES_MAX {
-        return Err(s3_error!(EntityTooLarge, "A CORS configuration has {CORS_BYTES_MAX} bytes at most"));
+        return Err(s3_error!(
+            EntityTooLarge,
+            "A CORS configuration must have at most {CORS_BYTES_MAX} bytes"
+        ));
     }
     set(door, scene.bucket()?, "cors", Some(text)).await?;
     Ok(S3Response::new(PutBucketCorsOutput::default()))

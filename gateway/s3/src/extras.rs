@@ -267,7 +267,7 @@ pub fn extra_of(
         if location.len() > REDIRECT_MAX {
             return Err(s3_error!(
                 InvalidArgument,
-                "The website redirect location has {REDIRECT_MAX} bytes at most"
+                "The website redirect location must have at most {REDIRECT_MAX} bytes"
             ));
         }
         extra.documents.insert("redirect".to_owned(), location.to_owned());

@@ -86,7 +86,8 @@ fn headers_of(fields: &Fields, own: &HeaderMap) -> S3Result<HeaderMap> {
     }
     let mut say = |name: &str, value: &str| -> S3Result<()> {
         let header = HeaderName::try_from(name).ok().zip(HeaderValue::from_bytes(value.as_bytes()).ok());
-        let (name, value) = header.ok_or_else(|| argument(name, "The field is malformed"))?;
+        let (name, value) = header
+            .ok_or_else(|| argument(name, "The form field's name or value is not valid in an HTTP header"))?;
         headers.insert(name, value);
         Ok(())
     };

@@ -122,7 +122,7 @@ impl Front {
         let door = S3Door { gateway, log: AccessLog::default() };
         let (service, plain) = door.services(domains.clone());
         let id: Arc<str> = format!("{:032X}", rand::random::<u128>()).into();
-        tracing::info!(%id, "answers say x-amz-id-2");
+        tracing::info!(%id, "S3 gateway ID, sent in responses as x-amz-id-2");
         let (requests, of_address) = (Arc::new(Semaphore::new(in_all)), Seats::new(per_address));
         Self { id, service, plain, door, domains, routes, metrics, requests, of_address }
     }
@@ -290,9 +290,9 @@ impl Front {
         self.metrics.requests.with_label_values(&[label, status.as_str()]).inc();
         self.metrics.request_seconds.with_label_values(&[label]).observe(start.elapsed().as_secs_f64());
         if status.is_server_error() {
-            tracing::warn!(%method, path, %status, request_id = id, "a request failed");
+            tracing::warn!(%method, path, %status, request_id = id, "request failed");
         } else {
-            tracing::debug!(%method, path, %status, request_id = id, "answered");
+            tracing::debug!(%method, path, %status, request_id = id, "request completed");
         }
         Ok(response)
     }
@@ -359,7 +359,7 @@ impl Front {
             return Ok(refuse(
                 StatusCode::BAD_REQUEST,
                 "InvalidArgument",
-                "A header in the query is malformed, is another in the request, or is a key",
+                "A header in the presigned URL's query is malformed, differs from the request header of the same name, or is an SSE-C header, which must not be in a URL",
             ));
         }
         let names_checksums = attributes

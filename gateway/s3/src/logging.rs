@@ -32,7 +32,7 @@ impl S3Door {
     pub async fn flush_log(&self) {
         for ((target, day), lines) in self.log.take() {
             if let Err(error) = self.write_log(&target, day, lines).await {
-                tracing::warn!(bucket = target.bucket, %error, "a part of an access log could not be written");
+                tracing::warn!(bucket = target.bucket, %error, "cannot write access log lines to the target bucket");
             }
         }
     }

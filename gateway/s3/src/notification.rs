@@ -128,7 +128,10 @@ pub async fn put_bucket_notification_configuration(
     let bucket = scene.bucket()?;
     let mut config = request.input.notification_configuration;
     if config.event_bridge_configuration.is_some() {
-        return Err(s3_error!(NotImplemented, "There is no event bridge: name a webhook"));
+        return Err(s3_error!(
+            NotImplemented,
+            "EventBridge is not supported. Use a webhook as the destination"
+        ));
     }
     let mut wanted = read(&config).ok_or_else(malformed)?;
     let ids = config.queue_configurations.iter_mut().flatten().map(|wanted| &mut wanted.id);

@@ -420,7 +420,7 @@ pub async fn get_object(
         }
         return Ok(response);
     }
-    Err(s3_error!(SlowDown, "The object is being replaced too quickly"))
+    Err(s3_error!(SlowDown, "The object was overwritten repeatedly during the request. Please try again."))
 }
 
 async fn one_piece(content: impl Stream<Item = Result<Bytes, EngineError>>) -> S3Result<Bytes> {
@@ -456,7 +456,7 @@ impl<S: Stream<Item = Result<Bytes, EngineError>>> Stream for Sized<S> {
                     Ok(piece)
                 }
                 Err(error) => {
-                    tracing::error!(%error, "a download ended early");
+                    tracing::error!(%error, "download aborted: cannot read the object");
                     Err(error.into())
                 }
             })

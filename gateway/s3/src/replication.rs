@@ -87,9 +87,11 @@ pub async fn turn(
         .zip(source.rsplit_once('/'))
         .is_some_and(|((origin, there), (mine, version))| origin == mine && there >= version);
     match is_late {
-        true => {
-            Err(error::custom(OUTDATED, StatusCode::PRECONDITION_FAILED, "A later copy is there already"))
-        }
+        true => Err(error::custom(
+            OUTDATED,
+            StatusCode::PRECONDITION_FAILED,
+            "The destination already has a newer replica of this object",
+        )),
         false if now.extra.marker => Ok(Some(Condition::Absent)),
         false => Ok(Some(Condition::Matches(now.version.etag))),
     }
@@ -103,7 +105,7 @@ fn check_destination(wanted: &dto::Destination) -> S3Result<()> {
     if target(&wanted.bucket).is_none() {
         return Err(s3_error!(
             InvalidArgument,
-            "Destination bucket must be named as arn:aws:s3:REMOTE::BUCKET, with a remote that the operators have made"
+            "Destination bucket must have the form arn:aws:s3:REMOTE::BUCKET, where REMOTE is a remote that an administrator has created"
         ));
     }
     let timed = wanted.replication_time.as_ref().is_some_and(|time| time.status.as_str() == "Enabled");
@@ -176,7 +178,9 @@ async fn check_targets(door: &S3Door, owner: &str, rules: &[Rule]) -> S3Result<(
     let identities = door.gateway.identities.directory.now();
     let targets: BTreeSet<&Destination> = rules.iter().map(|rule| &rule.to).collect();
     if targets.len() > DESTINATIONS_MAX {
-        return Err(invalid(&format!("A bucket can have {DESTINATIONS_MAX} destinations at most")));
+        return Err(invalid(&format!(
+            "A replication configuration must have at most {DESTINATIONS_MAX} destinations"
+        )));
     }
     for Destination { remote, bucket } in targets {
         let found =
@@ -184,7 +188,7 @@ async fn check_targets(door: &S3Door, owner: &str, rules: &[Rule]) -> S3Result<(
         let Some(remote) = found else {
             return Err(s3_error!(
                 InvalidArgument,
-                "There is no remote {remote} for the owner of this bucket"
+                "The remote {remote} does not exist, or the bucket's owner is not allowed to use it"
             ));
         };
         let target = RemoteBucket::new(&remote, bucket).map_err(|fault| invalid(&fault.to_string()))?;

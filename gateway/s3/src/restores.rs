@@ -78,7 +78,10 @@ pub async fn restore_object(
     let input = request.input;
     let wanted = input.restore_request.ok_or_else(malformed)?;
     if wanted.type_.is_some() || wanted.select_parameters.is_some() || wanted.output_location.is_some() {
-        return Err(s3_error!(NotImplemented, "Objects are restored in place alone"));
+        return Err(s3_error!(
+            NotImplemented,
+            "Restore requests with Type, SelectParameters or OutputLocation are not implemented"
+        ));
     }
     let days = u64::try_from(wanted.days.ok_or_else(malformed)?).ok().filter(|days| *days > 0);
     let days = days.ok_or_else(|| s3_error!(InvalidArgument, "Days must be a positive integer"))?;

@@ -162,12 +162,12 @@ pub async fn serve(
     }
     drop((listener, web));
     if timeout(DRAIN, graceful.shutdown()).await.is_err() {
-        tracing::warn!("requests were still running when the process stopped");
+        tracing::warn!("shutdown timed out: requests were still running and are aborted");
     }
     tasks.shutdown().await;
     drop(stop_writing);
     if timeout(DRAIN, writing).await.is_err() {
-        tracing::warn!("parts of access logs could not be written before the process stopped");
+        tracing::warn!("shutdown timed out: some access log lines were not written");
     }
 }
 
@@ -227,7 +227,7 @@ impl Connections {
         }
         let seat = (!origin.is_proxy).then(|| of_address.take(address_of(origin.peer.address)));
         if matches!(seat, Some(None)) {
-            tracing::debug!(address = %origin.peer.address, "closed: it has too many connections");
+            tracing::debug!(address = %origin.peer.address, "connection closed: too many connections from this address");
             return;
         }
         // Load balancers open connections before they need them.
@@ -292,7 +292,7 @@ impl Connections {
             watcher.watch(server.serve_connection(stream, answer)).await
         };
         if let Err(error) = ended {
-            tracing::debug!(%error, "a connection ended");
+            tracing::debug!(%error, "connection closed with an error");
         }
     }
 

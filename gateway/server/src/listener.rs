@@ -28,8 +28,8 @@ pub async fn usable(accepted: std::io::Result<(TcpStream, SocketAddr)>) -> Optio
         // Out of descriptors or memory, or the network's own trouble: it passes.
         Err(error) => {
             let is_full = matches!(error.raw_os_error(), Some(23 | 24));
-            let hint = if is_full { ": raise the limit of open files" } else { "" };
-            tracing::warn!(%error, "connections wait{hint}");
+            let hint = if is_full { ": raise the open file limit (ulimit -n)" } else { "" };
+            tracing::warn!(%error, "cannot accept connections{hint}");
             tokio::time::sleep(ACCEPT_PAUSE).await;
             None
         }

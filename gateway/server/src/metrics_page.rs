@@ -53,7 +53,7 @@ pub async fn serve_metrics(
             let mut server = http1::Builder::new();
             server.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT);
             if let Err(error) = server.serve_connection(TokioIo::new(stream), answer).await {
-                tracing::debug!(%error, "a metrics connection ended");
+                tracing::debug!(%error, "metrics connection closed with an error");
             }
         });
     }

@@ -58,7 +58,7 @@ impl Body for Patient {
         let state = &mut *lock(&self.0);
         state.polls += 1;
         let Some(body) = &mut state.body else {
-            return Poll::Ready(Some(Err("the client did not take its answer".into())));
+            return Poll::Ready(Some(Err("the client read the response too slowly".into())));
         };
         if !state.rest.is_empty() {
             let piece = cut(&mut state.rest);

@@ -33,7 +33,7 @@ impl ExtraRoutes for Routes {
             return refuse(
                 StatusCode::BAD_REQUEST,
                 "MalformedQueryString",
-                "The form is too large or too slow",
+                "The request body is too large, or was not received in time",
             );
         };
         let Some(peer) = head.extensions.get::<Peer>().copied() else { return slow_down() };

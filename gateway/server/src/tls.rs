@@ -30,11 +30,11 @@ pub struct TlsFiles {
 /// Why TLS cannot be spoken.
 #[derive(Debug, Error)]
 pub enum TlsError {
-    #[error("{0}: {1}")]
+    #[error("cannot read the PEM file {0}: {1}")]
     Pem(PathBuf, rustls::pki_types::pem::Error),
-    #[error("{0} has no certificate")]
+    #[error("{0} contains no PEM certificate")]
     Empty(PathBuf),
-    #[error("certificate and key of {0}: {1}")]
+    #[error("cannot use the certificate {0} with its key: {1}")]
     Rustls(PathBuf, rustls::Error),
 }
 
@@ -105,10 +105,12 @@ impl DoorTls {
                 Ok(key) => {
                     self.shown.0.store(Arc::new(key));
                     seen = now;
-                    tracing::info!(certificate = %self.files.certificate.display(), "another certificate is shown from now on");
+                    tracing::info!(certificate = %self.files.certificate.display(), "TLS certificate reloaded");
                 }
                 // One of two files may be there before the other: it is looked at again.
-                Err(error) => tracing::warn!(%error, "a new certificate cannot be used: the old one stays"),
+                Err(error) => {
+                    tracing::warn!(%error, "cannot reload the TLS certificate: keeping the previous one")
+                }
             }
         }
     }

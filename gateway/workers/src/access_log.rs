@@ -282,7 +282,7 @@ impl AccessLog {
     pub fn take(&self) -> BTreeMap<(Target, Option<Date>), String> {
         let Waiting { lines, dropped, .. } = std::mem::take(&mut *self.lock());
         if dropped > 0 {
-            tracing::warn!(dropped, "access logs were late: lines were dropped");
+            tracing::warn!(dropped, "access log lines dropped: the queue is full");
         }
         lines
     }

@@ -222,7 +222,9 @@ impl Journals {
             match done {
                 Ok(()) => {}
                 Err(MetaError::Stopped) => return Err(MetaError::Stopped),
-                Err(error) => tracing::warn!(%error, "journals are followed later"),
+                Err(error) => {
+                    tracing::warn!(%error, "cannot check buckets for events and replication: will retry")
+                }
             }
         }
     }
@@ -370,7 +372,7 @@ impl Reader {
                 }
                 Err(error) => {
                     let (bucket, cursor) = (&self.bucket.name, self.follower.cursor());
-                    tracing::warn!(bucket, cursor, %error, "a journal is followed later");
+                    tracing::warn!(bucket, cursor, %error, "cannot process the bucket's change journal: will retry");
                     return;
                 }
             }
@@ -402,7 +404,7 @@ impl Reader {
                 bucket,
                 cursor = name,
                 lost,
-                "the journal overtook a follower: it never sees these changes"
+                "a webhook or replication rule missed changes: its backlog exceeded the journal's limit"
             );
         }
         let wanted = records.iter().map(|(_, line)| (line.record.node, line.record.version)).collect();

@@ -107,9 +107,9 @@ impl Lifecycle {
             });
             match self.pass(state).await {
                 Ok(0) => {}
-                Ok(done) => tracing::info!(done, "lifecycle rules removed or moved versions and uploads"),
+                Ok(done) => tracing::info!(done, "lifecycle rules applied"),
                 Err(MetaError::Stopped) => return Err(MetaError::Stopped),
-                Err(error) => tracing::warn!(%error, "lifecycle rules are carried out later"),
+                Err(error) => tracing::warn!(%error, "lifecycle pass failed: will retry"),
             }
         }
     }
@@ -146,7 +146,7 @@ impl Lifecycle {
                 Ok(removed) => done += removed,
                 Err(MetaError::Stopped) => return Err(MetaError::Stopped),
                 Err(error) => {
-                    tracing::warn!(bucket = bucket.name, %error, "its lifecycle rules wait for the next pass");
+                    tracing::warn!(bucket = bucket.name, %error, "cannot apply the bucket's lifecycle rules: will retry");
                     continue;
                 }
             }
@@ -393,7 +393,7 @@ impl Lifecycle {
                     Err(EngineError::Meta(error)) => return Err(error),
                     Err(error) => {
                         let key = String::from_utf8_lossy(&shown.key);
-                        tracing::warn!(bucket = bucket.name, %key, class, %error, "a version is moved later");
+                        tracing::warn!(bucket = bucket.name, %key, class, %error, "lifecycle transition failed: will retry");
                     }
                 }
             }
@@ -546,7 +546,7 @@ impl Lifecycle {
                         | Rejection::NoSuchUpload
                         | Rejection::Locked,
                     ) => {}
-                    Err(rejection) => tracing::warn!(%rejection, "a lifecycle rule was not carried out"),
+                    Err(rejection) => tracing::warn!(%rejection, "lifecycle action failed"),
                 }
             }
         }

@@ -338,7 +338,11 @@ impl Teller {
         let address = || Webhook { name: String::new(), url: target.clone(), token: None };
         let webhook = webhook.or_else(|| by_address.then(address));
         if webhook.is_none() {
-            tracing::warn!(bucket = self.bucket.name, target, "there is no such webhook: its events wait");
+            tracing::warn!(
+                bucket = self.bucket.name,
+                target,
+                "webhook not found: its events are queued until it is created"
+            );
         }
         let sender = webhook.map(|webhook| Arc::new(Sender::new(webhook, self.client.clone())));
         self.webhook = Some((number, sender.clone()));
@@ -415,7 +419,7 @@ impl Teller {
                     Posted::Taken => {}
                     Posted::Refused if refusals + 1 >= REFUSALS => {
                         let (bucket, number) = (&self.bucket.name, event.number);
-                        tracing::error!(bucket, %key, number, "a webhook refuses this event: it is not told");
+                        tracing::error!(bucket, %key, number, "event dropped: the webhook rejected it repeatedly");
                     }
                     Posted::Refused | Posted::Later => {
                         told.refusals.extend((posted == Posted::Refused).then_some(event.number));
@@ -438,7 +442,7 @@ impl Teller {
             Err(Failure::Refused(error)) => (Posted::Refused, error),
             Err(Failure::Unavailable(error)) => (Posted::Later, error),
         };
-        tracing::warn!(bucket, subscription, %error, "an event was not delivered");
+        tracing::warn!(bucket, subscription, %error, "event delivery failed");
         posted
     }
 }

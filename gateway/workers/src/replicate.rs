@@ -242,7 +242,7 @@ impl Follower for Copier {
 async fn delete_in_other_store(key: &str, target: &RemoteBucket) -> Result<(), Fault> {
     if !target.keeps_versions().await? {
         return Err(Fault::Setup(
-            "the bucket keeps no versions, so a deletion would be permanent".to_owned(),
+            "the destination bucket has no versioning, so a deletion would be permanent".to_owned(),
         ));
     }
     target.send(Method::DELETE, key, &[], Vec::new(), (Body::default(), 0)).await.map(drop)
@@ -259,7 +259,7 @@ impl Copier {
             crate::journal::identity_record::<Remote>(&self.meta, Remote::path(name)).await?;
         let remote = remote.filter(|remote| remote.serves(&self.bucket.config.owner));
         let target = remote.map(|remote| RemoteBucket::new(&remote, bucket));
-        let warn = |fault: &Fault| tracing::warn!(remote = name, %fault, "a remote is no use");
+        let warn = |fault: &Fault| tracing::warn!(remote = name, %fault, "cannot use the replication remote");
         self.target = (number, target.and_then(|target| target.inspect_err(warn).ok()).map(Arc::new));
         Ok(())
     }
@@ -320,7 +320,7 @@ impl Copier {
                 }
                 Err(fault) => {
                     let (bucket, key) = (&self.bucket.bucket.name, String::from_utf8_lossy(&task.record.key));
-                    tracing::warn!(bucket, %key, to = %self.to, %fault, "an object was not copied");
+                    tracing::warn!(bucket, %key, to = %self.to, %fault, "object replication failed");
                     // A copy that may not be changed is one all the same.
                     let is_denied = task.is_amended() && matches!(fault, Fault::Refused(403, _));
                     if !fault.is_final() && !is_denied {
@@ -418,7 +418,12 @@ impl Copier {
         let rules = rules_for(&self.bucket.replication, key, &task.extra.tags);
         let Some(rule) = rules.into_iter().find(|rule| rule.to == self.to) else { return Ok(nothing) };
         let target = || {
-            let missing = || format!("there is no remote {} for this bucket's owner", self.to.remote);
+            let missing = || {
+                format!(
+                    "remote {} does not exist, or the bucket's owner is not allowed to use it",
+                    self.to.remote
+                )
+            };
             self.target.1.as_ref().ok_or_else(|| Fault::Setup(missing()))
         };
         if task.goes_away() {

@@ -96,7 +96,9 @@ fn check_managed(call: &Call<'_>, records: &Records, named: &str) -> Result<(), 
 fn session_s(call: &Call<'_>) -> Result<Option<u64>, Refusal> {
     let Some(text) = call.maybe("MaxSessionDuration") else { return Ok(None) };
     let seconds = text.parse().ok().filter(|seconds| SESSION_S_RANGE.contains(seconds));
-    seconds.map(Some).ok_or_else(|| Refusal::invalid("MaxSessionDuration is 3600 to 43200 seconds"))
+    seconds
+        .map(Some)
+        .ok_or_else(|| Refusal::invalid("MaxSessionDuration must be between 3600 and 43200 seconds"))
 }
 
 fn create(call: &Call<'_>, kind: Kind, records: &mut Records) -> Outcome {

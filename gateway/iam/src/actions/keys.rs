@@ -17,7 +17,7 @@ fn whose(call: &Call<'_>, records: &Records) -> Result<(String, String), Refusal
         }
         None => match call.holder {
             Some(holder) => Ok((holder.to_owned(), holder.to_owned())),
-            None => Err(Refusal::denied("The system's owner has no keys of this kind: name a user")),
+            None => Err(Refusal::denied("The root key cannot be managed through IAM. Specify UserName.")),
         },
     }
 }
@@ -69,7 +69,7 @@ fn change(call: &Call<'_>, records: &mut Records) -> Outcome {
     key.disabled = match call.need("Status")? {
         "Active" => false,
         "Inactive" => true,
-        _ => return Err(Refusal::invalid("Status is Active or Inactive")),
+        _ => return Err(Refusal::invalid("Status must be Active or Inactive")),
     };
     write(records, path, &key)?;
     Ok(Xml::default())

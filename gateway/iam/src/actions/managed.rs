@@ -154,7 +154,7 @@ fn of_built_in(call: &Call<'_>, named: &str, document: &str) -> Outcome {
                 xml.text("VersionId", "v1").text("IsDefaultVersion", "true");
             })
             .all(),
-        _ => return Err(Refusal::denied("The policy is everybody's, and does not change.")),
+        _ => return Err(Refusal::denied("Built-in policies cannot be modified.")),
     };
     Ok(answer)
 }

@@ -21,13 +21,13 @@ pub fn translate(policy: &Value) -> Result<Translated, String> {
         return Err("it uses claims from OpenID Connect or LDAP".to_owned());
     }
     if ["aws:groups", "aws:userid"].iter().any(|key| text.to_ascii_lowercase().contains(key)) {
-        return Err("it uses aws:groups or aws:userid, which have other values in Holdfast".to_owned());
+        return Err("it uses aws:groups or aws:userid, which have different values in Holdfast".to_owned());
     }
     let (mut statements, mut dropped) = (Vec::new(), Vec::new());
     for mut statement in list(&policy["Statement"]) {
         let is_allow = statement["Effect"] == "Allow";
         let Some(fields) = statement.as_object_mut() else {
-            return Err("a statement is no object".to_owned());
+            return Err("a statement is not a JSON object".to_owned());
         };
         fields.retain(|_, value| !is_empty(value));
         if let Some(excluded) = fields.get("NotAction").filter(|_| is_allow) {

@@ -114,10 +114,10 @@ impl<'a> Planner<'a> {
         let obstacle = match check_name(name) {
             Err(error) => error.to_string(),
             Ok(()) if self.context.stored.contains_key(key) && !self.is_imported(key) => {
-                "Holdfast has another of this name".to_owned()
+                "the name is already in use in Holdfast".to_owned()
             }
             Ok(()) if self.taken.insert(key.to_owned()) => return true,
-            Ok(()) => "its name differs from another only in case".to_owned(),
+            Ok(()) => "its name differs from another name only in case".to_owned(),
         };
         self.problem(kind, name, format!("it is not carried over: {obstacle}"));
         false
@@ -247,7 +247,7 @@ impl<'a> Planner<'a> {
             self.problem(
                 "key",
                 access,
-                format!("it is not carried over, because its user {} is not", account.parent),
+                format!("it is not carried over, because its user {} was not carried over", account.parent),
             );
             return None;
         }
@@ -276,7 +276,7 @@ impl<'a> Planner<'a> {
             self.problem(
                 "key",
                 access,
-                "all access is denied, because its policies use ${aws:username}, which would differ",
+                "all access is denied, because its policies use ${aws:username}, which has a different value in Holdfast",
             );
             user.policies.insert("incomplete-migration".to_owned(), deny_all(None));
         }
@@ -319,7 +319,7 @@ impl<'a> Planner<'a> {
                 self.problem(
                     "group",
                     name,
-                    format!("its name is taken or not valid, so it is called {new_name}"),
+                    format!("its name is taken or not valid, so it is renamed to {new_name}"),
                 );
             }
             let key = record_key(self.context.account, Kind::Group, &new_name);

@@ -38,7 +38,7 @@ pub struct Form {
 }
 
 #[derive(Debug, Error)]
-#[error("the fields of a form are too large")]
+#[error("the form's fields are too large")]
 struct TooLarge;
 
 /// A body that comes one piece at a time: multer would take all that is there.

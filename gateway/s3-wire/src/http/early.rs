@@ -36,9 +36,9 @@ where
         let Ok(answer) = timeout(silence, &mut carried).await else {
             return Some((Ok(Bytes::from_static(b" ")), Some(carried)));
         };
-        let Ok(answer) = answer else { return Some((Err(StdError::from("it was broken off")), None)) };
+        let Ok(answer) = answer else { return Some((Err(StdError::from("the copy was aborted")), None)) };
         if !answer.status().is_success() {
-            tracing::warn!(status = %answer.status(), "a copy failed whose answer had begun");
+            tracing::warn!(status = %answer.status(), "copy failed after its 200 response had started");
         }
         let document = small(answer.into_body()).await;
         let end = document.windows(2).position(|two| two == b"?>").map_or(0, |at| at + 2);

@@ -83,7 +83,7 @@ pub fn with_message<'a>(text: &'a str, code: &str) -> Cow<'a, str> {
         "SignatureDoesNotMatch" => {
             "The request signature we calculated does not match the signature you provided. Check your key and signing method."
         }
-        _ => "We cannot carry out this request. Please check it, and ask the operators of this server.",
+        _ => "The request failed. See the error code, or give the request ID to the server's administrator.",
     };
     text.replacen("</Code>", &format!("</Code><Message>{message}</Message>"), 1).into()
 }
@@ -228,7 +228,7 @@ pub fn refused_at_once<B>(
     }
     // What is judged must be what is carried out.
     if query.pairs().filter(|(name, _)| *name == "versionId").count() > 1 {
-        let text = "A version can be named only once";
+        let text = "The versionId parameter must not be repeated";
         return Some(refuse(StatusCode::BAD_REQUEST, "InvalidArgument", text));
     }
     let beyond_latin =

@@ -12,7 +12,7 @@ pub type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
 /// The body is not what the request's head says; named as s3s names it, by which it is told to the client.
 #[derive(Debug, Error)]
-#[error("Sha256Mismatch: the body is another than x-amz-content-sha256 says")]
+#[error("Sha256Mismatch: the body does not match x-amz-content-sha256")]
 struct OtherBody;
 
 /// Whether s3s leaves the body alone: it knows of bodies what version 4 signs.

@@ -53,6 +53,9 @@ impl S3Door {
             next.check(rule, Some(key), name.is_some())?;
             again = Some(next);
         }
-        Err(s3_error!(SlowDown, "The object is being replaced too quickly"))
+        Err(s3_error!(
+            SlowDown,
+            "The object was overwritten repeatedly during the request. Please try again."
+        ))
     }
 }

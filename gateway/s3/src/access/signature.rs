@@ -118,7 +118,9 @@ fn check_version_2(query: &Query, in_header: bool, now_s: u64) -> S3Result<()> {
     let expires = query.get("Expires").and_then(|at| at.parse::<u64>().ok());
     match in_header || expires.is_some_and(|at| at <= now_s + PRESIGNED_SECONDS_MAX) {
         true => Ok(()),
-        false => Err(s3_error!(AccessDenied, "Expires must be within a week: 604800 seconds")),
+        false => {
+            Err(s3_error!(AccessDenied, "Expires must be at most one week (604800 seconds) in the future"))
+        }
     }
 }
 

@@ -40,7 +40,7 @@ impl Front {
         let (head, body) = request.into_parts();
         let kind = head.headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok());
         let Ok(read) = timeout(FORM_TIMEOUT, Form::read(kind.unwrap_or_default(), body)).await else {
-            let text = "Your form's fields did not come within the timeout period.";
+            let text = "Your form's fields were not received within the timeout period.";
             return Ok(refuse(StatusCode::BAD_REQUEST, "RequestTimeout", text));
         };
         let upload = match read {

@@ -67,7 +67,11 @@ pub fn page_of(refused: &s3s::S3Error) -> Response<s3s::Body> {
 
 fn moved(status: StatusCode, location: &str) -> Response<s3s::Body> {
     let Ok(location) = header::HeaderValue::from_str(location) else {
-        return page(StatusCode::INTERNAL_SERVER_ERROR, "InternalError", "A redirect is malformed.");
+        return page(
+            StatusCode::INTERNAL_SERVER_ERROR,
+            "InternalError",
+            "The redirect location is not valid.",
+        );
     };
     let mut response = Response::new(s3s::Body::empty());
     *response.status_mut() = status;
@@ -148,7 +152,7 @@ impl Front {
             return Ok(page(StatusCode::METHOD_NOT_ALLOWED, "MethodNotAllowed", message));
         }
         let Ok(key) = percent_decode_str(visit.path.trim_start_matches('/')).decode_utf8() else {
-            return Ok(page(StatusCode::BAD_REQUEST, "InvalidURI", "The address is malformed."));
+            return Ok(page(StatusCode::BAD_REQUEST, "InvalidURI", "The URL is not valid."));
         };
         if let Some(other) = &website.redirect_all_requests_to {
             let scheme = other.protocol.as_ref().map_or(visit.scheme(), |protocol| protocol.as_str());

@@ -80,7 +80,10 @@ async fn check(door: &S3Door, scene: &Scene, bucket: &BucketView, wanted: &Loggi
         return Err(error::denied());
     }
     if locks(&target) {
-        return Err(s3_error!(InvalidRequest, "A bucket that locks objects cannot be the target of a log"));
+        return Err(s3_error!(
+            InvalidRequest,
+            "A bucket with Object Lock cannot be the target bucket for logging"
+        ));
     }
     let Some(grants) = &wanted.target_grants else { return Ok(()) };
     let is_public = crate::acl::of_log(grants, &door.identities.directory.now())?.is_public();

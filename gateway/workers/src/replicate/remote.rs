@@ -28,16 +28,16 @@ pub enum Fault {
     Response(String),
     #[error("the remote answered {0} {1}")]
     Refused(u16, String),
-    #[error("the remote is set up wrongly: {0}")]
+    #[error("the remote is misconfigured: {0}")]
     Setup(String),
-    #[error("a key with . or .. between its slashes cannot be in an address")]
+    #[error("a key with . or .. between slashes cannot be replicated")]
     Key,
-    #[error("what is known of the object cannot be in headers: {0}")]
+    #[error("the object's metadata is not valid in HTTP headers: {0}")]
     Headers(String),
     #[error("the remote is not a Holdfast server")]
     NotHoldfast,
     /// What was to be sent could not be read here.
-    #[error("the object cannot be read now: {0}")]
+    #[error("cannot read the source object: {0}")]
     Source(String),
 }
 

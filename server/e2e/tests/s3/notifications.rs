@@ -168,7 +168,7 @@ fn an_event_that_is_refused_for_ever_holds_up_no_others() {
         client.put(&format!("/news/{number}"), b"x");
     }
     eventually("all others came", || hook.events().len() == 400);
-    eventually("it is said", || server.log().contains("a webhook refuses this event"));
+    eventually("it is said", || server.log().contains("event dropped: the webhook rejected it"));
 }
 
 #[test]

@@ -80,7 +80,7 @@ fn s3_speaks_tls_and_takes_other_certificates_while_it_runs() {
     assert!(!trusting_first.expect("curl runs").status.success());
     // What cannot be used is not shown.
     std::fs::write(&cert, "no certificate").expect("a file");
-    common::eventually("the refusal is said", || server.log().contains("a new certificate cannot be used"));
+    common::eventually("the refusal is said", || server.log().contains("cannot reload the TLS certificate"));
     let still = curl(&dir.path().join("first.pem"), &["-k", &url]).output();
     assert!(still.expect("curl runs").status.success());
 }
