@@ -40,6 +40,8 @@ impl Failure {
             "the URL has +tls, but the server does not offer TLS"
         } else if cause.contains("failed to lookup address") {
             "its host name cannot be resolved"
+        } else if cause.contains("Connection is poisoned") {
+            "it was closed"
         } else {
             &cause
         };
