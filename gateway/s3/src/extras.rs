@@ -1,5 +1,7 @@
 //! What a write says beside bytes and metadata: tags, grants, locks, redirects, storage class.
 
+pub use holdfast_gateway_s3_wire::http::header;
+
 use super::{
     S3Door,
     access::Scene,
@@ -41,15 +43,6 @@ const TAG_VALUE_MAX: usize = 256;
 
 /// A hundred years, as in S3.
 const RETENTION_DAYS_MAX: u64 = 36_500;
-
-/// A header's text.
-///
-/// # Errors
-/// Where it is none.
-pub fn header<'a>(headers: &'a HeaderMap, name: &str) -> S3Result<Option<&'a str>> {
-    let value = headers.get(name).map(|value| value.to_str());
-    value.transpose().map_err(|_| s3_error!(InvalidArgument, "{name} is malformed"))
-}
 
 /// Pairs of names and values, in the order of their names.
 ///
@@ -274,7 +267,7 @@ pub fn extra_of(
         if location.len() > REDIRECT_MAX {
             return Err(s3_error!(
                 InvalidArgument,
-                "The website redirect location has {REDIRECT_MAX} bytes at most"
+                "The website redirect location must have at most {REDIRECT_MAX} bytes"
             ));
         }
         extra.documents.insert("redirect".to_owned(), location.to_owned());

@@ -1,21 +1,14 @@
 //! One HTTP request on the S3 port: finds its bucket, passes it to s3s, and completes the response.
 
-mod asked;
-mod bodies;
 mod details;
-mod early;
 mod forms;
 mod heard;
-mod hoisted;
 mod misaddressed;
-mod refusals;
-pub mod scope;
-mod unsigned;
-mod version_2;
 mod website;
 
 pub use asked::RequestBody;
 pub use bodies::{RawBody, read_whole, sender};
+pub use holdfast_gateway_s3_wire::http::{READ_BUFFER, scope};
 pub use refusals::{oversized, refuse, slow_down};
 
 use crate::{
@@ -34,6 +27,7 @@ use holdfast_core::seats::{Seats, address_of};
 use holdfast_gateway_bucket::{BucketView, Gateway};
 use holdfast_gateway_common::{LINK_PREFIX, Operation, Peer, RequestIds};
 use holdfast_gateway_pipeline::metrics::GatewayMetrics;
+use holdfast_gateway_s3_wire::http::{asked, bodies, early, hoisted, refusals, version_2};
 use holdfast_gateway_workers::access_log::AccessLog;
 use hyper::{Method, Request, Response, StatusCode, body::Incoming, header};
 use percent_encoding::percent_decode_str;
@@ -47,9 +41,6 @@ use website::{Visit, page_of};
 
 /// How long a form's fields may take to come.
 const FORM_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// Bytes that a connection reads at once, at most: large bodies come in few pieces.
-pub const READ_BUFFER: usize = 512 << 10;
 
 /// A status that an operation sets where s3s knows only its own.
 #[derive(Debug, Clone, Copy)]
@@ -131,7 +122,7 @@ impl Front {
         let door = S3Door { gateway, log: AccessLog::default() };
         let (service, plain) = door.services(domains.clone());
         let id: Arc<str> = format!("{:032X}", rand::random::<u128>()).into();
-        tracing::info!(%id, "answers say x-amz-id-2");
+        tracing::info!(%id, "S3 gateway ID, sent in responses as x-amz-id-2");
         let (requests, of_address) = (Arc::new(Semaphore::new(in_all)), Seats::new(per_address));
         Self { id, service, plain, door, domains, routes, metrics, requests, of_address }
     }
@@ -299,9 +290,9 @@ impl Front {
         self.metrics.requests.with_label_values(&[label, status.as_str()]).inc();
         self.metrics.request_seconds.with_label_values(&[label]).observe(start.elapsed().as_secs_f64());
         if status.is_server_error() {
-            tracing::warn!(%method, path, %status, request_id = id, "a request failed");
+            tracing::warn!(%method, path, %status, request_id = id, "request failed");
         } else {
-            tracing::debug!(%method, path, %status, request_id = id, "answered");
+            tracing::debug!(%method, path, %status, request_id = id, "request completed");
         }
         Ok(response)
     }
@@ -368,7 +359,7 @@ impl Front {
             return Ok(refuse(
                 StatusCode::BAD_REQUEST,
                 "InvalidArgument",
-                "A header in the query is malformed, is another in the request, or is a key",
+                "A header in the presigned URL's query is malformed, differs from the request header of the same name, or is an SSE-C header, which must not be in a URL",
             ));
         }
         let names_checksums = attributes

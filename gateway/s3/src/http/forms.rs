@@ -5,7 +5,10 @@ use super::{
     asked::RequestBody,
     refusals::{not_allowed, refusal_of, refuse, with_references},
 };
-use crate::{forms::Form, newer_checksums};
+use crate::{
+    forms::{Form, upload},
+    newer_checksums,
+};
 use hyper::{Method, Request, Response, StatusCode, header};
 use tokio::time::timeout;
 
@@ -37,11 +40,11 @@ impl Front {
         let (head, body) = request.into_parts();
         let kind = head.headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok());
         let Ok(read) = timeout(FORM_TIMEOUT, Form::read(kind.unwrap_or_default(), body)).await else {
-            let text = "Your form's fields did not come within the timeout period.";
+            let text = "Your form's fields were not received within the timeout period.";
             return Ok(refuse(StatusCode::BAD_REQUEST, "RequestTimeout", text));
         };
         let upload = match read {
-            Ok(form) => form.upload(&self.door, bucket, head).await,
+            Ok(form) => upload(form, &self.door, bucket, head).await,
             Err(refused) => Err(refused),
         };
         let (upload, reply) = match upload {
