@@ -8,5 +8,6 @@ pub mod calls;
 pub mod calls;
 pub mod files;
 pub mod fs;
+mod holes;
 pub mod ipc;
 pub mod process;

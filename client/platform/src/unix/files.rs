@@ -1,6 +1,6 @@
 //! The files of a synced folder on Linux and macOS.
 
-use super::calls;
+use super::{calls, holes};
 use crate::common;
 use futures::future::BoxFuture;
 use holdfast_client_engine::system::{self, Class, Directory, Listing, Rename, Stat, System};
@@ -317,13 +317,7 @@ impl system::File for OpenFile {
     }
 
     fn hole_at(&self, offset: u64) -> u64 {
-        let end = match rustix::fs::seek(&self.0, rustix::fs::SeekFrom::Data(offset)) {
-            Ok(data) => data,
-            // No data follows.
-            Err(Errno::NXIO) => self.0.metadata().map_or(0, |found| found.len()),
-            Err(_) => 0,
-        };
-        end.saturating_sub(offset)
+        holes::length_at(&self.0, offset)
     }
 
     fn append(&self, bytes: &[u8]) -> io::Result<()> {

@@ -26,6 +26,8 @@ const VIRTUALBOX: u32 = 0x786f_4256;
 const NFS_AND_SMB: [u32; 4] = [0x6969, 0x517b, 0xff53_4d42, 0xfe53_4d42];
 /// Ceph, two of AFS, Lustre, GFS2 and OCFS2.
 const CLUSTERED: [u32; 6] = [0x00c3_6400, 0x5346_414f, 0x6b41_4653, 0x0bd0_0bd0, 0x0116_1970, 0x7461_636f];
+/// ext4, XFS, Btrfs, F2FS, tmpfs and OverlayFS.
+const WITH_EXACT_HOLES: [u32; 6] = [0xef53, 0x5846_5342, 0x9123_683e, 0xf2f5_2010, 0x0102_1994, 0x794c_7630];
 
 fn type_of(file: impl AsFd) -> Option<u32> {
     fstatfs(file).ok().map(|found| found.f_type as u32)
@@ -40,6 +42,11 @@ pub fn is_shared(directory: &Path) -> bool {
 /// On FUSE and on a virtual machine's shared folders, `syncfs` succeeds without reaching the disk.
 pub fn can_sync_all(root: &OwnedFd) -> bool {
     type_of(root).is_some_and(|found| ![FUSE, NINE_P, VIRTUALBOX].contains(&found))
+}
+
+/// Whether holes that the file system reports are trusted. Others, such as ZFS, have reported unflushed data as a hole.
+pub fn reports_holes(file: &File) -> bool {
+    type_of(file).is_some_and(|found| WITH_EXACT_HOLES.contains(&found))
 }
 
 pub fn sync_all(root: &OwnedFd) -> io::Result<()> {

@@ -24,6 +24,11 @@ pub fn can_sync_all(_root: &OwnedFd) -> bool {
     false
 }
 
+/// `SEEK_DATA` is unreliable on macOS, so holes are read like data.
+pub fn reports_holes(_file: &File) -> bool {
+    false
+}
+
 pub fn sync_all(_root: &OwnedFd) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
