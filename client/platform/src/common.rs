@@ -27,3 +27,25 @@ pub fn run_blocking(work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {
     };
     spawn_blocking(work).map(ended).boxed()
 }
+
+/// Whether a Windows volume never reuses a file id. Only local NTFS promises that: an SMB server may reuse ids, and Samba
+/// calls every file system NTFS. The canonical path of a mapped drive is a UNC path.
+#[cfg(any(windows, test))]
+pub fn has_unique_file_ids(file_system: &str, canonical: &std::path::Path, is_network_drive: bool) -> bool {
+    file_system == "NTFS" && !is_network_drive && !crate::paths::to_bytes(canonical).starts_with(br"\\?\UNC\")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::path::Path;
+
+    #[test]
+    fn only_local_ntfs_has_unique_file_ids() {
+        let (drive, share) = (Path::new(r"\\?\C:\Users\ada"), Path::new(r"\\?\UNC\nas\home\ada"));
+        assert!(has_unique_file_ids("NTFS", drive, false));
+        assert!(!has_unique_file_ids("ReFS", drive, false));
+        assert!(!has_unique_file_ids("NTFS", drive, true));
+        assert!(!has_unique_file_ids("NTFS", share, false));
+    }
+}

@@ -150,7 +150,7 @@ impl Folder {
                 "on Windows, hf cannot sync a folder on {file_system}: choose one on an NTFS disk"
             )));
         }
-        let has_unique_ids = file_system == "NTFS";
+        let has_unique_ids = common::has_unique_file_ids(&file_system, &real, super::fs::is_shared(&real));
         let root = Arc::new(Opened { path: real, has_unique_ids });
         let promised = common::reserved_on(stat.device);
         Ok(Self { root, path: path.to_owned(), id: (stat.device, stat.inode), promised })
