@@ -28,10 +28,15 @@ fn design(state: State) -> ([u8; 3], &'static [Line]) {
     }
 }
 
+/// `f32::hypot` would link a symbol of glibc 2.35, and `hf` must load on 2.34.
+fn length(x: f32, y: f32) -> f32 {
+    (x * x + y * y).sqrt()
+}
+
 fn distance([x, y]: [f32; 2], [from_x, from_y, to_x, to_y]: Line) -> f32 {
     let (dx, dy) = (to_x - from_x, to_y - from_y);
     let along = (((x - from_x) * dx + (y - from_y) * dy) / (dx * dx + dy * dy)).clamp(0.0, 1.0);
-    (x - from_x - along * dx).hypot(y - from_y - along * dy)
+    length(x - from_x - along * dx, y - from_y - along * dy)
 }
 
 /// The pixels as red, green, blue and alpha.
@@ -43,6 +48,20 @@ pub fn pixels(state: State) -> impl Iterator<Item = [u8; 4]> {
         let white =
             lines.iter().map(|line| coverage(STROKE_RADIUS, distance(point, *line))).fold(0.0, f32::max);
         let [red, green, blue] = color.map(|channel| channel + (f32::from(255 - channel) * white) as u8);
-        [red, green, blue, (255.0 * coverage(RADIUS, (point[0] - center).hypot(point[1] - center))) as u8]
+        [red, green, blue, (255.0 * coverage(RADIUS, length(point[0] - center, point[1] - center))) as u8]
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_icon_is_a_disc_with_a_white_symbol() {
+        let pixels: Vec<[u8; 4]> = pixels(State::Offline).collect();
+        let at = |x: u32, y: u32| pixels[(y * SIZE + x) as usize];
+        assert_eq!(at(3, 3)[3], 0, "a corner is transparent");
+        assert_eq!(at(16, 3), [0x6b, 0x72, 0x80, 255]);
+        assert_eq!(at(16, 16), [255; 4]);
+    }
 }
