@@ -237,6 +237,8 @@ impl Disk {
             Err(error) if [io::ErrorKind::NotFound, io::ErrorKind::NotADirectory].contains(&error.kind()) => {
                 Ok(None)
             }
+            // Nothing can have a name that is too long for the file system.
+            Err(error) if error.kind() == io::ErrorKind::InvalidFilename => Ok(None),
             Err(error) => Err(error),
         }
     }

@@ -4,6 +4,14 @@
 const DEVICES: [&str; 4] = ["CON", "PRN", "AUX", "NUL"];
 const NUMBERED: [&str; 2] = ["COM", "LPT"];
 
+/// The longest name on NTFS, exFAT, APFS and HFS+, in UTF-16 units. Most Linux file systems count bytes instead. They refuse
+/// a longer name themselves, because the limit belongs to the file system and not to the operating system.
+const NAME_UNITS_MAX: usize = 255;
+
+/// Why a file is not synced whose name exceeds a limit.
+pub const TOO_LONG: &str =
+    "the name is too long for this file system: shorten it in the web app or on another device";
+
 /// Which names a system takes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Rules {
@@ -19,8 +27,11 @@ impl Rules {
     /// Why no directory can hold a name; `None` where one can.
     pub fn refuse(self, name: &[u8]) -> Option<&'static str> {
         let special = [b"".as_slice(), b".", b".."].contains(&name);
-        if special || name.len() > 255 || name.iter().any(|byte| [0, b'/'].contains(byte)) {
-            return Some("no file system can hold its name");
+        if special || name.iter().any(|byte| [0, b'/'].contains(byte)) {
+            return Some("the name is not a valid file name: rename or delete the object over S3");
+        }
+        if str::from_utf8(name).map_or(name.len(), |text| text.encode_utf16().count()) > NAME_UNITS_MAX {
+            return Some(TOO_LONG);
         }
         match self {
             Self::Unix => None,
@@ -78,5 +89,18 @@ mod tests {
         }
         assert_eq!(Rules::Unix.refuse(b"\xff"), None);
         assert!(Rules::Windows.refuse(b"\xff").is_some());
+    }
+
+    #[test]
+    fn names_are_measured_in_utf16_units() {
+        for rules in [Rules::Unix, Rules::Windows] {
+            for name in ["漢".repeat(90), "漢".repeat(255), "\u{1f980}".repeat(127)] {
+                assert_eq!(rules.refuse(name.as_bytes()), None, "{name}");
+            }
+            for name in ["漢".repeat(256), "\u{1f980}".repeat(128)] {
+                assert_eq!(rules.refuse(name.as_bytes()), Some(TOO_LONG), "{name}");
+            }
+        }
+        assert_eq!(Rules::Unix.refuse(&[0xff; 256]), Some(TOO_LONG));
     }
 }

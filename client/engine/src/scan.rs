@@ -13,7 +13,7 @@ use crate::{
     store::{Look, Scratch, Store},
     system::{Class, Names, Stat},
 };
-use holdfast_client_sync::{Id, Place, Side, is_marked};
+use holdfast_client_sync::{Id, Place, Side, is_marked, with_suffix};
 use identity::Owner;
 use known::Known;
 pub use replaced::RecentlyDeleted;
@@ -310,9 +310,7 @@ impl<'a> Scan<'a> {
         }
         for number in 1..ASIDE_NAMES {
             let again = if number > 1 { format!(" {number}") } else { String::new() };
-            let room = 255 - UNSELECTED.len() - again.len() - 1;
-            let stem = &place.name[..place.name.len().min(room)];
-            let name = [stem, UNSELECTED.as_bytes(), again.as_bytes(), b")"].concat();
+            let name = with_suffix(&place.name, &format!("{UNSELECTED}{again})"));
             let goal: Names = path[..path.len() - 1].iter().cloned().chain([name.clone()]).collect();
             match self.disk.relocate(path, &goal) {
                 Ok(_) => {

@@ -14,7 +14,7 @@ mod times;
 mod tree;
 
 pub use merge::{Base, Conflicts, Label, Merged, Trees, merge};
-pub use names::{conflicted, is_copy_of, is_marked, start_of_copies};
+pub use names::{conflicted, is_copy_of, is_marked, start_of_copies, with_suffix};
 pub use part::{Forest, Part, Side, merge_part};
 pub use steps::{Step, steps};
 pub use times::{DirectoryTime, Times, are_zones_apart};

@@ -1,6 +1,6 @@
 //! Names of conflicted copies.
 
-/// The longest name that file systems hold, in bytes.
+/// The longest name that all common file systems hold, in bytes.
 pub const NAME_MAX: usize = 255;
 
 /// What a mark begins with, before it says who made the copy.
@@ -19,6 +19,11 @@ pub fn conflicted(name: &[u8], is_directory: bool, label: &str, number: u32) -> 
     let mark = [MARK, label.as_bytes(), b")", again.as_bytes()].concat();
     let room = NAME_MAX.saturating_sub(mark.len() + extension.len());
     [cut(stem, room), &mark, extension].concat()
+}
+
+/// `name` followed by `suffix`, within [`NAME_MAX`]. The name is shortened between two characters if necessary.
+pub fn with_suffix(name: &[u8], suffix: &str) -> Vec<u8> {
+    [cut(name, NAME_MAX.saturating_sub(suffix.len())), suffix.as_bytes()].concat()
 }
 
 /// Whether `copy` is the name of a conflicted copy of `name`, whoever made it.
@@ -113,5 +118,15 @@ mod tests {
         }
         assert!(!is_copy_of(b"a.odt", b"a.odt", false));
         assert!(!is_copy_of(other.as_bytes(), b"b.odt", false));
+    }
+
+    #[test]
+    fn a_shortened_name_is_valid_utf8() {
+        assert_eq!(with_suffix(b"a", " (b)"), b"a (b)");
+        let name = "漢".repeat(255);
+        for suffix in ["x", "xx", "xxx"] {
+            assert_eq!(with_suffix(name.as_bytes(), suffix), ("漢".repeat(84) + suffix).into_bytes());
+        }
+        assert!(of(&name, 1).len() <= NAME_MAX);
     }
 }

@@ -6,7 +6,7 @@ use crate::{
     disk::{ALONE, Temporary},
     error::{Error, Result, plain},
     git,
-    names::Rules,
+    names::{Rules, TOO_LONG},
     scan::MOUNTED,
     state::{Info, aside_names, disk_names, shown},
     system::{Class, Names, Stat},
@@ -335,7 +335,9 @@ impl Engine {
 
     /// Says in people's words why a change of what is `about` to have a path has failed, which may have come `from` another.
     fn explain(&self, error: io::Error, from: Option<&Names>, about: &Names) -> Error {
-        use io::ErrorKind::{AlreadyExists, CrossesDevices, DirectoryNotEmpty, InvalidInput, NotFound};
+        use io::ErrorKind::{
+            AlreadyExists, CrossesDevices, DirectoryNotEmpty, InvalidFilename, InvalidInput, NotFound,
+        };
         let disk = &self.means.disk;
         let is_there = |names: &[Vec<u8>]| names.is_empty() || disk.stat(names).is_ok_and(|it| it.is_some());
         // FAT and NTFS refuse such names, and do not say why.
@@ -352,6 +354,9 @@ impl Engine {
             OCCUPIED
         } else if [NotFound, InvalidInput].contains(&error.kind()) && is_unnameable() {
             UNNAMEABLE
+        } else if error.kind() == InvalidFilename {
+            // `ENAMETOOLONG`. Names that are invalid on Windows never get here.
+            TOO_LONG
         } else if error.kind() == CrossesDevices {
             MOUNTED
         } else if is_overtaken {

@@ -159,6 +159,25 @@ fn names_that_a_memory_card_does_not_tell_apart_are_not_mixed_up() {
     }
 }
 
+#[test]
+fn a_name_of_more_than_255_bytes_is_synced_on_a_memory_card() {
+    let world = World::new();
+    let [a] = world.devices(["laptop"]);
+    let Some(camera) = Camera::new(&world) else { return };
+    let (card, long) = (&camera.device, "漢".repeat(90));
+    let on_server = format!("docs:{long}");
+    for text in ["first", "edited on the card"] {
+        card.write(&long, text);
+        card.wait();
+        assert_eq!(a.run(&["cat", &on_server]), text);
+    }
+    let source = world.dir.path().join("source");
+    fs::write(&source, "edited on the server").expect("it is written");
+    a.run(&["cp", &source.display().to_string(), &on_server]);
+    card.wait();
+    assert_eq!(card.read(&long), "edited on the server");
+}
+
 /// Files that each device writes between two power cuts.
 const WRITTEN: usize = 40;
 

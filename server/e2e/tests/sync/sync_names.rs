@@ -82,3 +82,28 @@ fn what_is_called_like_hfs_own_files_harms_none_of_them() {
     assert_eq!(fs::read(a.root.join(".holdfast/mark")).expect("it is marked"), mark);
     assert_eq!(client.list("docs", ".holdfast/").len(), 3, "nor is anything deleted for that");
 }
+
+#[test]
+fn a_name_that_is_too_long_for_the_file_system_is_listed_and_stays_on_the_server() {
+    let world = World::new();
+    let [a] = world.devices(["laptop"]);
+    // 90 characters and 270 bytes: valid on NTFS and APFS, and too long for Linux's own file systems.
+    let long = "漢".repeat(90);
+    a.write("short", "text");
+    a.wait();
+    a.run(&["cp", "docs:short", &format!("docs:{long}")]);
+    assert!(a.refused(&["sync", "wait", "--timeout", "60"]).contains("1 file is not synced"));
+    let status = a.run(&["sync", "status"]);
+    assert!(status.contains(&format!("{long}: the name is too long for this file system")), "{status}");
+    assert_eq!(a.run(&["cat", &format!("docs:{long}")]), "text");
+
+    a.run(&["mv", &format!("docs:{long}"), "docs:shortened"]);
+    a.wait();
+    assert_eq!(a.tree(), ["short=text", "shortened=text"]);
+
+    // A synced file that gets such a name keeps its old one here.
+    a.run(&["mv", "docs:short", &format!("docs:{long}")]);
+    assert!(a.refused(&["sync", "wait", "--timeout", "60"]).contains("1 file is not synced"));
+    assert_eq!(a.read("short"), "text");
+    assert_eq!(a.run(&["cat", &format!("docs:{long}")]), "text");
+}
