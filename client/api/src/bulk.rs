@@ -64,7 +64,7 @@ impl Api {
     }
 
     pub(super) async fn give_up_tcp(&self) {
-        tracing::info!("TCP has failed or is slow: long transfers go over QUIC for a while");
+        tracing::info!("TCP failed or is slow; using QUIC for large transfers");
         *self.tcp_failed.lock().await = Some(Instant::now());
     }
 }

@@ -90,7 +90,7 @@ impl Open {
 }
 
 fn unexpected<T>() -> Result<T> {
-    Err(LinkError::Malformed("an answer to another question").into())
+    Err(LinkError::Malformed("the reply does not match the request").into())
 }
 
 async fn ask(connection: &Connection, asked: Asked, patience: Duration) -> Result<Reply> {
@@ -110,7 +110,9 @@ pub enum Secret {
 /// What everything goes over, where somebody says so: `HF_TRANSPORT`.
 fn transport() -> Result<Option<Transport>> {
     let set = std::env::var("HF_TRANSPORT").ok().filter(|set| !set.is_empty());
-    Ok(set.map(|set| set.parse()).transpose()?)
+    set.map(|set| set.parse::<Transport>())
+        .transpose()
+        .or_else(|error| plain(format!("HF_TRANSPORT {error}")))
 }
 
 /// The fingerprint of the certificate that a server shows.
@@ -265,7 +267,7 @@ impl Api {
     pub async fn remove_space(&self, space: &str) -> Result<()> {
         match self.call(Asked::RemoveSpace(RemoveSpace { space: space.to_owned() })).await {
             Err(error) if error.code() == Some(Code::Malformed) => {
-                plain("the server is older than this hf, and cannot remove a space: upgrade it")
+                plain("the server is too old to delete spaces: ask your administrator to upgrade it")
             }
             done => done.map(drop),
         }
@@ -327,7 +329,7 @@ impl Api {
         let list = ListDirectory { space: space.to_owned(), path: path.into(), after, limit: PAGE };
         let reply = match self.call(Asked::ListDirectory(list)).await {
             Err(error) if error.code() == Some(Code::Malformed) => {
-                return plain("the server is older than this hf, and cannot list a directory: upgrade it");
+                return plain("the server is too old to list folders: ask your administrator to upgrade it");
             }
             other => other?,
         };
@@ -396,7 +398,7 @@ impl Api {
     pub async fn change_password(&self, current: String, new: String) -> Result<()> {
         match self.call(Asked::ChangePassword(ChangePassword { current, new })).await {
             Err(error) if error.code() == Some(Code::Malformed) => {
-                plain("the server is older than this hf, and cannot change a password: ask its administrator")
+                plain("the server is too old to change passwords: ask your administrator to change yours")
             }
             done => done.map(drop),
         }
@@ -456,7 +458,7 @@ impl Server for Api {
             Ok(_) => unexpected(),
             Err(error) if error.code() == Some(Code::Malformed) => {
                 let text =
-                    "the server is older than this hf, and cannot take so large a file from it: upgrade it";
+                    "the server is too old to accept a file this large: ask your administrator to upgrade it";
                 Err(LinkError::Refused(failure(Code::Invalid, text)).into())
             }
             Err(error) => Err(error),
@@ -509,11 +511,11 @@ impl Server for Api {
             let Reply::Manifest(Manifest { chunks: some, file, node }) = reply else { return unexpected() };
             first = first.or(file.zip(node));
             for chunk in some {
-                let id = ChunkId::from_slice(&chunk.id).ok_or(LinkError::Malformed("a chunk's id"))?;
+                let id = ChunkId::from_slice(&chunk.id).ok_or(LinkError::Malformed("invalid chunk ID"))?;
                 chunks.push((id, chunk.bytes));
             }
         }
-        let (file, node) = first.ok_or(LinkError::Malformed("a manifest of no file"))?;
+        let (file, node) = first.ok_or(LinkError::Malformed("the chunk list names no file"))?;
         Ok(Listed { node, file, chunks })
     }
 

@@ -31,7 +31,8 @@ impl FromStr for Rate {
         }
         let bytes = holdfast_core::size::parse_rate(text, 1)?;
         let rate = u32::try_from(bytes).ok().filter(|rate| *rate >= 1000).and_then(NonZeroU32::new);
-        rate.map(|rate| Self(Some(rate))).ok_or_else(|| "between 1K and 4G in a second".to_owned())
+        rate.map(|rate| Self(Some(rate)))
+            .ok_or_else(|| "the rate must be between 1K and 4G bytes per second, or none".to_owned())
     }
 }
 

@@ -35,7 +35,9 @@ pub struct Receipts {
 impl Receipts {
     /// Those that are written down in a database, as all further ones will be.
     pub fn lasting(database: Box<dyn ReceiptStore>) -> Self {
-        let kept = database.receipts().inspect_err(|error| tracing::warn!(%error, "receipts cannot be read"));
+        let kept = database.receipts().inspect_err(
+            |error| tracing::warn!(%error, "cannot read upload progress; interrupted uploads may restart"),
+        );
         Self { kept: Mutex::new(kept.unwrap_or_default()), database: Some(Mutex::new(database)) }
     }
 
@@ -46,7 +48,7 @@ impl Receipts {
                 database.lock().unwrap_or_else(PoisonError::into_inner).keep_receipts(changes)
             })
         {
-            tracing::debug!(%error, "receipts are not written down");
+            tracing::debug!(%error, "cannot save upload progress");
         }
     }
 

@@ -175,7 +175,7 @@ impl<'a> Part<'a> {
     async fn take_reply(&mut self, patience: Duration) -> Result<(), LinkError> {
         let reply = self.stream.reply(patience).await?;
         let Some(Reply::Stored(done) | Reply::Done(done)) = &reply else {
-            return Err(io::Error::other("the server did not take what was sent").into());
+            return Err(io::Error::other("the server did not confirm the upload").into());
         };
         self.api.receipts.keep(&mut self.chunks, done);
         self.is_durable = matches!(reply, Some(Reply::Done(_)));

@@ -50,14 +50,15 @@ pub async fn login(home: &Home, server: &str, options: LoginOptions) -> Result<(
         login::log_in(home, &endpoint, &user, secret, &device).await?;
     if is_paused {
         say!(
-            "This is another server or user: syncing is paused. \"hf sync resume\" joins the folders here with its spaces of the same names"
+            "Syncing is paused because the server or the user changed. \"hf sync resume\" merges each synced \
+             folder with this account's space of the same name"
         );
     }
-    say!("This device is now one of {}'s, as {}", account.user, account.name);
+    say!("Logged in as {} on the device {}", account.user, account.name);
     say!("The server's fingerprint is {}", account.fingerprint()?);
     if let Some(old) = earlier {
         say!(
-            "The key that it had before, as {}, is good until \"hf devices revoke {}\"",
+            "The previous login of this computer ({}) is still valid. To end it, run \"hf devices revoke {}\"",
             old.name,
             old.device
         );
@@ -95,7 +96,8 @@ async fn read_secret(
             .await
             .or_else(|error| plain(login::unreachable(&error, endpoint)))?;
         confirm!(
-            "This server is new to this computer. Go on only if this is the fingerprint that it prints at startup:"
+            "This is the first connection to this server. Compare its fingerprint with one from your \
+             administrator, or from \"hf whoami\" on another computer. If they differ, press Ctrl+C and do not enter your password:"
         );
         confirm!("  {shown}");
         endpoint.fingerprint = Some(shown.to_string());
@@ -118,7 +120,7 @@ pub async fn logout(home: &Home, offline: bool) -> Result<()> {
     }
     home.keep(&account.clone().without_secret())?;
     if autostart::is_enabled(&home.program()?) {
-        autostart::disable().map_err(at("cannot turn off the start at login"))?;
+        autostart::disable().map_err(at("cannot disable autostart"))?;
     }
     tray::quit(home).await?;
     control::stop(home).await?;
@@ -174,7 +176,7 @@ pub async fn devices(api: &Api, command: Option<DevicesCommand>, json: bool) -> 
         Some(DevicesCommand::Code) => {
             let made = api.make_code().await?;
             say!("{}", made.code);
-            confirm!("It is good once, for {} minutes.", made.seconds / 60);
+            confirm!("The code works once and expires in {} minutes.", made.seconds / 60);
         }
         Some(DevicesCommand::Revoke { device }) => {
             let mut named = api.devices().await?;
@@ -184,11 +186,11 @@ pub async fn devices(api: &Api, command: Option<DevicesCommand>, json: bool) -> 
                 [] => return plain(format!("there is no device {device}: see \"hf devices\"")),
                 _ => {
                     return plain(format!(
-                        "there are several called {device}: say which by its id, as in \"hf devices\""
+                        "several devices are named {device}: use the ID from \"hf devices\""
                     ));
                 }
             }
-            confirm!("Revoked {device}. Its files stay on it");
+            confirm!("Revoked {device}. Files that it has downloaded stay on that device");
         }
     }
     Ok(())

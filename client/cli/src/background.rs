@@ -13,7 +13,7 @@ pub async fn daemon(home: &Home, command: Option<DaemonCommand>) -> Result<()> {
     let said = match command {
         None => return holdfast_client_daemon::run(home).await,
         Some(DaemonCommand::Start) if control::start(home).await? => "Started the daemon. See \"hf status\"",
-        Some(DaemonCommand::Start) => "The daemon runs already",
+        Some(DaemonCommand::Start) => "The daemon is already running",
         Some(DaemonCommand::Stop) if control::stop(home).await? => {
             "Stopped the daemon. Files are not synced until \"hf daemon start\""
         }
@@ -32,7 +32,7 @@ pub fn autostart(home: &Home, command: Option<AutostartCommand>) -> Result<()> {
             confirm!("hf starts when you log in. To start it now, run \"hf daemon start\"");
         }
         Some(AutostartCommand::Disable) => {
-            autostart::disable().map_err(at("cannot turn off the start at login"))?;
+            autostart::disable().map_err(at("cannot disable autostart"))?;
             confirm!("hf no longer starts when you log in. To stop it now, run \"hf daemon stop\"");
         }
     }

@@ -14,7 +14,6 @@ use holdfast_client_daemon::{
 use holdfast_client_engine::{
     Keep,
     disk::Disk,
-    engine::HELD,
     error::{Result, at, plain},
     state::shown,
     store::LISTED_MAX,
@@ -37,20 +36,22 @@ pub async fn run(home: &Home, command: Option<ConflictsCommand>, json: bool) -> 
 
 async fn list(home: &Home, json: bool) -> Result<()> {
     if Database::open(home)?.roots()?.iter().any(|root| root.paused) {
-        return plain("conflicts are not known while syncing is paused: \"hf sync resume\"");
+        return plain("cannot list conflicts while syncing is paused: run \"hf sync resume\" first");
     }
     let (mut listing, mut has_copies) = (Listing::new(json, ""), false);
     for root in control::demand(home, &Order::Conflicts).await? {
         if root.conflicts.len().max(root.copies.len()) >= LISTED_MAX as usize {
             confirm!(
-                "{} may have more than the first {LISTED_MAX}: others are listed as these go",
+                "Only the first {LISTED_MAX} conflicts in {} are listed. Resolve them to see any others",
                 root.directory
             );
         }
         has_copies |= !root.copies.is_empty();
-        let held =
-            root.conflicts.iter().map(|path| (path, "held", "kept apart until \"hf conflicts resolve\""));
-        for (path, kind, text) in held.chain(root.copies.iter().map(|path| (path, "copy", "a copy"))) {
+        let held = root.conflicts.iter().map(|path| {
+            (path, "held", "changed on both sides; not synced until you run \"hf conflicts resolve\"")
+        });
+        for (path, kind, text) in held.chain(root.copies.iter().map(|path| (path, "copy", "conflicted copy")))
+        {
             let path = paths::below(Path::new(&root.directory), path).display().to_string();
             listing.row(&format!("{path}: {text}"), json!({ "path": path, "kind": kind }));
         }
@@ -58,7 +59,8 @@ async fn list(home: &Home, json: bool) -> Result<()> {
     listing.finish("There are no conflicts");
     if has_copies && !json {
         confirm!(
-            "Compare each copy with its original, then run \"hf conflicts resolve FILE --keep original\", or copy, or both"
+            "Compare each copy with its original, then run \"hf conflicts resolve FILE --keep original\" (or \
+             --keep copy, or --keep both)"
         );
     }
     Ok(())
@@ -80,7 +82,7 @@ async fn resolve(home: &Home, file: &Path, kept: Kept) -> Result<()> {
         Kept::Both => Keep::Both,
         Kept::Original | Kept::Copy => {
             return plain(format!(
-                "{} has no conflicted copy. If \"hf conflicts\" lists it, keep mine, theirs or both",
+                "{} has no conflicted copy. If \"hf conflicts\" lists it, use --keep mine, theirs or both",
                 file.display()
             ));
         }
@@ -94,9 +96,7 @@ async fn is_held(home: &Home, root: &Root, path: &Names) -> Result<bool> {
     let folders = control::demand(home, &Order::Status).await?;
     let folder = folders.iter().find(|folder| folder.directory == root.directory.display().to_string());
     match folder.filter(|folder| ["synced", "problems"].contains(&folder.state.as_str())) {
-        Some(folder) if folder.problems.len() < LISTED_MAX as usize => {
-            Ok(folder.problems.get(&shown(path)).is_some_and(|why| why == HELD))
-        }
+        Some(folder) if folder.problems.len() < LISTED_MAX as usize => Ok(folder.is_held(&shown(path))),
         Some(_) | None if root.paused => plain("the folder is paused: run \"hf sync resume\" first"),
         Some(_) | None => {
             let listed = control::demand(home, &Order::Conflicts).await?;
@@ -131,9 +131,10 @@ impl Pair {
         match names.iter().filter(|other| is_copy_of(other, name, is_directory)).collect::<Vec<_>>()[..] {
             [] => Ok(None),
             [copy] => Ok(Some(Self { copy: beside(copy), original: Some(path.clone()) })),
-            _ => {
-                plain(format!("{} has several copies: name one of them, from \"hf conflicts\"", shown(path)))
-            }
+            _ => plain(format!(
+                "{} has several conflicted copies: give the path of one, as listed by \"hf conflicts\"",
+                shown(path)
+            )),
         }
     }
 
@@ -164,13 +165,13 @@ impl Pair {
             self.original.as_ref().filter(|original| is_file(original) && is_file(&self.copy))
         else {
             return plain(format!(
-                "{copy} and its original are not both plain files here: use --keep both, or move and delete them yourself"
+                "{copy} and its original are not both regular files: use --keep both, or move and delete them yourself"
             ));
         };
         disk.resolve_copy(&self.copy, keeps_copy.then_some(original)).map_err(at(&copy))?;
         let kept = if keeps_copy { "the copy's" } else { "its own" };
         confirm!(
-            "{} has {kept} contents, and the copy is gone. The other version is in .holdfast/trash",
+            "{} has {kept} contents, and the copy was removed. The other version is in .holdfast/trash",
             shown(original)
         );
         Ok(())

@@ -46,13 +46,17 @@ async fn write_to(api: &Api, from: &Place, listed: Listed, sink: &mut impl Write
         {
             let chunk = held.split_to(length as usize);
             if ChunkId::of(&chunk) != id {
-                return plain(format!("what was received of {text} is damaged"));
+                return plain(format!("the downloaded data of {text} is damaged: try again"));
             }
             sink.write_all(&chunk).map_err(at(text))?;
             chunks.next();
         }
     }
-    if chunks.next().is_some() { plain(format!("{text} ended early")) } else { Ok(()) }
+    if chunks.next().is_some() {
+        plain(format!("the download of {text} is incomplete: try again"))
+    } else {
+        Ok(())
+    }
 }
 
 /// Prints a file, or one of its versions.

@@ -83,7 +83,9 @@ fn list_entry(listing: &mut Listing, name: &[u8], file: Option<&protocol::File>)
 
 /// The error for a path that the server does not have.
 pub fn missing<T>(place: &Place) -> Result<T> {
-    plain(format!("there is no {place}: look for it with \"hf ls\", or with \"hf trash\" if it was deleted"))
+    plain(format!(
+        "{place} was not found: look for it with \"hf ls\", or with \"hf trash\" if it was deleted"
+    ))
 }
 
 /// Creates a folder and the missing ones above it.
@@ -91,10 +93,12 @@ pub async fn make_directory(remote: &Remote<'_>, text: &str) -> Result<()> {
     let place = remote.file(text).await?;
     let make = Change::MakeDirectory(MakeDirectory { path: format!("{}/", place.path).into_bytes() });
     if remote.api.directory(&place.space, &place.path, Vec::new()).await.is_ok() {
-        confirm!("{place} exists already");
+        confirm!("{place} already exists");
         return Ok(());
     }
-    let taken = format!("a file has the name {place}, or that of a folder above it: choose another name");
+    let taken = format!(
+        "cannot create {place}: a file has this name or the name of a parent folder. Choose another name"
+    );
     commit(&remote.api, &place.space, vec![make], &taken).await?;
     confirm!("Created {place}");
     Ok(())
@@ -166,7 +170,7 @@ async fn transfer(api: &Api, from: &str, to: &str, all: bool) -> Result<()> {
         }
         (true, false) if to == STANDARD => cat(api, &Place::of(api, from).await?, None).await,
         (true, false) => unless_stopped(fetch(api, from, Path::new(to), all)).await.map(drop),
-        (false, false) => plain("write what is in a space as SPACE:PATH"),
+        (false, false) => plain("cannot tell which path is on the server: write it as SPACE:PATH"),
     }
 }
 
@@ -181,7 +185,7 @@ async fn fetch(api: &Api, from: &str, to: &Path, all: bool) -> Result<PathBuf> {
         (true, Some(name)) => to.join(name),
         (true, None) => {
             return plain(format!(
-                "this computer cannot hold a file called {name}: give it another name as the destination"
+                "{name} is not a valid file name on this computer: give another name as the destination"
             ));
         }
         (false, _) => to.to_owned(),
@@ -191,7 +195,7 @@ async fn fetch(api: &Api, from: &str, to: &Path, all: bool) -> Result<PathBuf> {
     }
     match download(api, &place, &to, true).await {
         Err(error) if error.code() == Some(Code::NotFound) && is_directory(api, &place).await? => {
-            plain(format!("{from} is a directory: \"hf cp -r\" copies all that is in it"))
+            plain(format!("{from} is a folder: use \"hf cp -r\" to copy it"))
         }
         done => done.map(|()| to),
     }
@@ -230,12 +234,15 @@ pub async fn upload(api: &Api, from: &Path, to: &Place, alone: bool) -> Result<(
     let (space, path) = (&to.space, &to.path);
     let is_link = !alone && from.is_symlink();
     if !is_link && from.is_dir() {
-        return plain(format!("{} is no file: \"hf cp -r\" copies a folder", from.display()));
+        return plain(format!("{} is a folder: use \"hf cp -r\" to copy it", from.display()));
     }
     let file = OpenFile(if is_link { link_as_file(from) } else { File::open(from) }.map_err(at(from))?);
     let stat = file.stat().map_err(at(from))?;
     if stat.class != Class::File {
-        return plain(format!("{} is no file: pipe it into \"hf cp - SPACE:PATH\"", from.display()));
+        return plain(format!(
+            "{} is not a regular file: pipe it into \"hf cp - SPACE:PATH\"",
+            from.display()
+        ));
     }
     let cut = chunks::cut(&file, stat.size).map_err(at(from))?;
     let (on, bytes_before) = match api.manifest(space, path.as_bytes(), None).await {
@@ -252,7 +259,8 @@ pub async fn upload(api: &Api, from: &Path, to: &Place, alone: bool) -> Result<(
     let properties = Properties { mtime_ns: Some(stat.mtime_ns), executable: stat.executable, link: is_link };
     let put = Put { path: path.as_bytes().to_vec(), on, properties: Some(properties), ..put };
     let text = format!(
-        "{space}:{} is a directory, is below a file, or was changed meanwhile: to put it into a directory, write {space}:{}/",
+        "cannot write {space}:{}: it is a folder, its parent is a file, or it changed during the upload. To copy \
+         into a folder, write {space}:{}/",
         to.path, to.path
     );
     commit(api, space, vec![Change::Put(put)], &text).await
@@ -364,16 +372,16 @@ pub async fn rename(api: &Api, from: &str, to: &str) -> Result<()> {
     let to = &named(to, old.path.rsplit('/').next().unwrap_or_default());
     let new = Place::of(api, to).await?;
     if old.space != new.space {
-        return plain("a file stays in its space: copy it with \"hf cp\", and remove the old one");
+        return plain(
+            "cannot move between spaces: copy with \"hf cp\", then delete the original with \"hf rm\"",
+        );
     }
     let (node, version) = find(api, &old.space, &old.path).await?;
     let slash = if version.is_none() { "/" } else { "" };
     let key = |place: &Place| format!("{}{slash}", place.path).into_bytes();
     let overtaken = match version.is_none() && key(&new).starts_with(&key(&old)) {
         true => format!("{from} cannot be moved into itself"),
-        false => format!(
-            "there is a {to} already, or {from} was moved meanwhile: to put it into a directory, write {to}/"
-        ),
+        false => format!("{to} already exists, or {from} was just moved. To move into a folder, write {to}/"),
     };
     let change = Change::Move(Move { node, from: key(&old), to: key(&new) });
     commit(api, &old.space, vec![change], &overtaken).await?;
@@ -398,13 +406,16 @@ async fn delete(api: &Api, place: &Place, all: bool) -> Result<()> {
         (_, None) if all => return trees::remove(api, place).await,
         (node, Some(version)) => {
             let (path, on) = (path.as_bytes().to_vec(), Some(VersionOf { node, version }));
-            (Change::RemoveFile(RemoveFile { path, on }), "was changed meanwhile")
+            (
+                Change::RemoveFile(RemoveFile { path, on }),
+                "was not deleted because it has just changed: check it and try again",
+            )
         }
         (node, None) => {
             let path = format!("{path}/").into_bytes();
             (
                 Change::RemoveDirectory(RemoveDirectory { node, path }),
-                "is not empty: \"hf rm --recursive\" deletes all that is in it",
+                "is not empty: use \"hf rm --recursive\" to delete it with its contents",
             )
         }
     };

@@ -58,10 +58,7 @@ pub async fn versions(remote: &Remote<'_>, text: &str, all: bool, json: bool) ->
     }
     listing.finish("The file has no versions");
     if !surplus.is_empty() {
-        confirm!(
-            "{} more are there, as the space has not thinned out the newest yet: --all lists them",
-            surplus.len()
-        );
+        confirm!("Versions not shown because they will be pruned: {}. Use --all to list them", surplus.len());
     }
     Ok(())
 }
@@ -84,9 +81,7 @@ pub fn no_such_version<T>(place: &Place, version: u64) -> Result<T> {
 pub async fn restore(remote: &Remote<'_>, text: &str, version: Option<u64>) -> Result<()> {
     let place = remote.any(text).await?;
     if place.path.is_empty() {
-        return plain(format!(
-            "to restore all of {place}, say to which time, such as: --at \"yesterday 18:00\""
-        ));
+        return plain(format!("to restore all of {place}, give a time, such as --at \"yesterday 18:00\""));
     }
     let place = remote.file(text).await?;
     match (remote.api.restore(&place.space, place.bytes(), version).await, version) {
@@ -175,7 +170,7 @@ pub async fn restore_to(remote: &Remote<'_>, text: &str, at: &str) -> Result<()>
         (all.unknown, all.earlier) = (all.unknown + done.unknown, all.earlier + done.earlier);
         (all.names, all.is_cut) = (all.names + done.names, all.is_cut || done.is_cut);
         all.taken.extend(done.taken);
-        so_far.set_message(format!("{} files and {} names so far", all.files, all.names));
+        so_far.set_message(format!("Restored {} files and {} names so far", all.files, all.names));
         so_far.tick();
     };
     loop {
@@ -194,33 +189,34 @@ pub async fn restore_to(remote: &Remote<'_>, text: &str, at: &str) -> Result<()>
     let time = times::show_with_zone(at_ms);
     match files + names + unknown == 0 && taken.is_empty() {
         true => say!("Nothing to restore: everything is as it was at {time}"),
-        false if files == 1 => say!("1 file is as it was at {time}"),
-        false => say!("{files} files are as they were at {time}"),
+        false if files == 1 => say!("Restored 1 file to its state at {time}"),
+        false => say!("Restored {files} files to their state at {time}"),
     }
     if removed > 0 {
-        say!("{removed} of them were not there then: they are in the trash");
+        say!("{removed} of them did not exist then, and were moved to the trash");
     }
     if names > 0 {
-        say!("{names} changes of names and directories are taken back");
+        say!("Undid {} to names and folders", count(names, "change"));
     }
     if is_cut {
         say!(
-            "the space has changed so often that renames of that time may be forgotten: such names stay as they are"
+            "The space's journal no longer reaches back to that time, so some renames may not have been undone"
         );
     }
     if earlier > 0 {
-        say!("{earlier} of them are as they were some time before that: what came between is kept no more");
+        say!(
+            "{earlier} of them were restored to an older version, because the version from that time is no longer kept"
+        );
     }
     if unknown > 0 {
+        let others = count(unknown, "other file");
         say!(
-            "{unknown} others stay as they are: what they were then is kept no more, is not shared with you, or was written before the space encrypted (\"hf restore --version\" brings that back)"
+            "{others} could not be restored: the version from that time is no longer kept, is not shared \
+             with you, or predates the space's encryption (use \"hf restore --version\" for those)"
         );
     }
     for path in &taken {
-        say!(
-            "{} stays as it is: it was changed meanwhile, or something else has its name now",
-            name_of(path)
-        );
+        say!("{} was not restored: it changed during the restore, or its name is now taken", name_of(path));
     }
     Ok(())
 }
@@ -254,9 +250,9 @@ pub async fn empty_trash(api: &Api, space: &str) -> Result<()> {
             None => break,
         }
     }
-    say!("{removed} versions are gone for good: their room is free within the hour");
+    say!("Permanently deleted {}. The storage is freed within an hour", count(removed, "version"));
     if kept > 0 {
-        say!("{kept} others are locked, or came back meanwhile");
+        say!("Kept {} (locked, or just restored)", count(kept, "version"));
     }
     Ok(())
 }

@@ -30,7 +30,7 @@ pub async fn run(remote: &Remote<'_>, command: LinkCommand) -> Result<()> {
             };
             let made = api.make_link(make).await?;
             say!("{}", made.url);
-            eprintln!("\"hf link remove {space} {}\" ends it.", made.name);
+            eprintln!("To remove the link, run \"hf link remove {space} {}\".", made.name);
             Ok(())
         }
         LinkCommand::List { space, json } => list(remote, space.as_deref(), json).await,
@@ -78,5 +78,5 @@ async fn list(remote: &Remote<'_>, space: Option<&str>, json: bool) -> Result<()
 /// When something ends that is good for so long from `now_ms` on, in milliseconds since 1970.
 fn ends(now_ms: u64, after: Duration) -> Result<u64> {
     let end = u64::try_from(after.as_millis()).ok().and_then(|after| now_ms.checked_add(after));
-    end.map_or_else(|| plain("that is too long"), Ok)
+    end.map_or_else(|| plain("the --expires duration is too long"), Ok)
 }

@@ -49,7 +49,7 @@ fn main() -> ExitCode {
             std::mem::forget(runtime);
             done
         }
-        (_, Err(error)) => Err(at("threads")(error)),
+        (_, Err(error)) => Err(at("cannot start threads")(error)),
     };
     done.unwrap_or_else(|error| {
         eprintln!("hf: {error}");
@@ -63,8 +63,10 @@ fn start_logging() {
     // The first two write down whole frames, with the device's secret; the third complains of each directory that is deleted.
     let quiet = "tungstenite=info,tokio_tungstenite=info,notify::inotify=error";
     // A daemon in a terminal lists the files that it syncs.
+    // The verifier logs each refused certificate, which the command's own error explains.
+    let default = "warn,rustls_platform_verifier=off";
     let activity = if is_terminal { "info" } else { "off" };
-    let filter = format!("activity={activity},{},{quiet}", filter.as_deref().unwrap_or("warn"));
+    let filter = format!("activity={activity},{},{quiet}", filter.as_deref().unwrap_or(default));
     let filter = tracing_subscriber::EnvFilter::new(filter);
     let has_colors = is_terminal && !cfg!(windows);
     tracing_subscriber::fmt()

@@ -28,13 +28,17 @@ impl Place {
     pub async fn of(api: &Api, text: &str) -> Result<Self> {
         let place = Self::of_any(api, text).await?;
         if place.space.is_empty() || place.path.is_empty() {
-            return plain(format!("{text} is no place: name a file or folder in a space, as SPACE/PATH"));
+            return plain(format!("{text} is not a file or folder in a space: write SPACE/PATH"));
         }
         if place.path.split('/').any(|name| ["", ".", ".."].contains(&name)) {
-            return plain(format!("{text} is no place: its path has an empty name, . or .."));
+            return plain(format!(
+                "{text} is not a valid path: it must not contain an empty name, \".\" or \"..\""
+            ));
         }
         if place.path.split('/').next() == Some(".holdfast") {
-            return plain(format!("{text} is no place: .holdfast is where hf keeps its own files"));
+            return plain(format!(
+                "{text} is not a valid path: the name .holdfast is reserved for hf's own files"
+            ));
         }
         Ok(place)
     }

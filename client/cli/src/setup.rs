@@ -22,9 +22,9 @@ pub async fn run(home: &Home, options: SetupOptions) -> Result<()> {
     let (autostart, tray) = (!options.no_autostart, !options.no_tray);
     let Some(server) = &options.server else {
         let device = options.login.device.unwrap_or_else(process::host_name);
-        let show = |url: &str| say!("Go on in a browser on this computer:\n  {url}");
+        let show = |url: &str| say!("Continue in a browser on this computer:\n  {url}");
         page::run(home, page::Options { device, autostart, tray }, show).await?;
-        confirm!("This computer is set up. \"hf status\" shows how syncing stands");
+        confirm!("This computer is set up. Check the progress with \"hf status\"");
         return Ok(());
     };
     if !is_logged_in(home, server, options.login.user.as_deref()).await {
@@ -36,11 +36,11 @@ pub async fn run(home: &Home, options: SetupOptions) -> Result<()> {
     }
     setup::start(home, autostart, tray).await?;
     for root in Database::open(home)?.roots()? {
-        let paused = if root.paused { " (paused: \"hf sync resume\")" } else { "" };
+        let paused = if root.paused { " (paused: run \"hf sync resume\")" } else { "" };
         confirm!("Syncing {} with {}{paused}", root.directory.display(), without_pin(&root.synced.space));
     }
     let again = if autostart { ", and starts again when you log in" } else { "" };
-    confirm!("hf runs in the background{again}. \"hf status\" shows how syncing stands");
+    confirm!("hf runs in the background{again}. Check the progress with \"hf status\"");
     Ok(())
 }
 

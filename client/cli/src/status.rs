@@ -54,8 +54,11 @@ pub async fn overview(home: &Home, json: bool) -> Result<ExitCode> {
             account.web.unwrap_or(account.server),
             account.name
         );
-        let daemon =
-            if is_running { "The daemon runs" } else { "The daemon is not running (\"hf daemon start\")" };
+        let daemon = if is_running {
+            "The daemon is running"
+        } else {
+            "The daemon is not running (\"hf daemon start\")"
+        };
         let login = if at_login {
             "starts when you log in"
         } else {

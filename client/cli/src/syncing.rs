@@ -56,7 +56,7 @@ pub async fn run(home: &Home, command: SyncCommand) -> Result<()> {
         }
         SyncCommand::Unselect { folder } => {
             select(home, &folder, false).await?;
-            confirm!("{} leaves this computer and stays on the server", folder.display());
+            confirm!("{} is being removed from this computer. It stays on the server", folder.display());
         }
         SyncCommand::Select { folder } => {
             select(home, &folder, true).await?;
@@ -74,12 +74,30 @@ pub async fn run(home: &Home, command: SyncCommand) -> Result<()> {
                 if is_running { String::new() } else { format!(", but {NO_DAEMON}") }
             );
         }
-        SyncCommand::Confirm { directory, undo } => {
-            let root = directory.map(|directory| folders::locate(home, &directory)).transpose()?;
-            control::demand(home, &Order::Confirm { directory: root.map(|(root, _)| root.directory), undo })
-                .await?;
-            confirm!("The files are being {}", if undo { "restored" } else { "deleted" });
-        }
+        SyncCommand::Confirm { directory, undo } => answer(home, directory.as_deref(), undo).await?,
+    }
+    Ok(())
+}
+
+/// Answers the question of a folder, or of the only folder that has one.
+async fn answer(home: &Home, directory: Option<&Path>, undo: bool) -> Result<()> {
+    let root = directory.map(|directory| folders::locate(home, directory)).transpose()?;
+    let directory = root.map(|(root, _)| root.directory);
+    let mut asking = control::demand(home, &Order::Status).await?;
+    asking.retain(|folder| {
+        folder.asks
+            && directory.as_ref().is_none_or(|wanted| folder.directory == wanted.display().to_string())
+    });
+    let is_space_replaced = matches!(asking.as_slice(), [only] if only.is_space_replaced());
+    if is_space_replaced && undo {
+        return plain(
+            "there is no deletion to undo. To keep this folder out of the new space, run \"hf sync remove\"",
+        );
+    }
+    control::demand(home, &Order::Confirm { directory, undo }).await?;
+    match is_space_replaced {
+        true => confirm!("The folder is being merged with the new space"),
+        false => confirm!("The files are being {}", if undo { "restored" } else { "deleted" }),
     }
     Ok(())
 }
@@ -94,7 +112,7 @@ async fn add(home: &Home, new: &NewFolder) -> Result<()> {
         if found.is_err_and(|error| error.code() == Some(Code::NotFound))
             && api.names(space, Vec::new()).await.is_ok()
         {
-            confirm!("{space} has no directory {folder} yet: if one comes, it is not kept here");
+            confirm!("{space} has no folder {folder} yet. If one is created, it will not be downloaded");
         }
     }
     confirm!("{} is now synced with {space}", directory.display());
@@ -143,7 +161,7 @@ async fn wait(home: &Home, patience: Duration) -> Result<()> {
     let (waiting, mut has_said_why) = (progress::Waiting::new(), false);
     loop {
         let Some(now) = order(home, &Order::Status).await? else {
-            return plain("the daemon has ended: start it with \"hf daemon start\"");
+            return plain("the daemon has stopped: start it with \"hf daemon start\"");
         };
         waiting.show(&now);
         let answered = |shown: &&Shown| shown.answered >= wanted(shown);
@@ -168,7 +186,7 @@ async fn wait(home: &Home, patience: Duration) -> Result<()> {
         // Somebody else has to do something first.
         if let Some(root) = now.iter().find(|shown| shown.asks && answered(shown) || shown.state == "paused")
         {
-            let why = root.reason.as_deref().unwrap_or("it is paused: \"hf sync resume\"");
+            let why = root.reason.as_deref().unwrap_or("syncing is paused: run \"hf sync resume\"");
             return plain(format!("{}: {why}", root.directory));
         }
         if !has_said_why && let Some(root) = now.iter().find(|shown| shown.state == "offline") {

@@ -30,7 +30,7 @@ pub fn parse_past(text: &str, now_ms: u64) -> Result<u64> {
     let now = DateTime::from_timestamp_millis(now_ms.cast_signed()).unwrap_or_default().with_timezone(&Local);
     match parse(text, &now).and_then(|time| u64::try_from(time.timestamp_millis()).ok()) {
         Some(ms) if ms > now_ms => {
-            plain(format!("{text} is still to come: the server's time is {}", show_with_zone(now_ms)))
+            plain(format!("{text} is in the future: the server's time is {}", show_with_zone(now_ms)))
         }
         Some(ms) => Ok(ms),
         None => plain(format!(

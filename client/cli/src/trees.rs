@@ -68,7 +68,7 @@ impl Done {
         match self.left_out.as_slice() {
             [] => Ok(()),
             [first] => plain(first),
-            [first, others @ ..] => plain(format!("{first}; so it is with {} others", others.len())),
+            [first, others @ ..] => plain(format!("{first}; {} more failed", others.len())),
         }
     }
 }
@@ -122,11 +122,16 @@ async fn walk(
 /// Where something is changed meanwhile, which stays.
 pub async fn remove(api: &Api, place: &Place) -> Result<()> {
     let mut done = Done::new();
-    let overtaken = "something in it was changed meanwhile: what is left of it stays";
+    let overtaken =
+        "the folder changed while it was being deleted, so part of it remains: check it and try again";
     let commit = async |changes| files::commit(api, &place.space, changes, overtaken).await;
     let walked = walk(api, place, async |directory, page| {
         for name in page.names.iter().filter(|name| name.file.is_none() && plain_name(&name.name).is_none()) {
-            done.left_out.push(format!("only programs can delete {} in {directory}", name_of(&name.name)));
+            done.left_out.push(format!(
+                "cannot delete the folder \"{}\" in {directory}: its name is not valid for \
+                hf. Delete it over S3",
+                name_of(&name.name)
+            ));
         }
         let files = page.names.into_iter().filter_map(|name| {
             let on = Some(VersionOf { node: name.node, version: name.file?.version });
@@ -170,7 +175,7 @@ pub async fn remove_space(api: &Api, space: &str, with_files: bool) -> Result<()
         remove(api, &Place { space: space.to_owned(), path: String::new() }).await?;
     } else if !api.directory(space, "", Vec::new()).await?.names.is_empty() {
         return plain(format!(
-            "{space} has files: \"hf spaces delete {space} --with-files\" deletes them for good, too"
+            "{space} is not empty: \"hf spaces delete {space} --with-files\" permanently deletes it with all its files"
         ));
     }
     history::empty_trash(api, space).await?;
@@ -207,7 +212,8 @@ pub async fn fetch(api: &Api, from: &Place, to: &Path) -> Result<()> {
             let Some((there, path)) = path else {
                 let shown = name_of(&name.name);
                 let directory = if directory.is_empty() { &from.space } else { directory };
-                done.left_out.push(format!("{shown} in {directory} is no name of a file here"));
+                done.left_out
+                    .push(format!("skipped {shown} in {directory}: the name is not valid on this computer"));
                 continue;
             };
             match name.file {
@@ -251,8 +257,12 @@ pub async fn send(api: &Api, from: &Path, to: &Place) -> Result<()> {
                 Some(name) if kind.is_file() || kind.is_symlink() => {
                     files.push((path.clone(), below(&there, name)));
                 }
-                Some(_) => done.left_out.push(format!("{} is no file, directory or link", path.display())),
-                None => done.left_out.push(format!("{} is no text", path.display())),
+                Some(_) => done
+                    .left_out
+                    .push(format!("skipped {}: not a regular file, folder or symbolic link", path.display())),
+                None => {
+                    done.left_out.push(format!("skipped {}: the name is not valid UTF-8", path.display()))
+                }
             }
         }
         let send = async |(path, there): (PathBuf, String)| {

@@ -150,7 +150,7 @@ impl Pending {
         if let Some(Err(error)) =
             state.log.as_ref().filter(|_| !entries.is_empty()).map(|log| log.append(&entries))
         {
-            tracing::debug!(%error, "the activity log was not written");
+            tracing::debug!(%error, "cannot write the activity log");
         }
     }
 }

@@ -11,7 +11,7 @@ use std::{
 };
 use tokio::time::{Instant, sleep};
 
-pub const NO_DAEMON: &str = "no daemon runs: start it with \"hf daemon start\"";
+pub const NO_DAEMON: &str = "the daemon is not running: start it with \"hf daemon start\"";
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(50);
@@ -81,7 +81,9 @@ pub async fn wait_for_end(home: &Home, role: &str) -> Result<()> {
     let deadline = Instant::now() + TIMEOUT;
     while home.lock(role)?.is_none() {
         if Instant::now() > deadline {
-            return plain(format!("the {role} has not ended yet: try again, or end the process hf"));
+            return plain(format!(
+                "the {role} has not stopped yet: try again, or end the hf process yourself"
+            ));
         }
         sleep(POLL).await;
     }

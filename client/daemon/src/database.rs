@@ -98,14 +98,14 @@ impl Database {
             let (new, known) = (directory.display(), root.directory.display());
             for path in [root.real_directory(), root.directory.clone()] {
                 if path == directory {
-                    return plain(format!("{known} is synced already: see \"hf status\""));
+                    return plain(format!("{known} is already synced: see \"hf status\""));
                 } else if directory.starts_with(&path) {
                     return plain(format!(
-                        "{new} is inside {known}, which is synced already: choose a folder outside it"
+                        "{new} is inside {known}, which is already synced: choose a folder outside it"
                     ));
                 } else if path.starts_with(directory) {
                     return plain(format!(
-                        "{new} contains {known}, which is synced already: choose another folder"
+                        "{new} contains {known}, which is already synced: choose another folder"
                     ));
                 }
             }

@@ -125,8 +125,8 @@ pub async fn add(home: &Home, api: &Api, new: &NewFolder) -> Result<PathBuf> {
     let without: Vec<&str> = new.without.iter().map(|folder| folder.trim_matches('/')).collect();
     if let Some(folder) = without.iter().find(|folder| directory.join(folder).exists()) {
         return plain(format!(
-            "{folder} is in {} already, and would be sent as another one: add the directory as it is, then \
-             \"hf sync unselect\" it, or move it away",
+            "cannot leave out {folder}, because it already exists in {}. Move it away first, or add the folder \
+             without --without and then run \"hf sync unselect\"",
             directory.display()
         ));
     }
@@ -150,7 +150,8 @@ pub async fn add(home: &Home, api: &Api, new: &NewFolder) -> Result<PathBuf> {
 fn refuse_state_inside(home: &Home, directory: &Path) -> Result<()> {
     match home.is_in(directory) {
         true => plain(format!(
-            "what hf keeps for itself is in {}, with this device's key: sync a directory inside it",
+            "cannot sync {}: it contains hf's state directory (HF_HOME), which holds this device's secret. Choose \
+             another folder, such as a subfolder",
             directory.display()
         )),
         false => Ok(()),
@@ -177,7 +178,10 @@ async fn lasting_name(api: &Api, space: &str) -> Result<String> {
     }
     let is_below = |inner: &str, outer: &str| inner.starts_with(&format!("{outer}/"));
     plain(if let Some(share) = spaces.iter().find(|known| is_below(space, &known.name)) {
-        format!("sync {}, and leave out the rest with --without", share.name)
+        format!(
+            "cannot sync only part of a shared folder: sync {}, and leave out subfolders with --without",
+            share.name
+        )
     } else if let Some(share) = spaces.iter().find(|known| is_below(&known.name, space)) {
         format!("only {0} is shared with you, not all of {space}: sync {0}", share.name)
     } else if space == whole {

@@ -21,7 +21,7 @@ impl Home {
     /// If there is no default, or the directory cannot be created.
     pub fn open(chosen: Option<PathBuf>) -> Result<Self> {
         let Some(directory) = chosen.or_else(paths::default_state) else {
-            return plain("there is no home directory: set HF_HOME");
+            return plain("cannot find your home directory: set HF_HOME");
         };
         let directory = std::path::absolute(&directory).map_err(at(&directory))?;
         private::create_private_directory(&directory).map_err(at(&directory))?;

@@ -122,7 +122,7 @@ impl Hub {
         // Where nobody takes it, the answer says so.
         let _taken = self.tasks.send(Task { work, done });
         self.wake();
-        answer.await.unwrap_or_else(|_| Err("the directory is not synced any more".to_owned()))
+        answer.await.unwrap_or_else(|_| Err("the folder is no longer synced".to_owned()))
     }
 
     /// Whether something has happened that nobody has looked at yet.

@@ -72,14 +72,16 @@ pub async fn run(home: &Home) -> Result<()> {
         lock = home.lock("daemon")?;
     }
     let Some(lock) = lock else {
-        return plain("another daemon runs already: see \"hf status\", or end it with \"hf daemon stop\"");
+        return plain(
+            "another daemon is already running: see \"hf status\", or stop it with \"hf daemon stop\"",
+        );
     };
     let account = home.account()?;
     let (api, database) =
         (Api::lasting(account.clone(), Box::new(Database::open(home)?)), Database::open(home)?);
     database.keep_temporary_files_at_home()?;
     let mut daemon = Daemon { home: home.clone(), account, api, database, workers: HashMap::new() };
-    let mut stop = pin!(process::stop_signal().map_err(at("signals"))?);
+    let mut stop = pin!(process::stop_signal().map_err(at("cannot handle signals"))?);
     let mut listener = Listener::bind(home.path()).map_err(at(home.path()))?;
     let _none_ends = daemon.reload()?;
     // Nobody may listen.
@@ -93,7 +95,7 @@ pub async fn run(home: &Home) -> Result<()> {
                 if daemon.workers.values().any(|worker| worker.task.is_finished())
                     && let Err(error) = daemon.reload()
                 {
-                    tracing::error!(%error, "a directory is not synced any more");
+                    tracing::error!(%error, "cannot restart syncing of a folder");
                 }
             }
             _ = move_checks.tick() => {
@@ -105,9 +107,9 @@ pub async fn run(home: &Home) -> Result<()> {
                 Ok(stream) => match daemon.answer(stream).await {
                     Ok(ControlFlow::Break(())) => break,
                     Ok(ControlFlow::Continue(())) => {}
-                    Err(error) => tracing::debug!(%error, "an order was not answered"),
+                    Err(error) => tracing::debug!(%error, "cannot answer a command"),
                 },
-                Err(error) => tracing::warn!(%error, "an order was not taken"),
+                Err(error) => tracing::warn!(%error, "cannot accept a connection from an hf command"),
             },
             () = &mut stop => break,
         }
@@ -215,7 +217,8 @@ async fn put_down(root: &Root, turn: &Turn) {
         engine::put_down(&root.synced, Arc::new(folder), sqlite::open(&root.trees)?)
     });
     if let Err(error) = done {
-        tracing::warn!(directory = %root.directory.display(), %error, "what was under way is looked at later");
+        tracing::warn!(directory = %root.directory.display(), %error, "cannot clean up interrupted changes; \
+            retrying when the folder next syncs");
     }
 }
 
@@ -233,9 +236,10 @@ pub fn hold(directory: &Path) -> Result<Option<File>> {
     let file = File::options().create(true).truncate(false).write(true).open(&path).map_err(at(&path))?;
     match file.try_lock() {
         Ok(()) => Ok(Some(file)),
-        Err(TryLockError::WouldBlock) => {
-            plain(format!("another hf syncs {}: see where it runs, and have it stop", directory.display()))
-        }
+        Err(TryLockError::WouldBlock) => plain(format!(
+            "another hf daemon is syncing {}: stop that daemon, which may use another HF_HOME",
+            directory.display()
+        )),
         Err(TryLockError::Error(error)) => Err(at(&path)(error)),
     }
 }

@@ -9,13 +9,14 @@ use futures::future::join_all;
 use holdfast_client_engine::{
     engine::Keep,
     error::{Result, at, plain},
+    question::{Question, QuestionKind},
     system::Names,
 };
 use holdfast_client_link::traffic;
 use holdfast_client_platform::ipc::{self, Stream};
 use serde::{Deserialize, Serialize};
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     io::ErrorKind,
     ops::ControlFlow,
     path::PathBuf,
@@ -39,8 +40,14 @@ pub struct Shown {
     /// Somebody has to say whether so many files are to be deleted.
     #[serde(default)]
     pub asks: bool,
+    /// The question, if `asks` is set. An older daemon leaves it out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub question: Option<Question>,
     /// Files that are not synced, and why; of very many, some.
     pub problems: BTreeMap<String, String>,
+    /// The problems that wait for `hf conflicts resolve`. Read it with [`Shown::is_held`].
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub held: BTreeSet<String>,
     /// Folders that stay for their ignored files, which needs no action.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub notes: BTreeMap<String, String>,
@@ -64,6 +71,25 @@ pub struct Shown {
     /// How often somebody asked for a look, and up to which of these it is answered.
     pub asked: u64,
     pub answered: u64,
+}
+
+/// How a daemon that does not send `held` words the problem of such a file.
+const HELD_IN_OLDER_DAEMON: &str = "both sides changed it: \"hf conflicts resolve\"";
+
+impl Shown {
+    /// Whether a file was changed on both sides and waits for `hf conflicts resolve`.
+    pub fn is_held(&self, path: &str) -> bool {
+        self.held.contains(path) || self.problems.get(path).is_some_and(|why| why == HELD_IN_OLDER_DAEMON)
+    }
+
+    /// Whether the folder asks before it syncs with a different space of the same name.
+    pub fn is_space_replaced(&self) -> bool {
+        self.question.as_ref().is_some_and(|question| question.kind == QuestionKind::SpaceReplaced)
+    }
+
+    pub(crate) fn set_question(&mut self, question: Option<&Question>) {
+        (self.asks, self.question) = (question.is_some(), question.cloned());
+    }
 }
 
 /// What is asked of a daemon.
@@ -114,9 +140,9 @@ impl Daemon {
         let mut line = String::new();
         let read = timeout(Duration::from_secs(1), stream.read_line(&mut line)).await;
         if !matches!(read, Ok(Ok(_))) {
-            return plain("nothing was asked");
+            return plain("no command was received");
         }
-        let order: Order = serde_json::from_str(&line).or_else(|_| plain("an order that is none"))?;
+        let order: Order = serde_json::from_str(&line).or_else(|_| plain("the command is not valid"))?;
         match order {
             Order::Status => {}
             Order::Stop => {
@@ -182,8 +208,10 @@ async fn say(stream: &mut BufReader<Stream>, said: &Said) -> Result<()> {
 /// Has engines do what was ordered.
 async fn have(hubs: Vec<(PathBuf, Arc<Hub>)>, order: &Order) -> Said {
     let refused = match (order, hubs.len()) {
-        (Order::Confirm { .. }, 0) => Some("nothing is to be confirmed: see \"hf status\""),
-        (Order::Confirm { .. }, 2..) => Some("more than one directory asks: say which one is meant"),
+        (Order::Confirm { .. }, 0) => Some("no folder is waiting for confirmation: see \"hf status\""),
+        (Order::Confirm { .. }, 2..) => {
+            Some("several folders are waiting for confirmation: name one, as in \"hf sync confirm FOLDER\"")
+        }
         (Order::Resolve { .. } | Order::Select { .. }, 0) => {
             Some("the folder is paused: run \"hf sync resume\" first")
         }
@@ -234,5 +262,22 @@ pub async fn order(home: &Home, order: &Order) -> Result<Option<Vec<Shown>>> {
         Err(_) => plain(
             "the daemon did not answer. If hf was upgraded, restart the daemon or log in to this computer again",
         ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn held_files_are_recognized_in_the_status_of_an_older_daemon() {
+        let older = r#"{"space": "docs", "directory": "/d", "state": "problems", "reason": null, "asks": false,
+            "problems": {"plan": "both sides changed it: \"hf conflicts resolve\"", "key": "it cannot be read"},
+            "files": 2, "files_left": 0, "bytes_left": 0, "sent": 0, "received": 0, "unselected": [],
+            "asked": 0, "answered": 0}"#;
+        let older: Shown = serde_json::from_str(older).expect("it is a status");
+        assert!(older.is_held("plan") && !older.is_held("key"));
+        let current = Shown { held: ["plan".to_owned()].into(), ..Shown::default() };
+        assert!(current.is_held("plan") && !current.is_held("key"));
     }
 }

@@ -66,10 +66,10 @@ pub async fn work(
         let Err(error) = ended else { return };
         let mut goes_on = error.is_passing();
         if error.is_of_damaged_database() {
-            tracing::error!(path = %root.trees.display(), "the database is damaged: it is begun anew");
+            tracing::error!(path = %root.trees.display(), "sync database damaged; rebuilding it");
             match begin_anew(&root.trees) {
                 Ok(()) => goes_on = true,
-                Err(error) => tracing::error!(%error, "the damaged database is in the way"),
+                Err(error) => tracing::error!(%error, "cannot replace the damaged sync database"),
             }
         }
         tell(&error, &root, &show, &activity);
@@ -96,8 +96,7 @@ fn begin_anew(trees: &Path) -> Result<()> {
     let unselected = sqlite::open(trees).and_then(Store::salvage);
     sqlite::set_aside(trees).map_err(at(trees))?;
     let store = Store::open(sqlite::open(trees)?)?;
-    let lost =
-        |error: &Error| tracing::error!(%error, "which directories are not selected is lost: all come");
+    let lost = |error: &Error| tracing::error!(%error, "selective sync settings were lost; all folders will be downloaded");
     unselected.inspect_err(lost).iter().flatten().try_for_each(|path| store.unselect_unseen(path, None))
 }
 
@@ -145,12 +144,12 @@ impl Driver for Attending {
 
 /// Says why a directory is not synced for now.
 fn tell(error: &Error, root: &Root, show: &watch::Sender<Shown>, activity: &Pending) {
-    tracing::warn!(directory = %root.directory.display(), %error, "not synced for now");
+    tracing::warn!(directory = %root.directory.display(), %error, "folder sync interrupted");
     activity.add_failure(error);
     show.send_modify(|shown| {
         shown.state = if error.is_passing() { "offline" } else { "stopped" }.to_owned();
         shown.reason = Some(error.to_string());
-        shown.asks = matches!(error, Error::Unconfirmed(_));
+        shown.set_question(if let Error::Unconfirmed(question) = error { Some(question) } else { None });
     });
 }
 
@@ -177,7 +176,8 @@ async fn keep_in_sync(
     let _held = hold(&root.directory)?;
     let folder = Folder::open(&root.directory).or_else(|error| match error.kind() == ErrorKind::NotFound {
         true => plain(format!(
-            "the folder is missing, and nothing is deleted. Mount its disk; or, if you moved it, run \"hf sync move '{}' NEW_FOLDER\"",
+            "the folder is missing. Nothing was deleted on the server. Mount its disk; or, if you moved it, run \
+             \"hf sync move '{}' NEW_FOLDER\"",
             root.directory.display()
         )),
         false => Err(at(&root.directory)(error)),
@@ -258,7 +258,8 @@ async fn keep_in_sync(
         }
         if goes_on {
             show.send_modify(|shown| {
-                (shown.state, shown.reason, shown.asks) = ("syncing".to_owned(), None, false);
+                (shown.state, shown.reason) = ("syncing".to_owned(), None);
+                shown.set_question(None);
             });
         }
         let began = Instant::now();
@@ -272,10 +273,11 @@ async fn keep_in_sync(
                 tell(&error, root, show, activity);
                 if !is_offline {
                     // Whoever waits has this for an answer.
-                    let Problems { listed, notes, .. } = engine.problems()?;
+                    let Problems { listed, notes, held, .. } = engine.problems()?;
                     answered = asked;
                     show.send_modify(|shown| {
-                        (shown.answered, shown.problems, shown.notes) = (asked, listed, notes)
+                        (shown.answered, shown.problems, shown.notes, shown.held) =
+                            (asked, listed, notes, held);
                     });
                 }
                 tokio::select! {
@@ -293,11 +295,12 @@ async fn keep_in_sync(
         };
         (*pause, is_offline) = (PAUSE_MIN, false);
         activity.clear_failure(engine.question().is_some());
-        let Problems { count, listed, notes } = engine.problems()?;
+        let Problems { count, listed, notes, held } = engine.problems()?;
         let unselected = engine.unselected()?;
         done = passed == Passed::Done && engine.dirty == Dirty::Nothing;
         show.send_modify(|shown| {
-            (shown.files, shown.asks) = (engine.files(), engine.question().is_some());
+            shown.files = engine.files();
+            shown.set_question(engine.question());
             shown.unselected = unselected.clone();
             if done {
                 (shown.answered, answered, shown.pending_file) = (asked, asked, None);
@@ -310,14 +313,14 @@ async fn keep_in_sync(
             .to_owned();
             shown.reason = match (done, count) {
                 (true, 0) if !watching.is_whole() => Some(format!(
-                    "as of the last look: changes here are not all noticed, and looked for every {} s",
+                    "as of the last scan; some local changes are found only by a scan every {} s",
                     between_looks(engine.files()).as_secs()
                 )),
                 (true, 1) => Some("1 file is not synced".to_owned()),
                 (true, 2..) => Some(format!("{count} files are not synced")),
-                _ => engine.question().map(str::to_owned),
+                _ => engine.question().map(ToString::to_string),
             };
-            (shown.problems, shown.notes) = (listed, notes);
+            (shown.problems, shown.notes, shown.held) = (listed, notes, held);
         });
         if !done {
             // Who works does not run in a circle.
@@ -348,7 +351,7 @@ fn memory_mib() -> Result<u32> {
     };
     let mib = holdfast_core::size::parse_in(&said, holdfast_core::size::MIB).ok();
     let mib = mib.and_then(|mib| u32::try_from(mib).ok());
-    mib.map_or_else(|| plain("HF_MEMORY_MIB is a number of MiB or a size, such as 1024 or 2GiB"), Ok)
+    mib.map_or_else(|| plain("HF_MEMORY_MIB must be a number of MiB or a size, such as 1024 or 2GiB"), Ok)
 }
 
 /// How often a directory is looked at that is not watched: a large one not so often that one look follows the other.

@@ -90,7 +90,7 @@ async fn answer(mut stream: TcpStream, state: String, web: String) -> Option<Gra
     let grant = Grant::parse(query, &state, &web);
     let (status, text) = match grant {
         Some(_) => ("200 OK", "You can close this page and return to the terminal."),
-        None => ("400 Bad Request", "This is not the sign-in that hf waits for. Run hf login again."),
+        None => ("400 Bad Request", "This is not the sign-in that hf is waiting for. Run hf login again."),
     };
     let response =
         format!("HTTP/1.1 {status}\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\n{text}\n");

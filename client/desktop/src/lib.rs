@@ -3,5 +3,6 @@
 pub mod browser;
 pub mod login;
 pub mod page;
+mod request_error;
 pub mod setup;
 pub mod tray;

@@ -1,5 +1,6 @@
 //! Finds a server's sync port, and registers this computer as a device.
 
+use crate::request_error;
 use holdfast_client_api::{Account, Secret, pair};
 use holdfast_client_daemon::{control, database::Database, home::Home};
 use holdfast_client_engine::error::{Result, plain};
@@ -56,13 +57,7 @@ pub async fn discover(web: &str) -> Result<Endpoint> {
         }
         Ok::<_, reqwest::Error>(body)
     };
-    let body = fetch.await.or_else(|error| {
-        let cause = std::iter::successors(Some(&error as &dyn Error), |error| (*error).source()).last();
-        let cause = cause.map(ToString::to_string).unwrap_or_default();
-        plain(format!(
-            "cannot reach {web}: {cause}. Check the address at which you open Holdfast in a browser"
-        ))
-    })?;
+    let body = fetch.await.or_else(|error| plain(request_error::describe(web, &error)))?;
     match serde_json::from_slice::<Endpoint>(&body) {
         Ok(endpoint) => Ok(Endpoint { web: Some(web.to_owned()), ..endpoint }),
         Err(_) => plain(format!(
@@ -135,8 +130,7 @@ pub fn unreachable(error: &impl Error, endpoint: &Endpoint) -> String {
             endpoint.address
         ),
         None => format!(
-            "{error}. Devices sync at a port of their own, which the server says when it starts. You can also give the URL \
-             of the web app, with https:// or http://"
+            "{error}. HOST:PORT must be the server's sync port. To use the address of the web app, write it with https:// or http://"
         ),
     }
 }

@@ -51,7 +51,7 @@ pub async fn create_space(api: &Api, name: &str) -> Result<()> {
 /// # Errors
 /// If the system's start-up settings cannot be written.
 pub fn enable_autostart(home: &Home) -> Result<()> {
-    autostart::enable(&home.program()?).map_err(at("cannot set up the start at login"))
+    autostart::enable(&home.program()?).map_err(at("cannot enable autostart"))
 }
 
 /// Starts syncing now: also at every login if `at_login`, and with the tray icon if `with_tray` and there is a desktop.

@@ -84,7 +84,7 @@ type Show = Box<dyn Fn(Option<View>) + Send + Sync>;
 fn notify(notification: Notification) {
     spawn_blocking(move || {
         if let Err(error) = os::notify(&notification) {
-            tracing::warn!(%error, title = notification.title, "a notification was not shown");
+            tracing::warn!(%error, title = notification.title, "cannot show a notification");
         }
     });
 }

@@ -113,7 +113,10 @@ pub fn cut(file: &dyn File, expected: u64) -> io::Result<Cut> {
 pub fn read(file: &dyn File, offset: u64, (id, length): (ChunkId, u32)) -> io::Result<Bytes> {
     let mut bytes = vec![0; length as usize];
     read_exact_at(file, &mut bytes, offset)?;
-    if ChunkId::of(&bytes) == id { Ok(bytes.into()) } else { Err(io::ErrorKind::InvalidData.into()) }
+    match ChunkId::of(&bytes) == id {
+        true => Ok(bytes.into()),
+        false => Err(io::Error::new(io::ErrorKind::InvalidData, "the file changed while it was being read")),
+    }
 }
 
 /// How many of these chunks a file begins with, and how many bytes they are.

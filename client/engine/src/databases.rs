@@ -50,7 +50,9 @@ pub fn check_closed(disk: &Disk, names: &[Vec<u8>], file: &dyn File, replaced: b
         None => is_database(file) && (replaced || has_changes(name)) && is_in_use(file, name),
     };
     match is_open {
-        true => Err(io::Error::other("a program has this database open: it is synced when that ends")),
+        true => Err(io::Error::other(
+            "a program has this database open: it will be synced after the program closes it",
+        )),
         false => Ok(()),
     }
 }

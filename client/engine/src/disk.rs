@@ -88,7 +88,8 @@ fn remove_unless_written(
     let is_open = checked.class == Class::File && may_be_written(directory.open(name)?);
     match is_open || directory.stat(name)? != *checked {
         true => {
-            tracing::info!(name = %String::from_utf8_lossy(name), "a replaced file was written to: it stays in .holdfast/trash");
+            tracing::info!(name = %String::from_utf8_lossy(name), "replaced file may have been modified; keeping \
+                it in .holdfast/trash");
             Ok(())
         }
         false => directory.remove_file(name),
@@ -255,7 +256,7 @@ impl Disk {
     }
 
     /// Whether nothing can come to a place: something is there, whatever it is called, or another file system is mounted on the
-    /// way there.
+    /// way there, or the name is too long.
     pub fn is_taken(&self, names: &[Vec<u8>]) -> bool {
         let exists = || {
             let (parent, name) = self.parent(names)?;
@@ -265,8 +266,16 @@ impl Disk {
         };
         match exists() {
             Ok(exists) => exists,
-            Err(error) => error.kind() == io::ErrorKind::CrossesDevices,
+            Err(error) => {
+                [io::ErrorKind::CrossesDevices, io::ErrorKind::InvalidFilename].contains(&error.kind())
+            }
         }
+    }
+
+    /// Whether a name in a path is longer than the file system allows.
+    pub fn is_too_long(&self, names: &[Vec<u8>]) -> bool {
+        let found = self.parent(names).and_then(|(parent, name)| parent.stat(name));
+        found.is_err_and(|error| error.kind() == io::ErrorKind::InvalidFilename)
     }
 
     /// Whether something has a place that is called otherwise, for a file system that does not tell the two names apart.
@@ -518,7 +527,7 @@ impl Disk {
         let info =
             |names: &[Vec<u8>]| io::Result::Ok(Info::of(&self.stat(names)?.ok_or(io::ErrorKind::NotFound)?));
         let (of_copy, changed) =
-            (info(copy)?, || io::Error::other("a program changed it meanwhile: try again"));
+            (info(copy)?, || io::Error::other("a program has just changed the file: try again"));
         if let Some(original) = replaced {
             let (of_original, temporary) = (info(original)?, self.copy_aside(copy)?);
             let placed = self
@@ -609,7 +618,7 @@ impl Disk {
                 trash.remove_directory(&name)
             });
             if let Err(error) = emptied {
-                tracing::warn!(%error, "old files stay in the local trash");
+                tracing::warn!(%error, "cannot delete old files from .holdfast/trash");
             }
         }
     }

@@ -8,6 +8,7 @@ use crate::{
     driver::Driver,
     error::{Error, Result, at, plain},
     ignored::IGNORE_FILE,
+    question::Question,
     scan::RecentlyDeleted,
     server::Server,
     sql::Database,
@@ -54,7 +55,7 @@ mod under_way;
 mod vain;
 
 use age::recognize;
-pub use conflicts::{HELD, Keep};
+pub use conflicts::Keep;
 pub use dirty::{Called, Dirty, ITSELF};
 use left::bring_back;
 pub use left::recover_all;
@@ -150,7 +151,7 @@ pub struct Engine {
     /// Changes are being made.
     is_under_way: bool,
     /// The question about a mass deletion that waits for an answer.
-    question: Option<String>,
+    question: Option<Question>,
     recently_deleted: RecentlyDeleted,
     /// See [`Engine::rename_git_copy`]: each path with its new one.
     renamed_git_copies: BTreeSet<(Names, Option<Names>)>,
@@ -164,6 +165,8 @@ pub struct Problems {
     pub listed: BTreeMap<String, String>,
     /// Folders that stay for their ignored files. They need no action and are not counted.
     pub notes: BTreeMap<String, String>,
+    /// The listed files that wait for `hf conflicts resolve`.
+    pub held: BTreeSet<String>,
 }
 
 impl Engine {
@@ -179,8 +182,8 @@ impl Engine {
         let disk = Disk::new(system);
         if !disk.is_marked(&root.mark) {
             return plain(format!(
-                "{} is not the directory that was synced: is its disk mounted? Nothing is deleted. If you moved the \
-                 folder, run \"hf sync move\"",
+                "{} is not the folder that was synced: its .holdfast marker is missing or different. Nothing was \
+                 deleted. Check that its disk is mounted. If you moved it, run \"hf sync move\"",
                 disk.path().display()
             ));
         }
@@ -259,6 +262,7 @@ impl Engine {
             for (id, why) in self.store.left()? {
                 let path = self.called(id)?;
                 let why = why.strip_prefix(&format!("{path}: ")).map_or(why.clone(), str::to_owned);
+                problems.held.extend((why == conflicts::HELD).then(|| path.clone()));
                 match why.ends_with(local::HOLDS_IGNORED) {
                     true => problems.notes.insert(path, local::HOLDS_IGNORED.to_owned()),
                     false => problems.listed.insert(path, why),
@@ -276,8 +280,8 @@ impl Engine {
     }
 
     /// The question about a mass deletion, while it waits for an answer. Other changes are synced meanwhile.
-    pub fn question(&self) -> Option<&str> {
-        self.question.as_deref()
+    pub fn question(&self) -> Option<&Question> {
+        self.question.as_ref()
     }
 
     /// What a node is called, on whichever side it is.
@@ -322,7 +326,9 @@ impl Engine {
     /// the engine as it was: another pass goes on from there.
     pub async fn pass(&mut self) -> Result<Passed> {
         if !self.means.disk.is_marked(&self.root.mark) {
-            return plain("the directory is gone, or another: is its disk mounted? Nothing is deleted");
+            return plain(
+                "the folder is missing or was replaced. Nothing was deleted. Check that its disk is mounted",
+            );
         }
         self.is_under_way = false;
         let transfers = self.transfers.clone();
@@ -598,7 +604,7 @@ pub fn strategy(name: &str) -> Result<Conflicts> {
         "copy" => Ok(Conflicts::Copy),
         "last-writer" => Ok(Conflicts::LastWriter),
         "manual" => Ok(Conflicts::Manual),
-        _ => plain("conflicts are dealt with by copy, last-writer or manual"),
+        _ => plain("the conflict strategy must be copy, last-writer or manual"),
     }
 }
 

@@ -1,5 +1,6 @@
 //! What goes wrong, in words that say what to do.
 
+use crate::question::Question;
 use holdfast_proto::{LinkError, sync::failure::Code};
 use std::{io, path::Path};
 use thiserror::Error;
@@ -14,19 +15,18 @@ pub enum Error {
     File(String, #[source] io::Error),
     #[error("{0} is damaged")]
     Damaged(String),
-    #[error(transparent)]
+    #[error("{}", describe(.0))]
     Link(#[from] LinkError),
-    #[error("the database of this device: {why}")]
+    #[error("cannot use the local sync database: {why}")]
     Database { why: String, is_damaged: bool },
     /// What was planned leans on what is no longer so.
-    #[error("{0} was changed meanwhile")]
+    #[error("{0} changed while it was being synced")]
     Changed(String),
     /// So much would be deleted that somebody has to say that it is meant.
     #[error("{0}")]
-    Unconfirmed(String),
+    Unconfirmed(Question),
     #[error(
-        "so many changes depend on each other that to merge them takes more memory than HF_MEMORY_MIB allows: start the \
-         daemon with more. Nothing is lost meanwhile"
+        "merging these changes needs more memory than HF_MEMORY_MIB allows: restart the daemon with a higher value. Nothing is lost"
     )]
     OutOfMemory,
 }
@@ -65,6 +65,27 @@ impl Error {
     /// Whether the connection has failed, and nobody has refused anything.
     pub fn is_broken_link(&self) -> bool {
         matches!(self, Self::Link(LinkError::Io(_)))
+    }
+}
+
+/// A failed call in the user's terms. The libraries' texts for a lost connection name TLS and QUIC details.
+fn describe(error: &LinkError) -> String {
+    use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, NotConnected, UnexpectedEof};
+    let lost = [BrokenPipe, ConnectionAborted, ConnectionReset, NotConnected, UnexpectedEof];
+    match error {
+        LinkError::Io(cause) if lost.contains(&cause.kind()) => {
+            "the connection to the server was lost".to_owned()
+        }
+        LinkError::OtherServer(expected) => format!(
+            "the server's certificate does not have the expected fingerprint {expected}: the server was reinstalled, or \
+             the connection is being intercepted. Ask your administrator for the current fingerprint, then run \
+             \"hf login SERVER --fingerprint FINGERPRINT\""
+        ),
+        LinkError::Io(_)
+        | LinkError::Malformed(_)
+        | LinkError::Refused(_)
+        | LinkError::BadAddress(_)
+        | LinkError::Tls(_) => error.to_string(),
     }
 }
 

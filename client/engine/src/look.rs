@@ -194,7 +194,7 @@ impl<'a> Looked<'a> {
             return Ok(());
         }
         if local.info.size > OBJECT_BYTES_MAX {
-            let why = format!("it is larger than the {} TiB that a file may have", OBJECT_BYTES_MAX >> 40);
+            let why = format!("the file is larger than the limit of {} TiB", OBJECT_BYTES_MAX >> 40);
             self.unread.borrow_mut().insert(id, why);
             return Ok(());
         }
@@ -221,7 +221,7 @@ impl<'a> Looked<'a> {
         match found {
             // That may take long: it is looked at now and then.
             Ok(None) if local.info.size > PATIENCE_NS / 20 => {
-                let why = "it is being written: it is synced when that ends";
+                let why = "a program is writing the file: it will be synced when the program finishes";
                 self.unread.borrow_mut().insert(id, why.to_owned());
             }
             Ok(None) => drop(self.waited_for.borrow_mut().insert(id)),
@@ -240,13 +240,13 @@ impl<'a> Looked<'a> {
                 let is_other = error.kind() == io::ErrorKind::NotFound
                     || there.is_ok_and(|there| there.is_none_or(|there| there.class != local.class));
                 let why = match is_other {
-                    true => "it was changed while it was looked at".to_owned(),
-                    false => format!("it cannot be read: {error}"),
+                    true => "the file changed while it was being read".to_owned(),
+                    false => format!("cannot be read: {error}"),
                 };
                 if is_other {
                     self.outdated.borrow_mut().push(names.clone());
                 }
-                tracing::debug!(?id, place = ?local.place, path = shown(&names), why, "not read");
+                tracing::debug!(?id, place = ?local.place, path = shown(&names), why, "cannot read a file");
                 self.unread.borrow_mut().insert(id, why);
             }
         }
@@ -328,7 +328,7 @@ impl Found {
     ) -> io::Result<Self> {
         let after = unchanged(&before, disk.stat(names)?)?;
         if cut.bytes != after.size {
-            return Err(io::Error::other("it is being written"));
+            return Err(io::Error::other("a program is writing the file"));
         }
         let (Content(content), chunks) = (cut.content, Arc::new(cut.chunks));
         let executable = disk.executable(&after, executable);
@@ -370,7 +370,7 @@ fn read(
     }
     // A second reading shows that the bytes were only appended to, and not changed.
     if begun(&*file, &cut.chunks).0 != cut.chunks.len() {
-        return Err(io::Error::other("it is being written"));
+        return Err(io::Error::other("a program is writing the file"));
     }
     let (Content(content), executable) = (cut.content, disk.executable(&before.1, local.executable));
     Ok(Some(Found { content, info: Info::of(&before.1), executable, chunks: Arc::new(cut.chunks) }))
@@ -420,5 +420,5 @@ async fn read_slowly(disk: Arc<Disk>, file: Box<dyn File>) -> io::Result<Slow> {
 fn unchanged(before: &Stat, after: Option<Stat>) -> io::Result<Stat> {
     let after = after.ok_or(io::ErrorKind::NotFound)?;
     let same = before.class == after.class && Info::of(before) == Info::of(&after);
-    if same { Ok(after) } else { Err(io::Error::other("it is being written")) }
+    if same { Ok(after) } else { Err(io::Error::other("a program is writing the file")) }
 }

@@ -46,7 +46,9 @@ pub fn in_label(device: &str) -> String {
 }
 
 fn refuse_on_windows(name: &[u8]) -> Option<&'static str> {
-    let Ok(text) = std::str::from_utf8(name) else { return Some("its name is not in Unicode") };
+    let Ok(text) = std::str::from_utf8(name) else {
+        return Some("the name is not valid Unicode: rename it on another device");
+    };
     if text.chars().any(|letter| letter < ' ' || "<>:\"\\|?*".contains(letter)) {
         return Some(
             "Windows allows none of < > : \" \\ | ? * in a name: rename it in the web app or on another device",
@@ -54,7 +56,7 @@ fn refuse_on_windows(name: &[u8]) -> Option<&'static str> {
     }
     if text.ends_with(['.', ' ']) {
         return Some(
-            "Windows allows no name that ends with a full stop or a space: rename it in the web app or on another device",
+            "Windows does not allow a name that ends with a dot or a space: rename it in the web app or on another device",
         );
     }
     let stem = text.split('.').next().unwrap_or_default().trim_end().to_uppercase();

@@ -45,6 +45,6 @@ pub fn others(disk: &Disk, of: VersionOf) -> Vec<Box<dyn File>> {
 /// Removes what has come of versions of a file, but for one that is needed.
 pub fn remove(disk: &Disk, node: u64, needed: Option<VersionOf>) {
     if let Err(error) = disk.remove_temporaries(&prefix(node), &needed.map(name).unwrap_or_default()) {
-        tracing::debug!(%error, "what was received of a file is left");
+        tracing::debug!(%error, "cannot delete a partial download");
     }
 }

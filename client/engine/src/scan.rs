@@ -32,7 +32,7 @@ const ASIDE_NAMES: u32 = 1000;
 const GONE_MAX: usize = 10_000;
 
 /// Why a directory is not looked into that another file system is mounted at.
-pub const MOUNTED: &str = "another disk is mounted here: what is on it is not synced";
+pub const MOUNTED: &str = "another disk is mounted here: its contents are not synced";
 
 struct Scan<'a> {
     disk: &'a Disk,
@@ -194,7 +194,7 @@ impl<'a> Scan<'a> {
                 self.store.unskip(&place)?;
                 self.store.local_at(&place)?.map_or(Ok(()), |(id, _)| self.scratch.note_missing(id, None))
             }
-            Err(error) => self.store.skip(&place, &format!("it cannot be looked at: {error}")),
+            Err(error) => self.store.skip(&place, &format!("cannot be accessed: {error}")),
         }
     }
 
@@ -234,7 +234,7 @@ impl<'a> Scan<'a> {
             {
                 self.scratch.ask(Look::Name(place))
             }
-            Some(place) => self.store.skip(&place, &format!("it cannot be read: {error}")),
+            Some(place) => self.store.skip(&place, &format!("cannot be read: {error}")),
         }
     }
 
@@ -321,14 +321,14 @@ impl<'a> Scan<'a> {
                 Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
                 Err(error) => {
                     let why = format!(
-                        "a directory that is not selected has its name, and it cannot be renamed: {error}"
+                        "an unselected folder has the same name, and this item cannot be renamed: {error}"
                     );
                     self.store.skip(place, &why)?;
                     return Ok(true);
                 }
             }
         }
-        self.store.skip(place, "a directory that is not selected has its name")?;
+        self.store.skip(place, "an unselected folder has the same name: rename this item")?;
         Ok(true)
     }
 
@@ -341,7 +341,7 @@ impl<'a> Scan<'a> {
     fn found(&mut self, place: Place, path: &[Vec<u8>], stat: Stat, deep: bool) -> Result<()> {
         if stat.class == Class::Other {
             // What was synced before is not deleted by that.
-            return self.store.skip(&place, "it is no file, directory or link");
+            return self.store.skip(&place, "not a regular file or folder, and cannot be synced");
         }
         if self.is_elsewhere(&stat) {
             return self.store.skip(&place, MOUNTED);
@@ -440,7 +440,7 @@ impl<'a> Scan<'a> {
                 }
                 // It is somewhere else by now, or came back.
                 Ok(Some(_)) => self.scratch.ask_again(local.place),
-                Err(error) => self.store.skip(&local.place, &format!("it cannot be looked at: {error}")),
+                Err(error) => self.store.skip(&local.place, &format!("cannot be accessed: {error}")),
             }
         })?;
         if !self.scratch.has_looks() {

@@ -95,7 +95,7 @@ impl Row<'_> {
     /// Where the column holds something of another type.
     pub fn get<T: FromValue>(self, column: usize) -> Result<T> {
         let value = self.0.value(column).and_then(T::from_value);
-        value.ok_or_else(|| unexpected(&format!("column {column} holds something else than it should")))
+        value.ok_or_else(|| unexpected(&format!("column {column} has an unexpected type")))
     }
 }
 

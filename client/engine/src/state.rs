@@ -190,11 +190,15 @@ impl Remote {
             return Err(why);
         }
         if self.parent == 0 && name == INTERNAL {
-            return Err("hf keeps what it needs under this name");
+            return Err("the name is reserved for hf's own files: rename it on the server");
         }
         let (kind, executable) = match self.file {
             None => (Kind::Directory, false),
-            Some(RemoteFile { content: None, .. }) => return Err("it is encrypted: only S3 can read it"),
+            Some(RemoteFile { content: None, .. }) => {
+                return Err(
+                    "encrypted with a key that hf cannot use, such as a customer key (SSE-C): read it over S3",
+                );
+            }
             Some(RemoteFile { link: true, .. }) if Rules::HERE == Rules::Windows => {
                 return Err("it is a symbolic link, which hf does not create on Windows");
             }
@@ -293,8 +297,10 @@ pub fn disk_names(tree: &Tree, id: Id) -> Names {
 pub fn aside_names(place: &Place) -> Names {
     let mut end = place.name.len().min(200);
     // Windows and macOS refuse a name that ends in the middle of a character.
-    while !cfg!(target_os = "linux") && end > 0 && place.name.get(end).is_some_and(|byte| byte & 0xc0 == 0x80)
-    {
+    // So do exFAT and NTFS on Linux, which hold the names of more than 255 bytes.
+    let needs_boundary =
+        !cfg!(target_os = "linux") || place.as_aside().is_some_and(|(_, name)| name.len() > 255);
+    while needs_boundary && end > 0 && place.name.get(end).is_some_and(|byte| byte & 0xc0 == 0x80) {
         end -= 1;
     }
     let name: Vec<u8> =
@@ -354,5 +360,14 @@ mod tests {
         assert!(!racy(now + 3600 * SECOND_NS, now));
         // Whole seconds, of a system that counts in two of them.
         assert!(racy(998 * SECOND_NS, 1_000 * SECOND_NS) && !racy(990 * SECOND_NS, 1_000 * SECOND_NS));
+    }
+
+    #[test]
+    fn the_temporary_name_of_a_long_name_is_valid_utf8() {
+        let place = Place { parent: Id::Root, name: "漢".repeat(90).into_bytes() };
+        for number in [1, 10, 100] {
+            let names = aside_names(&place.aside(holdfast_client_sync::Side::Local, number));
+            assert!(names.iter().all(|name| name.len() <= 255 && str::from_utf8(name).is_ok()), "{number}");
+        }
     }
 }

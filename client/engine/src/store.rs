@@ -169,7 +169,7 @@ impl Store {
         let version: usize = database.value("PRAGMA user_version", &[])?;
         // 0 is a new one.
         let Some(changes) = CHANGES.get(if version == 0 { CHANGES.len() } else { version - 1 }..) else {
-            return plain("what is known of this directory was written by a newer hf: upgrade this one");
+            return plain("this folder's sync database was written by a newer version of hf: upgrade hf");
         };
         changes.iter().try_for_each(|change| database.batch(change))?;
         database.batch(SCHEMA)?;
@@ -238,7 +238,7 @@ impl Store {
 
     fn execute(&self, sql: &str, values: Params<'_>) -> Result<usize> {
         let done = self.database.execute(sql, values);
-        done.inspect_err(|error| tracing::error!(sql, %error, "the database refuses"))
+        done.inspect_err(|error| tracing::error!(sql, %error, "sync database statement failed"))
     }
 
     fn ids(&self, sql: &str, values: Params<'_>) -> Result<Vec<Id>> {

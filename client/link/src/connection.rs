@@ -31,15 +31,13 @@ pub enum Transport {
 }
 
 impl FromStr for Transport {
-    type Err = LinkError;
+    type Err = String;
 
-    fn from_str(text: &str) -> Result<Self, LinkError> {
+    fn from_str(text: &str) -> Result<Self, String> {
         match text {
             "quic" => Ok(Self::Quic),
             "tcp" => Ok(Self::Tcp),
-            other => {
-                Err(LinkError::BadAddress(format!("{other} is no transport, which are quic and tcp: it")))
-            }
+            other => Err(format!("must be quic or tcp, not {other}")),
         }
     }
 }
@@ -82,7 +80,13 @@ impl Connection {
             match error.kind() == io::ErrorKind::InvalidInput {
                 true => LinkError::BadAddress(address.to_owned()),
                 // The network is away, perhaps, and who knows names with it.
-                false => LinkError::Io(io::Error::new(error.kind(), format!("{address}: {error}"))),
+                false => {
+                    tracing::debug!(%error, address, "DNS lookup failed");
+                    let text = format!(
+                        "cannot find {address} in DNS: check the host name and your network connection"
+                    );
+                    LinkError::Io(io::Error::new(error.kind(), text))
+                }
             }
         })?;
         let mut attempts = JoinSet::new();
@@ -121,7 +125,7 @@ impl Connection {
         tokio::select! {
             connected = &mut quic => match connected {
                 Err(LinkError::Io(error)) => {
-                    tracing::debug!(%error, "QUIC does not come through");
+                    tracing::debug!(%error, "QUIC failed; trying TCP");
                     return Self::by_tcp(to, known).await;
                 }
                 done => return done,

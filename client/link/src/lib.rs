@@ -64,7 +64,7 @@ pub struct Stream {
 }
 
 fn stalled() -> io::Error {
-    io::Error::new(io::ErrorKind::TimedOut, "the other side says nothing")
+    io::Error::new(io::ErrorKind::TimedOut, "timed out waiting for the other side")
 }
 
 impl Stream {
@@ -79,7 +79,7 @@ impl Stream {
     pub async fn send(&mut self, message: &impl Message) -> Result<(), LinkError> {
         let mut frame = BytesMut::with_capacity(4 + message.encoded_len());
         frame.put_u32_le(message.encoded_len() as u32);
-        message.encode(&mut frame).map_err(|_| LinkError::Malformed("a message that cannot be written"))?;
+        message.encode(&mut frame).map_err(|_| LinkError::Malformed("cannot encode a message"))?;
         let sent = async {
             self.wire.write_all(&frame).await?;
             self.wire.flush().await
@@ -142,7 +142,7 @@ impl Stream {
         }
         timeout(PATIENCE, self.wire.read_exact(&mut head[begun..])).await.map_err(|_| stalled())??;
         let length = u32::from_le_bytes(head) as usize;
-        if length <= max { Ok(Some(length)) } else { Err(LinkError::Malformed("a frame that is too large")) }
+        if length <= max { Ok(Some(length)) } else { Err(LinkError::Malformed("a message is too large")) }
     }
 
     /// The message of a frame whose length is known. All of it comes in time, however slowly it does.
@@ -197,7 +197,7 @@ impl Stream {
 /// # Errors
 /// Where it is none.
 pub fn decode<M: Message + Default>(body: Bytes) -> Result<M, LinkError> {
-    M::decode(body).map_err(|_| LinkError::Malformed("a frame that is no message"))
+    M::decode(body).map_err(|_| LinkError::Malformed("cannot decode a message"))
 }
 
 /// A failure in words.

@@ -80,7 +80,7 @@ impl Listener {
                         return Some(Arriving(Knock::Tcp(socket, acceptor, address)));
                     }
                     Err(error) => {
-                        tracing::warn!(%error, "a connection was not taken");
+                        tracing::warn!(%error, "cannot accept a sync connection");
                         sleep(PAUSE).await;
                     }
                 },

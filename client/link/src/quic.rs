@@ -85,11 +85,11 @@ pub(crate) async fn connect(
     let failed = |error: quinn::ConnectionError| io::Error::other(format!("{to} (UDP): {error}"));
     let connection = connected.map_err(|error| pinned.explain(failed(error)))?;
     let shown = pinned.shown.get().copied();
-    shown.map(|shown| (connection, shown)).ok_or(LinkError::Malformed("a server without a certificate"))
+    shown.map(|shown| (connection, shown)).ok_or(LinkError::Malformed("the server sent no certificate"))
 }
 
 pub(crate) fn late(to: SocketAddr) -> io::Error {
-    io::Error::new(io::ErrorKind::TimedOut, format!("nobody answers at {to} (UDP)"))
+    io::Error::new(io::ErrorKind::TimedOut, format!("no answer from {to} (UDP)"))
 }
 
 pub(crate) async fn stream(connection: &quinn::Connection) -> Result<Stream, LinkError> {

@@ -44,7 +44,7 @@ impl Connections {
         let mut opened = Self { to, pinned: Pinned::new(known), first: Mutex::default(), idle, greeting };
         let stream = opened.connect().await?;
         let shown =
-            *opened.pinned.shown.get().ok_or(LinkError::Malformed("a server without a certificate"))?;
+            *opened.pinned.shown.get().ok_or(LinkError::Malformed("the server sent no certificate"))?;
         // The others are to be the same one's.
         opened.pinned = Pinned::new(Some(shown));
         opened.first = Mutex::new(Some(stream));
@@ -56,18 +56,30 @@ impl Connections {
     }
 
     async fn secured(&self) -> Result<TlsStream<BufReader<TcpStream>>, LinkError> {
-        let socket = TcpStream::connect(self.to).await?;
+        let socket = TcpStream::connect(self.to).await;
+        let socket =
+            socket.map_err(|error| io::Error::new(error.kind(), format!("{} (TCP): {error}", self.to)))?;
         prepare(&socket)?;
         let connector = TlsConnector::from(Arc::new(self.pinned.client(b"http/1.1")?));
-        let name = "holdfast".try_into().map_err(|_| LinkError::Malformed("a name"))?;
-        connector.connect(name, buffered(socket)).await.map_err(|error| self.pinned.explain(error))
+        let name = "holdfast".try_into().map_err(|_| LinkError::Malformed("invalid TLS server name"))?;
+        let connected = connector.connect(name, buffered(socket)).await;
+        connected.map_err(|error| self.pinned.explain(self.describe_handshake(error)))
+    }
+
+    /// Replaces the TLS library's text for a peer that speaks another protocol.
+    fn describe_handshake(&self, error: io::Error) -> io::Error {
+        if error.kind() != io::ErrorKind::InvalidData {
+            return error;
+        }
+        tracing::debug!(%error, "TLS handshake failed");
+        io::Error::new(error.kind(), format!("{} (TCP) does not answer as a Holdfast sync port", self.to))
     }
 
     async fn in_time<T>(
         &self,
         connecting: impl Future<Output = Result<T, LinkError>>,
     ) -> Result<T, LinkError> {
-        let late = || io::Error::new(io::ErrorKind::TimedOut, format!("nobody answers at {} (TCP)", self.to));
+        let late = || io::Error::new(io::ErrorKind::TimedOut, format!("no answer from {} (TCP)", self.to));
         timeout(TRANSIT, connecting).await.map_err(|_| late())?
     }
 

@@ -43,7 +43,7 @@ impl FromStr for Fingerprint {
     fn from_str(text: &str) -> Result<Self, LinkError> {
         let mut bytes = [0; 32];
         hex::decode_to_slice(text.trim(), &mut bytes)
-            .map_err(|_| LinkError::Tls("a fingerprint has 64 hexadecimal digits".to_owned()))?;
+            .map_err(|_| LinkError::Tls("a fingerprint must have 64 hexadecimal digits".to_owned()))?;
         Ok(Self(bytes))
     }
 }

@@ -28,7 +28,11 @@ impl Program {
     fn words(&self, arguments: &[&str]) -> io::Result<Vec<String>> {
         let text = |path: &Path| {
             let text = path.to_str().filter(|text| !text.contains(char::is_control));
-            let invalid = || io::Error::other(format!("{path:?} is not plain text: use another directory"));
+            let invalid = || {
+                io::Error::other(format!(
+                    "the path {path:?} contains control characters or invalid Unicode: use another directory"
+                ))
+            };
             text.map(str::to_owned).ok_or_else(invalid)
         };
         let mut words = vec![text(&self.executable)?];

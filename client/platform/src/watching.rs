@@ -157,7 +157,10 @@ impl Watching {
             }),
             // More happened than the system remembers.
             other => {
-                tracing::warn!(error = ?other.err(), "not all was heard: the whole directory is looked at");
+                tracing::warn!(
+                    error = other.err().map(tracing::field::display),
+                    "change notifications were lost; rescanning the folder"
+                );
                 unwatched.add(&root);
                 tell(Heard::Anything);
             }
@@ -165,7 +168,8 @@ impl Watching {
         // Each takes one of the few that a user may have.
         self.watcher = None;
         let watcher = notify::recommended_watcher(handler);
-        self.watcher = watcher.inspect_err(|error| tracing::info!(%error, "nothing can be watched")).ok();
+        self.watcher =
+            watcher.inspect_err(|error| tracing::info!(%error, "cannot watch the folder for changes")).ok();
         let was_whole = std::mem::replace(&mut self.is_whole, self.watcher.is_some());
         self.watch(vec![self.directory.clone()], was_whole);
     }
@@ -191,7 +195,7 @@ impl Watching {
         }
         if was_whole && !self.is_whole {
             let hint = if IS_RECURSIVE { "" } else { "; raising fs.inotify.max_user_watches may help" };
-            tracing::warn!("not all of the directory is watched: it is looked at again and again{hint}");
+            tracing::warn!("cannot watch the whole folder for changes; scanning it periodically{hint}");
         }
     }
 }
@@ -207,7 +211,7 @@ fn watch_all(watcher: &mut RecommendedWatcher, tops: Vec<PathBuf>, internal: &Pa
             if let Err(error) = watcher.watch(&directory, RecursiveMode::NonRecursive) {
                 // It may have gone.
                 is_whole &= matches!(error.kind, ErrorKind::PathNotFound);
-                tracing::debug!(%error, "a directory is not watched");
+                tracing::debug!(%error, "cannot watch a subfolder");
                 if matches!(error.kind, ErrorKind::MaxFilesWatch) {
                     return false;
                 }

@@ -119,7 +119,7 @@ impl Choices {
         if let Some(space) = chosen.iter().find(|space| !setup::typed_folder(&space.folder).is_absolute()) {
             let example = setup::default_folder(&space.name);
             return plain(format!(
-                "Give the whole path of the folder for {}, such as {}",
+                "Enter the full path of the folder for {}, such as {}",
                 space.name,
                 example.display()
             ));

@@ -120,7 +120,7 @@ pub fn done(account: &Account, folders: &[Shown], autostart: bool) -> Markup {
         p {
             "Files in these folders are synced in the background"
             @if autostart { ", also after you log in again" }
-            ". The tray icon shows how that stands. You can close this page."
+            ". The tray icon shows the progress. You can close this page."
         }
         @if let Some(web) = &account.web { p { a href=(web) { "Open the web app" } } }
     };

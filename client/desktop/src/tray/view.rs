@@ -139,11 +139,10 @@ fn summary(is_logged_in: bool, status: &Status) -> (State, String) {
 
 /// A question without its advice for the command line.
 fn question(folder: &Shown) -> String {
-    format!(
-        "{}: {}",
-        folder.space,
-        folder.reason.as_deref().and_then(|reason| reason.split(':').next()).unwrap_or_default()
-    )
+    // An older daemon sends only the whole text.
+    let from_reason = || folder.reason.as_deref()?.split(':').next();
+    let summary = folder.question.as_ref().map(|question| question.summary.as_str()).or_else(from_reason);
+    format!("{}: {}", folder.space, summary.unwrap_or_default())
 }
 
 /// The menu items for the question, the failure or the unsynced files of a folder.
@@ -151,7 +150,10 @@ fn troubles(folder: &Shown) -> Vec<Item> {
     let directory = PathBuf::from(&folder.directory);
     if folder.asks {
         let answer = |undo| Action::Confirm { directory: directory.clone(), undo };
-        let answers = vec![button("Restore them", answer(true)), button("Delete them", answer(false))];
+        let answers = match folder.is_space_replaced() {
+            true => vec![button("Upload this folder's files to the new space", answer(false))],
+            false => vec![button("Restore them", answer(true)), button("Delete them", answer(false))],
+        };
         return vec![Item::Submenu(label(&question(folder)), answers)];
     }
     if let Some(reason) =
@@ -230,14 +232,19 @@ impl Notifier {
         for folder in folders {
             if folder.asks && self.asking.insert(folder.directory.clone()) {
                 let body = format!("{}. Answer in the Holdfast menu.", question(folder));
-                news.push(Notification::new("Delete these files?", body));
+                let title = if folder.is_space_replaced() {
+                    "Sync with a different space?"
+                } else {
+                    "Delete these files?"
+                };
+                news.push(Notification::new(title, body));
             } else if ["synced", "problems"].contains(&folder.state.as_str()) {
                 self.asking.remove(&folder.directory);
                 self.undecided.retain(|(directory, path)| {
                     *directory != folder.directory || folder.problems.contains_key(path)
                 });
             }
-            let held = folder.problems.iter().filter(|(_, why)| *why == holdfast_client_engine::engine::HELD);
+            let held = folder.problems.iter().filter(|(path, _)| folder.is_held(path));
             let new: Vec<_> = held
                 .filter(|(path, _)| self.undecided.insert((folder.directory.clone(), (*path).clone())))
                 .collect();
@@ -254,6 +261,7 @@ impl Notifier {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use holdfast_client_engine::question::{Question, QuestionKind};
 
     fn folder(state: &str, asks: bool) -> Shown {
         let reason = Some(
@@ -313,5 +321,16 @@ mod tests {
         let entries =
             [entry(3, "deleted-here", "gone"), entry(2, DOWNLOADED, "x.app/run"), entry(1, UPLOADED, "gone")];
         assert_eq!(recent(&entries), [button("run", Action::OpenFolder("/d".into()))]);
+    }
+
+    #[test]
+    fn a_replaced_space_is_not_presented_as_a_deletion() {
+        let (summary, advice) = ("a:b was replaced".to_owned(), "run a command".to_owned());
+        let question = Some(Question { kind: QuestionKind::SpaceReplaced, summary, advice });
+        let folder = Shown { question, ..folder("stopped", true) };
+        let upload = Action::Confirm { directory: "/d".into(), undo: false };
+        let answers = vec![button("Upload this folder's files to the new space", upload)];
+        assert_eq!(troubles(&folder), [Item::Submenu("docs: a:b was replaced".to_owned(), answers)]);
+        assert_eq!(Notifier::default().news(&[folder], &[])[0].title, "Sync with a different space?");
     }
 }

@@ -142,7 +142,7 @@ impl Disk {
     /// Removes what was written aside and is not needed.
     pub fn discard(&self, temporary: &Temporary) {
         if let Err(error) = self.internal(TMP).and_then(|tmp| tmp.remove_file(&temporary.name)) {
-            tracing::debug!(%error, "a temporary file is left");
+            tracing::debug!(%error, "cannot delete a temporary file");
         }
     }
 
@@ -201,7 +201,9 @@ impl Disk {
     pub fn reserve(&self, bytes: u64) -> io::Result<Room<'_>> {
         let free = self.system.free()?.saturating_sub(self.promised.load(Ordering::Relaxed));
         if free < bytes {
-            let text = format!("the disk has {free} bytes left, and {bytes} are needed: make room");
+            let text = format!(
+                "not enough disk space: {bytes} bytes are needed and {free} are free. Free up space on this disk"
+            );
             return Err(io::Error::new(io::ErrorKind::StorageFull, text));
         }
         self.promised.fetch_add(bytes, Ordering::Relaxed);

@@ -21,7 +21,7 @@ impl Engine {
             match self.means.disk.grow() {
                 Ok(age) => self.store.grow(age)?,
                 // It is as old as it was.
-                Err(error) => tracing::debug!(%error, "the directory's age is not written"),
+                Err(error) => tracing::debug!(%error, "cannot update .holdfast/age"),
             }
         }
         Ok(())
@@ -36,7 +36,7 @@ pub(super) fn recognize(disk: &Disk, store: &Store) -> Result<bool> {
     let is_another = store.is_of_another(born_ns, age)?;
     if is_another {
         // What it lacks was not deleted, and what is old in it is not the newest.
-        tracing::warn!(path = %disk.path().display(), "the directory was put back from a copy: it is merged");
+        tracing::warn!(path = %disk.path().display(), "folder was restored from a backup; merging it with the server");
         store.forget()?;
         store.grow(age)?;
     }

@@ -3,6 +3,7 @@
 use super::{Dirty, Engine, Passed};
 use crate::{
     error::{Error, Result},
+    question::{Question, QuestionKind},
     store::Brake,
 };
 use futures::future::select;
@@ -49,7 +50,7 @@ impl Engine {
     }
 
     /// Syncs every change that needs no deletion. When none is left, the pass ends with the question.
-    pub(super) async fn sync_while_asking(&mut self, question: String) -> Result<Passed> {
+    pub(super) async fn sync_while_asking(&mut self, question: Question) -> Result<Passed> {
         self.waits = false;
         if self.store.has_deletions_alone()? {
             return Err(Error::Unconfirmed(question));
@@ -79,7 +80,7 @@ impl Engine {
     }
 
     /// What is asked before so many nodes are deleted from a side: where they are too many, or `in_any_case`.
-    fn word_question(&self, side: Side, now: i64, in_any_case: bool) -> Result<Option<String>> {
+    fn word_question(&self, side: Side, now: i64, in_any_case: bool) -> Result<Option<Question>> {
         let (there, here) = self.store.deleted(self.means.disk.now_ns())?;
         let before = if side == Side::Remote { there } else { here };
         let count = now + before;
@@ -96,24 +97,23 @@ impl Engine {
         if !in_any_case && !is_much {
             return Ok(None);
         }
-        let asked = format!(
-            "{now} of {} files and directories would be deleted {place}: if that is meant, \"hf sync confirm\", and \
-             \"hf sync confirm --undo\" if they are to come back",
-            all - before
-        );
+        let summary = format!("{now} of {} files and folders would be deleted {place}", all - before);
+        let answers = "run \"hf sync confirm\" to delete them, or \"hf sync confirm --undo\" to restore them";
         let kept = match (self.versioned, side) {
-            (true, _) => "\"hf trash\" lists them, and \"hf restore --at\" brings them back",
+            (true, _) => "\"hf trash\" lists them, and \"hf restore --at\" restores them",
             (false, Side::Local) => "they are in .holdfast/trash",
             (false, Side::Remote) => {
-                "this bucket keeps no versions; other devices have them in .holdfast/trash"
+                "this space keeps no versions, but other devices have them in .holdfast/trash"
             }
         };
-        Ok(Some(match before {
-            0 => asked,
+        let advice = match before {
+            0 => answers.to_owned(),
             _ => format!(
-                "{asked}. {before} more went in the last ten minutes, and do not come back by that: {kept}"
+                "{answers}. {before} more were already deleted in the last ten minutes, and --undo will not restore \
+                 those: {kept}"
             ),
-        }))
+        };
+        Ok(Some(Question { kind: QuestionKind::MassDeletion, summary, advice }))
     }
 
     /// Takes note of what a pass has deleted, which was to delete so much on the server and here.

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use std::io::ErrorKind;
 
 /// Why a file is not synced that both sides changed.
-pub const HELD: &str = "both sides changed it: \"hf conflicts resolve\"";
+pub const HELD: &str = "changed both here and on the server: choose a version with \"hf conflicts resolve\"";
 
 /// Names that are tried for a copy.
 const NAMES_TRIED: u32 = 1000;
@@ -54,17 +54,17 @@ impl Engine {
     /// Where there is no such conflict, and where a copy cannot be made.
     pub fn resolve(&mut self, names: &[Vec<u8>], keep: Keep) -> Result<()> {
         let Some(at) = self.store.local_named(names)? else {
-            return plain(format!("there is no {}", shown(names)));
+            return plain(format!("{} was not found in the synced folder", shown(names)));
         };
         if self.store.why(at)?.as_deref() != Some(HELD) {
             return plain(format!(
-                "nobody has to decide about {}: \"hf conflicts\" lists the files that have a conflict",
+                "{} has no conflict: \"hf conflicts\" lists the files that have one",
                 shown(names)
             ));
         }
         let (here, there) = (self.store.local(at)?, self.store.seen(at)?.unwrap_or_default());
         let (Some(here), Some(there)) = (here.and_then(|local| local.node()), there) else {
-            return plain(format!("{} was changed meanwhile: look again", shown(names)));
+            return plain(format!("{} has just changed: check it and try again", shown(names)));
         };
         self.set_aside(names, keep)?;
         // What both are said to have had is what the one has that gives way.
@@ -108,7 +108,7 @@ impl Engine {
             match self.means.disk.relocate(&names, &free) {
                 // Somebody else may have been there meanwhile.
                 Err(error) if ![ErrorKind::NotFound, ErrorKind::AlreadyExists].contains(&error.kind()) => {
-                    tracing::warn!(%error, path = shown(&names), "it cannot be renamed");
+                    tracing::warn!(%error, path = shown(&names), "cannot rename a folder to a conflicted copy");
                 }
                 Ok(_) | Err(_) => {
                     self.dirty.add(names);
@@ -139,14 +139,14 @@ impl Engine {
     /// Where nothing is, and a conflicted copy of something may be.
     fn place_for_copy(&self, names: &[Vec<u8>], is_directory: bool) -> Result<Names> {
         let Some((name, above)) = names.split_last() else {
-            return plain("a synced directory has no copies");
+            return plain("the synced folder itself cannot have a conflicted copy");
         };
         let label = self.label();
         let place = |number| -> Names {
             above.iter().cloned().chain([conflicted(name, is_directory, &label, number)]).collect()
         };
         let free = (1..NAMES_TRIED).map(place).find(|place| matches!(self.means.disk.stat(place), Ok(None)));
-        free.map_or_else(|| plain("there are too many copies of it already"), Ok)
+        free.map_or_else(|| plain("the file has too many conflicted copies: delete some of them"), Ok)
     }
 
     /// What the names of conflicted copies say of who made them.

@@ -98,7 +98,9 @@ impl Engine {
             match disk.touch_directory(&due.names, there) {
                 Ok(kept) => due.here = kept,
                 // It is somebody else's, or the disk keeps no times.
-                Err(error) => tracing::debug!(%error, path = shown(&due.names), "it keeps its time"),
+                Err(error) => {
+                    tracing::debug!(%error, path = shown(&due.names), "cannot set the modification time")
+                }
             }
         }
         disk.together(false);

@@ -238,7 +238,7 @@ impl Means {
         }
         match is_it(&data) {
             // Nobody cuts a link otherwise.
-            false if wanted.file.link => Err(Error::Damaged(format!("what was received of {path}"))),
+            false if wanted.file.link => Err(Error::Damaged(format!("the downloaded data of {path}"))),
             is_it => Ok(is_it.then_some(data)),
         }
     }
@@ -254,10 +254,10 @@ impl Means {
     async fn fetch_chunks(&self, wanted: &Wanted, path: &str) -> Result<Temporary> {
         let listed = self.api.manifest(&self.space, &wanted.key, Some(wanted.of)).await?;
         if Content(content_of(listed.chunks.iter().copied())) != wanted.content {
-            return Err(Error::Damaged(format!("the server's list of the chunks of {path}")));
+            return Err(Error::Damaged(format!("the server's chunk list for {path}")));
         }
         if wanted.file.link {
-            return plain(format!("{path} is a link that is longer than links can be"));
+            return plain(format!("{path}: the target of this symbolic link is too long"));
         }
         let (out, there, start) = partial::open(&self.disk, wanted.of, &listed.chunks).map_err(at(path))?;
         let chunks = &listed.chunks[there..];

@@ -3,6 +3,7 @@
 use super::{Dirty, Engine, left::bring_back, strategy};
 use crate::{
     error::{Error, Result},
+    question::{Question, QuestionKind},
     state::Remote,
     store::Life,
 };
@@ -100,10 +101,13 @@ impl Engine {
     fn check_same(&self, known: u64, found: u64) -> Result<()> {
         match known == 0 || known == found || self.confirmed {
             true => Ok(()),
-            false => Err(Error::Unconfirmed(format!(
-                "{} was deleted or renamed, and another space has its name: if all that is here is to go there, \"hf sync confirm\"",
-                self.root.space
-            ))),
+            false => Err(Error::Unconfirmed(Question {
+                kind: QuestionKind::SpaceReplaced,
+                summary: format!("{} was deleted or renamed, and a different one now has its name", self.root.space),
+                advice: "it may belong to another user. Run \"hf sync confirm\" to upload all files of this folder to it \
+                         and download its files, or \"hf sync remove\" to stop syncing"
+                    .to_owned(),
+            })),
         }
     }
 

@@ -16,7 +16,9 @@ const RECOVERED_MAX: u32 = 1000;
 fn left(disk: &Disk) -> Vec<(Names, Stat)> {
     let aside = [INTERNAL.to_vec(), b"aside".to_vec()];
     let left = disk.entries(&aside).and_then(Iterator::collect::<std::io::Result<Vec<_>>>);
-    let left = left.inspect_err(|error| tracing::warn!(%error, "what was left aside cannot be looked for"));
+    let left = left.inspect_err(
+        |error| tracing::warn!(%error, "cannot list .holdfast/aside for files from interrupted renames"),
+    );
     left.into_iter().flatten().map(|(name, stat)| ([&aside[..], &[name]].concat(), stat)).collect()
 }
 
@@ -69,7 +71,7 @@ pub fn bring_back(disk: &Disk, store: &Store) -> Result<()> {
         };
         let back = home.is_some_and(|home| disk.relocate(&from, &home).is_ok());
         if !back && let Err(error) = recover(disk, &from) {
-            tracing::error!(%error, "a file is left in .holdfast/aside");
+            tracing::error!(%error, "cannot recover a file from an interrupted rename; it is in .holdfast/aside");
         }
     }
     Ok(())

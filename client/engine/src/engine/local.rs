@@ -15,22 +15,22 @@ use holdfast_client_sync::{Content, Id, Node, Place, Side, Step, Tree, Trees};
 use std::{collections::BTreeMap, io};
 
 /// Why something does not come that is called like another, but for upper and lower case.
-pub(super) const TWIN: &str =
-    "this disk does not tell its name from that of another file or directory: rename one of them";
+pub(super) const TWIN: &str = "the name differs from another only in case or accent encoding, which this file \
+    system ignores: rename one of them";
 
 /// Why nothing comes that is in a directory which does not.
-pub(super) const UNMADE: &str = "its directory cannot be made here";
+pub(super) const UNMADE: &str = "its parent folder cannot be created on this computer";
 
 /// Why something does not come to a memory card.
-const UNNAMEABLE: &str = "this disk takes only names that Windows takes: rename it on another device";
+const UNNAMEABLE: &str = "this file system allows only names that are valid on Windows: rename it in the web app or on another device";
 
 /// Why something does not come whose name something has that is not synced.
-const OCCUPIED: &str = "something that is ignored, or not synced, has its name here: rename or remove one of them, or ignore it no more";
+const OCCUPIED: &str =
+    "an ignored or unsynced local item has the same name: rename or remove one of them, or stop ignoring it";
 
 /// Why a directory that was deleted on the server stays. The first is a problem, and the second is only a note.
-const HOLDS_UNSENT: &str = "was deleted elsewhere, and stays for what is in it that is not synced";
-pub(super) const HOLDS_IGNORED: &str =
-    "was deleted elsewhere, and stays on this computer for the ignored files there";
+const HOLDS_UNSENT: &str = "deleted on the server, but kept here because it contains unsynced files";
+pub(super) const HOLDS_IGNORED: &str = "deleted on the server, but kept here because of ignored files";
 
 /// Bytes of files that are prepared together.
 const WINDOW_BYTES: u64 = 256 << 20;
@@ -171,7 +171,8 @@ impl Engine {
             self.late.insert(id);
             self.store.call_for(heir)?;
         } else if let Some(why) = self.state.problems.get(&heir) {
-            let why = format!("it was replaced elsewhere, and stays until the other comes: {why}");
+            let why =
+                format!("replaced on the server, but kept until the replacement can be downloaded: {why}");
             self.state.problems.insert(id, why);
         }
         Ok(())
@@ -231,7 +232,7 @@ impl Engine {
         } else {
             self.on_disk(step, id, here, goal, &mut ready)
         };
-        tracing::debug!(at = shown(&about), ?step, done = ?done.as_ref().map(drop), "a step on the disk");
+        tracing::debug!(at = shown(&about), ?step, done = ?done.as_ref().map(drop), "applied a local change");
         if let Some(left) = ready {
             self.means.disk.leave(&left);
         }
@@ -310,10 +311,10 @@ impl Engine {
         }
         match removed {
             Err(error) if is_occupied(&error) && self.has_leftovers(id)? => {
-                plain(format!("{} {HOLDS_UNSENT}", shown(here)))
+                plain(format!("{}: {HOLDS_UNSENT}", shown(here)))
             }
             Err(error) if is_occupied(&error) && self.has_unsynced_alone(id, here) => {
-                plain(format!("{} {HOLDS_IGNORED}", shown(here)))
+                plain(format!("{}: {HOLDS_IGNORED}", shown(here)))
             }
             removed => removed.map_err(|error| self.explain(error, Some(here), here)),
         }
@@ -339,6 +340,10 @@ impl Engine {
             AlreadyExists, CrossesDevices, DirectoryNotEmpty, InvalidFilename, InvalidInput, NotFound,
         };
         let disk = &self.means.disk;
+        // `ENAMETOOLONG`. Names that are invalid on Windows never get here.
+        if error.kind() == InvalidFilename || disk.is_too_long(about) {
+            return Error::File(shown(about), io::Error::new(InvalidFilename, TOO_LONG));
+        }
         let is_there = |names: &[Vec<u8>]| names.is_empty() || disk.stat(names).is_ok_and(|it| it.is_some());
         // FAT and NTFS refuse such names, and do not say why.
         let is_unnameable = || {
@@ -354,9 +359,6 @@ impl Engine {
             OCCUPIED
         } else if [NotFound, InvalidInput].contains(&error.kind()) && is_unnameable() {
             UNNAMEABLE
-        } else if error.kind() == InvalidFilename {
-            // `ENAMETOOLONG`. Names that are invalid on Windows never get here.
-            TOO_LONG
         } else if error.kind() == CrossesDevices {
             MOUNTED
         } else if is_overtaken {
@@ -423,7 +425,8 @@ impl Engine {
             (Step::Move { .. }, Some(here), Some(goal)) => {
                 let is_directory = self.state.trees.local.is_directory(id);
                 if is_directory && self.would_show(&here, &goal) {
-                    let text = "has another name elsewhere, and holds what .hfignore leaves out: add the new path there";
+                    let text = "was renamed on the server, but its ignored files would be uploaded under the new \
+                        name: add the new path to .hfignore";
                     return plain(format!("{} {text}", shown(&here)));
                 }
                 let known = self.known(id, &here);
@@ -463,7 +466,7 @@ impl Engine {
                     return self.remove_directory(id, &here).map(|()| None);
                 }
                 if self.hides_files(&here) {
-                    return plain(format!("{} {HOLDS_IGNORED}", shown(&here)));
+                    return plain(format!("{}: {HOLDS_IGNORED}", shown(&here)));
                 }
                 match self.means.disk.remove_file(&here, expected()?, self.versioned).map_err(failed)? {
                     true => Ok(None),

@@ -26,7 +26,7 @@ impl Engine {
     /// Where that is too little, or the database fails.
     pub fn limit_memory(&mut self, mib: u32) -> Result<()> {
         if mib < LEAST_MIB {
-            return plain(format!("HF_MEMORY_MIB is {LEAST_MIB} at least"));
+            return plain(format!("HF_MEMORY_MIB must be at least {LEAST_MIB}"));
         }
         let cache_mib = CACHE_MIB.min(mib / CACHE_SHARE);
         self.merged_max = (mib - FIXED_MIB - cache_mib) as usize * ((1 << 20) / NODE_BYTES);

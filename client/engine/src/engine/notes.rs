@@ -82,7 +82,14 @@ impl Engine {
                 // What is not read, and nobody knows why, is being written: it is read soon.
                 None if is_same && !is_new && !unread.contains(&id) => self.store.close(id)?,
                 why => {
-                    tracing::trace!(?id, ?here, ?there, why, unread = unread.contains(&id), "it stays open");
+                    tracing::trace!(
+                        ?id,
+                        ?here,
+                        ?there,
+                        why,
+                        unread = unread.contains(&id),
+                        "item still pending"
+                    );
                     self.store.leave(id, pass, tried.contains(&id), why)?;
                 }
             }

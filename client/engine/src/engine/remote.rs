@@ -419,7 +419,7 @@ impl Engine {
             }
         };
         for ((step, change), outcome) in steps.iter().zip(&changes).zip(&outcomes) {
-            tracing::debug!(?step, ?outcome, "a step on the server");
+            tracing::debug!(?step, ?outcome, "applied a change on the server");
             self.report(Side::Remote, step);
             self.committed(step, change, outcome, becoming);
         }
@@ -515,7 +515,7 @@ impl Engine {
         let changed = || Error::Changed(shown(names));
         let before = look().ok_or_else(changed)?;
         if let Err(error) = self.set_aside(names, Keep::Both) {
-            tracing::warn!(%error, "what may not be changed cannot be copied, and stays as it is");
+            tracing::warn!(%error, "cannot save a refused edit as a conflicted copy; leaving the file unchanged");
             return Ok(false);
         }
         if look() == Some(before) { Ok(true) } else { Err(changed()) }

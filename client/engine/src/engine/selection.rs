@@ -18,7 +18,8 @@ use std::{
 };
 
 /// Why something stays that is where nothing is selected.
-const UNSYNCED: &str = "it was changed, and is in a directory that is not selected here: select that, by the name that it has now, or move it elsewhere";
+const UNSYNCED: &str = "changed inside an unselected folder: run \"hf sync select\" with that folder's current \
+    name, or move this item out of it";
 
 /// Whether a directory is among others: it may have got another name since, or have become another node of the server's.
 fn is_among(others: &Unselected, path: &[u8], node: Option<NodeId>) -> bool {
@@ -39,12 +40,12 @@ pub(super) fn reconcile(disk: &Disk, store: &Store) -> Result<()> {
                 {
                     continue;
                 }
-                tracing::warn!(path = %String::from_utf8_lossy(path), "it is not selected, and the database did not know");
+                tracing::warn!(path = %String::from_utf8_lossy(path), "restoring an unselected folder that the sync database lacked");
                 store.unselect_unseen(path, *node)?;
             }
             for (path, _) in known.iter().filter(|(path, node)| !is_among(&kept, path, **node)) {
                 if let Err(error) = store.select(&names_in(path), true) {
-                    tracing::warn!(%error, "it is selected, and the database does not know");
+                    tracing::warn!(%error, "cannot record a selected folder in the sync database");
                 }
             }
             Ok(())
@@ -64,11 +65,11 @@ impl Engine {
             // What happened there until now counts.
             self.dirty = Dirty::All;
             if !self.look(false)? {
-                return plain(".hfignore is being changed: say it again in a moment");
+                return plain(".hfignore is being changed: try again in a moment");
             }
             if self.has_unsent_deletion(names)? {
                 return plain(
-                    "something was deleted there, and is not yet on the server: wait for that (\"hf sync wait\"), and say it again",
+                    "a deletion in this folder has not been synced yet: run \"hf sync wait\", then try again",
                 );
             }
         }
@@ -79,7 +80,7 @@ impl Engine {
             if let (None, Some(above)) = (unselected.remove(&path), unselected.keys().find(is_above)) {
                 let above = shown(&names_in(above));
                 return plain(format!(
-                    "it is in {above}, which is not selected: select that, and unselect the rest of it"
+                    "the parent folder {above} is not selected: select it, then unselect the subfolders that you do not want"
                 ));
             }
         } else {

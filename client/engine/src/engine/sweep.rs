@@ -63,7 +63,7 @@ impl Engine {
                     break;
                 }
                 let due = self.without_hidden(&due, pass)?;
-                tracing::debug!(?side, count = due.len(), "deletions alone");
+                tracing::debug!(?side, count = due.len(), "applying deletions");
                 let done = self.store.to_do_of(&due)?;
                 self.remove(side, due, pass).await?;
                 self.set_left(self.left.without(done));

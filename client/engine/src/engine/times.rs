@@ -75,7 +75,7 @@ impl Engine {
                 return self.note(id, &names, &Error::Changed(shown(&names)));
             }
             // It is somebody else's, or the disk keeps no times.
-            Err(error) => tracing::debug!(%error, path = shown(&names), "it keeps its time"),
+            Err(error) => tracing::debug!(%error, path = shown(&names), "cannot set the modification time"),
         }
         self.state.timed.insert(id);
     }
@@ -102,7 +102,8 @@ impl Engine {
             // A viewer's stays on the device.
             (Some(Code::Denied), [(node, _)]) => drop(self.state.timed.insert(Id::Known(*node))),
             (Some(Code::Invalid), [_]) | (Some(Code::Malformed), _) => {
-                let why = format!("the server does not take its time, and may need an upgrade: {error}");
+                let why =
+                    format!("the server refused the modification time, and may need an upgrade: {error}");
                 self.state.problems.extend(files.iter().map(|(node, _)| (Id::Known(*node), why.clone())));
             }
             (Some(Code::Overtaken | Code::Denied | Code::Invalid), _) => {

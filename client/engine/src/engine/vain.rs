@@ -67,6 +67,7 @@ impl Engine {
         let lasts = if let Error::File(_, why) = error {
             let kinds = [
                 ErrorKind::FileTooLarge,
+                ErrorKind::InvalidFilename,
                 ErrorKind::QuotaExceeded,
                 ErrorKind::PermissionDenied,
                 ErrorKind::ReadOnlyFilesystem,

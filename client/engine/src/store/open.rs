@@ -124,7 +124,7 @@ impl Store {
     /// Says of a node that it was looked at, whether it was tried in vain, and why it is not synced, if that is known.
     pub fn leave(&self, id: Id, pass: i64, tried: bool, why: Option<&str>) -> Result<()> {
         let sql = "INSERT INTO open VALUES (?1, ?2, ?3, ?4) ON CONFLICT (id) DO UPDATE SET pass = ?2,
-            tries = tries + ?3, why = coalesce(?4, iif(tries >= ?5, 'it changes all the time', NULL))";
+            tries = tries + ?3, why = coalesce(?4, iif(tries >= ?5, 'the file keeps changing: it will be retried later', NULL))";
         self.execute(sql, params![number(id), pass, tried, why, TRIES_MAX]).map(drop)
     }
 

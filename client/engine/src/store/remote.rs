@@ -186,8 +186,8 @@ impl Store {
                 Ok(Some(directory)) if directory.kind.is_directory() && above.insert(at) => {
                     directory.place.parent
                 }
-                Ok(_) => return Ok(Err("its directory is not known")),
-                Err(_) => return Ok(Err("its directory is not synced")),
+                Ok(_) => return Ok(Err("its parent folder has not been received from the server yet")),
+                Err(_) => return Ok(Err("its parent folder is not synced")),
             };
         }
         Ok(Ok(Some(node)))
@@ -198,7 +198,7 @@ impl Store {
         let Some(remote) = self.remote(id)? else { return Ok(Ok(None)) };
         match remote.node() {
             Ok(node) if self.remote_at(&node.place)? == Some(id) => Ok(Ok(Some(node))),
-            Ok(_) => Ok(Err("another file or directory has its name")),
+            Ok(_) => Ok(Err("another file or folder on the server has the same name: rename one of them")),
             Err(why) => Ok(Err(why)),
         }
     }

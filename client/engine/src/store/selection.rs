@@ -108,7 +108,7 @@ impl Store {
                 self.count_unselected()?;
                 return self.keep_durably();
             }
-            return plain(format!("the space has no directory {}", shown(names)));
+            return plain(format!("the space has no folder {}", shown(names)));
         };
         self.rename_unselected()?;
         match selected {

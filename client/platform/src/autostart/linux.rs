@@ -13,7 +13,7 @@ const DESKTOP_ENTRY: &str = "autostart/hf.desktop";
 
 fn config(file: &str) -> io::Result<PathBuf> {
     let config = paths::from_environment("XDG_CONFIG_HOME").or_else(|| Some(paths::home()?.join(".config")));
-    Ok(config.ok_or_else(|| io::Error::other("there is no home directory: set HOME"))?.join(file))
+    Ok(config.ok_or_else(|| io::Error::other("cannot find your home directory: set HOME"))?.join(file))
 }
 
 fn is_foreign_unit() -> io::Result<bool> {

@@ -8,7 +8,7 @@ const DAEMON: &str = "holdfast.hf.daemon";
 const TRAY: &str = "holdfast.hf.tray";
 
 fn agent_path(label: &str) -> io::Result<PathBuf> {
-    let home = paths::home().ok_or_else(|| io::Error::other("there is no home directory: set HOME"))?;
+    let home = paths::home().ok_or_else(|| io::Error::other("cannot find your home directory: set HOME"))?;
     Ok(home.join(format!("Library/LaunchAgents/{label}.plist")))
 }
 

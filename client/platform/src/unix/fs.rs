@@ -60,12 +60,14 @@ pub fn open_partial(path: &Path, executable: bool) -> io::Result<File> {
     // Its name can be guessed, and other users may write to the directory.
     let is_ours = found.is_file() && found.nlink() == 1 && found.uid() == rustix::process::geteuid().as_raw();
     if !is_new && !is_ours {
-        return Err(io::Error::other("it is in the way of the download: remove it"));
+        return Err(io::Error::other(
+            "the download needs this name for a temporary file: remove the existing item",
+        ));
     }
     // The process that had the lock may have finished the file and renamed it.
     match file.try_lock().is_ok() && path.symlink_metadata().is_ok_and(|now| now.ino() == found.ino()) {
         true => Ok(file),
-        false => Err(io::Error::other("another hf fetches the same file")),
+        false => Err(io::Error::other("another hf process is downloading the same file")),
     }
 }
 

@@ -43,7 +43,9 @@ pub fn open_partial(path: &Path, _executable: bool) -> io::Result<File> {
     let file = options.share_mode(FILE_SHARE_DELETE).custom_flags(FILE_FLAG_OPEN_REPARSE_POINT).open(path)?;
     match file.metadata()?.is_file() {
         true => Ok(file),
-        false => Err(io::Error::other("it is in the way of the download: remove it")),
+        false => Err(io::Error::other(
+            "the download needs this name for a temporary file: remove the existing item",
+        )),
     }
 }
 

@@ -76,7 +76,7 @@ fn a_deleted_folder_is_restored_without_a_time_and_times_are_local() {
     a.wait();
     assert_eq!(a.tree(), ["trip/", "trip/day/", "trip/day/two=text", "trip/one=text"]);
     assert!(in_folder(&a, &["restore", "docs", "--at", "0s"]).contains("+09:00"));
-    assert!(a.refused(&["restore", "docs/never"]).contains("there is no docs/never"));
+    assert!(a.refused(&["restore", "docs/never"]).contains("docs/never was not found"));
 }
 
 #[test]

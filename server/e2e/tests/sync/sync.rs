@@ -191,7 +191,7 @@ fn absence_is_not_deletion() {
     fs::rename(&a.root, &away).expect("it is moved");
     fs::create_dir(&a.root).expect("it is made");
     a.start();
-    eventually("it says so", || a.run(&["sync", "status"]).contains("is its disk mounted?"));
+    eventually("it says so", || a.run(&["sync", "status"]).contains("Check that its disk is mounted"));
     b.wait();
     assert_eq!(b.tree().len(), 80);
     a.kill();
@@ -250,7 +250,7 @@ fn what_is_not_synced_is_listed_with_its_reason() {
     a.write(".hfignore", "*.tmp\n");
     let answer = a.refused(&["sync", "wait", "--timeout", "60"]);
     assert!(answer.contains("1 file is not synced"), "{answer}");
-    assert!(a.run(&["sync", "status"]).contains("pipe: it is no file, directory or link"));
+    assert!(a.run(&["sync", "status"]).contains("pipe: not a regular file or folder"));
     b.wait();
     assert_eq!(b.tree(), [".hfignore=*.tmp\n", "good=good"]);
     assert_eq!(a.run(&["sync", "ignored", &a.root.display().to_string()]), "draft.tmp: *.tmp\n");
@@ -276,7 +276,7 @@ fn files_are_kept_without_a_directory_too() {
     assert!(listed("box/other").starts_with("6 B ") && listed("box/other").ends_with(" moved"));
     assert!(listed("box").ends_with(" other/"));
     assert_eq!(listed("box/other/moved"), listed("box/other"));
-    assert!(a.refused(&["ls", "box/nowhere"]).contains("there is no box/nowhere"));
+    assert!(a.refused(&["ls", "box/nowhere"]).contains("box/nowhere was not found"));
     let versions = a.run(&["versions", "box/other/moved"]);
     assert_eq!(versions.lines().count(), 2, "history goes with the file: {versions}");
     let first =
@@ -302,13 +302,13 @@ fn whole_directories_are_copied_and_deleted_without_a_synced_one() {
     fs::write(tree.join("in/side/large"), common::noise(1, 3 << 20)).expect("it is written");
     symlink("in/7", tree.join("link")).expect("it is made");
     let from = tree.display().to_string();
-    assert!(a.refused(&["cp", &from, "box:"]).contains("is no file"));
+    assert!(a.refused(&["cp", &from, "box:"]).contains("is a folder: use"));
     a.run(&["cp", "--recursive", &from, "box:"]);
     // What programs call so is no name of a file, and leads nowhere.
     world.client().put("/box/tree/in/../../out", b"not here");
     let back = a.home.join("back").display().to_string();
     let said = a.refused(&["cp", "-r", "box:tree", &back]);
-    assert!(said.contains(".. in tree/in is no name of a file here"), "{said}");
+    assert!(said.contains("skipped .. in tree/in: the name is not valid"), "{said}");
     let same = Command::new("diff").args(["-r", "--no-dereference", &from, &back]).output().expect("it ends");
     assert!(same.status.success(), "{}", String::from_utf8_lossy(&same.stdout));
     assert!(!a.home.join("out").exists());
@@ -318,7 +318,7 @@ fn whole_directories_are_copied_and_deleted_without_a_synced_one() {
     assert_eq!(a.run(&["ls", "box"]), "");
     assert!(a.run(&["trash", "box"]).lines().count() > 1200, "all of it can be had again");
     a.run(&["cp", "-r", &from, "box:"]);
-    assert!(a.refused(&["spaces", "delete", "box"]).contains("has files"));
+    assert!(a.refused(&["spaces", "delete", "box"]).contains("box is not empty"));
     let bob = {
         world.operate(&["user", "create", "bob", "--password-stdin"]);
         world.device_of("bob", "bobs")
@@ -414,7 +414,7 @@ fn a_revoked_device_and_a_stranger_get_nothing() {
 fn two_daemons_on_one_state_are_refused() {
     let world = World::new();
     let [a] = world.devices(["laptop"]);
-    assert!(a.refused(&["daemon"]).contains("another daemon runs already"));
+    assert!(a.refused(&["daemon"]).contains("another daemon is already running"));
 }
 
 #[test]

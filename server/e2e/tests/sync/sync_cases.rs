@@ -34,7 +34,7 @@ fn what_is_no_file_is_left_alone() {
     b.wait();
     let status = a.run(&["sync", "status"]);
     for name in ["fifo", "socket"] {
-        assert!(status.contains(&format!("{name}: it is no file, directory or link")), "{status}");
+        assert!(status.contains(&format!("{name}: not a regular file or folder")), "{status}");
         assert!(!b.has(name) && a.has(name));
     }
     for name in ["out", "loop", "here"] {
@@ -247,10 +247,10 @@ fn a_root_that_is_renamed_or_gone_deletes_nothing() {
     let moved = world.dir.path().join("renamed");
     fs::rename(&a.root, &moved).expect("it is renamed");
     let answer = a.refused(&["sync", "wait", "--timeout", "60"]);
-    assert!(answer.contains("is its disk mounted") || answer.contains("the folder is missing"), "{answer}");
+    assert!(answer.contains("its disk is mounted") || answer.contains("the folder is missing"), "{answer}");
     // An empty one stands where it was, as under a disk that is not mounted.
     fs::create_dir(&a.root).expect("it is made");
-    assert!(a.refused(&["sync", "wait", "--timeout", "60"]).contains("is its disk mounted"));
+    assert!(a.refused(&["sync", "wait", "--timeout", "60"]).contains("its disk is mounted"));
     b.wait();
     assert_eq!(b.read("file"), "kept");
     a.kill();

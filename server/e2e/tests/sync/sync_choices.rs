@@ -39,7 +39,7 @@ fn a_conflict(world: &World) -> [Device; 2] {
         (a.read("plan.txt").as_str(), b.read("plan.txt").as_str()),
         ("from the laptop", "from the desk")
     );
-    assert!(b.run(&["conflicts"]).contains("plan.txt: kept apart"));
+    assert!(b.run(&["conflicts"]).contains("plan.txt: changed on both sides"));
     [a, b]
 }
 
@@ -88,7 +88,7 @@ fn a_conflict_that_is_kept_apart_is_decided_for_mine() {
     assert_eq!(a.run(&["versions", "docs/plan.txt"]).lines().count(), 3, "the other is an older version");
     assert_eq!(b.run(&["conflicts"]), "");
     let none = b.root.join("plan.txt").display().to_string();
-    assert!(b.refused(&["conflicts", "resolve", &none, "--keep", "both"]).contains("nobody has to decide"));
+    assert!(b.refused(&["conflicts", "resolve", &none, "--keep", "both"]).contains("has no conflict:"));
 }
 
 #[test]
@@ -114,7 +114,10 @@ fn a_conflict_that_is_kept_apart_is_decided_for_both() {
     agree(&[&a, &b]);
     assert_eq!(a.read("plan.txt"), "from the laptop");
     let copies = a.run(&["conflicts"]);
-    assert!(copies.contains("plan (conflicted copy, desk, ") && copies.contains(": a copy"), "{copies}");
+    assert!(
+        copies.contains("plan (conflicted copy, desk, ") && copies.contains(": conflicted copy"),
+        "{copies}"
+    );
     assert!(a.tree()[0].ends_with("=from the desk, later"), "{:?}", a.tree());
     assert_eq!(a.tree().len(), 2);
 }
@@ -156,7 +159,7 @@ fn what_is_not_selected_leaves_the_device_and_nothing_else() {
     assert!(b.has("cinema/new") && b.has("cinema/one") && b.has("cinema/6/6"));
     assert!(
         b.refused(&["sync", "unselect", &b.root.join("nothing").display().to_string()])
-            .contains("no directory")
+            .contains("has no folder")
     );
 }
 
@@ -175,8 +178,7 @@ fn what_was_changed_stays_where_nothing_is_selected() {
     select(&b, "unselect", "films");
     assert!(b.refused(&["sync", "wait", "--timeout", "60"]).contains("not synced"));
     let status = b.run(&["sync", "status"]);
-    let listed =
-        |file: &str| status.contains(&format!("films/{file}: it was changed, and is in a directory that"));
+    let listed = |file: &str| status.contains(&format!("films/{file}: changed inside an unselected folder"));
     assert!(listed("one") && listed("three") && !listed("two"), "{status}");
     assert_eq!(b.tree(), ["films/", "films/one=the only copy", "films/three=another only copy"]);
     // It is synced as soon as it may be.
@@ -208,7 +210,7 @@ fn what_was_only_touched_or_is_outdated_leaves_and_what_was_changed_keeps_its_de
     a.wait();
     b.start();
     assert!(b.refused(&["sync", "wait", "--timeout", "60"]).contains("not synced"));
-    assert!(b.run(&["sync", "status"]).contains("was deleted elsewhere, and stays"));
+    assert!(b.run(&["sync", "status"]).contains("deleted on the server, but kept here"));
     assert_eq!(b.tree(), ["old/", "old/big/", "old/big/changed=the only copy", "stays=text"]);
 }
 
@@ -283,7 +285,7 @@ fn what_was_changed_here_and_taken_out_by_others_waits_for_its_old_directory_to_
     let world = World::new();
     let [a, b] = archive_a_project(&world, |b| b.write("project/docs/manual", "the only copy"));
     assert!(b.refused(&["sync", "wait", "--timeout", "60"]).contains("not synced"));
-    assert!(b.run(&["sync", "status"]).contains("project/docs/manual: it was changed"));
+    assert!(b.run(&["sync", "status"]).contains("project/docs/manual: changed inside an unselected folder"));
     assert_eq!([b.read("docs/deep/index"), b.read("docs/loose/note")], ["text", "text"]);
     select(&b, "select", "archive");
     agree(&[&a, &b]);
@@ -341,7 +343,7 @@ fn what_somebody_encrypts_for_himself_later_is_not_taken_off_devices() {
     a.write("beside", "second");
     for device in &devices {
         eventually("what is beside it comes", || device.read("beside") == "second");
-        eventually("it says why", || device.run(&["sync", "status"]).contains("only S3 can read it"));
+        eventually("it says why", || device.run(&["sync", "status"]).contains("(SSE-C): read it over S3"));
         assert_eq!(device.read("file"), "text");
     }
 }
@@ -376,7 +378,7 @@ fn what_is_made_where_nothing_is_selected_gets_another_name() {
     let mut b = world.device("desk");
     // What hf keeps for itself, with the device's key, is no file for others.
     let above = world.dir.path().display().to_string();
-    assert!(b.refused(&["sync", "add", "docs", &above]).contains("this device's key"));
+    assert!(b.refused(&["sync", "add", "docs", &above]).contains("this device's secret"));
     fs::create_dir_all(b.root.join("films")).expect("it is made");
     let root = b.root.display().to_string();
     assert!(b.refused(&["sync", "add", "docs", &root, "--without", "films"]).contains("already"));
@@ -556,7 +558,7 @@ fn a_directory_that_is_not_selected_is_not_kept_whenever_it_comes_unless_it_is_m
         ["    films/: not selected", "    music/: not selected"]
     );
     let said = b.refused(&["sync", "select", &b.root.join("films/new").display().to_string()]);
-    assert!(said.contains("it is in films, which is not selected"), "{said}");
+    assert!(said.contains("the parent folder films is not selected"), "{said}");
 }
 
 #[test]

@@ -96,3 +96,15 @@ fn users_are_made_in_the_system_that_runs_in_this_directory() {
         assert!(!output.expect("it ends").status.success(), "{other:?}");
     }
 }
+
+#[test]
+fn a_login_at_the_wrong_scheme_or_port_explains_the_mistake() {
+    let world = World::new();
+    let mut device = world.device("laptop");
+    device.transport = Some("tcp");
+    let login = |server: &str| device.refused(&["login", server, "--user", "alice", "--password-stdin"]);
+    let said = login(&format!("https://{}", world.web()));
+    assert!(said.contains(&format!("If it uses plain HTTP, enter http://{}", world.web())), "{said}");
+    let said = login(world.web());
+    assert!(said.contains("does not answer as a Holdfast sync port"), "{said}");
+}

@@ -119,7 +119,7 @@ fn a_directory_that_is_deleted_elsewhere_stays_for_what_is_not_synced() {
     fs::remove_dir_all(a.root.join("app")).expect("it is removed");
     a.wait();
     b.wait();
-    assert!(b.run(&["sync", "status"]).contains("stays on this computer for the ignored files"));
+    assert!(b.run(&["sync", "status"]).contains("kept here because of ignored files"));
     assert!(!b.has("app/main.js") && b.has("app/node_modules/left-pad/index.js"));
     fs::remove_dir_all(b.root.join("app/node_modules")).expect("it is removed");
     agree(&[&a, &b]);
@@ -143,7 +143,7 @@ fn a_small_directory_that_was_emptied_is_asked_about() {
     eventually("it asks", || a.run(&["sync", "status"]).contains("hf sync confirm"));
     assert!(a.refused(&["sync", "wait"]).contains("hf sync confirm"), "nobody waits for an answer");
     assert_eq!(b.tree().len(), 12);
-    assert!(b.refused(&["sync", "confirm"]).contains("nothing is to be confirmed"));
+    assert!(b.refused(&["sync", "confirm"]).contains("no folder is waiting for confirmation"));
     // It was not meant.
     a.run(&["sync", "confirm", "--undo"]);
     agree(&[&a, &b]);
@@ -234,7 +234,7 @@ fn two_daemons_on_one_directory_are_refused() {
     a.wait();
     let other = world.device("desk");
     let root = a.root.display().to_string();
-    assert!(other.refused(&["sync", "add", "docs", &root]).contains("another hf syncs"));
+    assert!(other.refused(&["sync", "add", "docs", &root]).contains("another hf daemon is syncing"));
     // The first goes on as if nothing had been.
     a.write("file", "more");
     a.wait();
@@ -451,7 +451,7 @@ fn who_deletes_by_and_by_is_asked_as_well() {
     assert!(asked);
     assert!(b.tree().len() >= 5, "{:?}", b.tree());
     let (said, left) = (a.refused(&["sync", "wait"]), b.tree().len());
-    assert!(said.contains(" more went in the last ten minutes"), "{left} are left: {said}");
+    assert!(said.contains(" more were already deleted in the last ten minutes"), "{left} are left: {said}");
     a.run(&["sync", "confirm"]);
     a.wait();
     // Whoever has them deleted here is asked, too.

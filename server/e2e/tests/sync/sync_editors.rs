@@ -123,9 +123,7 @@ fn a_database_that_is_written_to_arrives_whole_when_it_is_quiet() {
     }
     // Without its log it would be another database.
     assert!(a.refused(&["sync", "wait", "--timeout", "60"]).contains("not synced"));
-    assert!(
-        a.run(&["sync", "status"]).contains("book.db: it cannot be read: a program has this database open")
-    );
+    assert!(a.run(&["sync", "status"]).contains("book.db: cannot be read: a program has this database open"));
     assert!(!b.has("book.db"));
     // Its log is emptied into it, and goes with it.
     drop(book);

@@ -140,7 +140,7 @@ fn a_file_whose_key_the_system_has_not_is_left_to_s3() {
         ("x-amz-server-side-encryption-customer-key-md5", "DWygnHRtgiJ77HCm+1rvHw=="),
     ];
     assert_eq!(client.with_headers("PUT", "/docs/own", &customer, b"under a client's own key").status, 200);
-    eventually("it is listed", || says("own: it is encrypted: only S3 can read it"));
+    eventually("it is listed", || says("own: encrypted with a key that hf cannot use"));
     assert!(!a.has("own"));
     assert!(a.refused(&["cat", "docs/own"]).contains("whoever wrote the file has its key"));
     client.delete("/docs/own");

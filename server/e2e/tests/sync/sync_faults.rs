@@ -139,5 +139,5 @@ fn what_the_kernel_forgot_to_tell_is_found_and_watched() {
     eventually("it is found", || b.has("made/in/silence"));
     a.write("made/in/silence", "and now everybody");
     eventually("its directory is watched", || b.read("made/in/silence") == "and now everybody");
-    assert!(!a.log().contains("looked at again and again"), "{}", a.log());
+    assert!(!a.log().contains("scanning it periodically"), "{}", a.log());
 }

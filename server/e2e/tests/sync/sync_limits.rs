@@ -76,7 +76,7 @@ fn where_the_kernel_watches_no_more_directories_all_is_found_all_the_same() {
     eventually("it is found", || (0..20).all(|n| b.read(&format!("{n}/deep/file")).starts_with("changed")));
     b.write("7/deep/file", "and back");
     eventually("it comes", || a.read("7/deep/file") == "and back");
-    assert!(a.log().contains("not all of the directory is watched"), "{}", a.log());
+    assert!(a.log().contains("cannot watch the whole folder"), "{}", a.log());
 }
 
 #[test]
@@ -94,7 +94,7 @@ fn what_others_write_to_a_shared_file_system_is_found_without_being_told() {
     a.start();
     a.write("through the mount", "heard");
     agree(&[&a, &b]);
-    eventually("it says so", || a.run(&["sync", "status"]).contains("synced: as of the last look"));
+    eventually("it says so", || a.run(&["sync", "status"]).contains("synced: as of the last scan"));
     fs::write(behind.join("by another host"), "unheard").expect("it is written");
     eventually("it is found", || b.has("by another host"));
 }

@@ -125,9 +125,7 @@ fn names_that_a_memory_card_does_not_tell_apart_are_not_mixed_up() {
     assert!(card.refused(&["sync", "wait", "--timeout", "60"]).contains("not synced"));
     let status = card.run(&["sync", "status"]);
     assert!(
-        status.contains("plan: ")
-            && status.contains("does not tell")
-            && status.contains("that Windows takes"),
+        status.contains("plan: ") && status.contains("only in case") && status.contains("valid on Windows"),
         "{status}"
     );
     card.write("Plan", "third");

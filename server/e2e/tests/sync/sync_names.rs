@@ -75,7 +75,7 @@ fn what_is_called_like_hfs_own_files_harms_none_of_them() {
     }
     for device in [&a, &b] {
         assert!(device.refused(&["sync", "wait", "--timeout", "60"]).contains("not synced"));
-        assert!(device.run(&["sync", "status"]).contains("hf keeps what it needs under this name"));
+        assert!(device.run(&["sync", "status"]).contains("reserved for hf's own files"));
         // Elsewhere it is a name as any other.
         assert_eq!(device.read("dir/.holdfast/mark"), "by S3");
     }

@@ -104,7 +104,7 @@ fn over_quic_a_chunk_at_most_comes_twice_for_each_time_that_the_daemon_is_killed
 #[test]
 fn over_quic_a_chunk_at_most_comes_twice_for_each_time_that_the_connection_is_lost() {
     check_goes_on(1, |device, network| {
-        let given_up = || device.log().matches("not synced for now").count();
+        let given_up = || device.log().matches("folder sync interrupted").count();
         let before = given_up();
         network.habits.dark.store(true, Ordering::Relaxed);
         eventually("the connection is given up", || given_up() > before);
@@ -156,7 +156,11 @@ fn a_long_upload_takes_tcp_as_far_as_that_goes_and_quic_for_the_rest() {
         assert_eq!(blake(&film), blake(&near.root.join("film")));
         let carried = network.habits.carried_bytes.load(Ordering::Relaxed) >> 20;
         assert!(by_quic.contains(&carried), "{carried} MiB over QUIC, and {by_tcp} over TCP");
-        assert!(!far.log().contains("not synced for now"), "all else was given up with it: {}", far.log());
+        assert!(
+            !far.log().contains("folder sync interrupted"),
+            "all else was given up with it: {}",
+            far.log()
+        );
     }
 }
 
@@ -215,7 +219,7 @@ fn a_line_that_was_dark_is_found_again() {
     near.write("file", "meanwhile");
     near.wait();
     assert!(far.refused(&["sync", "wait", "--timeout", "3"]).contains("not"));
-    eventually("it is seen that nobody answers", || far.run(&["sync", "status"]).contains("nobody answers"));
+    eventually("it is seen that nobody answers", || far.run(&["sync", "status"]).contains("no answer from"));
     assert!(far.refused(&["sync", "wait", "--timeout", "1"]).starts_with("waiting: "));
     network.habits.dark.store(false, Ordering::Relaxed);
     agree(&[&near, &far]);
@@ -231,7 +235,7 @@ fn what_was_told_in_the_dark_is_heard_of_without_being_asked_for() {
     near.write("file", "nobody heard of it");
     near.wait();
     // The connection on which it was told is given up. Nothing is changed and nobody waits from here on.
-    eventually("it is seen that nobody answers", || far.run(&["sync", "status"]).contains("nobody answers"));
+    eventually("it is seen that nobody answers", || far.run(&["sync", "status"]).contains("no answer from"));
     network.habits.dark.store(false, Ordering::Relaxed);
     eventually("it comes all the same", || far.has("file"));
     assert!(connections(&far) > connected, "{}", far.log());

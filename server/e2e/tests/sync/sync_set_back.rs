@@ -210,7 +210,7 @@ fn a_file_that_is_too_large_is_listed_and_keeps_no_other() {
     a.write("small", "x");
     let refused = a.refused(&["sync", "wait", "--timeout", "60"]);
     assert!(refused.contains("1 file is not synced"), "{refused}");
-    assert!(a.run(&["sync", "status"]).contains("huge: it is larger than the 5 TiB"));
+    assert!(a.run(&["sync", "status"]).contains("huge: the file is larger than the limit of 5 TiB"));
     b.wait();
     assert_eq!(b.tree(), ["small=x"]);
 }

@@ -142,7 +142,7 @@ fn another_space_of_the_name_gets_nothing_before_that_is_meant() {
     let client = team.world.client();
     client.delete("/docs/team/plan");
     assert!(team.alice.run(&["trash", "docs"]).contains("team/plan"));
-    assert!(team.alice.run(&["trash", "docs", "--empty"]).starts_with("2 versions are gone"));
+    assert!(team.alice.run(&["trash", "docs", "--empty"]).starts_with("Permanently deleted 2 versions"));
     assert_eq!(team.alice.run(&["trash", "docs"]), "");
     assert_eq!(client.request("DELETE", "/docs", &[], b"").status, 204, "it is empty");
     team.world.operate(&["user", "create", "mallory", "--password-stdin"]);
@@ -151,7 +151,8 @@ fn another_space_of_the_name_gets_nothing_before_that_is_meant() {
     mallory.run(&["share", "docs", "alice", "--role", "editor"]);
     team.alice.start();
     let said = team.alice.refused(&["sync", "wait", "--timeout", "60"]);
-    assert!(said.contains("another space has its name"), "{said}");
+    assert!(said.contains("a different one now has its name"), "{said}");
+    assert!(team.alice.refused(&["sync", "confirm", "--undo"]).contains("no deletion to undo"));
     assert_eq!(client.list("docs", ""), Vec::<String>::new());
     team.alice.run(&["sync", "confirm"]);
     team.alice.wait();
@@ -355,7 +356,7 @@ async fn neither_a_restore_to_a_moment_nor_the_end_of_a_page_tells_a_guest_of_wh
     let then = humantime::format_rfc3339_millis(then).to_string();
     for place in ["docs/team", "docs/team:deal"] {
         let said = bob.run(&["restore", place, "--at", &then]);
-        assert!(said.contains("1 others stay as they are"), "{said}");
+        assert!(said.contains("1 other file could not be restored"), "{said}");
     }
     bob.wait();
     assert_eq!(bob.tree(), ["deal/", "deal/offer=what we ask", "plan=stays"]);

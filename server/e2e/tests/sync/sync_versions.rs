@@ -89,7 +89,7 @@ fn nothing_is_taken_away_where_nobody_knows_what_there_was() {
     assert!(refused.contains("keeps no versions"), "{refused}");
     keep_versions("Enabled");
     let said = a.run(&["restore", "docs", "--at", &moment]);
-    assert!(said.contains("1 others stay as they are"), "{said}");
+    assert!(said.contains("1 other file could not be restored"), "{said}");
     a.wait();
     assert_eq!(a.read("file"), "replaces it");
     assert!(a.refused(&["restore", "docs/file"]).contains("say which version"));
@@ -103,7 +103,10 @@ fn what_was_saved_so_often_that_nobody_knows_what_it_was_is_not_taken_away() {
     save(&a, &["2", "3", "4"]);
     eventually("two are left", || versions(&a).len() == 2);
     let said = a.run(&["restore", "docs", "--at", &moment]);
-    assert!(said.starts_with("0 files") && said.contains("1 others stay"), "{said}");
+    assert!(
+        said.starts_with("Restored 0 files") && said.contains("1 other file could not be restored"),
+        "{said}"
+    );
     a.wait();
     assert_eq!(a.read("file"), "4");
 }
@@ -163,7 +166,7 @@ fn a_name_that_something_else_has_keeps_no_others_from_coming_back() {
     a.write("other", "as it is");
     a.wait();
     let said = a.run(&["restore", "docs", "--at", &moment]);
-    assert!(said.contains("notes stays as it is"), "{said}");
+    assert!(said.contains("notes was not restored"), "{said}");
     a.wait();
     assert_eq!(a.read("other"), "as it was");
 }
@@ -251,13 +254,13 @@ fn a_directory_and_a_space_become_what_they_were() {
     }
     agree(&[&a, &b]);
     // A directory alone.
-    assert!(a.run(&["restore", "docs/team", "--at", &moment]).starts_with("3 files are as they were"));
+    assert!(a.run(&["restore", "docs/team", "--at", &moment]).starts_with("Restored 3 files to their state"));
     agree(&[&a, &b]);
     assert_eq!((b.read("team/plan"), b.read("other")), ("good".into(), "bad".into()));
     assert!(b.has("team/gone") && !b.has("team/new"));
     // What was there meanwhile is a version, and can be had again.
     assert!(a.run(&["trash", "docs"]).contains("team/new"));
-    assert!(a.run(&["restore", "docs", "--at", &moment]).starts_with("251 files"));
+    assert!(a.run(&["restore", "docs", "--at", &moment]).starts_with("Restored 251 files"));
     agree(&[&a, &b]);
     assert_eq!(b.tree(), then);
     assert!(a.run(&["restore", "docs", "--at", &moment]).starts_with("Nothing to restore"), "they are");
