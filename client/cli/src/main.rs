@@ -62,9 +62,9 @@ fn start_logging() {
     let filter = std::env::var("HF_LOG").ok().filter(|text| !text.is_empty());
     // The first two write down whole frames, with the device's secret; the third complains of each directory that is deleted.
     let quiet = "tungstenite=info,tokio_tungstenite=info,notify::inotify=error";
-    // A daemon in a terminal lists the files that it syncs.
     // The verifier logs each refused certificate, which the command's own error explains.
     let default = "warn,rustls_platform_verifier=off";
+    // A daemon in a terminal lists the files that it syncs.
     let activity = if is_terminal { "info" } else { "off" };
     let filter = format!("activity={activity},{},{quiet}", filter.as_deref().unwrap_or(default));
     let filter = tracing_subscriber::EnvFilter::new(filter);
