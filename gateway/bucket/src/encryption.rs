@@ -176,7 +176,9 @@ fn check_key(auth: &AuthContext, action: Action, id: &str) -> Result<()> {
     let known = !matches!(auth.who, Who::Anonymous);
     match known && auth.is_allowed_on(action, &resource) {
         true => Ok(()),
-        false => Err(GatewayError::new(ErrorKind::Denied, "you may not use that encryption key")),
+        false => {
+            Err(GatewayError::new(ErrorKind::Denied, "you do not have permission to use that encryption key"))
+        }
     }
 }
 

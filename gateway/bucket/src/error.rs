@@ -42,7 +42,10 @@ pub enum GatewayError {
     /// The bucket's settings would pass their size limit.
     #[error("The bucket's configuration would be too large")]
     ConfigurationTooLarge,
-    #[error("the space has as many guests as it may, or this guest as many shares of it")]
+    #[error(
+        "sharing limit reached: a space can have at most 1,000 guests, and each guest at most 100 \
+         shares in it"
+    )]
     TooManyShares,
     #[error(transparent)]
     Engine(#[from] EngineError),

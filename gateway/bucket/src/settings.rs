@@ -93,7 +93,7 @@ impl BucketView {
         let resource = format!("arn:aws:s3:::{}", bucket.name);
         let policy = document("policy").map(|text| {
             Policy::of_resource(text, &resource).map_err(|error| {
-                tracing::error!(bucket = bucket.name, %error, "a policy cannot be read: everything is denied");
+                tracing::error!(bucket = bucket.name, %error, "invalid bucket policy, denying access");
             })
         });
         Self {

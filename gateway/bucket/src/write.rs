@@ -83,7 +83,10 @@ impl Gateway {
                     auth.is_allowed(Action::ReplicateObject, Grant::None, Some(&name), None)
                 };
                 if !matches!(writer, Writer::Client { auth, .. } if allows(auth)) {
-                    return Err(GatewayError::new(ErrorKind::Denied, "you may not write replicas"));
+                    return Err(GatewayError::new(
+                        ErrorKind::Denied,
+                        "you do not have permission to write replicas",
+                    ));
                 }
                 replication::mark_replica(source, &mut extra);
             }

@@ -37,18 +37,39 @@ fn build(builder: impl Fn() -> ClientBuilder) -> Result<Client, reqwest::Error> 
     })
 }
 
+const UNKNOWN_ISSUER: &str = "UnknownIssuer";
+
+/// Fragments of TLS and DNS library errors, and what each means.
+const KNOWN_CAUSES: [(&str, &str); 7] = [
+    (UNKNOWN_ISSUER, "the server's certificate is not signed by a trusted CA"),
+    ("BadSignature", "the server's certificate has a signature that no trusted CA matches"),
+    ("CaUsedAsEndEntity", "the server uses a CA certificate as its own: issue it a server certificate"),
+    ("NotValidForName", "the server's certificate is for a different host name"),
+    ("certificate: Expired", "the server's certificate has expired"),
+    ("InvalidContentType", "the server did not answer with TLS: check the URL's scheme and port"),
+    ("failed to lookup address", "cannot resolve the host name: check the URL and this host's DNS settings"),
+];
+
+/// Translates a known TLS or DNS error into plain words. Other errors are returned unchanged.
+pub fn plain_cause(cause: &str) -> String {
+    let known = KNOWN_CAUSES.into_iter().find(|(fragment, _)| cause.contains(*fragment));
+    known.map_or(cause, |(_, plain)| plain).to_owned()
+}
+
 /// Why a request failed, with the fix if CA certificates are the cause. The URL is left out: it may hold a secret.
 pub fn explain(error: reqwest::Error) -> String {
     let is_https = error.is_connect() && error.url().is_some_and(|url| url.scheme() == "https");
     let error = error.without_url();
     let causes = std::iter::successors(Some(&error as &dyn Error), |&error| error.source());
     let cause = causes.last().map(ToString::to_string).unwrap_or_default();
+    let is_unknown_issuer = cause.contains(UNKNOWN_ISSUER);
+    let cause = plain_cause(&cause);
     if is_https && LACKS_CA_CERTIFICATES.load(Ordering::Relaxed) {
         format!(
             "{cause}. This host has no CA certificates, so it cannot use https. Install the ca-certificates package \
              or set SSL_CERT_FILE to a PEM file, then restart Holdfast"
         )
-    } else if is_https && cause.contains("UnknownIssuer") {
+    } else if is_https && is_unknown_issuer {
         format!(
             "{cause}. Add the server's CA to this host's CA certificates or to SSL_CERT_FILE, then restart Holdfast"
         )
@@ -89,7 +110,7 @@ pub async fn tls_config(ca: &str) -> Result<ClientConfig, String> {
     };
     let mut roots = RootCertStore::empty();
     if roots.add_parsable_certificates(certificates).0 == 0 && !ca.is_empty() {
-        return Err("it holds no PEM certificate".to_owned());
+        return Err("no PEM certificate was found".to_owned());
     }
     let builder = ClientConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()));
     let builder = builder.with_safe_default_protocol_versions().map_err(|error| error.to_string())?;
@@ -138,7 +159,7 @@ impl Resolve for Public {
             let found = tokio::net::lookup_host((name.as_str(), 0)).await?;
             let public: Vec<SocketAddr> = found.filter(|address| is_public(address.ip())).collect();
             match public.is_empty() {
-                true => Err(io::Error::other("the name leads to no public address").into()),
+                true => Err(io::Error::other("the host name does not resolve to a public address").into()),
                 false => Ok(Box::new(public.into_iter()) as Addrs),
             }
         })
@@ -148,6 +169,18 @@ impl Resolve for Public {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn tls_errors_are_translated_and_other_errors_are_kept() {
+        use rustls::{CertificateError, InvalidMessage};
+        let plain = |error: rustls::Error| plain_cause(&error.to_string());
+        assert_eq!(
+            plain(CertificateError::UnknownIssuer.into()),
+            "the server's certificate is not signed by a trusted CA"
+        );
+        assert!(plain(InvalidMessage::InvalidContentType.into()).contains("did not answer with TLS"));
+        assert_eq!(plain_cause("Connection refused"), "Connection refused");
+    }
 
     #[test]
     fn the_neighbourhood_is_not_public() {

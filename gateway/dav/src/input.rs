@@ -30,7 +30,7 @@ pub(crate) async fn read_xml(mut body: s3s::Body) -> Result<Bytes> {
             Ok(None) => return check_xml(&xml).map(|()| xml.into()),
             Ok(Some(Ok(piece))) if xml.len() + piece.len() <= XML_BYTES_MAX => xml.extend_from_slice(&piece),
             Ok(Some(Ok(_))) => {
-                let message = format!("a request's XML can have at most {XML_BYTES_MAX} bytes");
+                let message = format!("the request's XML must not exceed {XML_BYTES_MAX} bytes");
                 return fail(StatusCode::PAYLOAD_TOO_LARGE, message);
             }
             Ok(Some(Err(_))) | Err(_) => return fail(StatusCode::BAD_REQUEST, "the request was cut off"),
@@ -49,7 +49,8 @@ fn check_xml(xml: &[u8]) -> Result<()> {
     let elements = xml.matches('<').count() - xml.matches("</").count();
     if elements > XML_ELEMENTS_MAX || xml.matches("xmlns").count() > XML_NAMESPACES_MAX {
         let message = format!(
-            "a request's XML can have at most {XML_ELEMENTS_MAX} elements and {XML_NAMESPACES_MAX} namespaces"
+            "the request's XML must have at most {XML_ELEMENTS_MAX} elements and \
+             {XML_NAMESPACES_MAX} namespaces"
         );
         return fail(StatusCode::PAYLOAD_TOO_LARGE, message);
     }
@@ -58,7 +59,7 @@ fn check_xml(xml: &[u8]) -> Result<()> {
         quoted.is_some_and(|(quote, rest)| rest.find(quote).is_some_and(|end| end > NAMESPACE_BYTES_MAX))
     };
     if xml.match_indices("xmlns").any(|(at, _)| is_long(&xml[at..])) {
-        let message = format!("an XML namespace can have at most {NAMESPACE_BYTES_MAX} bytes");
+        let message = format!("an XML namespace must be at most {NAMESPACE_BYTES_MAX} bytes long");
         return fail(StatusCode::PAYLOAD_TOO_LARGE, message);
     }
     Ok(())

@@ -133,7 +133,10 @@ fn set_headers(response: &mut Response<s3s::Body>, headers: &[(&'static str, &'s
 }
 
 fn refuse_top_level<T>() -> Result<T> {
-    fail(StatusCode::FORBIDDEN, "files go inside a space: create and remove spaces in the web app")
+    fail(
+        StatusCode::FORBIDDEN,
+        "files and folders must be inside a space: create and remove spaces in the web app",
+    )
 }
 
 /// Lets dav-server answer, unless one of its callbacks fails.
@@ -242,7 +245,7 @@ async fn change(
     if method == "PUT" && (headers.contains_key(header::CONTENT_RANGE) || head.uri.path().ends_with('/')) {
         return fail(
             StatusCode::BAD_REQUEST,
-            "PUT takes a whole file, and a path without a slash at its end",
+            "PUT must send a whole file, to a path that does not end with a slash",
         );
     }
     if matches!(method, "COPY" | "MOVE") {

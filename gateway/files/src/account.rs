@@ -124,7 +124,10 @@ impl Files {
         let identities = self.gateway().identities.directory.now();
         let is_device = caller.device.as_ref().is_some_and(|id| identities.devices.contains_key(id));
         let Some(known) = identities.users.get(&caller.user).filter(|_| is_device) else {
-            return Ok(fail(ErrorKind::Denied, "only a sync device can change the password this way")?);
+            return Ok(fail(
+                ErrorKind::Denied,
+                "only a device that is signed in with hf can change the password this way",
+            )?);
         };
         self.confirm_password_of(&known.user, caller, current, "sync.password").await?;
         let hash = self.hash_password(new).await?;

@@ -99,8 +99,8 @@ impl Selection {
             (entries, path_bytes) = (entries + 1, path_bytes + key.len() - self.root_len);
             if entries > ARCHIVE_ENTRIES_MAX || path_bytes > PATH_BYTES_MAX {
                 let message = format!(
-                    "one download can have at most {ARCHIVE_ENTRIES_MAX} files and folders, and fewer if their \
-                     paths are long: select less"
+                    "one download can have at most {ARCHIVE_ENTRIES_MAX} files and folders, and \
+                     fewer if their paths are long: select fewer items"
                 );
                 return fail(ErrorKind::Invalid, message);
             }

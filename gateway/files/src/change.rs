@@ -162,7 +162,7 @@ impl Space {
 
     async fn run_batch(&self, command: Command) -> Result<Vec<Changed>> {
         let Outcome::Changed(changed) = self.gateway().engine.run(command).await? else {
-            return Err(MetaError::Unreachable("it answered something else".to_owned()).into());
+            return Err(MetaError::Unreachable("unexpected response to a file change".to_owned()).into());
         };
         Ok(changed)
     }
@@ -216,7 +216,8 @@ impl Space {
             };
         }
         if [from, to].into_iter().any(|path| self.policies_vary_under(path)) {
-            let text = "policies tell names in this directory apart: move what is in it one by one";
+            let text = "access policies differ within this folder, so it cannot be moved as a whole: move \
+                 its files one by one";
             return fail(ErrorKind::Invalid, text);
         }
         Ok(())
@@ -224,5 +225,9 @@ impl Space {
 }
 
 fn refuse_root(path: &[u8]) -> Result<()> {
-    if path.is_empty() { fail(ErrorKind::Denied, "a space is not in itself") } else { Ok(()) }
+    if path.is_empty() {
+        fail(ErrorKind::Denied, "the top folder of a space cannot be changed or deleted")
+    } else {
+        Ok(())
+    }
 }

@@ -65,7 +65,8 @@ impl Space {
         if Encryption::is_by_client(extra) {
             return fail(
                 ErrorKind::Invalid,
-                "whoever wrote the file has its key, and can read it by S3 alone",
+                "the file is encrypted with a customer-provided key (SSE-C): read it with an S3 \
+                 client and that key",
             );
         }
         let opened = Encryption::opened(self.gateway(), Some(&self.auth), None, extra).await?;
@@ -81,7 +82,7 @@ impl Space {
         if encryption.is_some() && self.gateway().is_before(Command::NAME_CHUNKS_SINCE).await? {
             return fail(
                 ErrorKind::Invalid,
-                "the cluster is being upgraded: files are encrypted when that has ended",
+                "the cluster is being upgraded: encrypted files can be saved after all hosts are upgraded",
             );
         }
         Ok(encryption)

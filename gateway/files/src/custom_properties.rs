@@ -63,7 +63,7 @@ impl Space {
         }
         let Some(json) = serde_json::to_string(&properties).ok().filter(|json| json.len() <= BYTES_MAX)
         else {
-            return fail(ErrorKind::Quota, format!("a file's properties can have at most {BYTES_MAX} bytes"));
+            return fail(ErrorKind::Quota, format!("a file's properties must not exceed {BYTES_MAX} bytes"));
         };
         let (on, text) = ((version.node, version.id), (!properties.is_empty()).then_some(json));
         let change = TreeChange::Describe { path: key, on, name: CUSTOM_PROPERTIES.to_owned(), text };

@@ -14,7 +14,10 @@ impl Files {
     /// The value of a record. It can outlast its lifetime, so the value itself must say when it ends.
     pub(crate) async fn get_expiring(&self, key: &str) -> Result<Option<Vec<u8>>> {
         if self.gateway().is_before(EXPIRING_RECORDS).await? {
-            return fail(ErrorKind::Busy, "the cluster is being upgraded: try again when all hosts are done");
+            return fail(
+                ErrorKind::Busy,
+                "the cluster is being upgraded: try again after all hosts are upgraded",
+            );
         }
         Ok(self.gateway().meta().ask(ExpiringValue { key: key.to_owned() }).await?)
     }

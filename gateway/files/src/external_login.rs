@@ -101,7 +101,7 @@ impl Files {
                 self.provider_failed(&error, peer).await;
                 return refuse(
                     ErrorKind::Busy,
-                    "the company directory cannot be asked: try again later, or tell your administrator",
+                    "the LDAP directory is unavailable: try again later, or tell your administrator",
                 );
             }
         };
@@ -112,7 +112,7 @@ impl Files {
             }
             Err(Barred::Unmapped) => refuse(
                 ErrorKind::Denied,
-                "you are in no group that may use this server: ask your administrator",
+                "none of your groups has access to this server: ask your administrator",
             ),
         }
     }

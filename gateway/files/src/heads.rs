@@ -80,7 +80,7 @@ impl Heads {
             }
             match self.look_once(&mut seen).await {
                 Ok(()) => {}
-                Err(error) => tracing::debug!(%error, "journals are looked at later"),
+                Err(error) => tracing::debug!(%error, "cannot check spaces for changes, will retry"),
             }
             ticks.tick().await;
         }

@@ -102,13 +102,16 @@ impl Space {
             Some(&key),
         )?;
         if key.len() > KEY_BYTES_MAX {
-            return fail(ErrorKind::Malformed, "a path that is too long");
+            return fail(
+                ErrorKind::Malformed,
+                format!("the path must be at most {KEY_BYTES_MAX} bytes long"),
+            );
         }
         if downloads == Some(0) {
-            return fail(ErrorKind::Invalid, "a link is good for one download at least");
+            return fail(ErrorKind::Invalid, "the download limit must be at least 1");
         }
         if until_ms.is_some_and(|until| until <= unix_ms()) {
-            return fail(ErrorKind::Invalid, "the link would have ended already");
+            return fail(ErrorKind::Invalid, "the link's expiry time must be in the future");
         }
         let password = match password {
             Some(password) => Some(self.files.hash_password(password).await?),
@@ -143,7 +146,7 @@ impl Space {
     async fn upload_link_key(&self, path: &[u8], downloads: Option<u64>) -> Result<Vec<u8>> {
         self.files.require_cluster_version(UPLOAD_LINKS).await?;
         if downloads.is_some() {
-            return fail(ErrorKind::Invalid, "an upload link has no download limit");
+            return fail(ErrorKind::Invalid, "an upload link cannot have a download limit");
         }
         let mut key = self.to_key(path);
         if !key.is_empty() && !key.ends_with(b"/") {
@@ -152,7 +155,7 @@ impl Space {
         if !key.is_empty() && self.directory_at(&key).await?.is_none() {
             return fail(
                 ErrorKind::NotFound,
-                "an upload link needs a folder, and there is none of that name",
+                "an upload link needs an existing folder: create the folder first",
             );
         }
         Ok(key)
@@ -205,7 +208,7 @@ impl Space {
         let bucket = self.bucket.bucket.id;
         let links = self.stored_links().await?;
         let Some((_, id, _)) = links.into_iter().find(|(_, id, _)| name_of(id) == name) else {
-            return fail(ErrorKind::NotFound, "there is no link of that name");
+            return fail(ErrorKind::NotFound, "this space has no link with that ID");
         };
         self.change_link(Command::RemoveLink { bucket, id }).await
     }
@@ -213,7 +216,7 @@ impl Space {
     async fn change_link(&self, command: Command) -> Result<()> {
         match self.gateway().engine.run(command).await {
             Err(EngineError::Rejected(Rejection::NoSuchKey)) => {
-                fail(ErrorKind::NotFound, "there is nothing of that name")
+                fail(ErrorKind::NotFound, "the file, folder or link does not exist")
             }
             Err(EngineError::Rejected(Rejection::TooLarge)) => {
                 fail(ErrorKind::Invalid, "this space has too many links: remove some")

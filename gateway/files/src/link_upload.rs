@@ -17,7 +17,7 @@ fn stored_name(name: &str) -> Result<String> {
     } else if name.contains(['/', '\\']) || name.chars().any(char::is_control) {
         "a file's name cannot contain slashes or control characters".to_owned()
     } else if name.len() > NAME_BYTES_MAX {
-        format!("a file's name can have at most {NAME_BYTES_MAX} bytes")
+        format!("a file's name must be at most {NAME_BYTES_MAX} bytes long")
     } else {
         return Ok(if name.starts_with('.') { format!("_{name}") } else { name.to_owned() });
     };

@@ -39,7 +39,7 @@ impl LinkAccess {
     pub(crate) async fn check(&self, space: &Space) -> Result<()> {
         match space.files.stored_link(space.bucket.bucket.id, self.id).await? {
             Some((_, link)) if link.path == self.directory => Ok(()),
-            Some(_) => fail(ErrorKind::Conflict, "the folder was moved meanwhile: try again"),
+            Some(_) => fail(ErrorKind::Conflict, "the folder was just moved: try again"),
             None => fail(ErrorKind::NotFound, "the link was removed"),
         }
     }
@@ -107,7 +107,7 @@ impl LinkVisit {
     /// The link's directory with its creator's permissions, if the link is of this kind.
     pub(crate) async fn space(&self, kind: LinkKind) -> Result<Space> {
         if self.kind != kind || !self.is_directory() {
-            return fail(ErrorKind::Denied, "this link does not allow that");
+            return fail(ErrorKind::Denied, "this link does not allow that action");
         }
         let creator = Caller { user: self.link.creator.clone(), device: None, peer: self.peer };
         let space = self.files.open(&creator, &self.bucket.bucket.name).await?;

@@ -18,7 +18,8 @@ const PAGE_MAX: u32 = 1000;
 /// The longest wait for a change.
 const WAIT_MAX: Duration = Duration::from_secs(30);
 
-const DIRECTORY_GONE: &str = "there is no such directory any more";
+const DIRECTORY_GONE: &str =
+    "the folder does not exist on the server: it may have been renamed, moved or deleted";
 
 /// A file or a directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -120,7 +121,7 @@ impl Space {
         if let Some(share) = &self.file {
             return match path {
                 [] => self.list_shared_file(share).await,
-                _ => fail(ErrorKind::NotFound, "there is no such directory"),
+                _ => fail(ErrorKind::NotFound, "the folder does not exist"),
             };
         }
         let mut base = self.to_key(path);
@@ -128,7 +129,7 @@ impl Space {
             base.push(b'/');
         }
         let query = NamesIn { bucket: self.bucket.bucket.id, base, after, limit: limit.clamp(1, PAGE_MAX) };
-        self.listing(self.meta().ask(query).await?, "there is no such directory").await
+        self.listing(self.meta().ask(query).await?, "the folder does not exist").await
     }
 
     /// All entries of the space at any depth, in the order of their paths.

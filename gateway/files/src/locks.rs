@@ -131,7 +131,7 @@ impl Space {
         if note.as_ref().is_some_and(|note| note.len() > NOTE_BYTES_MAX) {
             return fail(
                 ErrorKind::Invalid,
-                format!("a lock's owner can have at most {NOTE_BYTES_MAX} bytes"),
+                format!("the owner field of a lock must be at most {NOTE_BYTES_MAX} bytes long"),
             );
         }
         let (user, prefix) = (self.caller.user.clone(), self.lock_prefix(path));

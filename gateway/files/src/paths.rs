@@ -144,7 +144,7 @@ pub(crate) fn not_found(path: &[u8]) -> GatewayError {
 }
 
 pub(crate) fn kept_changing() -> GatewayError {
-    GatewayError::new(ErrorKind::Conflict, "somebody else is changing the same files: try again")
+    GatewayError::new(ErrorKind::Conflict, "another user or device is changing the same files: try again")
 }
 
 /// Whether another change came first, so that a new attempt can succeed.
@@ -153,8 +153,8 @@ pub(crate) fn lost_race(error: &GatewayError) -> bool {
 }
 
 pub(crate) fn quota_exceeded() -> GatewayError {
-    let message = "the storage quota of this space's owner is too small for this: empty the trash, \
-        or ask an administrator for more";
+    let message = "the space's owner does not have enough storage quota left: empty the trash, or ask an \
+         administrator for more";
     GatewayError::new(ErrorKind::Quota, message)
 }
 
@@ -295,7 +295,10 @@ impl Space {
             let existing = self.node_at(&candidate).await?;
             let is_expected = |expected| matches!(&existing, Some(Node::File(file)) if (file.version.node, file.version.id) == expected);
             if !placement.expected.is_none_or(is_expected) {
-                return fail(ErrorKind::Conflict, format!("{} has changed meanwhile", quoted(path)));
+                return fail(
+                    ErrorKind::Conflict,
+                    format!("{} has changed since you opened it: reload it and try again", quoted(path)),
+                );
             }
             if self.would_hide_trash(&key).await? {
                 candidate = numbered(path, number, is_folder);
@@ -320,7 +323,10 @@ impl Space {
         loop {
             let (parent, name) = split(path);
             if name.len() > NAME_BYTES_MAX {
-                return fail(ErrorKind::Invalid, format!("a name can have at most {NAME_BYTES_MAX} bytes"));
+                return fail(
+                    ErrorKind::Invalid,
+                    format!("a name must be at most {NAME_BYTES_MAX} bytes long"),
+                );
             }
             if parent.is_empty() || self.directory_at(&with_slash(&self.to_key(parent))).await?.is_some() {
                 return Ok(());

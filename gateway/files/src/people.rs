@@ -138,7 +138,7 @@ impl Files {
         if display_name.as_ref().is_some_and(is_bad) {
             return fail(
                 ErrorKind::Invalid,
-                format!("a display name is one line of at most {DISPLAY_NAME_MAX} bytes"),
+                format!("a display name must be one line of at most {DISPLAY_NAME_MAX} bytes"),
             );
         }
         let password = Some(self.hash_password(new.password).await?);

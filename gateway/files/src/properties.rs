@@ -33,7 +33,10 @@ impl Space {
     /// Refuses a change that is known from a cluster version on, as a gateway of an earlier one does.
     pub(crate) async fn refuse_before(&self, version: u32) -> Result<()> {
         match self.gateway().is_before(version).await? {
-            true => fail(ErrorKind::Malformed, "the cluster is being upgraded"),
+            true => fail(
+                ErrorKind::Malformed,
+                "the cluster is being upgraded: try again after all hosts are upgraded",
+            ),
             false => Ok(()),
         }
     }

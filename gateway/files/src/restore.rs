@@ -27,7 +27,8 @@ const CHANGES: usize = 200;
 const AT_ONCE: usize = 100;
 
 /// Why a version cannot simply be there again; and bytes that are sealed for that while somebody waits.
-const UNSEALED: &str = "it was written before the space encrypted: S3's CopyObject writes it again";
+const UNSEALED: &str = "this version was saved before the space was encrypted, and cannot be restored here: download \
+     it and upload it again, or copy it with S3 CopyObject";
 const RESEALED_MAX: u64 = 4 << 30;
 
 /// The progress of a restore to a point in time.
@@ -127,7 +128,7 @@ impl Space {
         let path = self.to_key(path);
         let newest = self.newest(&path).await?;
         if version.is_none() && !newest.extra.marker {
-            fail(ErrorKind::Exists, "the file is there: say which version is to be restored")?;
+            fail(ErrorKind::Exists, "the file is not deleted: choose the version to restore")?;
         }
         let id = self.find_version(&path, version).await?.id;
         let change = self.again(path.clone(), &newest, id, true).await?;
@@ -269,7 +270,7 @@ impl Space {
             }
         }
         if !is_any {
-            fail(ErrorKind::NotFound, "no file is there, or ever was")?;
+            fail(ErrorKind::NotFound, "there are no files or earlier versions to restore at this path")?;
         }
         let is_removal = |back: &&Back| matches!(back.change, TreeChange::RemoveFile { .. });
         let removed = changes.iter().filter(is_removal).count() as u32;
@@ -290,12 +291,12 @@ impl Space {
             return fail(ErrorKind::Denied, "only this file is shared with you: restore one of its versions");
         }
         if at_ms < self.bucket.bucket.created_ms {
-            return fail(ErrorKind::Invalid, "the space did not exist then");
+            return fail(ErrorKind::Invalid, "the space did not exist at that time: choose a later time");
         }
         if self.bucket.config.versioning != Versioning::Enabled {
             return fail(
                 ErrorKind::Invalid,
-                "this bucket keeps no versions: nobody knows what its files were then",
+                "this space keeps no versions, so it cannot be restored to an earlier time",
             );
         }
         let mut key = self.to_key(path);
@@ -335,7 +336,10 @@ impl Space {
         let other = String::from_utf8_lossy(&self.to_path(other)).into_owned();
         fail(
             ErrorKind::Invalid,
-            format!("another had this name then: restore \"{other}\", or the directory above"),
+            format!(
+                "a different file or folder had this name at that time: restore \"{other}\", or the \
+                 parent folder"
+            ),
         )
     }
 

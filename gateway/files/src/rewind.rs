@@ -69,7 +69,10 @@ impl NameRestore {
             Phase::Undoing { steps, astray } => {
                 let space = self.space.reopen().await?;
                 if (space.bucket.bucket.id, &space.base) != (self.space.bucket.bucket.id, &self.space.base) {
-                    return fail(ErrorKind::Conflict, "it was moved while it was restored: restore it again");
+                    return fail(
+                        ErrorKind::Conflict,
+                        "the folder was moved during the restore: run the restore again",
+                    );
                 }
                 self.space = space;
                 (steps, astray)
@@ -104,7 +107,10 @@ impl Space {
             return Ok(NameRestore { space: self, at_ms, phase: Phase::Done, _slot: None });
         }
         let Some(slot) = self.files.0.name_restores.take(self.caller.user.clone()) else {
-            return fail(ErrorKind::Busy, "something else of yours is being restored: try again after that");
+            return fail(
+                ErrorKind::Busy,
+                "another restore of yours is still running: try again when it has finished",
+            );
         };
         let scope = Scope::new(self.share_around(&key), key);
         let phase = Phase::Reading { scope, before: None, pages_left: JOURNAL_RECORDS_MAX.div_ceil(LINES) };

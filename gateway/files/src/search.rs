@@ -37,10 +37,7 @@ impl Space {
     pub async fn search(&self, text: &str, after: &[u8]) -> Result<SearchResults> {
         let words: Vec<String> = text.split_whitespace().map(str::to_owned).collect();
         if words.is_empty() || text.len() > TEXT_MAX {
-            return fail(
-                ErrorKind::Invalid,
-                format!("search for a part of a name, of at most {TEXT_MAX} bytes"),
-            );
+            return fail(ErrorKind::Invalid, format!("the search text must be 1 to {TEXT_MAX} bytes long"));
         }
         if self.is_file() {
             return Ok(SearchResults { found: Vec::new(), after: None });

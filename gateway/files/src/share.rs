@@ -91,7 +91,7 @@ impl Space {
         let work = async {
             self.check_grant(user, role)?;
             if user == self.caller.user {
-                return fail(ErrorKind::Invalid, "this is yours already: name another user");
+                return fail(ErrorKind::Invalid, "you cannot share with yourself: name another user");
             }
             match self.node_at(path).await? {
                 Some(Node::File(_)) => self.grant_file(path, user, role).await,
@@ -105,7 +105,7 @@ impl Space {
     fn check_grant(&self, user: &str, role: Role) -> Result<()> {
         self.require_owner()?;
         if role == Role::Owner {
-            return fail(ErrorKind::Invalid, "a role is viewer or editor");
+            return fail(ErrorKind::Invalid, "the role must be viewer or editor");
         }
         if !self.gateway().identities.directory.now().is_subject(user) {
             let missing = groups::name_of(user)
@@ -113,12 +113,15 @@ impl Space {
             return fail(ErrorKind::NotFound, format!("there is no {missing}"));
         }
         if self.auth.is_team_member() && user == self.caller.user {
-            return fail(ErrorKind::Invalid, "you have this space through your group: name another user");
+            return fail(
+                ErrorKind::Invalid,
+                "you already have access to this space through your group: name another user",
+            );
         }
         if self.bucket.ownership != Ownership::BucketOwnerEnforced {
             // Files that guests write would belong to them, and the owner could not read them.
-            let text = "what is written to this bucket belongs to whoever writes it: set its object ownership to \
-                BucketOwnerEnforced, by S3, to share it";
+            let text = "this space cannot be shared, because files in it belong to their uploader: set the \
+                 bucket's object ownership to BucketOwnerEnforced with an S3 client";
             return fail(ErrorKind::Invalid, text);
         }
         Ok(())
@@ -138,7 +141,7 @@ impl Space {
             Command::ShareFile { bucket: self.bucket.bucket.id, path, user: user.to_owned(), writes };
         match self.gateway().engine.run(command).await {
             Err(EngineError::Rejected(Rejection::NoSuchKey)) => {
-                fail(ErrorKind::NotFound, "the file was moved or deleted meanwhile")
+                fail(ErrorKind::NotFound, "the file was just moved or deleted")
             }
             Err(EngineError::Rejected(Rejection::TooLarge)) => fail(
                 ErrorKind::Invalid,
@@ -200,7 +203,7 @@ impl Space {
 
     fn share_key(&self, path: &[u8], user: &str) -> Result<Vec<u8>> {
         if user.len() > NAME_MAX || path.len() > KEY_BYTES_MAX {
-            return fail(ErrorKind::Malformed, "a name that is too long");
+            return fail(ErrorKind::Malformed, "the user name or the path is too long");
         }
         let mut key = self.to_key(path);
         if !key.is_empty() && !key.ends_with(b"/") {
@@ -218,7 +221,13 @@ impl Space {
             return Ok(());
         };
         let place = String::from_utf8_lossy(&self.to_path(above.path)).into_owned();
-        fail(ErrorKind::Invalid, format!("{user} may write to all of \"{place}\", and with that to this"))
+        fail(
+            ErrorKind::Invalid,
+            format!(
+                "the viewer role would have no effect, because {user} is an editor of \"{place}\", \
+                 which contains this folder"
+            ),
+        )
     }
 
     async fn set_share(&self, key: Vec<u8>, user: &str, writes: Option<bool>) -> Result<()> {
@@ -226,8 +235,8 @@ impl Space {
             Command::Share { bucket: self.bucket.bucket.id, path: key, user: user.to_owned(), writes };
         match self.gateway().engine.run(command).await {
             Err(EngineError::Rejected(Rejection::NoSuchKey)) => {
-                let or = if writes.is_some() { "" } else { ", or it is not shared with that user" };
-                fail(ErrorKind::NotFound, format!("there is no such directory{or}"))
+                let or = if writes.is_some() { "" } else { ", or is not shared with that user" };
+                fail(ErrorKind::NotFound, format!("the folder does not exist{or}"))
             }
             Err(EngineError::Rejected(Rejection::TooLarge)) => Err(GatewayError::TooManyShares),
             done => Ok(done.map(drop)?),
@@ -251,7 +260,10 @@ impl Files {
     /// Refuses a feature until a rolling upgrade has reached its cluster version.
     pub(crate) async fn require_cluster_version(&self, version: u32) -> Result<()> {
         if self.gateway().is_before(version).await? {
-            return fail(ErrorKind::Busy, "the cluster is being upgraded: try again when all hosts are done");
+            return fail(
+                ErrorKind::Busy,
+                "the cluster is being upgraded: try again after all hosts are upgraded",
+            );
         }
         Ok(())
     }

@@ -18,7 +18,10 @@ use holdfast_meta_raft_machine::{
 use holdfast_meta_raft_server::{Meta, audit_log::Action as AuditAction};
 use std::sync::Arc;
 
-const NOT_ALLOWED: &str = "you may not do that here: ask the owner of the space for the editor role";
+const NOT_ALLOWED: &str =
+    "you do not have permission to do that here: ask the owner of the space for the editor role";
+const NOT_ALLOWED_IN_TEAM: &str =
+    "you do not have permission to do that in this team space: ask an administrator";
 
 /// A bucket, or a directory in one, as a caller may use it.
 ///
@@ -58,10 +61,13 @@ impl Files {
         let missing = || {
             let message = match parse_pinned(name) {
                 Some((name, _)) if shared_file.is_some() || name.ends_with('/') => {
-                    "it was deleted, or is no longer shared with you".to_owned()
+                    "the file or folder was deleted, or is no longer shared with you".to_owned()
                 }
-                Some((name, _)) => format!("{name} is gone, or no longer shared with you"),
-                None => format!("there is no space {name}, or it is not yours"),
+                Some((name, _)) => format!("the folder {name} was deleted, or is no longer shared with you"),
+                None => format!(
+                    "the space {name} does not exist, or you have no access to it: check the name, \
+                     and that it is still shared with you or your group"
+                ),
             };
             GatewayError::new(ErrorKind::NotFound, message)
         };
@@ -177,7 +183,7 @@ impl Space {
     pub fn checked_key(&self, path: &[u8]) -> Result<Vec<u8>> {
         let key = self.to_key(path);
         if key.len() > KEY_BYTES_MAX {
-            return fail(ErrorKind::Invalid, format!("a path has {KEY_BYTES_MAX} bytes at most"));
+            return fail(ErrorKind::Invalid, format!("a path must be at most {KEY_BYTES_MAX} bytes long"));
         }
         Ok(key)
     }
@@ -225,17 +231,22 @@ impl Space {
         self.auth.varies_under(actions, &String::from_utf8_lossy(prefix))
     }
 
+    /// Fails with `Denied`. Team members have no role to ask for, so they get different advice.
+    fn deny(&self) -> Result<()> {
+        fail(ErrorKind::Denied, if self.auth.is_team_member() { NOT_ALLOWED_IN_TEAM } else { NOT_ALLOWED })
+    }
+
     /// # Errors
     /// `Denied` unless the caller may perform `action` on `key`, or on the bucket.
     pub fn require(&self, action: Action, key: Option<&[u8]>) -> Result<()> {
-        if self.is_allowed(action, key) { Ok(()) } else { fail(ErrorKind::Denied, NOT_ALLOWED) }
+        if self.is_allowed(action, key) { Ok(()) } else { self.deny() }
     }
 
     pub(crate) fn require_on_object(&self, action: Action, key: &[u8], object: &Extra) -> Result<()> {
         if self.is_allowed_on_object(action, Some(key), Some(object)) {
             Ok(())
         } else {
-            fail(ErrorKind::Denied, "you may not read that")
+            fail(ErrorKind::Denied, "you do not have permission to read this file")
         }
     }
 
@@ -245,8 +256,10 @@ impl Space {
         let shared = self.is_shared(action, Some(key.strip_suffix(b"/").unwrap_or(key)));
         if self.auth.is_allowed_on_file(action, Some(&String::from_utf8_lossy(key)), None, shared) {
             Ok(())
+        } else if !shared && self.is_shared(action, Some(key)) {
+            fail(ErrorKind::Denied, "only the owner can move, rename or delete the shared folder itself")
         } else {
-            fail(ErrorKind::Denied, NOT_ALLOWED)
+            self.deny()
         }
     }
 
@@ -256,11 +269,7 @@ impl Space {
         let inside = self.shares.iter().map(|share| &share.path).filter(|key| key.starts_with(&self.base));
         let is_writable =
             |key: &Vec<u8>| self.is_allowed(Action::PutObject, Some(&[key.as_slice(), b"*"].concat()));
-        if inside.chain([&self.base]).any(is_writable) {
-            Ok(())
-        } else {
-            fail(ErrorKind::Denied, NOT_ALLOWED)
-        }
+        if inside.chain([&self.base]).any(is_writable) { Ok(()) } else { self.deny() }
     }
 
     /// Only the owner's account or team can share a space, even if a policy allows another account everything.

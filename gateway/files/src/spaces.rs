@@ -91,13 +91,16 @@ impl NewSpace {
 
     fn validate(&self) -> Result<()> {
         let problem = if !buckets::is_valid_name(&self.name) {
-            "a space's name has 3 to 63 lower-case letters, digits, hyphens and dots".to_owned()
+            "a space's name must have 3 to 63 lower-case letters, digits, hyphens or dots".to_owned()
         } else if self.days == Some(0) || self.spacing_seconds > SPACING_MAX {
-            "versions are kept for a day at least, and are an hour apart at most".to_owned()
+            format!(
+                "versions must be kept for at least 1 day, and their spacing must be at most \
+                 {SPACING_MAX} seconds"
+            )
         } else if !STRATEGIES.contains(&self.conflicts.as_str()) {
-            "conflicts are dealt with by copy, last-writer or manual".to_owned()
+            "the conflict strategy must be copy, last-writer or manual".to_owned()
         } else if !(1..=VERSIONS_MAX).contains(&self.versions) {
-            format!("a file has 1 to {VERSIONS_MAX} versions")
+            format!("the number of versions to keep must be 1 to {VERSIONS_MAX}")
         } else {
             return Ok(());
         };
@@ -251,13 +254,20 @@ impl Space {
         if !self.base.is_empty() {
             return fail(
                 ErrorKind::Denied,
-                "it is a directory that somebody shares, and no space of its own",
+                "this is a folder inside a space, so it cannot be deleted as a space",
             );
         }
-        self.require(Action::DeleteBucket, None)?;
+        if !self.is_allowed(Action::DeleteBucket, None) {
+            let message = if self.auth.is_team_member() {
+                "only an administrator can delete a team space"
+            } else {
+                "you do not have permission to delete this space: ask its owner or an administrator"
+            };
+            return fail(ErrorKind::Denied, message);
+        }
         match buckets::remove(&self.gateway().engine, &self.bucket).await {
             Err(EngineError::Rejected(Rejection::BucketNotEmpty)) => {
-                fail(ErrorKind::Invalid, "there is something in it, or in its trash")
+                fail(ErrorKind::Invalid, "the space is not empty: delete its files and empty its trash first")
             }
             removed => Ok(removed?),
         }

@@ -87,7 +87,7 @@ impl Space {
                 }
                 if version.marker {
                     if !self.is_allowed(Action::DeleteObjectVersion, Some(&version.key)) {
-                        fail(ErrorKind::Denied, "only whose space it is may remove anything for good")?;
+                        fail(ErrorKind::Denied, "only the owner of the space can delete files permanently")?;
                     }
                     open = Some(version);
                 }

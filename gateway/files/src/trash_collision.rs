@@ -12,7 +12,7 @@ use holdfast_meta_raft_machine::{
 /// Pages of versions that are judged for one name, at most.
 const PAGES_MAX: usize = 100;
 
-const GUARDED: &str = "policies guard what had this name before: take another name";
+const GUARDED: &str = "an access policy protects earlier files with this name: choose another name";
 
 /// What has a name, or had it.
 enum Had {

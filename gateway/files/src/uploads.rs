@@ -83,7 +83,10 @@ impl Space {
     pub async fn start_upload(&self, path: &[u8], file: NewUpload) -> Result<Upload> {
         let Some(piece_bytes) = piece_bytes(file.bytes) else {
             let limit = PIECE_BYTES_MAX * u64::from(PARTS_MAX) / 1_000_000_000;
-            return fail(ErrorKind::Invalid, format!("an upload can have at most {limit} GB: use hf or S3"));
+            return fail(
+                ErrorKind::Invalid,
+                format!("an upload must not exceed {limit} GB: use hf or an S3 client for larger files"),
+            );
         };
         let destination = self.destination(path, file.placement(), false).await?;
         let replaced = destination.replaced_file()?;
@@ -225,7 +228,7 @@ impl Upload {
                 Err(error) => return Err(explain(error)),
             };
         if let Err(error) = self.abort().await {
-            tracing::warn!(%error, "the pieces of a completed upload stay until it expires");
+            tracing::warn!(%error, "cannot remove the pieces of a completed upload, they remain until it expires");
         }
         Ok(placed)
     }

@@ -111,7 +111,10 @@ impl Space {
         let path = self.to_key(path);
         self.require(Action::PutObject, Some(&path))?;
         if name.len() > NAME_MAX || name.chars().any(char::is_control) {
-            fail(ErrorKind::Invalid, format!("a version's name has at most {NAME_MAX} bytes"))?;
+            fail(
+                ErrorKind::Invalid,
+                format!("a version's name must be one line of at most {NAME_MAX} bytes"),
+            )?;
         }
         let wanted = self.find_version(&path, Some(version)).await?;
         let text = Some(name.to_owned()).filter(|name| !name.is_empty());

@@ -265,5 +265,5 @@ impl Space {
 pub(crate) type Body<'a> = &'a mut (dyn Stream<Item = Result<Bytes, BoxError>> + Send + Unpin);
 
 fn too_large() -> GatewayError {
-    GatewayError::new(ErrorKind::Invalid, "a file can have at most 5 TiB")
+    GatewayError::new(ErrorKind::Invalid, "a file must not be larger than 5 TiB")
 }

@@ -32,7 +32,7 @@ const CHANGE_BYTES_MAX: usize = 256 << 10;
 /// Why nothing was changed.
 #[derive(Debug, Error)]
 pub enum IdentityError {
-    #[error("there is a {0} of this name already")]
+    #[error("this {0} already exists")]
     Exists(&'static str),
     #[error("there is no {0} of this name")]
     Unknown(&'static str),
@@ -55,7 +55,7 @@ pub(super) fn read<T: serde::de::DeserializeOwned>(
 ) -> Result<T, IdentityError> {
     let text = records.get(key).ok_or(IdentityError::Unknown(what))?;
     serde_json::from_str(text)
-        .map_err(|error| IdentityError::Invalid(format!("its record is damaged: {error}")))
+        .map_err(|error| IdentityError::Invalid(format!("the stored {what} record is damaged: {error}")))
 }
 
 pub(super) fn write<T: serde::Serialize>(
@@ -76,7 +76,7 @@ pub fn check_name(name: &str) -> Result<(), IdentityError> {
     let known = |byte: u8| byte.is_ascii_alphanumeric() || b"+=,.@_-".contains(&byte);
     match (1..=64).contains(&name.len()) && name.bytes().all(known) {
         true => Ok(()),
-        false => invalid("a name has 1 to 64 letters, digits or characters of +=,.@_-"),
+        false => invalid("a name must have 1 to 64 letters, digits or characters from +=,.@_-"),
     }
 }
 
@@ -103,7 +103,7 @@ pub(super) async fn change_indexed<T, E: From<IdentityError>>(
             return Ok(result);
         }
     }
-    Err(IdentityError::Busy("others change identities all the time: try again").into())
+    Err(IdentityError::Busy("too many changes to users and policies are running at once: try again").into())
 }
 
 /// Returns false, after a pause, if another process has changed identities since `before`.
@@ -118,7 +118,7 @@ async fn commit(meta: &Meta, before: &Identities, mut after: Records) -> Result<
     if changes.iter().map(size).sum::<usize>() > CHANGE_BYTES_MAX
         || (after.bytes() > OLD_BYTES_MAX && !meta.has_version(IDENTITY_LOG).await?)
     {
-        return invalid("identities and their policies would be larger than they may be");
+        return invalid("this change would exceed the size limit for users, keys and policies");
     }
     let command = Command::ChangeIdentities { number: before.number, changes };
     match meta.request(Request::idempotent(command)).await?.accepted() {
@@ -135,7 +135,9 @@ async fn commit(meta: &Meta, before: &Identities, mut after: Records) -> Result<
 pub(super) async fn require_upgrade(meta: &Meta) -> Result<(), IdentityError> {
     match meta.has_version(ORGANIZATIONS).await? {
         true => Ok(()),
-        false => Err(IdentityError::Busy("the cluster is being upgraded: try again when all hosts are done")),
+        false => {
+            Err(IdentityError::Busy("the cluster is being upgraded: try again after all hosts are upgraded"))
+        }
     }
 }
 
@@ -173,13 +175,16 @@ pub(super) fn insert_user(
     }
     // Buckets and grants name users: who has the name of one that is gone would have what was that one's.
     if records.contains_key(&format!("gone/{}", new.name)) {
-        return invalid("a user of this name was deleted: take another name");
+        return invalid("the name of a deleted user cannot be reused: choose another name");
     }
     if new.email.as_ref().is_some_and(|email| before.by_email(email).is_some()) {
         return invalid("another user has this e-mail address");
     }
     if records.count() >= IDENTITIES_MAX {
-        return invalid(format!("there are {IDENTITIES_MAX} identities, which is the most"));
+        return invalid(format!(
+            "the limit of {IDENTITIES_MAX} identity records is reached: delete unused users, keys \
+             or devices"
+        ));
     }
     let account = loop {
         let account = format!("{:012}", rand::random_range(0..1_000_000_000_000u64));
@@ -288,10 +293,10 @@ impl Pair {
         if !(3..=128).contains(&access.len())
             || !access.bytes().all(|b| b.is_ascii_alphanumeric() || b"._-".contains(&b))
         {
-            return invalid("an access key has 3 to 128 letters, digits or characters of ._-");
+            return invalid("an access key must have 3 to 128 letters, digits or characters from ._-");
         }
         if !(8..=128).contains(&secret.len()) || !secret.bytes().all(|byte| byte.is_ascii_graphic()) {
-            return invalid("a secret key has 8 to 128 printable characters");
+            return invalid("a secret key must have 8 to 128 printable ASCII characters, without spaces");
         }
         Ok(())
     }
@@ -371,7 +376,7 @@ pub fn check_policy(text: &str) -> Result<(), IdentityError> {
 pub async fn delete_policy(meta: &Meta, name: &str) -> Result<(), IdentityError> {
     change_indexed(meta, |records, before| {
         if before.users.values().any(|known| known.user.attached.contains(name)) {
-            return invalid("users have the policy attached: detach it first");
+            return invalid("the policy is still attached to users: detach it first");
         }
         records.remove(&format!("policy/{name}")).map(drop).ok_or(IdentityError::Unknown("policy"))
     })
@@ -416,7 +421,7 @@ pub async fn put_webhook(meta: &Meta, webhook: &Webhook) -> Result<(), IdentityE
     match BrokerAddress::parse(&webhook.url).map_err(IdentityError::Invalid)? {
         None if !is_http => {
             return invalid(
-                "a webhook's address begins with http://, https://, nats:// or kafka:// and names a host",
+                "a webhook's URL must begin with http://, https://, nats:// or kafka:// and name a host",
             );
         }
         Some(broker) if broker.user.is_some() && webhook.token.is_none() => {
@@ -446,7 +451,7 @@ pub async fn put_remote(meta: &Meta, remote: &Remote) -> Result<(), IdentityErro
             && url.query().is_none()
     };
     if !address.is_some_and(is_plain) {
-        return invalid("a remote's address is http:// or https:// and a host, without a path");
+        return invalid("a remote's URL must be http:// or https:// and a host, without a path");
     }
     change(meta, |records| {
         if let Some(user) = remote.users.iter().find(|user| !records.contains_key(&format!("user/{user}"))) {

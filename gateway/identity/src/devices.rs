@@ -66,7 +66,7 @@ fn key_of(user: &str, id: &str) -> String {
 /// Where it is too short or too long.
 pub fn hash(password: &str) -> Result<String, IdentityError> {
     if !(PASSWORD_MIN..=PASSWORD_MAX).contains(&password.len()) {
-        return invalid(format!("a password has {PASSWORD_MIN} to {PASSWORD_MAX} bytes"));
+        return invalid(format!("a password must be {PASSWORD_MIN} to {PASSWORD_MAX} bytes long"));
     }
     let salt = SaltString::generate(&mut OsRng);
     let hashed = Argon2::default().hash_password(password.as_bytes(), &salt);
@@ -111,7 +111,7 @@ pub async fn make_code(meta: &Meta, user: &str, now_ms: u64) -> Result<String, I
         let before =
             records.get(&format!("code/{user}")).and_then(|text| serde_json::from_str::<Code>(text).ok());
         if before.is_some_and(|before| before.until_ms + CODE_PAUSE_MS > until_ms) {
-            let text = "a code was made for this user a moment ago: wait two seconds for another";
+            let text = "a pairing code was just created for this user: wait two seconds and try again";
             return Err(IdentityError::Busy(text));
         }
         write(records, format!("code/{user}"), &kept)
@@ -142,7 +142,7 @@ pub async fn pair(
     paired_ms: u64,
 ) -> Result<(Device, [u8; 32]), IdentityError> {
     if name.is_empty() || name.len() > NAME_MAX || name.chars().any(char::is_control) {
-        return invalid(format!("a device's name has 1 to {NAME_MAX} bytes"));
+        return invalid(format!("a device name must be one line of 1 to {NAME_MAX} bytes"));
     }
     let secret: [u8; 32] = rand::random();
     let id = random_text(super::change::ID_LETTERS, 16);
@@ -160,7 +160,7 @@ pub async fn pair(
             records.remove(&key);
         }
         if records.below(&key_of(user, "")).count() >= DEVICES_MAX {
-            return invalid(format!("a user has at most {DEVICES_MAX} devices: revoke one"));
+            return invalid(format!("a user can have at most {DEVICES_MAX} devices: revoke one"));
         }
         write(records, key_of(user, &device.id), &device)
     })

@@ -53,7 +53,7 @@ pub async fn create(meta: &Meta, name: &str) -> Result<(), IdentityError> {
         }
         // Shares still name a deleted group.
         if records.contains_key(&format!("gone/{}", subject(name))) {
-            return invalid("a group of this name was deleted: take another name");
+            return invalid("the name of a deleted group cannot be reused: choose another name");
         }
         records.insert(format!("group/{name}"), "{}".to_owned());
         Ok(())
@@ -98,7 +98,7 @@ pub async fn add_member(meta: &Meta, group: &str, user: &str) -> Result<(), Iden
             return Err(IdentityError::Unknown("group"));
         }
         if before.groups_of(user).filter(|other| *other != group).count() >= GROUPS_PER_USER {
-            return invalid(format!("a user is in {GROUPS_PER_USER} groups at most"));
+            return invalid(format!("a user can be in at most {GROUPS_PER_USER} groups"));
         }
         records.insert(membership(group, user), String::new());
         Ok(())

@@ -256,7 +256,7 @@ pub fn read(
         if Kind::ALL.iter().any(|known| known.to_string() == kind) {
             match serde_json::from_str(text) {
                 Ok(entity) => entities.entry((account, kind.to_owned())).or_default().push(entity),
-                Err(error) => tracing::error!(account, name, %error, "an identity's record cannot be read"),
+                Err(error) => tracing::error!(account, name, %error, "cannot parse IAM record"),
             }
         }
     }

@@ -99,7 +99,7 @@ impl Identities {
     fn parsed<T: DeserializeOwned>(&self, name: &str) -> Option<T> {
         let parsed = self.records.parse(name);
         if parsed.is_none() && self.records.contains_key(name) {
-            tracing::error!(name, "an identity record is damaged, and grants nothing");
+            tracing::error!(name, "damaged identity record ignored, it grants no access");
         }
         parsed
     }

@@ -38,7 +38,7 @@ pub enum KeyringError {
     Unknown(String),
     #[error("Key '{0}' is disabled")]
     Disabled(String),
-    #[error("the key service: {0}")]
+    #[error("key service error: {0}")]
     Service(String),
     #[error(transparent)]
     Meta(#[from] MetaError),

@@ -90,7 +90,7 @@ pub async fn create(
 ) -> Result<KmsKey, IdentityError> {
     check_name(id)?;
     if description.len() > 1024 {
-        return invalid("a description has 1024 bytes at most");
+        return invalid("a description must be at most 1024 bytes long");
     }
     let version = new_version(service, id, created_ms).await?;
     change(meta, |records| {
@@ -139,7 +139,9 @@ pub async fn rotate(
     change(meta, |records| {
         let mut key: KmsKey = read(records, &path(id), "key")?;
         if key.versions.len() >= VERSIONS_MAX {
-            return invalid(format!("the key has {VERSIONS_MAX} versions, which is the most: make another"));
+            return invalid(format!(
+                "the key has reached the limit of {VERSIONS_MAX} versions: create a new key"
+            ));
         }
         key.versions.push(version.clone());
         write(records, path(id), &key)?;

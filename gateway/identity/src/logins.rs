@@ -94,7 +94,7 @@ pub async fn create(
     now_ms: u64,
 ) -> Result<(Login, String), IdentityError> {
     if name.is_empty() || name.len() > NAME_MAX || name.chars().any(char::is_control) {
-        return invalid(format!("give it a name of 1 to {NAME_MAX} bytes"));
+        return invalid(format!("the name must be one line of 1 to {NAME_MAX} bytes"));
     }
     let secret = new_secret();
     let login = Login {
@@ -117,7 +117,7 @@ pub async fn create(
         same_kind.retain(|login| login.kind == kind);
         if same_kind.len() >= LOGINS_MAX {
             if kind == LoginKind::AppPassword {
-                return invalid(format!("a user has at most {LOGINS_MAX} app passwords: revoke one"));
+                return invalid(format!("a user can have at most {LOGINS_MAX} app passwords: revoke one"));
             }
             if let Some(oldest) = same_kind.iter().min_by_key(|login| login.created_ms) {
                 records.remove(&key_of(&user.name, &oldest.id));

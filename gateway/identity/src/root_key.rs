@@ -74,7 +74,7 @@ pub async fn list(meta: &Meta) -> Result<Vec<RootKey>, IdentityError> {
 /// If the overlap is too long, or a host is not upgraded yet.
 pub async fn rotate(meta: &Meta, overlap_ms: u64) -> Result<RootKey, IdentityError> {
     if overlap_ms > OVERLAP_MAX_MS {
-        return invalid("the overlap can be 90 days at most");
+        return invalid("the overlap must be at most 90 days");
     }
     if !meta.has_version(ROOT_KEY_ROTATION).await? {
         return invalid("upgrade all hosts first: older gateways would keep accepting the old root key");

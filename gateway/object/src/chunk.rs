@@ -51,7 +51,7 @@ impl Encoder {
 
 /// Stored bytes that are not the chunk.
 #[derive(Debug, Error, Clone, Copy, PartialEq, Eq)]
-#[error("the stored bytes are not those of chunk {0}")]
+#[error("chunk {0} is damaged: its content does not match its hash")]
 pub struct ChunkError(pub ChunkId);
 
 /// Decodes a chunk's stored bytes and verifies that they are the chunk.

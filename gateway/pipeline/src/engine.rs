@@ -90,21 +90,24 @@ pub enum EngineError {
     Body(#[source] Box<dyn std::error::Error + Send + Sync>),
     #[error("the client stopped sending")]
     Stalled,
-    #[error("too many others are being served")]
+    #[error("the server is busy with other uploads: try again in a moment")]
     Busy,
-    #[error("the object is larger than an object may be")]
+    #[error("the object exceeds the size limit")]
     TooLarge,
-    #[error("only {durable} shards of a pack could be made durable, and {quorum} are needed")]
+    #[error(
+        "only {durable} shards of a pack were written, and {quorum} are needed: too many disks are \
+         unavailable"
+    )]
     BelowQuorum { durable: usize, quorum: usize },
-    #[error("the devices are full: delete data or add devices")]
+    #[error("the server's disks are full: delete data or add disks")]
     Full,
     #[error("pack {0} cannot be read: too many of its shards are missing or damaged")]
     Unreadable(PackId),
-    #[error("what was to be read is gone")]
+    #[error("the data was deleted or replaced while it was being read")]
     Gone,
-    #[error("an encrypted object does not open with its key")]
+    #[error("the object cannot be decrypted: the key is wrong or the data is damaged")]
     OtherKey,
-    #[error("the metadata's archive: {0}")]
+    #[error("cannot write the metadata archive: {0}")]
     Archive(&'static str),
     #[error(transparent)]
     Rejected(#[from] Rejection),
@@ -112,7 +115,7 @@ pub enum EngineError {
     Meta(#[from] MetaError),
     #[error(transparent)]
     Kv(#[from] KvError),
-    #[error("a thread cannot be started: {0}")]
+    #[error("cannot start a thread: {0}")]
     Thread(#[source] std::io::Error),
     #[error("cannot use {dir} for the read cache: {source}. Make it writable, or change `read_cache_dir`")]
     CacheDir { dir: PathBuf, source: std::io::Error },

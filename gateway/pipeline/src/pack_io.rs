@@ -290,9 +290,9 @@ impl Shared {
                         Err(ShardError::StaleEpoch { .. }) => stale = true,
                         Err(ShardError::Full { .. }) => full = true,
                         Err(error @ ShardError::Unreachable(_)) => {
-                            tracing::debug!(pack = %sealed.id, index, %error, "a shard was not written");
+                            tracing::debug!(pack = %sealed.id, index, %error, "shard write failed");
                         }
-                        Err(error) => tracing::warn!(pack = %sealed.id, index, %error, "a shard was not written"),
+                        Err(error) => tracing::warn!(pack = %sealed.id, index, %error, "shard write failed"),
                     }
                     session.handle_result(index, result.is_ok());
                 }
@@ -414,12 +414,12 @@ impl Shared {
     /// Tells the metadata of shards found bad, without waiting.
     pub fn report(&self, pack: PackId, epoch: Epoch, mask: u32) {
         self.metrics.bad_shards.inc_by(u64::from(mask.count_ones()));
-        tracing::warn!(%pack, mask, "shards are missing or damaged: they are read around and will be repaired");
+        tracing::warn!(%pack, mask, "missing or damaged shards found, reading from the others until they are repaired");
         let report = Command::ReportMissing { shards: vec![(pack, epoch, mask)] };
         let report = self.meta.submit(vec![Request::idempotent(report)]);
         tokio::spawn(async move {
             if let Err(error) = report.await {
-                tracing::warn!(%error, "bad shards could not be reported: they are found again later");
+                tracing::warn!(%error, "cannot report bad shards, a later read or scrub will find them again");
             }
         });
     }
@@ -447,7 +447,7 @@ impl Shared {
         for avoid in suspects(used, parity) {
             let Ok((pieces, _)) = read(avoid).await else { continue };
             if let Some(chunks) = open_run(run, &pieces) {
-                tracing::error!(pack = %first.pack, mask = avoid, "a device returned wrong bytes with right checksums");
+                tracing::error!(pack = %first.pack, mask = avoid, "disk returned wrong data with valid checksums");
                 self.report(first.pack, first.epoch, avoid);
                 return Ok(chunks);
             }

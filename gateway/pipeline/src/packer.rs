@@ -224,7 +224,7 @@ impl Shared {
                 let ended = shared.register(pack, outcome).await;
                 if let Err(error) = &ended {
                     // Whoever leans on it is told that its chunks are gone.
-                    tracing::warn!(pack = %id, %error, "a pack was not registered");
+                    tracing::warn!(pack = %id, %error, "cannot register pack in the metadata");
                 }
                 ended
             })))

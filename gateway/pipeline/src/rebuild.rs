@@ -44,16 +44,16 @@ impl Shared {
         match timeout(self.config.write_timeout, device.put(put)).await {
             Ok(Ok(())) => return true,
             Ok(Err(error @ ShardError::StaleEpoch { .. })) => {
-                tracing::debug!(pack = %id.pack, index = id.index, %error, "a repair came too late");
+                tracing::debug!(pack = %id.pack, index = id.index, %error, "shard repair rejected: placement changed");
                 if let Err(error) = self.placement.refresh().await {
-                    tracing::debug!(%error, "the placement table cannot be read yet");
+                    tracing::debug!(%error, "cannot refresh the placement table");
                 }
             }
             Ok(Err(error)) => {
-                tracing::warn!(pack = %id.pack, index = id.index, %error, "a shard could not be written again yet");
+                tracing::warn!(pack = %id.pack, index = id.index, %error, "shard repair failed");
             }
             Err(_) => {
-                tracing::warn!(pack = %id.pack, index = id.index, "a device takes too long to write a shard again");
+                tracing::warn!(pack = %id.pack, index = id.index, "shard repair timed out");
             }
         }
         false

@@ -80,7 +80,10 @@ pub fn policy_at(text: &str, of: Of<'_>, path: &mut Path) -> Result<Policy, Poli
         None => return invalid("Missing required field Statement"),
         _ => return invalid("Could not parse the policy: Statement is empty!"),
     };
-    if statements.is_empty() || statements.len() > STATEMENTS_MAX {
+    if statements.len() > STATEMENTS_MAX {
+        return invalid(format!("A policy must have at most {STATEMENTS_MAX} statements"));
+    }
+    if statements.is_empty() {
         return invalid("Could not parse the policy: Statement is empty!");
     }
     let parse = |(number, value)| {
@@ -189,7 +192,7 @@ fn either<'a>(
     negated: &str,
 ) -> Result<Option<(&'a Value, bool)>, PolicyError> {
     match (map.get(plain), map.get(negated)) {
-        (Some(_), Some(_)) => invalid(format!("{plain} and {negated} exclude each other")),
+        (Some(_), Some(_)) => invalid(format!("A statement must not have both {plain} and {negated}")),
         (Some(value), None) => Ok(Some((value, false))),
         (None, Some(value)) => Ok(Some((value, true))),
         (None, None) => Ok(None),
@@ -202,7 +205,9 @@ fn texts(value: &Value) -> Result<Vec<String>, PolicyError> {
         Value::String(text) => Ok(text.clone()),
         Value::Number(number) => Ok(number.to_string()),
         Value::Bool(flag) => Ok(flag.to_string()),
-        Value::Null | Value::Array(_) | Value::Object(_) => invalid("A text was expected"),
+        Value::Null | Value::Array(_) | Value::Object(_) => {
+            invalid("A value must be a string, a number or a boolean")
+        }
     };
     match value {
         Value::Array(items) => items.iter().map(text).collect(),

@@ -87,7 +87,9 @@ impl Attempt {
         if let Some(url) = endpoints.userinfo_endpoint.as_ref().filter(|_| !is_complete) {
             more = send(url, client(true)?.get(url).bearer_auth(&tokens.access_token)).await?;
             if more["sub"] != subject {
-                return Err(ProviderError::Rejected("the user info is about another subject".to_owned()));
+                return Err(ProviderError::Rejected(
+                    "the provider's user info does not match the ID token's subject".to_owned(),
+                ));
             }
         }
         let find = |name: &str| claim(&claims, name).or_else(|| claim(&more, name));

@@ -30,7 +30,7 @@ fn wrong() -> ProviderError {
 async fn in_time<T>(work: impl Future<Output = Result<T, ProviderError>>) -> Result<T, ProviderError> {
     tokio::time::timeout(TIMEOUT, work)
         .await
-        .map_err(|_| failed("the directory", "no answer within 10 seconds"))?
+        .map_err(|_| failed("the LDAP server", "no answer within 10 seconds"))?
 }
 
 /// # Errors
@@ -57,13 +57,17 @@ pub async fn authenticate(settings: &Ldap, name: &str, password: &str) -> Result
             .ldap
             .simple_bind(&entry.dn, password)
             .await
-            .map_err(|error| failed("the user's bind", error))?;
+            .map_err(|error| failed("binding as the user", error))?;
         if bound.rc == INVALID_CREDENTIALS {
             return Err(wrong());
         }
-        bound.success().map_err(|error| failed("the user's bind", error))?;
-        let no_id =
-            || failed(&entry.dn, format!("it has no {}: set the ID attribute", settings.id_attribute));
+        bound.success().map_err(|error| failed("binding as the user", error))?;
+        let no_id = || {
+            failed(
+                &entry.dn,
+                format!("the entry has no {} attribute: set the ID attribute", settings.id_attribute),
+            )
+        };
         Ok(Profile {
             external: External {
                 issuer: LDAP.to_owned(),
@@ -96,12 +100,14 @@ pub async fn test(settings: &Ldap) -> Result<(), ProviderError> {
 
 impl Connection {
     async fn open(settings: &Ldap) -> Result<Self, ProviderError> {
-        let tls = outbound::tls_config(&settings.ca).await.map_err(|error| failed("the CA", error))?;
+        let tls =
+            outbound::tls_config(&settings.ca).await.map_err(|error| failed("the CA certificate", error))?;
         // The library skips StartTLS for ldaps://.
         let options = LdapConnSettings::new().set_starttls(true).set_config(Arc::new(tls));
         let connected = LdapConnAsync::with_settings(options, &settings.url).await;
-        let (driver, mut ldap) =
-            connected.map_err(|error| failed(&format!("connecting to {}", settings.url), error))?;
+        let (driver, mut ldap) = connected.map_err(|error| {
+            failed(&format!("connecting to {}", settings.url), outbound::plain_cause(&error.to_string()))
+        })?;
         let mut task = JoinSet::new();
         task.spawn(async move { drop(driver.drive().await) });
         if !settings.bind_dn.is_empty() {

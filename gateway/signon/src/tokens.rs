@@ -124,8 +124,9 @@ impl Providers {
         token: &str,
         trusted: bool,
     ) -> Result<T, ProviderError> {
-        let wrong = |what: &dyn std::fmt::Display| ProviderError::Rejected(format!("the token: {what}"));
-        let header = decode_header(token).map_err(|error| wrong(&error))?;
+        let wrong =
+            |what: &dyn std::fmt::Display| ProviderError::Rejected(format!("the token is not valid: {what}"));
+        let header = decode_header(token).map_err(|error| wrong(&token_problem(&error)))?;
         if !ALGORITHMS.contains(&header.alg) {
             return Err(wrong(&"its algorithm is not supported"));
         }
@@ -134,8 +135,8 @@ impl Providers {
             Some(kid) => keys.find(kid),
             None => keys.keys.first().filter(|_| keys.keys.len() == 1),
         };
-        let key = key.ok_or_else(|| wrong(&"its key is none of the provider's"))?;
-        let key = DecodingKey::from_jwk(key).map_err(|error| wrong(&error))?;
+        let key = key.ok_or_else(|| wrong(&"it was not signed with one of the provider's keys"))?;
+        let key = DecodingKey::from_jwk(key).map_err(|error| wrong(&token_problem(&error)))?;
         let mut validation = Validation::new(header.alg);
         // Some end with a slash.
         validation.set_issuer(&[issuer.to_owned(), format!("{issuer}/")]);
@@ -143,7 +144,11 @@ impl Providers {
         validation.set_required_spec_claims(&["exp", "iss", "aud", "sub"]);
         validation.validate_nbf = true;
         decode(token, &key, &validation).map(|data| data.claims).map_err(|error| {
-            if *error.kind() == ErrorKind::ExpiredSignature { ProviderError::Expired } else { wrong(&error) }
+            if *error.kind() == ErrorKind::ExpiredSignature {
+                ProviderError::Expired
+            } else {
+                wrong(&token_problem(&error))
+            }
         })
     }
 
@@ -179,6 +184,20 @@ impl Providers {
     }
 }
 
+/// Why a token was rejected, in plain words. The library prints only the names of these errors.
+fn token_problem(error: &jsonwebtoken::errors::Error) -> String {
+    let known = [
+        (ErrorKind::InvalidToken, "it is not a JSON Web Token"),
+        (ErrorKind::InvalidSignature, "its signature is wrong"),
+        (ErrorKind::InvalidAlgorithm, "its algorithm does not match the provider's key"),
+        (ErrorKind::InvalidIssuer, "its issuer is not the configured provider"),
+        (ErrorKind::InvalidAudience, "its audience is not a configured client ID"),
+        (ErrorKind::ImmatureSignature, "its start time is in the future: check both clocks"),
+    ];
+    let found = known.iter().find(|(kind, _)| kind == error.kind());
+    found.map_or_else(|| error.to_string(), |(_, text)| (*text).to_owned())
+}
+
 pub(crate) async fn discover(issuer: &str, trusted: bool) -> Result<Discovery, ProviderError> {
     let discovery: Discovery = fetch(&format!("{issuer}/.well-known/openid-configuration"), trusted).await?;
     if discovery.issuer.trim_end_matches('/') != issuer {
@@ -192,7 +211,7 @@ pub(crate) async fn discover(issuer: &str, trusted: bool) -> Result<Discovery, P
 
 pub(crate) async fn fetch<T: DeserializeOwned>(url: &str, trusted: bool) -> Result<T, ProviderError> {
     if !trusted && !outbound::may_be_public(url) {
-        return Err(ProviderError::Unavailable(format!("{url} is no public https address")));
+        return Err(ProviderError::Unavailable(format!("the URL {url} must be a public https address")));
     }
     send(url, client(trusted)?.get(url)).await
 }
@@ -223,6 +242,5 @@ pub(crate) async fn send<T: DeserializeOwned>(
             problem["error"].as_str().unwrap_or_default()
         )));
     }
-    serde_json::from_slice(&bytes)
-        .map_err(|_| failed(&"the response is not the JSON that OpenID Connect defines"))
+    serde_json::from_slice(&bytes).map_err(|_| failed(&"the response is not valid OpenID Connect JSON"))
 }

@@ -47,7 +47,7 @@ pub async fn found(meta: &Meta) -> Result<Known, IdentityError> {
         lives: Vec::new(),
     };
     let name = hex::encode(rand::random::<[u8; 8]>());
-    let damaged = |_| IdentityError::Invalid("the sync door's certificate is damaged".to_owned());
+    let damaged = |_| IdentityError::Invalid("the sync service's stored certificate is damaged".to_owned());
     let kept = change(meta, |records| {
         let invalid = |error: serde_json::Error| IdentityError::Invalid(error.to_string());
         let mut kept = match records.get(SYNC_RECORD) {
@@ -98,7 +98,7 @@ impl Session {
         let door = &self.door;
         let seat = door.pairing.take(address_of(self.address));
         let (Ok(waiting), Some(seat)) = (door.waiting.clone().try_acquire_owned(), seat) else {
-            return Ok(refuse(Code::Busy, "many devices are being paired: try again in a moment")?);
+            return Ok(refuse(Code::Busy, "too many devices are signing in at once: try again in a moment")?);
         };
         let turn = door.files.password_hashes().clone().acquire_owned().await;
         door.gateway().refresh_identities().await?;
@@ -120,7 +120,7 @@ impl Session {
         });
         let wait = |wait| {
             let text = format!(
-                "{}, or with a code from \"hf devices code\" or whoever runs the server",
+                "{}, or sign in with a code from \"hf devices code\" or from your administrator",
                 too_many(wait)
             );
             refuse(Code::Busy, text)
@@ -150,7 +150,7 @@ impl Session {
             } else {
                 ""
             };
-            refuse(Code::NotSignedIn, format!("the user's name is wrong, or the password or code{hint}"))?;
+            refuse(Code::NotSignedIn, format!("wrong user name, password or code{hint}"))?;
         }
         let paired = devices::pair(door.meta(), &name, &asked.device, by.as_ref(), unix_ms());
         let (device, secret) = door.meta().audited(action, paired, ToString::to_string).await??;
@@ -180,10 +180,16 @@ impl Session {
             let action = self.login_action(&asked.user, "sync.connect").with("device", &asked.device);
             let error = "the device is unknown or revoked, or its user is disabled";
             self.door.meta().audit_failed_login(action, self.address, error).await;
-            refuse(Code::NotSignedIn, "this device is not known, or no longer: \"hf login\" again")?;
+            refuse(
+                Code::NotSignedIn,
+                "this device was revoked or is unknown, or its user is disabled: run \"hf login\" again",
+            )?;
         }
         if asked.gateway.is_some_and(|wanted| wanted != self.door.id) {
-            refuse(Code::Busy, "this is another gateway than the one that was asked for")?;
+            refuse(
+                Code::Busy,
+                "the connection reached a different gateway than the one requested: try again",
+            )?;
         }
         if self.admitted.get().is_none() {
             let _admitted_meanwhile = self.admitted.set(self.door.connections.admit()?);

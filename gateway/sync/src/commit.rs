@@ -47,7 +47,10 @@ async fn more_chunks(stream: &mut Stream, changes: &mut [NameChange]) -> Result<
         count += chunks.len();
         let change = changes.get_mut(at as usize).and_then(|change| change.change.as_mut());
         let Some(name_change::Change::Put(put)) = change.filter(|_| count <= CHUNKS_MAX) else {
-            return Ok(refuse(Code::Malformed, "chunks of no file, or too many")?);
+            return Ok(refuse(
+                Code::Malformed,
+                "the commit has too many chunks, or chunks that belong to no file",
+            )?);
         };
         put.chunks.extend(chunks);
     }
@@ -75,7 +78,10 @@ fn segments_of(guarded: &Guarded) -> Vec<SegmentId> {
 
 /// Why change `number` of a commit is refused.
 pub(super) fn not_sent(number: u32) -> Refused {
-    Refused(Failure { at: number, ..failure(Code::ChunksGone, "chunks that it leans on were not sent") })
+    Refused(Failure {
+        at: number,
+        ..failure(Code::ChunksGone, "the server is missing chunks of the file: upload it again")
+    })
 }
 
 /// The object that a file of so many `chunks` is.
@@ -95,7 +101,7 @@ pub(super) fn file_of(segments: Vec<SegmentRef>, content: [u8; 32], chunks: usiz
 /// Refuses more chunks than so many bytes are cut into: each costs as much to keep track of, however small it is.
 pub(super) fn check_cuts(chunks: usize, bytes: u64) -> Result<(), Refused> {
     match chunks as u64 > bytes / DEVICE_CHUNKER.min() as u64 + 1 {
-        true => refuse(Code::Invalid, "the file is cut into smaller chunks than the space's"),
+        true => refuse(Code::Invalid, "the file is split into smaller chunks than the server accepts"),
         false => Ok(()),
     }
 }
@@ -108,8 +114,9 @@ fn too_large_to_seal(changes: &[NameChange], chosen: &BTreeMap<u32, Encryption>)
             bytes = put.bytes().saturating_add(bytes);
         }
         if bytes > SEALED_AGAIN_MAX {
-            let text = "it was encrypted by S3, and is too large for that here, as the space does not encrypt: have its bucket \
-                        encrypt (aws s3api put-bucket-encryption), or write it by S3";
+            let text = "the file was encrypted over S3 and is too large to encrypt again during sync: turn \
+                 on encryption for the whole space (aws s3api put-bucket-encryption), or upload the \
+                 file with an S3 client";
             return Some(Refused(Failure { at: *number, ..failure(Code::Invalid, text) }));
         }
     }
@@ -125,7 +132,7 @@ impl Session {
     pub(super) async fn commit(&self, stream: &mut Stream, asked: Commit) -> Answer {
         let mut at = self.at(&asked.space).await?;
         if asked.changes.is_empty() || asked.changes.len() > CHANGES_MAX {
-            refuse(Code::Malformed, format!("a commit has 1 to {CHANGES_MAX} changes"))?;
+            refuse(Code::Malformed, format!("a commit must have 1 to {CHANGES_MAX} changes"))?;
         }
         let mut asked = asked;
         if count_chunks(&asked.changes) > CHUNKS_OF_FRAME {
@@ -134,14 +141,22 @@ impl Session {
         if puts_of(&asked.changes).map(|(_, put)| put.segments.len()).sum::<usize>() > SEGMENTS_MAX {
             refuse(
                 Code::Invalid,
-                format!("a commit has {SEGMENTS_MAX} segments at most: S3 takes the file"),
+                format!(
+                    "a commit must have at most {SEGMENTS_MAX} segments: upload the file with an S3 \
+                     client"
+                ),
             )?;
         }
         if asked.more {
             at.require_write_access()?;
             let _one = self.large.acquire().await;
             let read = timeout(MORE_WITHIN, more_chunks(stream, &mut asked.changes)).await;
-            read.map_err(|_| Refused(holdfast_client_link::failure(Code::Malformed, "too slow")))??;
+            read.map_err(|_| {
+                Refused(holdfast_client_link::failure(
+                    Code::Malformed,
+                    "timed out waiting for the chunk list of a commit",
+                ))
+            })??;
             // Meanwhile it may have been revoked, or the directory moved.
             at = self.at(&asked.space).await?;
         }
@@ -206,7 +221,7 @@ impl Session {
                 sent.staged.forget(named);
                 Ok(changed)
             }
-            Ok(_) => refuse(Code::Internal, "the metadata answered something else"),
+            Ok(_) => refuse(Code::Internal, "the metadata service gave an unexpected answer"),
             Err(refused) => {
                 if refused.0.code() == Code::Quota {
                     sent.staged.release(&self.door.gateway().engine.shared, named).await?;
@@ -280,7 +295,12 @@ impl Session {
         number: u32,
         segments: &mut Vec<NewSegment>,
     ) -> Result<TreeChange, Refused> {
-        let malformed = || Refused(holdfast_client_link::failure(Code::Malformed, "a change that is none"));
+        let malformed = || {
+            Refused(holdfast_client_link::failure(
+                Code::Malformed,
+                "the commit contains an empty or incomplete change",
+            ))
+        };
         let on = |of: Option<VersionOf>| of.map(version_ref).ok_or_else(malformed);
         let change = match change.change.ok_or_else(malformed)? {
             name_change::Change::Put(put) => {

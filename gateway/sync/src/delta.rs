@@ -34,12 +34,12 @@ impl Session {
         let (version, extra) = at.version(&asked.path, asked.of.map(version_ref)).await?;
         let seal = at.cipher_of(&extra).await?;
         if asked.ranges.len() > SIGNATURES_MAX {
-            refuse(Code::Malformed, "too many ranges")?;
+            refuse(Code::Malformed, "the request has too many byte ranges")?;
         }
         let lengths = asked.ranges.iter().map(|range| range.end.saturating_sub(range.start));
         let wanted = lengths.fold(0u64, u64::saturating_add);
         if wanted > version.bytes.saturating_mul(2) {
-            refuse(Code::Malformed, "more than all of it")?;
+            refuse(Code::Malformed, "the requested byte ranges add up to more than twice the file's size")?;
         }
         let mut since = 0;
         for range in asked.ranges {
@@ -69,7 +69,7 @@ impl Session {
         // A device asks for the chunks of the old version, which may be large ones.
         let most = CHUNK_BYTES_MAX as u64;
         if start >= end || end > version.bytes || end - start > most {
-            return refuse(Code::Malformed, "a range that the version does not have, or a large one");
+            return refuse(Code::Malformed, "a requested byte range is outside the file, or too large");
         }
         let engine = &self.door.gateway().engine;
         let content = engine.content(at.bucket().bucket.id, version, start..end, seal).await?;
@@ -93,7 +93,7 @@ impl Session {
         });
         match applied.await.map_err(|_| EngineError::ShuttingDown)? {
             Ok(new) => Ok(new.into()),
-            Err(_) => refuse(Code::Malformed, "a delta of something else"),
+            Err(_) => refuse(Code::Malformed, "the delta does not apply to the stored version of the file"),
         }
     }
 
@@ -110,13 +110,15 @@ impl Session {
         if put.runs.is_empty() {
             return Ok(put.chunks.len());
         }
-        let malformed = || Refused(failure(Code::Malformed, "runs of no file"));
+        let malformed = || {
+            Refused(failure(Code::Malformed, "the delta upload has an invalid base version or chunk list"))
+        };
         let of = put.on.ok_or_else(malformed)?;
         let overtaken = |text: &str| Refused(Failure { at: number, ..failure(Code::Overtaken, text) });
         let (version, extra) = match at.version(&put.path, Some(version_ref(of))).await.map_err(Refused::from)
         {
             Err(Refused(missing)) if missing.code() == Code::NotFound => {
-                return Err(overtaken("the version that it builds on is not there"));
+                return Err(overtaken("the version that this change is based on no longer exists"));
             }
             other => other?,
         };
@@ -126,7 +128,7 @@ impl Session {
         for run in std::mem::take(&mut put.runs) {
             let count = run.count as usize;
             if chunks.len() + count > room {
-                return refuse(Code::Invalid, "the file has more chunks than a commit may have");
+                return refuse(Code::Invalid, "the file has too many chunks for one commit");
             }
             match run.first.map(|first| first as usize) {
                 Some(first) => chunks.extend_from_slice(old.get(first..first + count).ok_or_else(malformed)?),
@@ -152,8 +154,12 @@ impl Session {
         (version, extra): (&Version, &Extra),
         needed: usize,
     ) -> Result<Vec<ChunkRef>, Refused> {
-        let gone =
-            || Refused(failure(Code::ChunksGone, "the version before is kept elsewhere: send all of it"));
+        let gone = || {
+            Refused(failure(
+                Code::ChunksGone,
+                "the previous version's chunks cannot be reused: upload the whole file",
+            ))
+        };
         let Content::Segments(segments) = &version.content else { return Err(gone()) };
         let seal = at.cipher_of(extra).await?;
         let (sent, mut refs) = (self.door.sent.by(&at.who), Vec::new());

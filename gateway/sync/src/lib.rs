@@ -95,6 +95,10 @@ const LARGE_CALL: usize = 64 << 10;
 const LARGE_CALLS: usize = FRAME_BYTES_MAX / LARGE_CALL;
 const LARGE_OF_ONE: usize = 4;
 
+/// The message for [`Rejection::OverQuota`], in the terms that users of `hf` know.
+const OVER_QUOTA: &str = "the owner of the space has reached the storage quota: ask an administrator to raise \
+    it, or delete files and empty the trash with \"hf trash SPACE --empty\"";
+
 /// The sync door of one gateway.
 #[derive(Clone)]
 pub struct SyncDoor {
@@ -182,18 +186,18 @@ impl From<GatewayError> for Refused {
             ErrorKind::Busy => Code::Busy,
             ErrorKind::Invalid => Code::Invalid,
             ErrorKind::Internal => {
-                tracing::error!(%error, "a sync call failed");
+                tracing::error!(%error, "sync request failed");
                 Code::Internal
             }
         };
         let at = if let Some(Rejection::Overtaken { at }) = error.rejection() { *at } else { 0 };
-        let hint = if matches!(error, GatewayError::TooManyShares) {
-            ": \"hf unshare\" some, or share a directory above them"
+        let text = if matches!(error.rejection(), Some(Rejection::OverQuota)) {
+            OVER_QUOTA.to_owned()
+        } else if matches!(error, GatewayError::TooManyShares) {
+            format!("{error}. Remove some with \"hf unshare\", or share a parent folder instead")
         } else {
-            ""
+            error.to_string()
         };
-        // Users of hf know buckets as spaces.
-        let text = format!("{error}{hint}").replace("the owner of the bucket", "the owner of the space");
         Self(Failure { at, ..failure(code, text) })
     }
 }
@@ -297,7 +301,7 @@ impl SyncDoor {
                         };
                         match arriving.shake().await {
                             Ok(peer) => door.connection(peer, (stranger, seat)).await,
-                            Err(error) => tracing::debug!(%error, "a device did not come through"),
+                            Err(error) => tracing::debug!(%error, "sync handshake failed"),
                         }
                     });
                 }
@@ -351,13 +355,21 @@ impl Session {
     /// Leave for one more file of the caller's to be on its way.
     fn one_of_few(&self) -> Result<Seat<String>, Refused> {
         let user = self.signed.load().as_ref().map(|signed| signed.user.clone()).unwrap_or_default();
-        let many = || Refused(failure(Code::Busy, "too many files are on their way: try again in a moment"));
+        let many = || {
+            Refused(failure(
+                Code::Busy,
+                "too many of your files are being transferred at once: try again in a moment",
+            ))
+        };
         self.door.transfers.take(user).ok_or_else(many)
     }
 
     async fn call(&self, stream: &mut Stream) -> Answer {
         let Some(asked) = self.asked(stream).await? else {
-            return Err(Ended::Refused(Refused(failure(Code::Malformed, "a stream without a call"))));
+            return Err(Ended::Refused(Refused(failure(
+                Code::Malformed,
+                "the request is empty or unknown to this server",
+            ))));
         };
         match asked {
             Asked::Pair(pair) => self.pair(stream, pair).await,
@@ -411,7 +423,7 @@ impl Session {
     /// The device of this connection, and the same as the file service knows it.
     fn caller(&self) -> Result<(Arc<Signed>, Caller), Refused> {
         let Some(signed) = self.signed.load_full() else {
-            return refuse(Code::NotSignedIn, "sign in first: \"hf login\"");
+            return refuse(Code::NotSignedIn, "this device is not signed in: run \"hf login\"");
         };
         let peer = holdfast_gateway_common::Peer { address: self.address, tls: Some(Tls::Version(SYNC_TLS)) };
         let caller = Caller { user: signed.user.clone(), device: Some(signed.device.clone()), peer };
@@ -431,8 +443,7 @@ impl Session {
         match self.door.files.open(&caller, name).await {
             Ok(space) => Ok(At { who, space }),
             Err(error) if error.kind() == ErrorKind::NotFound && parse_pinned(name).is_some() => {
-                let hint =
-                    "Where it is shared anew, \"hf sync remove\" the directory and \"hf sync add\" it again";
+                let hint = "Ask its owner to share it again, or stop syncing it with \"hf sync remove\"";
                 refuse(Code::NotFound, format!("{error}. {hint}"))
             }
             Err(error) => Err(error.into()),

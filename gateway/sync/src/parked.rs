@@ -60,7 +60,7 @@ impl SyncDoor {
             }
             for sent in all {
                 if let Err(error) = sent.park(shared, pause).await {
-                    tracing::debug!(%error, "what a device has sent is kept when this is tried again");
+                    tracing::debug!(%error, "cannot extend the lease on uncommitted uploads, will retry");
                 }
             }
         }

@@ -70,18 +70,18 @@ impl Session {
         let (version, extra) = at.version(&asked.path, asked.of.map(version_ref)).await?;
         let seal = at.cipher_of(&extra).await?;
         if asked.ranges.len() > RANGES_MAX {
-            refuse(Code::Malformed, "too many ranges")?;
+            refuse(Code::Malformed, "the request has too many byte ranges")?;
         }
         // Whoever asks for the same again and again is no sync client.
         let mut lengths = asked.ranges.iter().map(|range| range.end.saturating_sub(range.start));
         let wanted = lengths.try_fold(0u64, |sum, length| sum.checked_add(length));
         if wanted.is_none_or(|wanted| wanted > version.bytes.saturating_mul(2)) {
-            refuse(Code::Malformed, "more than all of it")?;
+            refuse(Code::Malformed, "the requested byte ranges add up to more than twice the file's size")?;
         }
         let mut since = 0;
         for range in asked.ranges {
             if range.start >= range.end || range.end > version.bytes {
-                refuse(Code::Malformed, "a range that the version does not have")?;
+                refuse(Code::Malformed, "a requested byte range is outside the file")?;
             }
             let (engine, end) = (&self.door.gateway().engine, range.end);
             let (mut next, mut content) = (range.start, None);
@@ -124,7 +124,10 @@ impl Session {
 /// Why a version's chunks cannot be listed.
 fn unnamed(extra: &Extra) -> Refused {
     match extra.documents.contains_key(ENCRYPTION) {
-        true => Refused(failure(Code::Invalid, "the file is encrypted, and can be read by S3 alone")),
+        true => Refused(failure(
+            Code::Invalid,
+            "the file is encrypted in a form that sync cannot read: download it with an S3 client",
+        )),
         false => no_such_file().into(),
     }
 }

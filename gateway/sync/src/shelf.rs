@@ -128,7 +128,8 @@ impl Session {
             let here = |refused: Refused| Refused(Failure { at: *number, ..refused.0 });
             let encryption = Encryption::as_before(self.door.gateway(), at.auth(), extra).await;
             let encryption = encryption.map_err(|error| here(error.into()))?;
-            let text = "whoever wrote the file has its key, and can write it by S3 alone";
+            let text = "the file is encrypted with a customer-provided key (SSE-C): replace it with an S3 \
+                 client and that key";
             chosen.insert(*number, encryption.ok_or_else(|| here(Refused(failure(Code::Invalid, text))))?);
         }
         Ok(chosen)

@@ -149,7 +149,8 @@ impl Session {
         if self.door.gateway().is_before(Command::KEEP_SEGMENTS_SINCE).await? {
             refuse(
                 Code::Invalid,
-                "the cluster is being upgraded: it takes so large a file when that has ended",
+                "the cluster is being upgraded: files this large can be uploaded after all hosts \
+                 are upgraded",
             )?;
         }
         let sent = self.door.sent.by(&at.who);
@@ -158,7 +159,10 @@ impl Session {
             sent.make_room(&self.door.gateway().engine.shared, None).await?;
         }
         if is_full() {
-            refuse(Code::Quota, "too much was staged that no commit leans on")?;
+            refuse(
+                Code::Quota,
+                "too many large uploads are unfinished: try again when some have finished or expired",
+            )?;
         }
         self.check_room(&at, &sent, 0).await?;
         let shelf = self.writing(&at).await?.shelf;
@@ -174,7 +178,7 @@ impl Session {
     pub(super) async fn stage(&self, stream: &mut Stream, asked: Stage) -> Answer {
         let (at, shelf) = self.staging(&asked.space).await?;
         if !(1..=SEGMENT_CHUNKS_MAX).contains(&asked.chunks.len()) {
-            refuse(Code::Malformed, format!("a segment has 1 to {SEGMENT_CHUNKS_MAX} chunks"))?;
+            refuse(Code::Malformed, format!("a segment must have 1 to {SEGMENT_CHUNKS_MAX} chunks"))?;
         }
         let named = self.sent_chunks(&at, shelf, &asked.chunks, 0)?;
         let content = content_of(named.iter().map(|chunk| (chunk.plain.id, chunk.plain.plain))).to_vec();
@@ -190,7 +194,7 @@ impl Session {
     pub(super) async fn keep_segments(&self, stream: &mut Stream, asked: KeepSegments) -> Answer {
         let (at, shelf) = self.staging(&asked.space).await?;
         if asked.segments.len() > SEGMENTS_ASKED_MAX {
-            refuse(Code::Malformed, "too much in one question")?;
+            refuse(Code::Malformed, "the request lists too many items")?;
         }
         let owner = &at.bucket().config.owner;
         let freed = if at.bucket().config.versioning == Versioning::Enabled { 0 } else { asked.bytes_before };
@@ -244,7 +248,10 @@ impl Session {
         for (number, put) in puts_of(changes).filter(|(_, put)| !put.segments.is_empty()) {
             at.require(Action::PutObject, Some(&at.to_key(&put.path)))?;
             let Some(_one) = self.door.staged.take(at.who.user.clone()) else {
-                return refuse(Code::Busy, "other large files are being committed: try again in a moment");
+                return refuse(
+                    Code::Busy,
+                    "other large files of yours are being saved: try again in a moment",
+                );
             };
             files.insert(number, self.read_file(at, put, number).await?);
         }
@@ -253,10 +260,10 @@ impl Session {
 
     async fn read_file(&self, at: &At, put: &Put, number: u32) -> Result<StagedFile, Refused> {
         if !put.chunks.is_empty() || !put.runs.is_empty() {
-            return refuse(Code::Malformed, "a file is told by its chunks or by its segments");
+            return refuse(Code::Malformed, "a file must list either chunks or segments, not both");
         }
         if put.bytes() > OBJECT_BYTES_MAX {
-            return refuse(Code::Invalid, "the file is larger than a file may be");
+            return refuse(Code::Invalid, "a file must not be larger than 5 TiB");
         }
         let shelf = self.writing(at).await?.shelf;
         let segments: Vec<_> = put.segments.iter().map(|segment| self.staged(at, shelf, segment)).collect();

@@ -64,7 +64,8 @@ const RECEIPTS_BYTES_MAX: usize = 1 << 20;
 const WRITING_MAX: usize = 3;
 
 pub(super) fn chunk_id(bytes: &[u8]) -> Result<ChunkId, Refused> {
-    let malformed = || Refused(holdfast_client_link::failure(Code::Malformed, "a chunk's id has 32 bytes"));
+    let malformed =
+        || Refused(holdfast_client_link::failure(Code::Malformed, "a chunk ID must be 32 bytes long"));
     ChunkId::from_slice(bytes).ok_or_else(malformed)
 }
 
@@ -81,7 +82,7 @@ impl Session {
     pub(super) async fn have(&self, stream: &mut Stream, asked: Have) -> Answer {
         let at = self.at(&asked.space).await?;
         if asked.chunks.len() > ASKED_MAX || asked.versions.len() > VERSIONS_MAX {
-            refuse(Code::Malformed, "too much in one question")?;
+            refuse(Code::Malformed, "the request lists too many items")?;
         }
         let (shared, writing) = (&self.door.gateway().engine.shared, self.writing(&at).await?);
         let shelf = writing.shelf;
@@ -189,7 +190,11 @@ impl Session {
             sent.make_room(&self.door.gateway().engine.shared, None).await?;
         }
         match sent.all_uncommitted_bytes() > UNCOMMITTED_MAX || sent.is_full() {
-            true => refuse(Code::Quota, "too much was sent that no commit leans on"),
+            true => refuse(
+                Code::Quota,
+                "too much data is waiting in unfinished uploads: try again when some have finished \
+                 or expired",
+            ),
             false => Ok(()),
         }
     }
@@ -202,7 +207,7 @@ impl Session {
         at.require_write_access()?;
         self.check_room(&at, &arrived.sent, 0).await?;
         if self.writing(&at).await?.shelf != arrived.how.shelf {
-            refuse(Code::Busy, "the space encrypts in another way since a moment ago: try again")?;
+            refuse(Code::Busy, "the space's encryption settings changed during the upload: try again")?;
         }
         arrived.batch = batch;
         if arrived.writing.len() >= WRITING_MAX {
@@ -262,7 +267,7 @@ impl Session {
             };
             let fits = !data.is_empty() && data.len() <= DEVICE_CHUNKER.max();
             if !fits || ChunkId::of(&data) != id {
-                refuse(Code::Malformed, "a chunk is not what its id says")?;
+                refuse(Code::Malformed, "a chunk's content does not match its ID")?;
             }
             let (named, data) = arrived.how.store(id, data);
             if asked.receipts && receipted < RECEIPTS_BYTES_MAX {
@@ -350,7 +355,8 @@ impl Arrived {
         let Some(oldest) = self.writing.front_mut() else { return Ok(()) };
         let written = oldest.await;
         self.writing.pop_front();
-        let receipts = written.map_err(|_| LinkError::Io(std::io::Error::other("a task ended")))??;
+        let receipts = written
+            .map_err(|_| LinkError::Io(std::io::Error::other("the upload task stopped unexpectedly")))??;
         self.untold.get_or_insert_default().extend(receipts);
         Ok(())
     }

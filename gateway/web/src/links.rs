@@ -34,7 +34,7 @@ pub struct Overloaded;
 
 impl From<GatewayError> for Overloaded {
     fn from(error: GatewayError) -> Self {
-        tracing::warn!(%error, "a request for a link failed");
+        tracing::warn!(%error, "link request failed");
         Self
     }
 }

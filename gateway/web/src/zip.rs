@@ -20,7 +20,7 @@ pub(crate) fn stream(
     let (sender, pieces) = mpsc::channel(1);
     let failure = stream::once(write(items, sender)).filter_map(|written| {
         future::ready(written.err().map(|error| {
-            tracing::warn!(%error, "a ZIP download broke off");
+            tracing::warn!(%error, "ZIP download failed");
             Err(io::Error::other(error))
         }))
     });

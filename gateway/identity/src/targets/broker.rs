@@ -68,7 +68,7 @@ impl BrokerAddress {
         let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
         if topic.len() > 249 || !topic.bytes().all(is_allowed) || topic.split('.').any(str::is_empty) {
             return Err(format!(
-                "a subject or topic has 1 to 249 letters, digits or characters of ._-: {FORM}"
+                "a subject or topic must have 1 to 249 letters, digits or characters from ._-: {FORM}"
             ));
         }
         let user = user.map(|user| percent_decode_str(user).decode_utf8_lossy().into_owned());

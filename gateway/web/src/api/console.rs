@@ -39,7 +39,7 @@ pub(super) async fn forward(
         return Err(ApiError::new(
             StatusCode::SERVICE_UNAVAILABLE,
             "busy",
-            "the metadata service does not answer",
+            "the metadata service is unavailable: try again in a moment",
         ));
     }
     let person = person.ok_or_else(|| ApiError::unauthenticated("your session has ended: sign in again"))?;

@@ -84,9 +84,11 @@ impl From<GatewayError> for ApiError {
             ErrorKind::Denied => (StatusCode::FORBIDDEN, "denied", error.to_string()),
             ErrorKind::NotFound => (StatusCode::NOT_FOUND, "not_found", error.to_string()),
             ErrorKind::Exists => (StatusCode::CONFLICT, "exists", error.to_string()),
-            ErrorKind::Conflict | ErrorKind::ChunksGone => {
-                (StatusCode::CONFLICT, "conflict", own_or("it was changed meanwhile: try again"))
-            }
+            ErrorKind::Conflict | ErrorKind::ChunksGone => (
+                StatusCode::CONFLICT,
+                "conflict",
+                own_or("the file or folder was just changed by another user or device: try again"),
+            ),
             ErrorKind::Quota => {
                 let text =
                     "the quota is used up: delete files and empty the trash, or ask for a larger quota";
@@ -97,12 +99,13 @@ impl From<GatewayError> for ApiError {
                 (StatusCode::INSUFFICIENT_STORAGE, "quota", own_or(text))
             }
             ErrorKind::Busy => {
-                tracing::debug!(%error, "a web request should be repeated");
+                tracing::debug!(%error, "web request failed with a temporary error");
                 (StatusCode::SERVICE_UNAVAILABLE, "busy", own_or("the server is busy: try again in a moment"))
             }
             ErrorKind::Internal => {
-                tracing::error!(%error, "a web request failed");
-                let text = "the server could not do that: its log has the cause";
+                tracing::error!(%error, "web request failed");
+                let text =
+                    "the server had an internal error: your administrator can find the cause in its log";
                 (StatusCode::INTERNAL_SERVER_ERROR, "internal", text.to_owned())
             }
         };

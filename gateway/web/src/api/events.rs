@@ -111,13 +111,13 @@ async fn follow_changes(
 ) -> ApiResult<Response> {
     let space = user.open(&query.space).await?;
     let Some(seat) = app.streams.take(user.caller.user) else {
-        let text = "you have too many pages open: close some";
+        let text = "you have too many Holdfast tabs open: close some";
         return Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "busy", text));
     };
     let follower = Follower { space, cursor: query.cursor, has_caught_up: false };
     let events = stream::unfold((follower, seat), |(mut follower, seat)| async move {
         let changes =
-            follower.next().await.inspect_err(|error| tracing::debug!(%error, "an event stream ends"));
+            follower.next().await.inspect_err(|error| tracing::debug!(%error, "event stream closed"));
         Some((Event::default().json_data(changes.ok()?), (follower, seat)))
     });
     let mut stopped = app.stopped;

@@ -34,7 +34,8 @@ impl FromRequestParts<App> for User {
     type Rejection = ApiError;
 
     async fn from_request_parts(parts: &mut Parts, app: &App) -> ApiResult<Self> {
-        let caller = parts.extensions.get::<Caller>().ok_or_else(|| ApiError::unauthenticated("sign in"))?;
+        let caller =
+            parts.extensions.get::<Caller>().ok_or_else(|| ApiError::unauthenticated("sign in first"))?;
         Ok(Self { files: app.files.clone(), caller: caller.clone() })
     }
 }
@@ -51,11 +52,11 @@ impl<T: DeserializeOwned> FromRequest<App> for Json<T> {
         let bytes = match read.await {
             Ok(Ok(body)) => body.to_bytes(),
             Ok(Err(error)) if error.is::<LengthLimitError>() => {
-                let text = format!("a JSON request has at most {limit} bytes");
+                let text = format!("a JSON request must not exceed {limit} bytes");
                 return Err(ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", text));
             }
             Ok(Err(_)) | Err(_) => {
-                return Err(ApiError::invalid("the request did not arrive whole: try again"));
+                return Err(ApiError::invalid("the request was cut off: try again"));
             }
         };
         let text = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes);

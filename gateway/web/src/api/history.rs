@@ -152,7 +152,7 @@ async fn run_rewind(user: User, Rewind { space, path, at_ms }: Rewind) -> ApiRes
 async fn rewind(State(app): State<App>, user: User, Json(request): Json<Rewind>) -> ApiResult<Json<Rewound>> {
     let busy = |text| ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "busy", text);
     let Some(seat) = app.restores.take(user.caller.user.clone()) else {
-        return Err(busy("another restore of yours is still running: try again after it"));
+        return Err(busy("another restore of yours is still running: try again when it has finished"));
     };
     let task = tokio::spawn(async move {
         let _seat = seat;

@@ -80,7 +80,9 @@ pub(crate) fn path_text(mut path: Vec<u8>) -> String {
 }
 
 pub(crate) fn parse_version(text: &str) -> ApiResult<VersionId> {
-    text.parse().map(VersionId).map_err(|_| ApiError::invalid("a version is a number from /versions"))
+    text.parse()
+        .map(VersionId)
+        .map_err(|_| ApiError::invalid("the version must be a number that /versions lists"))
 }
 
 /// The position of the next page. It is opaque because a name need not be UTF-8.

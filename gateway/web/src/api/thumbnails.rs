@@ -54,7 +54,7 @@ async fn get_thumbnail(
 ) -> ApiResult<Response> {
     let size = query.size.unwrap_or(SIZES[0]);
     if !SIZES.contains(&size) {
-        return Err(ApiError::invalid("a thumbnail's size is 256 or 1600"));
+        return Err(ApiError::invalid("the thumbnail size must be 256 or 1600"));
     }
     let file = open(&user, &query.space, &query.path, query.version.as_deref()).await?;
     let lifetime =

@@ -80,7 +80,12 @@ impl Links {
         let range = if in_parts { requested_range(&visit.head.headers, version) } else { Some(all.clone()) };
         let Some(range) = range else {
             let status = StatusCode::RANGE_NOT_SATISFIABLE;
-            return Ok(html::message(status, Icon::Alert, "No such part", "The file is shorter than that."));
+            return Ok(html::message(
+                status,
+                Icon::Alert,
+                "Invalid byte range",
+                "The requested range is outside the file.",
+            ));
         };
         // A preview is a download with a media type. It counts like any other.
         let is_preview = visit.parameter("preview").is_some();

@@ -143,7 +143,7 @@ pub(super) fn message(status: StatusCode, symbol: Icon, title: &str, paragraph: 
 
 pub(super) fn not_found() -> Reply {
     let text = "The link is incomplete, has expired or was removed, or its file is gone. Ask the sender for a new one.";
-    message(StatusCode::NOT_FOUND, Icon::Alert, "Nothing to see at this link", text)
+    message(StatusCode::NOT_FOUND, Icon::Alert, "This link is not available", text)
 }
 
 pub(super) fn expired() -> Reply {
@@ -156,7 +156,7 @@ pub(super) fn used_up(status: StatusCode) -> Reply {
 
 pub(super) fn not_allowed(methods: &'static str, paragraph: &str) -> Reply {
     let mut response =
-        message(StatusCode::METHOD_NOT_ALLOWED, Icon::Alert, "That cannot be done here", paragraph);
+        message(StatusCode::METHOD_NOT_ALLOWED, Icon::Alert, "This link does not allow that", paragraph);
     response.headers_mut().insert(header::ALLOW, HeaderValue::from_static(methods));
     response
 }

@@ -77,7 +77,7 @@ fn form(address: &Address, was_wrong: bool) -> Reply {
 }
 
 fn come_back(wait: Duration) -> Reply {
-    let text = format!("For this link {}.", too_many(wait));
+    let text = format!("This link is locked for now, because {}.", too_many(wait));
     let mut response = html::message(StatusCode::TOO_MANY_REQUESTS, Icon::Clock, "Try again later", &text);
     response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from(wait.as_secs() + 1));
     response
@@ -148,7 +148,7 @@ impl Passwords {
             Ok(true) => None,
             Ok(false) => {
                 let bucket = visit.address.bucket.as_str();
-                tracing::warn!(address = %visit.peer.address, bucket, "a wrong password for a link");
+                tracing::warn!(address = %visit.peer.address, bucket, "wrong link password");
                 Some(form(&visit.address, true))
             }
             Err(wait) => Some(come_back(wait)),

@@ -63,8 +63,8 @@ impl From<GatewayError> for Refusal {
             | ErrorKind::ChunksGone
             | ErrorKind::Busy
             | ErrorKind::Internal => {
-                tracing::warn!(%error, "a file for an upload link was not saved");
-                (StatusCode::SERVICE_UNAVAILABLE, "the server could not take it just now: send it again")
+                tracing::warn!(%error, "cannot save a file sent to an upload link");
+                (StatusCode::SERVICE_UNAVAILABLE, "the server is temporarily unavailable: send it again")
             }
         };
         Self { status, text: text.to_owned() }
@@ -145,7 +145,7 @@ async fn save_form(visit: &Visit, body: &mut s3s::Body, saved: &mut Vec<String>)
         fields += 1;
         if fields > FILES_MAX {
             return Err(Refusal::bad_request(format!(
-                "One upload has at most {FILES_MAX} files: send the rest again"
+                "An upload must have at most {FILES_MAX} files: send the rest again"
             )));
         }
         let Some(name) = field.file_name().filter(|name| !name.is_empty()) else { continue };

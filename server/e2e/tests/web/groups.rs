@@ -56,6 +56,10 @@ fn a_team_space_belongs_to_its_group_and_has_its_quota() {
     assert_eq!(ok(admin.admin("GET", "/user-groups/design", Value::Null))["used"], 600);
     assert_eq!(read_by_s3(), 200);
     assert!(refused(admin.admin("DELETE", "/user-groups/design", Value::Null), 409).contains("drafts"));
+    let device = world.device_of("bob", "laptop");
+    let refusal = device.refused(&["spaces", "delete", "drafts", "--with-files"]);
+    assert!(refusal.contains("only an administrator can delete a team space"), "{refusal}");
+    assert_eq!(read_by_s3(), 200);
 
     set_member(&admin, "remove", "bob");
     refused(bob.get("/content", &[("space", "drafts"), ("path", "a.txt")]), 404);
