@@ -593,7 +593,9 @@ impl Host {
             let record = topology.host(self.id).cloned();
             self.watch.take(topology);
             let Some(record) = record else {
-                return Err(SystemError::Cluster("the cluster has no record of this host: join with an empty data directory and a new token".to_owned()));
+                return Err(SystemError::Cluster(
+                    "the cluster has no record of this host: join it again with a new token".to_owned(),
+                ));
             };
             if record.revoked {
                 return Err(SystemError::Cluster(

@@ -156,8 +156,8 @@ pub enum Rejection {
     #[error("change {at} conflicts with a newer change")]
     Overtaken { at: u32 },
     #[error(
-        "the bucket owner's quota is used up: ask an administrator to raise it, or delete files \
-         permanently (the trash counts: \"hf trash SPACE --empty\")"
+        "the owner of the bucket may not store more: ask an administrator to raise the quota, or delete \
+         files permanently (the trash counts: \"hf trash SPACE --empty\")"
     )]
     OverQuota,
     #[error("the metadata disk is nearly full: free space on it, or delete data")]
