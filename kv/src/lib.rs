@@ -5,6 +5,7 @@
 
 pub mod durable;
 mod fail_stop;
+mod processor;
 mod rocks;
 
 pub use fail_stop::fail_stop;
