@@ -3,6 +3,7 @@
 #   HOLDFAST_BIN_DIR    package the holdfast and hf in this directory instead of building them
 #   HOLDFAST_DIST_DIR   the output directory, by default target/dist
 #   HOLDFAST_DIST_LEVEL the gzip level, by default 6
+#   HOLDFAST_PORTABLE   if set, build the server for any x86-64 processor, without hardware CRC32C
 set -euo pipefail
 shopt -s inherit_errexit
 umask 022
@@ -27,11 +28,16 @@ build() (
     [ -z "$(git status --porcelain)" ] || HOLDFAST_COMMIT+=-dirty
     ROCKSDB_LIB_DIR=$(deploy/rocksdb.sh)
     export HOLDFAST_COMMIT ROCKSDB_LIB_DIR ROCKSDB_STATIC=1
-    # The same packages as `make build`, so that cargo reuses its work.
-    cargo build --release --locked -p holdfast-server -p holdfast-client-cli -p holdfast-chaos-tests-cluster
+    # The same selection as `make build`, so that only the crates that read HOLDFAST_COMMIT compile again.
+    cargo build --release --locked --workspace --bin holdfast --bin hf --bin holdfast-chaos
 )
 [ -n "${HOLDFAST_BIN_DIR:-}" ] || build
 bin=$(realpath "${HOLDFAST_BIN_DIR:-${CARGO_TARGET_DIR:-$repo/target}/release}")
+for name in holdfast hf; do
+    "$repo/deploy/requirements.sh" processor "$name" "$bin/$name"
+    # Debian packages declare the libraries that they need, and the image contains them.
+    [[ " ${formats[*]} " != *" tar "* ]] || "$repo/deploy/requirements.sh" libraries "$name" "$bin/$name"
+done
 version=$("$bin/holdfast" --version | cut -d' ' -f2)
 arch=$(dpkg --print-architecture)
 work=$(mktemp -d)

@@ -1,10 +1,15 @@
 #!/usr/bin/env bash
-# Installs what building ("build"), testing ("test"), fuzzing ("fuzz"), packaging ("dist"), checking the packages
-# ("deploy"), building for Windows and macOS ("cross") or running Windows programs ("wine") needs on Debian 12.
+# Installs what a task needs on Debian 12. Usage: deploy/packages.sh TASK
+#   build, test, fuzz, dist   the make targets of the same names
+#   deploy-quick              the quick tests in deploy/tests; "test" includes it
+#   deploy                    the tests of the Debian packages and the image
+#   cross, wine               building for Windows and macOS, and running Windows programs
+#   unpack PACKAGE...         unpacks Debian packages into the user's cache, so that no service is started
 # Does nothing, and needs no network, when everything is installed.
 # A test client that cannot be installed is a warning, or an error when CI is set.
 set -euo pipefail
 export PIP_ROOT_USER_ACTION=ignore
+cache="${XDG_CACHE_HOME:-$HOME/.cache}/holdfast"
 
 missing=()
 want() { # package, command that shows it is there
@@ -22,7 +27,7 @@ wished=()
 wish() { # package, and its command where that is called otherwise
     PATH="$PATH:/usr/sbin" command -v "${2:-$1}" >/dev/null || wished+=("$1")
 }
-case "${1:?build, test, fuzz, dist, deploy, cross or wine}" in
+case "${1:-}" in
 build)
     want clang "command -v clang"
     want libclang-dev "ls /usr/lib/llvm-*/lib/libclang*.so*"
@@ -32,16 +37,13 @@ build)
 test)
     want awscli "command -v aws"
     want python3-boto3 "python3 -c 'import boto3'"
-    want python3-pip "command -v pip3"
     want ca-certificates "test -s /etc/ssl/certs/ca-certificates.crt"
     want chromium "command -v chromium || command -v chromium-browser || command -v google-chrome"
     want fonts-liberation "fc-list | grep -q ."
-    want curl "command -v curl"
     want git "command -v git"
     want procps "type -P kill"
     want mount "command -v mount"
     want xz-utils "command -v xz"
-    want iproute2 "command -v ip"
     want nftables "command -v nft || test -x /usr/sbin/nft"
     want e2fsprogs "command -v mkfs.ext4 || test -x /usr/sbin/mkfs.ext4"
     want shellcheck "command -v shellcheck"
@@ -60,6 +62,15 @@ test)
     wish restic
     wish s3fs
     wish strace
+    ;&
+deploy-quick)
+    want binutils "command -v readelf"
+    want curl "command -v curl"
+    want iproute2 "command -v ip"
+    want openssl "command -v openssl"
+    want python3-pip "command -v pip3"
+    wish docker-compose
+    wish qemu-user qemu-x86_64
     ;;
 fuzz)
     want g++ "command -v c++"
@@ -70,15 +81,13 @@ dist)
     want ca-certificates "test -d /usr/share/ca-certificates/mozilla"
     want dpkg-dev "command -v dpkg-shlibdeps"
     want jq "command -v jq"
+    want qemu-user "command -v qemu-x86_64"
     ;;
 deploy)
     want curl "command -v curl"
     want debootstrap "test -x /usr/sbin/debootstrap"
     want dnsmasq-base "test -x /usr/sbin/dnsmasq"
-    want docker-compose "test -x /usr/bin/docker-compose"
-    want jq "command -v jq"
     want podman "command -v podman"
-    want python3-yaml "/usr/bin/python3 -c 'import yaml'"
     want runc "command -v runc || test -x /usr/sbin/runc"
     want systemd-container "command -v systemd-nspawn"
     want umoci "command -v umoci"
@@ -95,8 +104,9 @@ wine)
     want wine64 "test -x /usr/lib/wine/wine64"
     want xvfb "command -v Xvfb"
     ;;
+unpack) ;;
 *)
-    echo "usage: $0 build|test|fuzz|dist|deploy|cross|wine" >&2
+    echo "usage: $0 build|test|fuzz|dist|deploy-quick|deploy|cross|wine|unpack PACKAGE..." >&2
     exit 2
     ;;
 esac
@@ -121,6 +131,42 @@ if [ "$1" = fuzz ]; then
     cargo fuzz --version >/dev/null 2>&1 || cargo install --debug --locked cargo-fuzz@0.13.2 >&2
 fi
 
+# Unpacks the first package, and each further one that exists, into a directory named after the first.
+unpack() {
+    local dir="$cache/${1:?name a package}" part package
+    [ ! -d "$dir/usr" ] || return 0
+    echo "unpacking $1 into $dir" >&2
+    mkdir -p "$dir"
+    part=$(mktemp -d "$dir/part.XXXXXX")
+    download() { env -C "$part" apt-get download -qq -o APT::Sandbox::User=root "$1" >&2; }
+    if download "$1" || { $sudo timeout 60 apt-get update -qq && download "$1"; }; then
+        for package in "${@:2}"; do download "$package" 2>/dev/null || true; done
+        for package in "$part"/*.deb; do dpkg-deb --extract "$package" "$part"; done
+        mv -T "$part/usr" "$dir/usr"
+    fi
+    rm -rf "$part"
+    [ -d "$dir/usr" ]
+}
+if [ "$1" = unpack ]; then
+    unpack "${@:2}"
+    exit
+fi
+
+[ "$1" = test ] || [ "$1" = deploy-quick ] || exit 0
+
+unpack nats-server || unavailable nats-server
+
+# The Python linter, type checker and test runner, and the libraries that deploy/tests imports.
+lint="$cache/lint"
+python_packages=(
+    'ruff==0.14.*' 'mypy==1.18.*' 'pytest==8.4.*'
+    'confluent-kafka==2.*' 'nats-py==2.*' 'opentelemetry-proto==1.*' 'PyYAML==6.*' 'types-PyYAML==6.*'
+)
+if [ "$(cat "$lint/installed" 2>/dev/null)" != "${python_packages[*]}" ]; then
+    pip3 install --quiet --disable-pip-version-check --upgrade --target "$lint" "${python_packages[@]}" >&2
+    echo "${python_packages[*]}" >"$lint/installed"
+fi
+
 [ "$1" = test ] || exit 0
 
 # Rust tools.
@@ -129,14 +175,8 @@ cargo clippy --version >/dev/null 2>&1 || rustup component add clippy >&2
 # The version is pinned because a newer one may need a newer compiler than this workspace does.
 cargo nextest --version >/dev/null 2>&1 || cargo install --locked cargo-nextest@0.9.143 >&2
 
-# The Python linter and type checker.
-lint="${XDG_CACHE_HOME:-$HOME/.cache}/holdfast/lint"
-if ! [ -x "$lint/bin/ruff" ] || ! [ -x "$lint/bin/mypy" ]; then
-    pip3 install --quiet --disable-pip-version-check --upgrade --target "$lint" 'ruff==0.14.*' 'mypy==1.18.*' >&2
-fi
-
 # Clients that Debian does not have go into the user's cache, where the tests look for them.
-clients="${XDG_CACHE_HOME:-$HOME/.cache}/holdfast/clients"
+clients="$cache/clients"
 mkdir -p "$clients"
 if ! PYTHONPATH="$clients/python" python3 -c 'import minio' 2>/dev/null; then
     pip3 install --quiet --disable-pip-version-check --target "$clients/python" 'minio==7.2.*' >&2 ||

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Builds the programs of an earlier commit beside this one's, and prints the path of one: holdfast (the default) or hf.
+# The server is built without its web app.
 set -euo pipefail
 
 [ $# -eq 1 ] || [ $# -eq 2 ] || { echo "usage: deploy/previous.sh COMMIT [holdfast|hf]" >&2; exit 2; }
