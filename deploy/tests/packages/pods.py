@@ -8,7 +8,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from sandbox import BINARY, expect, run, spawn
+from support.sandbox import BINARY, expect, run, spawn
 
 # Reads an object from the API server by kind and name.
 Getter = Callable[[str, str], Any]

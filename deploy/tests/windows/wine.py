@@ -1,4 +1,4 @@
-"""A Windows computer for deploy/tests/windows, emulated by Wine."""
+"""A Windows computer for test_windows.py, emulated by Wine."""
 
 import contextlib
 import os
@@ -7,8 +7,8 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path, PureWindowsPath
 
-from sandbox import eventually, expect, run, spawn
-from sync_devices import Device, Result, execute, output
+from support.sandbox import eventually, expect, run, spawn
+from support.sync_devices import Device, Result, execute, output
 
 # Wine 8 lacks this library, without which Rust programs do not start. Windows has it.
 BCRYPTPRIMITIVES = """
@@ -61,7 +61,7 @@ class Windows(Device):
         library = self.drive / "windows/system32/bcryptprimitives.dll"
         if not library.exists():
             run(COMPILER, "-shared", "-o", library, "-x", "c", "-", "-ladvapi32", stdin=BCRYPTPRIMITIVES)
-        run(COMPILER, "-municode", "-Wall", "-Werror", "-o", self.user_program, Path(__file__).with_name("windows_user.c"))
+        run(COMPILER, "-municode", "-Wall", "-Werror", "-o", self.user_program, Path(__file__).with_name("user.c"))
 
     def boot(self) -> None:
         output(execute(["wineserver", "--persistent"], self.env), "wineserver")

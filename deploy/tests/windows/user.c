@@ -1,4 +1,4 @@
-/* Does what a user's programs do, through the Windows API. deploy/tests/windows runs it under Wine.
+/* Does what a user's programs do, through the Windows API. wine.py runs it under Wine.
  *
  *   write FILE       write standard input to the file, and create its folders
  *   move FROM TO     rename a file or folder

@@ -1,4 +1,4 @@
-"""Migrates a real MinIO under writes, with a kill in between. Run it through deploy/tests/migration."""
+"""Migrates a real MinIO under writes, with a kill in between. Run pytest with -s to see the rates."""
 
 import json
 import os
@@ -10,9 +10,12 @@ import time
 from pathlib import Path
 from typing import Any
 
-import minio_source as minio
-from botocore.exceptions import ClientError
-from sandbox import BINARY, ROOT_KEY, eventually, expect, passed, spawn, start_server, workspace
+import pytest
+
+from integrations import minio_source as minio
+from support.sandbox import BINARY, ROOT_KEY, eventually, expect, spawn, start_server
+
+pytestmark = [pytest.mark.long, pytest.mark.needs("boto3", "mc", "minio", "rclone")]
 
 OBJECTS = int(os.environ.get("OBJECTS") or 100_000)
 TRANSFERS = "32"
@@ -52,7 +55,6 @@ def configure_clients(work: Path) -> None:
     os.environ |= {"HOLDFAST_SOURCE_ACCESS_KEY": minio.KEY[0], "HOLDFAST_SOURCE_SECRET_KEY": minio.KEY[1]}
     os.environ |= {"HOLDFAST_ACCESS_KEY": ROOT_KEY[0], "HOLDFAST_SECRET_KEY": ROOT_KEY[1]}
     os.environ["HOLDFAST_OPERATOR"] = str(work / "data")
-    os.environ.pop("AWS_CA_BUNDLE", None)
 
 
 def keep_writing(source: Any, stop: threading.Event) -> None:
@@ -82,14 +84,12 @@ def details(s3: Any, bucket: str, entry: Any) -> tuple[Any, ...]:
     return got["Body"].read(), tags, got.get("ObjectLockLegalHoldStatus") == "ON", *(got.get(name) for name in DESCRIBED)
 
 
-def compare(source: Any, target: Any) -> int:
+def compare(source: Any, target: Any) -> None:
     """Compares with boto3: every listing entry, and the content and metadata of all but most of the bulk."""
-    count = 0
     for bucket in ["bulk", "history", "locked"]:
         for kind in ["DeleteMarkers", "Versions"]:
             originals, copies = versions(source, bucket, kind), versions(target, bucket, kind)
             expect(len(originals) == len(copies), f"{len(originals)} {kind} in {bucket}, not {len(copies)}")
-            count += len(originals)
             for original, copy in zip(originals, copies, strict=True):
                 expect(outline(original) == outline(copy), f"{original}, not {copy}")
                 if kind == "Versions" and (bucket != "bulk" or random.randrange(200) == 0):
@@ -102,7 +102,6 @@ def compare(source: Any, target: Any) -> int:
     ]:
         wanted, found = (getattr(s3, getter)(Bucket=bucket)[field] for s3 in (source, target))
         expect(wanted == found, f"{wanted}, not {found}")
-    return count
 
 
 def rights(url: str, access_key: str) -> list[bool]:
@@ -111,7 +110,7 @@ def rights(url: str, access_key: str) -> list[bool]:
     def works(operation: str, bucket: str, key: str) -> bool:
         try:
             getattr(s3, operation)(Bucket=bucket, Key=key)
-        except ClientError as error:
+        except s3.exceptions.ClientError as error:
             expect(error.response["ResponseMetadata"]["HTTPStatusCode"] == 403, f"a refusal, not {error}")
             return False
         return True
@@ -149,49 +148,42 @@ def copy_with_a_kill(work: Path, target: Any) -> float:
     return time.monotonic() - start
 
 
-def main() -> None:
-    with workspace() as work:
-        configure_clients(work)
-        source, target = minio.start(work), minio.client(HOLDFAST, ROOT_KEY)
-        minio.write_files(work / "files", OBJECTS)
-        rclone(str(work / "files"), "minio:bulk")
-        shutil.rmtree(work / "files")
-        minio.fill_history(source)
-        minio.fill_locked(source)
-        minio.add_users(work)
+def test_migration_copies_objects_settings_and_users_as_fast_as_rclone(work: Path) -> None:
+    configure_clients(work)
+    source, target = minio.start(work), minio.client(HOLDFAST, ROOT_KEY)
+    minio.write_files(work / "files", OBJECTS)
+    rclone(str(work / "files"), "minio:bulk")
+    shutil.rmtree(work / "files")
+    minio.fill_history(source)
+    minio.fill_locked(source)
+    minio.add_users(work)
 
-        # rclone gets an idle source, and a server of its own.
-        peer = start_server(work, "peer", 9200)
-        of_rclone = rclone("minio:bulk", "peer:bulk")
-        peer.kill()
-        start_server(work, "data", 9000)
-        stop = threading.Event()
-        writer = threading.Thread(target=keep_writing, args=(source, stop), daemon=True)
-        writer.start()
-        of_migrate = copy_with_a_kill(work, target)
-        migrate("--users", "--quick", "--bucket", "history,locked")
-        stop.set()
-        writer.join()
-        print(f"{OBJECTS} objects: migrate {OBJECTS / of_migrate:.0f}/s, rclone {OBJECTS / of_rclone:.0f}/s", flush=True)
+    # rclone gets an idle source, and a server of its own.
+    peer = start_server(work, "peer", 9200)
+    of_rclone = rclone("minio:bulk", "peer:bulk")
+    peer.kill()
+    start_server(work, "data", 9000)
+    stop = threading.Event()
+    writer = threading.Thread(target=keep_writing, args=(source, stop), daemon=True)
+    writer.start()
+    of_migrate = copy_with_a_kill(work, target)
+    migrate("--users", "--quick", "--bucket", "history,locked")
+    stop.set()
+    writer.join()
+    print(f"{OBJECTS} objects: migrate {OBJECTS / of_migrate:.0f}/s, rclone {OBJECTS / of_rclone:.0f}/s", flush=True)
 
-        minio.mc("legalhold set m/locked/held-later")
-        minio.mc("tag set m/history/described changed=later")
-        minio.mc("admin user remove m leaver")
-        removed = versions(source, "history", "DeleteMarkers")[0]
-        source.delete_object(Bucket="history", Key=removed["Key"], VersionId=removed["VersionId"])
-        summary, problems = migrate("--users", "--bucket", "history,locked")
-        items = {problem["item"] for problem in problems}
-        expect({"user leaver", f"history/{removed['Key']}"} <= items, f"removals are listed, not {items}")
-        expect(summary["updated"] == 1 and summary["removed"] == 0, f"a new hold, and no removal: {summary}")
-        migrate_cleanly("--users", "--mirror", "--quick")
-        expect(migrate_cleanly("--mirror", "--bucket", "history")["updated"] == 1, "the tags are replaced")
-        passed(f"{compare(source, target)} versions and delete markers match, and so do the bucket settings")
-        summary = migrate_cleanly("--users", "--verify")
-        passed(f"--verify reads {summary['present']} versions and finds no difference")
-        check_keys()
-        passed("the old keys have the same rights as in MinIO")
-        expect(of_migrate <= of_rclone, "migrate is at least as fast as rclone")
-
-
-if __name__ == "__main__":
-    main()
+    minio.mc("legalhold set m/locked/held-later")
+    minio.mc("tag set m/history/described changed=later")
+    minio.mc("admin user remove m leaver")
+    removed = versions(source, "history", "DeleteMarkers")[0]
+    source.delete_object(Bucket="history", Key=removed["Key"], VersionId=removed["VersionId"])
+    summary, problems = migrate("--users", "--bucket", "history,locked")
+    items = {problem["item"] for problem in problems}
+    expect({"user leaver", f"history/{removed['Key']}"} <= items, f"removals are listed, not {items}")
+    expect(summary["updated"] == 1 and summary["removed"] == 0, f"a new hold, and no removal: {summary}")
+    migrate_cleanly("--users", "--mirror", "--quick")
+    expect(migrate_cleanly("--mirror", "--bucket", "history")["updated"] == 1, "the tags are replaced")
+    compare(source, target)
+    migrate_cleanly("--users", "--verify")
+    check_keys()
+    expect(of_migrate <= of_rclone, "migrate is at least as fast as rclone")

@@ -1,4 +1,4 @@
-"""Checks the Helm chart. Run it through deploy/tests/helm."""
+"""Checks the Helm chart. It installs on a real kube-apiserver, and its pods run as plain processes."""
 
 import json
 import os
@@ -10,11 +10,14 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from pods import Pod, create_bridge, secret_value
-from sandbox import ROOT, Failure, curl, eventually, expect, passed, run, s3, spawn, workspace
+import pytest
+import yaml
+
+from packages.pods import Pod, create_bridge, secret_value
+from support.sandbox import ROOT, Failure, curl, eventually, expect, run, s3, spawn, version
 
 CHART = ROOT / "deploy/helm/holdfast"
-VALUES = ROOT / "deploy/tests/helm-values.yaml"
+VALUES = Path(__file__).with_name("helm-values.yaml")
 PODS = [f"store-holdfast-zone-{zone}-0" for zone in "abc"]
 APP_KEY = ("photo-app", secrets.token_hex(20))
 
@@ -32,7 +35,14 @@ def expect_refusal(action: Callable[[], object], message: str) -> None:
         raise Failure(f"expected a refusal with {message!r}")
 
 
-def check_templates(work: Path) -> None:
+def test_chart_has_the_version_of_the_server() -> None:
+    chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
+    assert chart["version"] == chart["appVersion"] == version()
+
+
+@pytest.mark.long
+@pytest.mark.needs("kubernetes")
+def test_chart_passes_lint_refuses_bad_values_and_renders_as_a_subchart(work: Path) -> None:
     run("helm", "lint", "--strict", CHART, "--values", VALUES)
     for setting, message in [
         ("replicas=2", "need as many pods"),
@@ -53,10 +63,12 @@ def check_templates(work: Path) -> None:
     text = run("helm", "template", "app", parent, "--set", "global.a=b,s3.enabled=true,s3.existingSecret=own")
     expect("name: app-s3\n" in text and "name: own\n" in text, "the subchart uses its alias and existingSecret")
     expect("kind: Secret" not in text, "no generated Secret beside existingSecret")
-    passed("the chart passes lint, refuses bad values and renders as a subchart")
 
 
-def start_kubernetes(work: Path) -> None:
+@pytest.fixture(scope="module")
+def kubernetes(module_work: Path) -> None:
+    work = module_work
+    os.environ["KUBECONFIG"] = str(work / "kubeconfig")
     key, token, server = work / "accounts.key", secrets.token_hex(16), "https://127.0.0.1:6443"
     run("openssl", "genrsa", "-out", key, "2048")
     (work / "tokens.csv").write_text(f"{token},admin,1,system:masters\n")
@@ -109,9 +121,15 @@ def define_resource(kind: str) -> None:
     eventually(lambda: run("kubectl", "get", f"{plural}.{group}"))
 
 
-def check_upgrade() -> None:
+@pytest.fixture(scope="module")
+def default_release(kubernetes: None) -> None:
     run("helm", "install", "holdfast", CHART)
     eventually(lambda: get("pod", "holdfast-2"))
+
+
+@pytest.mark.long
+@pytest.mark.needs("kubernetes")
+def test_default_chart_upgrades_and_reinstalls_under_the_restricted_level(default_release: None) -> None:
     secret, before = get("secret", "holdfast")["data"], get("statefulset", "holdfast")["spec"]
     run("helm", "upgrade", "holdfast", CHART, "--set", "state.buckets[0].name=logs")
     after = get("statefulset", "holdfast")["spec"]
@@ -123,16 +141,22 @@ def check_upgrade() -> None:
     run("helm", "uninstall", "holdfast")
     run("helm", "install", "holdfast", CHART, "--set", "replicas=4")
     expect(get("secret", "holdfast")["data"] == secret, "a reinstall keeps the Secret")
-    passed("the default chart installs, upgrades and reinstalls under the restricted level")
 
 
-def check_zones() -> None:
+@pytest.fixture(scope="module")
+def zoned_release(kubernetes: None) -> None:
     literals = [f"--from-literal=secret={APP_KEY[1]}", f"--from-literal=password={secrets.token_hex(16)}"]
     run("kubectl", "create", "secret", "generic", "app", *literals)
     run("helm", "install", "store", CHART, "--values", VALUES)
     run("helm", "upgrade", "store", CHART, "--values", VALUES, "--set", "podDisruptionBudget.maxUnavailable=0")
-    for name, zone in zip(PODS, "abc", strict=True):
+    for name in PODS:
         eventually(partial(get, "pod", name))
+
+
+@pytest.mark.long
+@pytest.mark.needs("kubernetes")
+def test_three_zones_with_every_optional_resource_install_and_upgrade(default_release: None, zoned_release: None) -> None:
+    for name, zone in zip(PODS, "abc", strict=True):
         selector = get("pod", name)["spec"]["nodeSelector"]
         expect(selector == {"topology.kubernetes.io/zone": f"zone-{zone}"}, f"{name} stays in its zone")
     strategy = get("statefulset", "store-holdfast-zone-a")["spec"]["updateStrategy"]["type"]
@@ -145,7 +169,6 @@ def check_zones() -> None:
     job = get("servicemonitor", "store-holdfast")["spec"]["endpoints"][0]["relabelings"][0]["replacement"]
     for rule in get("prometheusrule", "store-holdfast")["spec"]["groups"][0]["rules"]:
         expect(f'job="{job}"' in rule["expr"] and "job=~" not in rule["expr"], f"{rule} selects this release")
-    passed("three zones with every optional resource install and upgrade")
 
 
 def start_pods(pods: list[Pod]) -> None:
@@ -171,7 +194,9 @@ def expect_healthy(pod: Pod) -> None:
         expect(f"holdfast_cluster_{series}" in metrics, f"{pod.name} reports {series}")
 
 
-def check_cluster(work: Path) -> None:
+@pytest.mark.long
+@pytest.mark.needs("root", "kubernetes")
+def test_pods_form_a_cluster_with_the_declared_state_and_survive_new_addresses(work: Path, zoned_release: None) -> None:
     create_bridge()
     pods = [Pod(work, get, name, 10 + index) for index, name in enumerate(PODS)]
     start_pods(pods)
@@ -180,7 +205,6 @@ def check_cluster(work: Path) -> None:
     expect((pods[0].volume("metadata") / "operator/recovery.key").is_file(), "the first pod has the recovery key")
     pools = pods[0].holdfast("pool", "list")
     expect("zone" in pools, f"the failure domain is the zone: {pools}")
-    passed("three processes with the pods' arguments and environment form a cluster")
 
     access, secret = (secret_value(get, "store-holdfast", key) for key in ("access-key", "secret-key"))
     url, body = pods[0].url("s3"), secrets.token_hex(500_000)
@@ -188,7 +212,6 @@ def check_cluster(work: Path) -> None:
     expect("Enabled" in s3((access, secret), f"{url}/photos?versioning="), "the bucket has versioning")
     expect_refusal(lambda: s3(APP_KEY, f"{url}/private/object", put="x"), "AccessDenied")
     expect(s3(APP_KEY, f"{pods[1].url('s3')}/photos/object") == body, "another pod serves the object")
-    passed("the declared buckets, user, key and policy work")
 
     for pod in pods:
         assert pod.process
@@ -199,21 +222,3 @@ def check_cluster(work: Path) -> None:
     for pod in pods:
         eventually(partial(expect_healthy, pod))
         expect(s3(APP_KEY, f"{pod.url('s3')}/photos/object") == body, f"{pod.name} serves the object")
-    passed("the cluster serves the object after all pods restart with new addresses")
-
-
-def main() -> None:
-    with workspace() as work:
-        # Keeps helm and kubectl away from the user's own clusters and settings.
-        for name in [name for name in os.environ if name.startswith(("HELM_", "KUBE", "XDG_"))]:
-            del os.environ[name]
-        os.environ.update(HOME=str(work), KUBECONFIG=str(work / "kubeconfig"))
-        check_templates(work)
-        start_kubernetes(work)
-        check_upgrade()
-        check_zones()
-        check_cluster(work)
-
-
-if __name__ == "__main__":
-    main()

@@ -1,14 +1,16 @@
-"""Checks that one trace spans gateway, metadata and storage hosts. Run it through deploy/tests/traces."""
+"""Checks that one trace spans gateway, metadata and storage hosts."""
 
 import os
-import re
 import secrets
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 from typing import NamedTuple
 
+import pytest
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
-from sandbox import BINARY, ROOT, curl, eventually, expect, passed, run, s3, workspace
+
+from support.sandbox import curl, eventually, expect, s3, start_cluster
 
 
 class Span(NamedTuple):
@@ -57,37 +59,28 @@ def check_request(key: tuple[str, str], url: str, options: list[str], body: str,
     eventually(check, 20)
 
 
-def main() -> None:
-    with workspace() as work:
-        collector = ThreadingHTTPServer(("127.0.0.1", 4318), Collector)
-        threading.Thread(target=collector.serve_forever, daemon=True).start()
-        os.environ |= {
-            "HOLDFAST_BIN": str(BINARY),
-            "OTEL_EXPORTER_OTLP_ENDPOINT": "http://127.0.0.1:4318",
-            "OTEL_TRACES_SAMPLER": "parentbased_always_off",
-            "OTEL_BSP_SCHEDULE_DELAY": "200",
-        }
-        layout = ["--meta", "3", "--storage", "3", "--gateways", "1"]
-        output = run(ROOT / "deploy/local/cluster", "up", *layout, "--data", work / "cluster")
-        found = dict(re.findall(r"^(\w+)=(.*)$", output, re.MULTILINE))
-        key, bucket = (found["ACCESS_KEY"], found["SECRET_KEY"]), f"http://{found['S3_ENDPOINTS']}/traced"
-        s3(key, bucket, put="")
-        upload = ["-X", "PUT", "--data-binary", "@-"]
-        commit = "PutObject > metadata write > metadata Submit"
-        small = "PutObject > shared pack > shard write > storage PutShard"
-        check_request(key, f"{bucket}/small", upload, secrets.token_hex(50_000), [commit, small])
-        large = "PutObject > shard write > storage PutShard"
-        check_request(key, f"{bucket}/large", upload, secrets.token_hex(10_000_000), [commit, large])
-        reads = ["GetObject > metadata read > metadata Ask", "GetObject > shard read > storage ReadShard"]
-        check_request(key, f"{bucket}/large", [], "", reads)
-        passed("the spans of gateway, metadata and storage hosts form one tree below the client's span")
-        expect(len({span.trace for span in SPANS}) == 3, "no spans of unsampled requests or of background work")
-        collector.shutdown()
-        collector.server_close()
-        check = s3(key, f"{bucket}/small")
-        expect(len(check) == 100_000, "requests work without the collector")
-        passed("only sampled requests have spans, and a collector that is down stops nothing")
-
-
-if __name__ == "__main__":
-    main()
+@pytest.mark.long
+def test_only_sampled_requests_have_spans_and_they_form_one_tree(work: Path) -> None:
+    collector = ThreadingHTTPServer(("127.0.0.1", 4318), Collector)
+    threading.Thread(target=collector.serve_forever, daemon=True).start()
+    os.environ |= {
+        "OTEL_EXPORTER_OTLP_ENDPOINT": "http://127.0.0.1:4318",
+        "OTEL_TRACES_SAMPLER": "parentbased_always_off",
+        "OTEL_BSP_SCHEDULE_DELAY": "200",
+    }
+    key, url = start_cluster(work)
+    bucket = f"{url}/traced"
+    s3(key, bucket, put="")
+    upload = ["-X", "PUT", "--data-binary", "@-"]
+    commit = "PutObject > metadata write > metadata Submit"
+    small = "PutObject > shared pack > shard write > storage PutShard"
+    check_request(key, f"{bucket}/small", upload, secrets.token_hex(50_000), [commit, small])
+    large = "PutObject > shard write > storage PutShard"
+    check_request(key, f"{bucket}/large", upload, secrets.token_hex(10_000_000), [commit, large])
+    reads = ["GetObject > metadata read > metadata Ask", "GetObject > shard read > storage ReadShard"]
+    check_request(key, f"{bucket}/large", [], "", reads)
+    expect(len({span.trace for span in SPANS}) == 3, "no spans of unsampled requests or of background work")
+    collector.shutdown()
+    collector.server_close()
+    check = s3(key, f"{bucket}/small")
+    expect(len(check) == 100_000, "requests work without the collector")

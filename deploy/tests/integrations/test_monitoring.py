@@ -1,8 +1,7 @@
-"""Checks the alert rules and dashboards. Run it through deploy/tests/monitoring."""
+"""Checks the alert rules and dashboards. A real Prometheus scrapes a real cluster."""
 
 import json
 import math
-import os
 import re
 import secrets
 import tomllib
@@ -10,7 +9,9 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from sandbox import BINARY, ROOT, curl, eventually, expect, passed, run, s3, spawn, workspace
+import pytest
+
+from support.sandbox import ROOT, cluster, curl, eventually, expect, run, s3, spawn, start_cluster
 
 MONITORING = ROOT / "deploy/monitoring"
 PROMETHEUS = "127.0.0.1:9090"
@@ -38,9 +39,14 @@ def expect_alerts(required: set[str], allowed: set[str]) -> None:
     expect(required <= now <= required | allowed, f"the alerts {required or 'none'}, not {now}")
 
 
-def check_files() -> None:
+@pytest.mark.long
+@pytest.mark.needs("prometheus")
+def test_rules_pass_their_promtool_tests() -> None:
     run("promtool", "check", "config", MONITORING / "prometheus.yml")
     run("promtool", "test", "rules", MONITORING / "alerts.test.yml")
+
+
+def test_each_alert_has_a_test_and_a_runbook_section() -> None:
     rules, tests = ((MONITORING / name).read_text() for name in ("alerts.yml", "alerts.test.yml"))
     names = re.findall(r"- alert: (\w+)", rules)
     runbook = (ROOT / "docs/operations/runbook.md").read_text()
@@ -51,7 +57,6 @@ def check_files() -> None:
     codes = (ROOT / "docs/operations/monitoring.md").read_text()
     for code in "|".join(re.findall(r'code=~?"([^"]+)"', rules)).split("|"):
         expect(f"`{code}`" in codes, f"{code} is a documented health code")
-    passed(f"{len(names)} alerts pass their promtool tests and have a runbook section")
 
 
 def start_prometheus(work: Path) -> None:
@@ -92,44 +97,29 @@ def check_queries(key: tuple[str, str], bucket: str) -> None:
 
     s3(key, bucket, put="")
     eventually(load_and_query, 30)
-    passed(f"{len(queries)} dashboard queries return data")
 
     rules = [rule for group in api("rules")["groups"] for rule in group["rules"]]
     expect(rules and all(rule["health"] == "ok" for rule in rules), "every rule evaluates")
     expressions = " ".join([*queries, *(rule["query"] for rule in rules)])
     unknown = set(re.findall(r"holdfast_\w+", expressions)) - set(api("label/__name__/values")) - OPTIONAL_METRICS
     expect(not unknown, f"the cluster reports {unknown}")
-    passed("every rule evaluates, and the cluster reports the metrics that they use")
 
 
-def main() -> None:
-    with workspace() as work:
-        check_files()
-        os.environ["HOLDFAST_BIN"] = str(BINARY)
+@pytest.mark.long
+@pytest.mark.needs("prometheus")
+def test_dashboards_have_data_and_failures_fire_their_alerts(work: Path) -> None:
+    key, url = start_cluster(work, "--out-after", "10m")
+    start_prometheus(work)
+    check_queries(key, f"{url}/load")
+    eventually(partial(expect_alerts, set(), set()))
 
-        def cluster(*args: str) -> str:
-            return run(ROOT / "deploy/local/cluster", *args, "--data", work / "cluster")
+    cluster(work, "kill", "storage-3")
+    host_down = {"HoldfastHostDown", "HoldfastScrapeFailed", "HoldfastRedundancyLow", "HoldfastWarning"}
+    eventually(partial(expect_alerts, host_down, set()))
+    cluster(work, "start", "storage-3")
+    eventually(partial(expect_alerts, set(), set()))
 
-        output = cluster("up", "--meta", "3", "--storage", "3", "--gateways", "1", "--out-after", "10m")
-        found = dict(re.findall(r"^(\w+)=(.*)$", output, re.MULTILINE))
-        start_prometheus(work)
-        check_queries((found["ACCESS_KEY"], found["SECRET_KEY"]), f"http://{found['S3_ENDPOINTS']}/load")
-        eventually(partial(expect_alerts, set(), set()))
-        passed("a healthy cluster fires no alert")
-
-        cluster("kill", "storage-3")
-        host_down = {"HoldfastHostDown", "HoldfastScrapeFailed", "HoldfastRedundancyLow", "HoldfastWarning"}
-        eventually(partial(expect_alerts, host_down, set()))
-        cluster("start", "storage-3")
-        eventually(partial(expect_alerts, set(), set()))
-        passed("stopping a host fires HoldfastHostDown and nothing critical, and starting it clears the alerts")
-
-        cluster("kill", "meta-2")
-        cluster("kill", "meta-3")
-        no_quorum = {"HoldfastNoQuorum", "HoldfastCritical", "HoldfastHostNotReady"}
-        eventually(partial(expect_alerts, no_quorum, host_down))
-        passed("stopping two of three members fires HoldfastNoQuorum")
-
-
-if __name__ == "__main__":
-    main()
+    cluster(work, "kill", "meta-2")
+    cluster(work, "kill", "meta-3")
+    no_quorum = {"HoldfastNoQuorum", "HoldfastCritical", "HoldfastHostNotReady"}
+    eventually(partial(expect_alerts, no_quorum, host_down))

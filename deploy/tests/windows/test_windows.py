@@ -1,9 +1,4 @@
-#!/usr/bin/env -S python3 -B
-"""Installs hf.exe under Wine and syncs it with a Linux device. Needs root or sudo.
-
-usage: deploy/tests/windows [CHECK...]
-  HOLDFAST_HF_EXE    check this hf.exe instead of building it
-  HOLDFAST_BIN_DIR   the directory with holdfast and the Linux hf, by default target/release
+"""Installs hf.exe under Wine and syncs it with a Linux device. Each test works in a folder that has its name.
 
 Wine is not Windows: NTFS, Explorer and virus scanners are not covered.
 """
@@ -13,28 +8,19 @@ import json
 import os
 import shutil
 import signal
-import sys
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Collection, Iterator
 from pathlib import Path, PureWindowsPath
 from typing import Literal
 
-from sandbox import ROOT, Failure, eventually, expect, passed, workspace
-from sync_devices import (
-    PASSWORD,
-    SERVER,
-    SPACE,
-    USER,
-    Device,
-    digest,
-    enter_sandbox,
-    expect_equal,
-    in_sandbox,
-    prepare,
-    settle,
-    start_server_with_user,
-)
-from windows_wine import INSTALL_DIR, PROFILE, SHORTCUT, STATE_DIR, SYNCED_DIR, Windows
+import pytest
+
+from support.sandbox import Failure, eventually, expect
+from support.sync_devices import PASSWORD, SERVER, SPACE, USER, Device, digest, expect_equal, settle, start_server_with_user
+from support.tools import require
+from windows.wine import INSTALL_DIR, PROFILE, SHORTCUT, STATE_DIR, SYNCED_DIR, Windows
+
+pytestmark = [pytest.mark.long, pytest.mark.needs("root", "wine", "windows-installer")]
 
 RUN_KEY = r"Software\Microsoft\Windows\CurrentVersion\Run"
 UNINSTALL_KEY = r"Software\Microsoft\Windows\CurrentVersion\Uninstall\Holdfast"
@@ -86,8 +72,53 @@ def versions(device: Device, path: str) -> int:
     return len(json.loads(device.hf("versions", f"{SPACE}/{path}", "--json")))
 
 
-def check_path(win: Windows, _linux: Device) -> None:
+@pytest.fixture(scope="module")
+def linux(module_work: Path) -> Device:
+    start_server_with_user(module_work)
+    device = Device(module_work, "linux")
+    device.join(create_space=True)
+    return device
+
+
+@pytest.fixture(scope="module")
+def computer(module_work: Path) -> Windows:
+    """Windows, at first without hf."""
+    return Windows(module_work, require("windows-installer"))
+
+
+@pytest.fixture(scope="module")
+def installed(module_work: Path, computer: Windows, linux: Device) -> Windows:
+    """Windows after a silent installation and `hf setup`."""
+    win = computer
+    win.install()
+    linux.write("install/earlier/file.txt", b"from before the installation")
+    linux.wait()
+    account = ["--user", USER, "--password-stdin", "--device", win.name]
+    win.hf("setup", SERVER, *account, "--space", SPACE, "--folder", str(SYNCED_DIR), "--no-tray", stdin=PASSWORD + "\r\n")
+    for log in win.local(STATE_DIR).glob("*.log"):
+        (module_work / f"win-{log.name}").symlink_to(log)
+    return win
+
+
+@pytest.fixture
+def win(request: pytest.FixtureRequest, installed: Windows, linux: Device) -> Iterator[Windows]:
+    """Removes what a failed test left, so that the next one can pass."""
+    failures = request.session.testsfailed
+    yield installed
+    if request.session.testsfailed == failures:
+        return
+    print(installed.try_hf("sync", "status").out)
+    for command in ("daemon start", "sync resume", "sync limit --up none --down none"):
+        installed.try_hf(*command.split())
+    for device in (linux, installed):
+        shutil.rmtree(device.root / request.node.name.removeprefix("test_").replace("_", "-"), ignore_errors=True)
+    with contextlib.suppress(Failure):
+        settle(linux, installed)
+
+
+def test_path(computer: Windows) -> None:
     """the installer adds one PATH entry, the uninstaller removes it, and neither damages a long PATH"""
+    win = computer
     entries = [rf"%USERPROFILE%\tools\number-{index:03}" for index in range(200)]
     long, too_long = ";".join(entries[:100]), ";".join(entries)
     for kind, before, after in [
@@ -106,24 +137,19 @@ def check_path(win: Windows, _linux: Device) -> None:
     win.wine("reg", "delete", r"HKCU\Environment", "/v", "Path", "/f")
 
 
-def check_install(win: Windows, linux: Device) -> None:
+def test_install(win: Windows, linux: Device) -> None:
     """a silent installation and hf setup start syncing"""
-    win.install()
     expect(win.local(SHORTCUT).is_file(), "a Start menu shortcut")
     expect(win.registry("Environment", "Path") == ("REG_EXPAND_SZ", str(INSTALL_DIR)), "the folder is in PATH")
     version = win.hf("--version").split()[1]
     expect(win.registry(UNINSTALL_KEY, "DisplayVersion") == ("REG_SZ", version), "an entry in the list of programs")
-    linux.write("install/earlier/file.txt", b"from before the installation")
-    linux.wait()
-    account = ["--user", USER, "--password-stdin", "--device", win.name]
-    win.hf("setup", SERVER, *account, "--space", SPACE, "--folder", str(SYNCED_DIR), "--no-tray", stdin=PASSWORD + "\r\n")
     expect(win.registry(RUN_KEY, "Holdfast"), "hf starts at login")
     expect(win.local(STATE_DIR).is_dir(), f"the state is in {STATE_DIR}")
     settle(win, linux)
     win.expect_files({"install/earlier/file.txt": b"from before the installation"})
 
 
-def check_edits(win: Windows, linux: Device) -> None:
+def test_edits(win: Windows, linux: Device) -> None:
     """new files, edits and deletions sync both ways"""
     for source, target in both_ways(win, linux):
         folder = f"edits/{source.name}"
@@ -142,7 +168,7 @@ def check_edits(win: Windows, linux: Device) -> None:
         expect(f"{folder}/large" not in target.tree(), f"the deletion reaches {target.name}")
 
 
-def check_watching(win: Windows, linux: Device) -> None:
+def test_watching(win: Windows, linux: Device) -> None:
     """changes are noticed without hf sync wait, also in folders that are older than the daemon"""
     linux.write("watching/old/deep/file", b"first")
     settle(linux, win)
@@ -156,7 +182,7 @@ def check_watching(win: Windows, linux: Device) -> None:
     settle(win, linux)
 
 
-def check_renames(win: Windows, linux: Device) -> None:
+def test_renames(win: Windows, linux: Device) -> None:
     """renamed files and folders keep their history, both ways"""
     for source, target in both_ways(win, linux):
         top = f"renames/{source.name}"
@@ -173,7 +199,7 @@ def check_renames(win: Windows, linux: Device) -> None:
             expect(versions(win, f"{top}/{file}") >= history, f"{top}/{file} keeps its versions")
 
 
-def check_case_rename(win: Windows, linux: Device) -> None:
+def test_case_rename(win: Windows, linux: Device) -> None:
     """a rename that changes only the case syncs both ways"""
     for source, target in both_ways(win, linux):
         top = f"case-rename/{source.name}"
@@ -189,7 +215,7 @@ def check_case_rename(win: Windows, linux: Device) -> None:
         target.expect_files({f"{top}/FOLDER/Report.TXT": b"report"})
 
 
-def check_case_collision(win: Windows, linux: Device) -> None:
+def test_case_collision(win: Windows, linux: Device) -> None:
     """of two names that differ only in case, one is listed, and neither is lost"""
     first, second = "case-collision/Plan", "case-collision/plan"
     linux.write(first, b"upper")
@@ -204,7 +230,7 @@ def check_case_collision(win: Windows, linux: Device) -> None:
     win.expect_files({first: b"upper, edited", f"{second}-2": b"lower"})
 
 
-def check_conflict(win: Windows, linux: Device) -> None:
+def test_conflict(win: Windows, linux: Device) -> None:
     """both contents survive a conflict"""
     linux.write("conflict/report.txt", b"base")
     settle(linux, win)
@@ -218,7 +244,7 @@ def check_conflict(win: Windows, linux: Device) -> None:
     expect(sorted(found.values()) == sorted([digest(b"from Windows"), digest(b"from Linux")]), f"both contents: {found}")
 
 
-def check_open_file(win: Windows, linux: Device) -> None:
+def test_open_file(win: Windows, linux: Device) -> None:
     """a file that a program holds open is listed, and is updated after the program closes it"""
     path = "open-file/budget.xlsx"
     linux.write(path, b"first")
@@ -233,7 +259,7 @@ def check_open_file(win: Windows, linux: Device) -> None:
     linux.expect_files({path: b"second"})
 
 
-def check_forbidden_names(win: Windows, linux: Device) -> None:
+def test_forbidden_names(win: Windows, linux: Device) -> None:
     """names that Windows forbids are listed, and stay intact on Linux and the server"""
     names = ["a:b", "what?", "CON", "nul.txt", "dot.", "space ", "back\\slash"]
     files = {f"forbidden-names/{name}": name.encode() for name in names}
@@ -252,7 +278,7 @@ def check_forbidden_names(win: Windows, linux: Device) -> None:
     eventually(lambda: settle(linux, win), 30)
 
 
-def check_symlink(win: Windows, linux: Device) -> None:
+def test_symlink(win: Windows, linux: Device) -> None:
     """a symbolic link from Linux is listed, and stays on Linux"""
     linux.write("symlink/target", b"target")
     (linux.root / "symlink/link").symlink_to("target")
@@ -276,12 +302,12 @@ def round_trip(win: Windows, linux: Device, folder: str, names: list[str]) -> No
             reader.expect_files(files)
 
 
-def check_long_path(win: Windows, linux: Device) -> None:
+def test_long_path(win: Windows, linux: Device) -> None:
     """paths of more than 260 characters sync both ways"""
     round_trip(win, linux, "long-path", ["/".join(letter * 90 for letter in "abcde")])
 
 
-def check_unicode(win: Windows, linux: Device) -> None:
+def test_unicode(win: Windows, linux: Device) -> None:
     """non-ASCII names sync both ways"""
     names = ["Grüße/Übersicht.txt", "文档/报告.txt", "отчёт", "party 🎉.txt"]
     round_trip(win, linux, "unicode", names)
@@ -306,17 +332,17 @@ def kill_during_transfer(win: Windows, source: Device, target: Device, counter: 
     target.expect_files({path: content})
 
 
-def check_kill_download(win: Windows, linux: Device) -> None:
+def test_kill_download(win: Windows, linux: Device) -> None:
     """a download completes after the daemon is killed"""
     kill_during_transfer(win, linux, win, "received")
 
 
-def check_kill_upload(win: Windows, linux: Device) -> None:
+def test_kill_upload(win: Windows, linux: Device) -> None:
     """an upload completes after the daemon is killed"""
     kill_during_transfer(win, win, linux, "sent")
 
 
-def check_login(win: Windows, linux: Device) -> None:
+def test_login(win: Windows, linux: Device) -> None:
     """syncing goes on after a power cut and a new login"""
     win.power_off()
     linux.write("login/meanwhile", b"written while Windows was off")
@@ -326,7 +352,7 @@ def check_login(win: Windows, linux: Device) -> None:
     expect_syncing(win, linux, "login")
 
 
-def check_cp(win: Windows, linux: Device) -> None:
+def test_cp(win: Windows, linux: Device) -> None:
     """hf cp takes Windows paths in both directions"""
     outside, content = PROFILE / "Not synced", os.urandom(3_000_000)
     win.local(outside / "tree/inner").mkdir(parents=True)
@@ -352,7 +378,7 @@ def start_tray(win: Windows) -> None:
     expect(len(win.processes("tray")) == 1, "one tray keeps running")
 
 
-def check_upgrade(win: Windows, linux: Device) -> None:
+def test_upgrade(win: Windows, linux: Device) -> None:
     """the installer replaces a running hf, and syncing goes on"""
     start_tray(win)
     before = {*win.processes("daemon"), *win.processes("tray")}
@@ -362,7 +388,7 @@ def check_upgrade(win: Windows, linux: Device) -> None:
     expect_syncing(win, linux, "upgrade")
 
 
-def check_uninstall(win: Windows, linux: Device) -> None:
+def test_uninstall(win: Windows, linux: Device) -> None:
     """the uninstaller stops and removes hf, and keeps the files and the state"""
     start_tray(win)
     win.uninstall()
@@ -374,60 +400,3 @@ def check_uninstall(win: Windows, linux: Device) -> None:
     win.install()
     win.start()
     expect_syncing(win, linux, "uninstall")
-
-
-# The checks run in the order of their definitions. Each works in a folder that has its name.
-CHECKS: dict[str, Callable[[Windows, Device], None]] = {
-    name.removeprefix("check_").replace("_", "-"): check for name, check in globals().items() if name.startswith("check_")
-}
-
-
-def recover(win: Windows, linux: Device, folder: str) -> None:
-    """Removes what a failed check left, so that the next one can pass."""
-    for command in ("daemon start", "sync resume", "sync limit --up none --down none"):
-        win.try_hf(*command.split())
-    for device in (linux, win):
-        shutil.rmtree(device.root / folder, ignore_errors=True)
-    with contextlib.suppress(Failure):
-        settle(linux, win)
-
-
-def run_checks(work: Path, names: list[str]) -> None:
-    start_server_with_user(work)
-    linux = Device(work, "linux")
-    linux.join(create_space=True)
-    win = Windows(work, Path(os.environ["HOLDFAST_INSTALLER"]))
-    failed = []
-    for name, check in CHECKS.items():
-        if name not in names and name != "install":
-            continue
-        try:
-            check(win, linux)
-            passed(f"{name}: {check.__doc__}")
-        except Failure as failure:
-            print(f"FAIL: {name}: {failure}", win.try_hf("sync", "status").out, sep="\n", flush=True)
-            failed.append(name)
-            if name in ("path", "install"):
-                break
-            recover(win, linux, name)
-    for log in win.local(STATE_DIR).glob("*.log"):
-        shutil.copy(log, work / f"win-{log.name}")
-    if failed:
-        raise Failure(" ".join(failed))
-
-
-def main() -> None:
-    if in_sandbox():
-        with workspace() as work:
-            run_checks(work, os.environ["HOLDFAST_CHECKS"].split())
-        return
-    names = sys.argv[1:] or list(CHECKS)
-    if not set(names) <= set(CHECKS):
-        sys.exit(f"{__doc__}\nChecks: {' '.join(CHECKS)}")
-    prepare(ROOT / "deploy/packages.sh", "wine")
-    installer = prepare(ROOT / "deploy/cross.sh", "installer", variables={"HOLDFAST_DIST_DIR": str(ROOT / "target/cross")})
-    enter_sandbox({"HOLDFAST_INSTALLER": installer, "HOLDFAST_CHECKS": " ".join(names)})
-
-
-if __name__ == "__main__":
-    main()

@@ -1,16 +1,15 @@
-"""A server and sync devices for the checks `windows` and `previous-client`."""
+"""A server and sync devices for the tests of the Windows client and of released clients."""
 
 import hashlib
 import json
 import os
 import subprocess
-import sys
 import tempfile
 from collections.abc import Mapping
 from pathlib import Path
-from typing import IO, NamedTuple, NoReturn, TypedDict
+from typing import IO, NamedTuple, TypedDict
 
-from sandbox import BINARY, Failure, eventually, expect, run, start_server
+from support.sandbox import BINARY, Failure, eventually, expect, run, start_server
 
 HF = BINARY.with_name("hf")
 S3_PORT = 9000
@@ -31,28 +30,6 @@ class Result(NamedTuple):
     code: int
     out: str
     err: str
-
-
-def in_sandbox() -> bool:
-    return "HOLDFAST_IN_SANDBOX" in os.environ
-
-
-def enter_sandbox(variables: Mapping[str, str]) -> NoReturn:
-    """Runs this script again under sandbox.sh, with more environment variables."""
-    kept = {"PATH": os.environ["PATH"], "HOLDFAST_BIN_DIR": str(BINARY.parent), "HOLDFAST_IN_SANDBOX": "1"}
-    settings = [f"{name}={value}" for name, value in {**kept, **variables}.items()]
-    sudo = [] if os.getuid() == 0 else ["sudo"]
-    command = [*sudo, "env", *settings, "bash", str(Path(__file__).with_name("sandbox.sh")), sys.argv[0]]
-    os.execvp(command[0], command)
-
-
-def prepare(*command: str | Path, variables: Mapping[str, str] | None = None) -> str:
-    """Runs a build or an installation, which may take long and shows its progress."""
-    env = {**os.environ, **(variables or {})}
-    done = subprocess.run(command, env=env, stdout=subprocess.PIPE, text=True, check=False)
-    if done.returncode != 0:
-        sys.exit(done.returncode)
-    return done.stdout.strip()
 
 
 def execute(command: list[str | Path], env: Mapping[str, str], stdin: bytes = b"") -> Result:

@@ -1,4 +1,4 @@
-"""Checks that bucket events reach NATS JetStream and Kafka. Run it through deploy/tests/events."""
+"""Checks that bucket events reach a real NATS server and the mock Kafka broker of librdkafka."""
 
 import asyncio
 import json
@@ -9,11 +9,14 @@ import ssl
 import subprocess
 import sys
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 import nats
+import pytest
 from confluent_kafka import Consumer, TopicPartition
-from sandbox import BINARY, ROOT_KEY, eventually, expect, passed, run, s3, spawn, start_server, workspace
+
+from support.sandbox import BINARY, ROOT_KEY, eventually, expect, run, s3, spawn, start_server
 
 PASSWORD = secrets.token_hex(8)
 KEYS = 5
@@ -53,28 +56,45 @@ def expect_rounds(read: Callable[[], list[bytes]], rounds: int) -> None:
     eventually(check)
 
 
+def delivery_failures(work: Path) -> list[str]:
+    return [line for line in (work / "data.log").read_text().splitlines() if "subscription=" in line and "error=" in line]
+
+
 def expect_logged(work: Path, text: str) -> None:
-    eventually(lambda: expect(text in (work / "data.log").read_text(), f"the log says {text!r}"))
+    eventually(lambda: expect(any(text in line for line in delivery_failures(work)), f"the log says {text!r}"))
 
 
-def start_nats(work: Path) -> subprocess.Popen[bytes]:
-    tls = ["--tls", "--tlscert", str(work / "nats.pem"), "--tlskey", str(work / "nats.key")]
+def start_nats(work: Path, tls: bool) -> subprocess.Popen[bytes]:
+    certificate = ["--tls", "--tlscert", str(work / "nats.pem"), "--tlskey", str(work / "nats.key")] if tls else []
     login = ["--user", "events", "--pass", PASSWORD]
-    return spawn(work / "nats.log", "nats-server", "-a", "127.0.0.1", "-js", "-sd", work / "nats", *tls, *login)
+    log = work / "nats.log"
+    log.write_text("")
+    broker = spawn(log, "nats-server", "-a", "127.0.0.1", "-js", "-sd", work / "nats", *certificate, *login)
+    eventually(lambda: expect("Server is ready" in log.read_text(), "NATS is up"))
+    return broker
 
 
-async def read_stream() -> list[bytes]:
+def read_nats(tls: bool, bucket: str) -> list[bytes]:
     """Creates the stream if it does not exist."""
-    client = await nats.connect("tls://localhost:4222", user="events", password=PASSWORD, tls=ssl.create_default_context())
-    streams = client.jetstream()
-    info = await streams.add_stream(name="events", subjects=["s3.events"])
-    messages = [(await streams.get_msg("events", number + 1)).data or b"" for number in range(info.state.messages)]
-    await client.close()
-    return messages
+
+    async def read() -> list[bytes]:
+        url, context = ("tls://localhost:4222", ssl.create_default_context()) if tls else ("nats://localhost:4222", None)
+        client = await nats.connect(url, user="events", password=PASSWORD, tls=context)
+        streams = client.jetstream()
+        info = await streams.add_stream(name="events", subjects=["s3.events"])
+        messages = [(await streams.get_msg("events", number + 1)).data or b"" for number in range(info.state.messages)]
+        await client.close()
+        return messages
+
+    return [message for message in asyncio.run(read()) if json.loads(message)["Records"][0]["s3"]["bucket"]["name"] == bucket]
+
+
+def subscribe_to_nats(work: Path, tls: bool, bucket: str, servers: str = "localhost") -> None:
+    subscribe(work, bucket, f"{'nats+tls' if tls else 'nats'}://events@{servers}/s3.events", "--secret", PASSWORD)
 
 
 def make_certificates(work: Path) -> None:
-    request = ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes"]
+    request = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
     authority = ["-subj", "/CN=ca", "-addext", "keyUsage=keyCertSign"]
     run(*request, *authority, "-keyout", work / "ca.key", "-out", work / "ca.pem")
     leaf = ["-subj", "/CN=nats", "-addext", "subjectAltName=DNS:localhost", "-addext", "basicConstraints=CA:FALSE"]
@@ -83,16 +103,22 @@ def make_certificates(work: Path) -> None:
     os.environ["SSL_CERT_FILE"] = str(work / "ca.pem")
 
 
-def check_nats(work: Path, server: subprocess.Popen[bytes]) -> None:
-    def read() -> list[bytes]:
-        return asyncio.run(read_stream())
+@pytest.fixture
+def server(work: Path) -> subprocess.Popen[bytes]:
+    """A server that trusts the certificate of NATS."""
+    make_certificates(work)
+    return start_server(work, "data", 9000)
 
-    broker = start_nats(work)
-    subscribe(work, "to-nats", "nats+tls://events@localhost/s3.events", "--secret", PASSWORD)
+
+@pytest.mark.needs("nats-server")
+@pytest.mark.parametrize("tls", [False, True], ids=["plain", "tls"])
+def test_nats_gets_every_event_in_order_despite_outages(work: Path, server: subprocess.Popen[bytes], tls: bool) -> None:
+    read = partial(read_nats, tls, "to-nats")
+    broker = start_nats(work, tls)
+    subscribe_to_nats(work, tls, "to-nats")
     write_round("to-nats", 1)
     expect_logged(work, "no JetStream stream has the subject s3.events")
     expect_rounds(read, 1)
-    passed("NATS over TLS with a password: events wait until a stream stores them")
 
     broker.kill()
     broker.wait()
@@ -102,14 +128,30 @@ def check_nats(work: Path, server: subprocess.Popen[bytes]) -> None:
     server.wait()
     start_server(work, "data", 9000)
     expect_logged(work, "Connection refused")
-    start_nats(work)
-    eventually(lambda: expect((work / "nats.log").read_text().count("Server is ready") == 2, "NATS is up again"))
+    start_nats(work, tls)
     expect_rounds(read, ROUNDS)
     expect(PASSWORD not in (work / "data.log").read_text(), "no password in the log")
-    passed("NATS: nothing is lost or reordered while the broker is down and Holdfast is killed")
 
 
-def check_kafka(work: Path) -> None:
+@pytest.mark.needs("nats-server")
+@pytest.mark.usefixtures("server")
+@pytest.mark.parametrize("tls", [False, True], ids=["plain", "tls"])
+def test_nats_delivery_never_fails_while_one_of_two_servers_is_down(work: Path, tls: bool) -> None:
+    start_nats(work, tls)
+    assert read_nats(tls, "to-nats-0") == []
+    # Each target connects by itself, and tries the servers in random order.
+    buckets = [f"to-nats-{number}" for number in range(6)]
+    for bucket in buckets:
+        subscribe_to_nats(work, tls, bucket, "localhost:4223,localhost:4222")
+        write_round(bucket, 1)
+    for bucket in buckets:
+        expect_rounds(partial(read_nats, tls, bucket), 1)
+    assert delivery_failures(work) == []
+
+
+@pytest.mark.usefixtures("server")
+@pytest.mark.parametrize("brokers_hang", [pytest.param(False, id="healthy"), pytest.param(True, id="hanging", marks=pytest.mark.long)])
+def test_kafka_gets_every_event_in_order(work: Path, brokers_hang: bool) -> None:
     log = work / "kafka.log"
     broker = spawn(log, sys.executable, "-c", MOCK_KAFKA)
     eventually(lambda: expect("\nbrokers " in "\n" + log.read_text(), "the mock broker runs"))
@@ -129,21 +171,11 @@ def check_kafka(work: Path) -> None:
     subscribe(work, "to-kafka", f"kafka://{address}/events")
     write_round("to-kafka", 1)
     expect_rounds(read, 1)
-    broker.send_signal(signal.SIGSTOP)
+    if brokers_hang:
+        broker.send_signal(signal.SIGSTOP)
     for number in range(2, ROUNDS + 1):
         write_round("to-kafka", number)
-    expect_logged(work, "the broker did not answer")
-    broker.send_signal(signal.SIGCONT)
+    if brokers_hang:
+        expect_logged(work, "the broker did not answer")
+        broker.send_signal(signal.SIGCONT)
     expect_rounds(read, ROUNDS)
-    passed("Kafka: nothing is lost or reordered while the brokers hang")
-
-
-def main() -> None:
-    with workspace() as work:
-        make_certificates(work)
-        check_nats(work, start_server(work, "data", 9000))
-        check_kafka(work)
-
-
-if __name__ == "__main__":
-    main()

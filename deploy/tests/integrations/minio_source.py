@@ -1,28 +1,32 @@
-"""A real MinIO with objects, versions, locks, bucket settings and users, for migration_check.py."""
+"""A real MinIO with objects, versions, locks, bucket settings and users, for test_migration.py."""
 
+import importlib
 import json
 import os
 import random
 import secrets
+import sys
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-import boto3
-from botocore.config import Config
-from sandbox import curl, eventually, run, spawn
+from support.sandbox import curl, eventually, run, spawn
+from support.tools import require
 
 URL = "http://127.0.0.1:9100"
 KEY = ("minio-root", secrets.token_hex(16))
 SECRET = secrets.token_hex(8)
 MIB = 1 << 20
 
-# MinIO answers an empty PUT without "100 Continue", which stalls boto3's next request on that connection.
-os.environ["BOTO_EXPERIMENTAL__NO_EMPTY_CONTINUE"] = "true"
-
 
 def client(url: str, key: tuple[str, str]) -> Any:
-    config = Config(request_checksum_calculation="when_required", response_checksum_validation="when_required")
+    """Imports boto3 late, because it is installed only when this test is selected."""
+    # MinIO answers an empty PUT without "100 Continue", which stalls boto3's next request on that connection.
+    os.environ["BOTO_EXPERIMENTAL__NO_EMPTY_CONTINUE"] = "true"
+    if "boto3" not in sys.modules:
+        sys.path.insert(0, str(require("boto3")))
+    boto3, botocore_config = importlib.import_module("boto3"), importlib.import_module("botocore.config")
+    config = botocore_config.Config(request_checksum_calculation="when_required", response_checksum_validation="when_required")
     return boto3.client("s3", "us-east-1", endpoint_url=url, aws_access_key_id=key[0], aws_secret_access_key=key[1], config=config)
 
 

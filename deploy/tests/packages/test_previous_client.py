@@ -1,23 +1,16 @@
-#!/usr/bin/env -S python3 -B
-"""Checks the released hf against this server and this hf, and the upgrade of its state. Needs root or sudo."""
+"""Checks each released hf against this server and this hf, and the upgrade of its state."""
 
 import os
 from pathlib import Path
 
-from sandbox import ROOT, expect, passed, workspace
-from sync_devices import (
-    HF,
-    Device,
-    enter_sandbox,
-    expect_equal,
-    in_sandbox,
-    prepare,
-    settle,
-    start_server_with_user,
-    wait_for,
-)
+import pytest
 
-RELEASE = "1606d9e"
+from support.sandbox import expect
+from support.sync_devices import HF, Device, expect_equal, settle, start_server_with_user, wait_for
+from support.tools import RELEASES, require
+
+pytestmark = pytest.mark.long
+
 # Connecting and asking for changes takes a few kilobytes. Each of the large files is far above this.
 UPGRADE_BYTES_MAX = 100_000
 IGNORED, UNSELECTED = "notes/draft.scratch", "films"
@@ -34,7 +27,6 @@ def check_sync(old: Device, new: Device) -> None:
     (old.root / "old/link").symlink_to("large-0")
     settle(old, new)
     old.expect_files(files)
-    passed("new files sync both ways between the released hf and this one")
 
     for device, other in ((old, new), (new, old)):
         device.write(f"{other.name}/small/0.txt", b"edited")
@@ -43,7 +35,6 @@ def check_sync(old: Device, new: Device) -> None:
         settle(device, other)
         other.expect_files({f"{other.name}/small/0.txt": b"edited", f"{other.name}/renamed": files[f"{other.name}/large-2"]})
         expect(not {f"{other.name}/small/1.txt", f"{other.name}/large-2"} & set(other.tree()), "the old names are gone")
-    passed("edits, deletions and renames sync both ways")
 
 
 def expect_selected_files(old: Device, new: Device) -> None:
@@ -77,27 +68,19 @@ def check_upgrade(old: Device, new: Device) -> None:
     expect(status["sent"] + status["received"] < UPGRADE_BYTES_MAX, f"almost no traffic: {status}")
     expect_equal(before, identities(old))
     expect_selected_files(old, new)
-    passed(f"this hf takes over the state and rewrites no file: {status['sent']} bytes sent, {status['received']} received")
 
     old.write("after/from-old", b"one")
     new.write("after/from-new", b"two")
     wait_for(old, new)
     new.expect_files({"after/from-old": b"one", "after/from-new": b"two"})
     expect_selected_files(old, new)
-    passed("the upgraded device syncs both ways")
 
 
-def main() -> None:
-    if not in_sandbox():
-        enter_sandbox({"HOLDFAST_PREVIOUS_HF": prepare(ROOT / "deploy/previous.sh", RELEASE, "hf")})
-    with workspace() as work:
-        start_server_with_user(work)
-        old, new = Device(work, "old", Path(os.environ["HOLDFAST_PREVIOUS_HF"])), Device(work, "new")
-        old.join(create_space=True)
-        new.join()
-        check_sync(old, new)
-        check_upgrade(old, new)
-
-
-if __name__ == "__main__":
-    main()
+@pytest.mark.parametrize("release", [pytest.param(commit, marks=pytest.mark.needs(f"hf-{commit}")) for commit in RELEASES])
+def test_released_hf_syncs_and_this_hf_takes_over_its_state(work: Path, release: str) -> None:
+    start_server_with_user(work)
+    old, new = Device(work, "old", require(f"hf-{release}")), Device(work, "new")
+    old.join(create_space=True)
+    new.join()
+    check_sync(old, new)
+    check_upgrade(old, new)

@@ -1,0 +1,1 @@
+"""Tests against real brokers, MinIO, Prometheus and a trace collector."""

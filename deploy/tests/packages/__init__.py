@@ -1,0 +1,1 @@
+"""Tests of the packages, the image, the Compose files, the Helm chart and upgrades."""

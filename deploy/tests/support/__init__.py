@@ -1,0 +1,1 @@
+"""The sandbox, the installation of tools, and helpers that several tests share."""

@@ -1,0 +1,1 @@
+"""Tests of the Windows client and its installer under Wine."""
