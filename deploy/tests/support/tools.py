@@ -73,7 +73,8 @@ def boto3() -> Path:
     """Debian's version lacks the checksum settings."""
     target = CACHE / "boto3"
     if not (target / "boto3").is_dir():
-        install(sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--target", target, "boto3>=1.43")
+        options = ["--quiet", "--disable-pip-version-check", "--no-warn-conflicts"]
+        install(sys.executable, "-m", "pip", "install", *options, "--target", target, "boto3>=1.43")
     return target
 
 
