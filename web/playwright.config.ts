@@ -3,7 +3,8 @@ import { launchOptions } from './tests/support/chromium.ts';
 
 export default defineConfig({
   testDir: 'tests',
-  workers: 1,
+  // Each worker has its own server, on free ports and in its own temporary directory.
+  workers: 2,
   forbidOnly: process.env.CI !== undefined,
   timeout: 90_000,
   expect: { timeout: 15_000 },

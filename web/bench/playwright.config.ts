@@ -1,5 +1,8 @@
 import { defineConfig } from '@playwright/test';
+import { resolve } from 'node:path';
 import { launchOptions } from '../tests/support/chromium.ts';
+
+process.env.HOLDFAST_BIN_DIR ??= resolve(import.meta.dirname, '../../target/release');
 
 export default defineConfig({
   testMatch: '*.bench.ts',

@@ -1,4 +1,5 @@
-import createClient from 'openapi-fetch';
+import createClient, { type Middleware } from 'openapi-fetch';
+import { asSentence } from '../lib/format';
 import type { paths } from './schema';
 
 /** Every request that is not GET or HEAD must carry this header. */
@@ -44,7 +45,12 @@ export function offlineError(): ApiError {
 export function replyError(status: number, body: unknown): ApiError {
   if (status === 401) window.dispatchEvent(new Event(UNAUTHENTICATED_EVENT));
   if (typeof body === 'object' && body !== null && 'code' in body && 'message' in body) {
-    return new ApiError(status, String(body.code), String(body.message));
+    return new ApiError(status, String(body.code), asSentence(String(body.message)));
+  }
+  // The admin API has its message in `error`.
+  if (typeof body === 'object' && body !== null && 'error' in body && typeof body.error === 'string') {
+    const code = 'code' in body ? String(body.code) : 'refused';
+    return new ApiError(status, status === 503 ? 'busy' : code, asSentence(body.error));
   }
   // A reverse proxy answers in its own format.
   if (status >= 502 && status <= 504) {
@@ -56,6 +62,14 @@ export function replyError(status: number, body: unknown): ApiError {
 function networkError(error: unknown): unknown {
   return error instanceof TypeError ? offlineError() : error;
 }
+
+/** Makes a client throw an `ApiError` for a failed request, even if the caller ignores the reply. */
+export const throwApiErrors: Middleware = {
+  async onResponse({ response }) {
+    if (!response.ok) throw replyError(response.status, await response.json().catch(() => undefined));
+  },
+  onError: ({ error }) => (error instanceof TypeError ? offlineError() : undefined),
+};
 
 /** The typed client. Wrap each call in `unwrap`. */
 export const api = createClient<paths>({ headers: CSRF_HEADER });

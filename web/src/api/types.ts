@@ -1,5 +1,7 @@
+import type { components as adminComponents } from './admin-schema';
 import type { components } from './schema';
 
+export type AdminSchemas = adminComponents['schemas'];
 export type Schemas = components['schemas'];
 export type Entry = Schemas['Entry'];
 export type EntryKind = Schemas['EntryKind'];

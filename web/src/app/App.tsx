@@ -1,6 +1,7 @@
-import { QueryClientProvider, useQuery } from '@tanstack/react-query';
+import { QueryClientProvider, useQuery, type UseQueryResult } from '@tanstack/react-query';
 import { Suspense, useEffect, useRef } from 'react';
 import { Link, RouterProvider } from 'react-aria-components';
+import { Redirect, Route, Switch } from 'wouter';
 import { queryClient, sessionQuery } from '../api';
 import { EntryFrame } from '../features/entry/EntryFrame';
 import { SetupPage } from '../features/entry/SetupPage';
@@ -9,45 +10,25 @@ import { isConsolePath, navigate, routes, useLocation } from '../lib/router';
 import { ErrorState, LinkButton, Logo, Spinner, Toasts } from '../ui';
 import { ErrorBoundary } from './ErrorBoundary';
 import { ConnectPage, InvitationPage, OfflinePage } from './lazy';
-import { Redirect } from './Redirect';
 import { Shell } from './Shell';
 import './shell.css';
 
-function Entry() {
-  const { pathname } = useLocation();
-  const session = useQuery(sessionQuery);
-  const user = session.data?.user;
+function OfflineWithoutSession() {
+  return (
+    <div className="shell-main">
+      <header className="topbar">
+        <Link href={routes.home} className="brand">
+          <Logo />
+        </Link>
+      </header>
+      <main className="shell-content">
+        <OfflinePage />
+      </main>
+    </div>
+  );
+}
 
-  // When a session ends and somebody else signs in, nothing of the first user may stay in memory.
-  const firstUser = useRef<string>(undefined);
-  useEffect(() => {
-    firstUser.current ??= user?.name;
-    if (user && user.name !== firstUser.current) location.replace(routes.home);
-  }, [user]);
-
-  if (pathname === routes.invitation) return <InvitationPage />;
-  if (session.data?.outage && !isConsolePath(pathname) && pathname !== routes.offline)
-    return <Redirect to={routes.console} />;
-  if (user && pathname === routes.connect) return <ConnectPage />;
-  if (user) return <Shell user={user} />;
-  if (session.data) {
-    const needed = session.data.setup_needed;
-    return needed ? <SetupPage /> : <SignInPage />;
-  }
-  if (pathname === routes.offline) {
-    return (
-      <div className="shell-main">
-        <header className="topbar">
-          <Link href={routes.home} className="brand">
-            <Logo />
-          </Link>
-        </header>
-        <main className="shell-content">
-          <OfflinePage />
-        </main>
-      </div>
-    );
-  }
+function NoSession({ session }: { session: UseQueryResult }) {
   if (session.isPending) {
     return (
       <div className="splash muted" role="status" aria-label="Loading">
@@ -63,6 +44,42 @@ function Entry() {
         actions={<LinkButton href={routes.offline}>Offline files</LinkButton>}
       />
     </EntryFrame>
+  );
+}
+
+function Entry() {
+  const { pathname } = useLocation();
+  const session = useQuery(sessionQuery);
+  const user = session.data?.user;
+
+  // When a session ends and somebody else signs in, nothing of the first user may stay in memory.
+  const firstUser = useRef<string>(undefined);
+  useEffect(() => {
+    firstUser.current ??= user?.name;
+    if (user && user.name !== firstUser.current) location.replace(routes.home);
+  }, [user]);
+
+  const needsConsole = session.data?.outage && !isConsolePath(pathname) && pathname !== routes.offline;
+  return (
+    <Switch>
+      <Route path={routes.invitation} component={InvitationPage} />
+      {needsConsole && (
+        <Route>
+          <Redirect to={routes.console} replace />
+        </Route>
+      )}
+      {user && <Route path={routes.connect} component={ConnectPage} />}
+      {user && (
+        <Route>
+          <Shell user={user} />
+        </Route>
+      )}
+      {session.data && <Route component={session.data.setup_needed ? SetupPage : SignInPage} />}
+      <Route path={routes.offline} component={OfflineWithoutSession} />
+      <Route>
+        <NoSession session={session} />
+      </Route>
+    </Switch>
   );
 }
 

@@ -1,23 +1,16 @@
 import { useQuery } from '@tanstack/react-query';
 import { Compass, HardDrive, Plus } from 'lucide-react';
-import { useEffect, useState, type ComponentType } from 'react';
+import { useState, type ComponentType, type ReactNode } from 'react';
+import { Redirect, Route, Switch } from 'wouter';
 import { spacesQuery, type Space } from '../api';
 import { FilesPage } from '../features/files/FilesPage';
 import { useSpaceEvents } from '../features/files/live';
 import { NewSpaceDialog } from '../features/spaces/SpaceDialogs';
 import { ShareTargetPage } from '../features/uploads';
 import { usePageTitle } from '../lib/hooks';
-import { isConsolePath, navigate, routes, useLocation } from '../lib/router';
+import { CONSOLE_PATHS, routes, useLocation } from '../lib/router';
 import { Button, EmptyState, ErrorState, LinkButton, Skeleton } from '../ui';
 import { AccountPage, ActivityPage, OfflinePage, SearchPage, SharedByMePage, TrashPage } from './lazy';
-import { Redirect } from './Redirect';
-
-const SPACE_PAGES: Record<string, ComponentType<{ space: Space }> | undefined> = {
-  '/search': SearchPage,
-  '/trash': TrashPage,
-  '/activity': ActivityPage,
-  '/sharing': SharedByMePage,
-};
 
 export function LoadingPage() {
   return (
@@ -44,10 +37,7 @@ function Home({ spaces }: { spaces: Space[] }) {
   const [creating, setCreating] = useState(false);
   const first = spaces.find((space) => !space.shared) ?? spaces[0];
   usePageTitle('Files');
-  useEffect(() => {
-    if (first) navigate(routes.files(first), { replace: true });
-  }, [first]);
-  if (first) return null;
+  if (first) return <Redirect to={routes.files(first)} replace />;
   const create = (
     <Button variant="primary" icon={Plus} onPress={() => setCreating(true)}>
       Create a space
@@ -63,46 +53,87 @@ function Home({ spaces }: { spaces: Space[] }) {
   );
 }
 
-function LiveUpdates({ space }: { space: Space }) {
-  useSpaceEvents(space);
-  return null;
-}
-
-export function Routes({ space }: { space?: Space }) {
-  const { pathname, searchParams } = useLocation();
+function WithSpaces({ children }: { children: (spaces: Space[]) => ReactNode }) {
   const spaces = useQuery(spacesQuery);
-
-  if (pathname === routes.account) return <AccountPage />;
-  if (pathname === routes.offline) return <OfflinePage />;
-  if (pathname === routes.shareTarget) return <ShareTargetPage />;
-  if (pathname === routes.people) return <Redirect to={routes.users} />;
-
-  if (isConsolePath(pathname)) {
-    return <NotFound title="For administrators only">Ask an administrator if you need the console.</NotFound>;
-  }
-
-  const isHome = pathname === routes.home || pathname === routes.setup;
-  const SpacePage = SPACE_PAGES[pathname];
-  if (!isHome && !SpacePage && pathname !== '/files') {
-    return <NotFound title="Page not found">There is no page at this address.</NotFound>;
-  }
   if (spaces.isPending) return <LoadingPage />;
   if (!spaces.data) {
     const offline = <LinkButton href={routes.offline}>Offline files</LinkButton>;
     return <ErrorState error={spaces.error} onRetry={spaces.refetch} actions={offline} />;
   }
-  if (isHome) return <Home spaces={spaces.data} />;
-  if (!space) {
-    return <NotFound title="Space not found">It was removed, or it is no longer shared with you.</NotFound>;
-  }
-  if (SpacePage) {
-    return (
-      <>
-        <LiveUpdates space={space} />
-        <SpacePage key={space.id} space={space} />
-      </>
-    );
-  }
-  const path = searchParams.get('path') ?? '';
-  return <FilesPage key={routes.files(space, path)} space={space} path={path} />;
+  return children(spaces.data);
+}
+
+function HomePage() {
+  return <WithSpaces>{(spaces) => <Home spaces={spaces} />}</WithSpaces>;
+}
+
+function LiveUpdates({ space }: { space: Space }) {
+  useSpaceEvents(space);
+  return null;
+}
+
+function FolderPage({ space }: { space: Space }) {
+  const path = useLocation().searchParams.get('path') ?? '';
+  return <FilesPage key={path} space={space} path={path} />;
+}
+
+interface SpacePageProps {
+  space: Space | undefined;
+  page: ComponentType<{ space: Space }>;
+  /** Whether to follow the space's changes for the page. */
+  live?: boolean;
+}
+
+function SpacePage({ space, page: Page, live }: SpacePageProps) {
+  return (
+    <WithSpaces>
+      {() =>
+        space ? (
+          <>
+            {live && <LiveUpdates space={space} />}
+            <Page key={space.id} space={space} />
+          </>
+        ) : (
+          <NotFound title="Space not found">It was removed, or it is no longer shared with you.</NotFound>
+        )
+      }
+    </WithSpaces>
+  );
+}
+
+/** The pages of a signed-in user, outside the console. */
+export function Routes({ space }: { space?: Space }) {
+  return (
+    <Switch>
+      <Route path={routes.home} component={HomePage} />
+      <Route path={routes.setup} component={HomePage} />
+      <Route path="/files">
+        <SpacePage space={space} page={FolderPage} />
+      </Route>
+      <Route path="/search">
+        <SpacePage space={space} page={SearchPage} live />
+      </Route>
+      <Route path="/trash">
+        <SpacePage space={space} page={TrashPage} live />
+      </Route>
+      <Route path="/activity">
+        <SpacePage space={space} page={ActivityPage} live />
+      </Route>
+      <Route path="/sharing">
+        <SpacePage space={space} page={SharedByMePage} live />
+      </Route>
+      <Route path={routes.account} component={AccountPage} />
+      <Route path={routes.offline} component={OfflinePage} />
+      <Route path={routes.shareTarget} component={ShareTargetPage} />
+      <Route path={routes.people}>
+        <Redirect to={routes.users} replace />
+      </Route>
+      <Route path={CONSOLE_PATHS}>
+        <NotFound title="For administrators only">Ask an administrator if you need the console.</NotFound>
+      </Route>
+      <Route>
+        <NotFound title="Page not found">There is no page at this address.</NotFound>
+      </Route>
+    </Switch>
+  );
 }

@@ -56,3 +56,9 @@ export function formatWhen(ms: number): string {
   if (ms < midnight(-1) || ms >= midnight(1)) return formatDate(ms);
   return `${ms < midnight(0) ? 'Yesterday' : 'Today'}, ${formatTime(ms)}`;
 }
+
+/** Shows a server message as a sentence. A first word with digits or punctuation is a name, and keeps its case. */
+export function asSentence(message: string): string {
+  const text = message.replace(/^[a-z](?=[a-z]*[,:;]?(\s|$))/, (letter) => letter.toUpperCase());
+  return /[.?!]$/.test(text) ? text : `${text}.`;
+}

@@ -1,4 +1,5 @@
-import { useMemo, useSyncExternalStore } from 'react';
+import { useMemo } from 'react';
+import { navigate as changeLocation, useLocationProperty } from 'wouter/use-browser-location';
 import type { Space } from '../api/types';
 import { queryString } from './query-string';
 
@@ -35,22 +36,20 @@ export const routes = {
   shareTarget: '/share-target',
 };
 
+export const CONSOLE_PATHS = /^\/console(\/|$)/;
+
 export function isConsolePath(pathname: string): boolean {
-  return pathname === routes.console || pathname.startsWith(`${routes.console}/`);
+  return CONSOLE_PATHS.test(pathname);
 }
 
+/** Goes to `url`. Going to the current URL adds no history entry. */
 export function navigate(url: string, options: { replace?: boolean; state?: unknown } = {}): void {
   const replace = options.replace ?? url === location.pathname + location.search;
-  history[replace ? 'replaceState' : 'pushState'](options.state ?? null, '', url);
-  window.dispatchEvent(new PopStateEvent('popstate'));
+  changeLocation(url, { replace, state: options.state });
 }
 
-function subscribe(listener: () => void) {
-  window.addEventListener('popstate', listener);
-  return () => window.removeEventListener('popstate', listener);
-}
-
+/** The current URL. Use it instead of wouter's search hooks, which decode twice: a file "%41" would become "A". */
 export function useLocation(): URL {
-  const href = useSyncExternalStore(subscribe, () => location.href);
+  const href = useLocationProperty(() => location.href);
   return useMemo(() => new URL(href), [href]);
 }

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { BIN_DIR, PASSWORD, serveBuild } from './server.ts';
+import { BIN_DIR, PASSWORD, SERVER_ENV } from './server.ts';
 
 const SCRIPT = resolve(import.meta.dirname, '../../../deploy/local/cluster');
 
@@ -20,7 +20,7 @@ export interface Cluster {
 /** Starts a cluster of separate processes, with the administrator "admin". */
 export async function startCluster(): Promise<Cluster> {
   const directory = await mkdtemp(join(tmpdir(), 'holdfast-cluster-'));
-  const env = { ...process.env, HOLDFAST_BIN: join(BIN_DIR, 'holdfast') };
+  const env = { ...SERVER_ENV, HOLDFAST_BIN: join(BIN_DIR, 'holdfast') };
   async function script(args: string[], input = '') {
     const running = promisify(execFile)(SCRIPT, [...args, '--data', directory], { env });
     running.child.stdin?.end(input || undefined);
@@ -37,16 +37,7 @@ export async function startCluster(): Promise<Cluster> {
     if (!address) throw new Error(`The cluster has no web address:\n${printed}`);
     await script(['run', 'user', 'create', 'admin', '--password-stdin'], `${PASSWORD}\n`);
     await script(['run', 'user', 'role', 'admin', 'administrator']);
-    const build = process.env.HOLDFAST_WEB_DIST;
-    const front = build ? await serveBuild(build, `http://${address}`) : undefined;
-    return {
-      url: new URL(front?.resolvedUrls?.local[0] ?? `http://${address}`).origin,
-      run: (...args) => script(args),
-      async stop() {
-        await front?.close();
-        await remove();
-      },
-    };
+    return { url: `http://${address}`, run: (...args) => script(args), stop: remove };
   } catch (error) {
     await remove();
     throw error;

@@ -4,8 +4,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
-export const BIN_DIR =
-  process.env.HOLDFAST_BIN_DIR ?? resolve(import.meta.dirname, '../../../target/release');
+export const BIN_DIR = process.env.HOLDFAST_BIN_DIR ?? resolve(import.meta.dirname, '../../../target/debug');
+/** A debug server reads the app from HOLDFAST_WEB_DIR, so a new build of the app needs no new server. */
+export const SERVER_ENV = { ...process.env, HOLDFAST_WEB_DIR: resolve(import.meta.dirname, '../../dist') };
 const ANY_PORT = '127.0.0.1:0';
 
 export const PASSWORD = 'correct horse battery';
@@ -51,28 +52,13 @@ async function browserLogin(home: string, webUrl: string, device: string) {
   return { url, exitCode, run: hfRunner(home), stop: () => child.kill() };
 }
 
-/** Serves a build from another directory in front of the server, with the server's CSP. */
-export async function serveBuild(outDir: string, target: string) {
-  const { preview } = await import('vite');
-  const policy = (await fetch(target)).headers.get('content-security-policy') ?? '';
-  const server = { target, changeOrigin: false };
-  return preview({
-    configFile: false,
-    build: { outDir },
-    preview: {
-      host: '127.0.0.1',
-      port: 0,
-      headers: { 'Content-Security-Policy': policy },
-      proxy: { '/api/': server, '/dav': server, '/-/': server },
-    },
-  });
-}
-
 /** Starts `holdfast dev` on free ports, with an empty data directory. */
 export async function startServer(): Promise<Server> {
   const directory = await mkdtemp(join(tmpdir(), 'holdfast-web-'));
   const ports = ['--s3', ANY_PORT, '--metrics', ANY_PORT, '--web', ANY_PORT];
-  const child = spawn(join(BIN_DIR, 'holdfast'), ['dev', '--data', join(directory, 'data'), ...ports]);
+  const child = spawn(join(BIN_DIR, 'holdfast'), ['dev', '--data', join(directory, 'data'), ...ports], {
+    env: SERVER_ENV,
+  });
   const kill = () => child.kill('SIGKILL');
   process.once('exit', kill);
 
@@ -95,12 +81,10 @@ export async function startServer(): Promise<Server> {
 
   const web = printed(/^ready .*\bweb=(\S+)/m);
   const sync = printed(/^ready .*\bsync=(\S+)/m);
-  const build = process.env.HOLDFAST_WEB_DIST;
-  const front = build ? await serveBuild(build, web) : undefined;
-  const url = new URL(front?.resolvedUrls?.local[0] ?? web).origin;
+  const url = new URL(web).origin;
   return {
     url,
-    setupLink: printed(/(http\S+\/setup#\S+)/).replace(new URL(web).origin, url),
+    setupLink: printed(/(http\S+\/setup#\S+)/),
     directory,
     hf(user) {
       const run = hfRunner(join(directory, `hf-${user}`));
@@ -116,7 +100,6 @@ export async function startServer(): Promise<Server> {
     async stop() {
       process.off('exit', kill);
       if (kill()) await once(child, 'exit');
-      await front?.close();
       await rm(directory, { recursive: true, force: true });
     },
   };

@@ -1,6 +1,6 @@
 import { Compass } from 'lucide-react';
-import type { ComponentType } from 'react';
-import { routes, useLocation } from '../../lib/router';
+import { Route, Switch } from 'wouter';
+import { routes } from '../../lib/router';
 import { EmptyState, LinkButton, Page } from '../../ui';
 import { AuditPage } from './audit/AuditPage';
 import { BucketsPage } from './buckets/BucketsPage';
@@ -12,18 +12,6 @@ import { SignOnPage } from './sign-on';
 import { TopologyPage } from './topology/TopologyPage';
 import './console.css';
 
-const PAGES: Record<string, ComponentType | undefined> = {
-  [routes.console]: OverviewPage,
-  [routes.topology]: TopologyPage,
-  [routes.jobs]: JobsPage,
-  [routes.buckets]: BucketsPage,
-  [routes.links]: LinksPage,
-  [routes.users]: UsersPage,
-  [routes.groups]: GroupsPage,
-  [routes.signOn]: SignOnPage,
-  [routes.audit]: AuditPage,
-};
-
 function UnknownPage() {
   const back = <LinkButton href={routes.console}>Go to the overview</LinkButton>;
   return (
@@ -34,11 +22,21 @@ function UnknownPage() {
 }
 
 export function Console() {
-  const Shown = PAGES[useLocation().pathname] ?? UnknownPage;
   return (
     <div className="console">
       <OutageBanner />
-      <Shown />
+      <Switch>
+        <Route path={routes.console} component={OverviewPage} />
+        <Route path={routes.topology} component={TopologyPage} />
+        <Route path={routes.jobs} component={JobsPage} />
+        <Route path={routes.buckets} component={BucketsPage} />
+        <Route path={routes.links} component={LinksPage} />
+        <Route path={routes.users} component={UsersPage} />
+        <Route path={routes.groups} component={GroupsPage} />
+        <Route path={routes.signOn} component={SignOnPage} />
+        <Route path={routes.audit} component={AuditPage} />
+        <Route component={UnknownPage} />
+      </Switch>
     </div>
   );
 }

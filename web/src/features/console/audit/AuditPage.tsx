@@ -1,6 +1,7 @@
 import { useMutation } from '@tanstack/react-query';
 import { Download } from 'lucide-react';
 import { useState } from 'react';
+import type { AdminSchemas } from '../../../api';
 import { formatDuration } from '../../../lib/format';
 import { useDebounced } from '../../../lib/hooks';
 import { queryString } from '../../../lib/query-string';
@@ -9,16 +10,7 @@ import { Loaded, Pager, Status, Table, useAdminQuery, useCursors, type Column } 
 import { exportCsv, type AuditFilter } from './export';
 import './audit.css';
 
-interface Entry {
-  number: number;
-  time: string;
-  time_ms: number;
-  actor: string;
-  source: string;
-  action: string;
-  details: Record<string, string>;
-  error: string | null;
-}
+type Entry = AdminSchemas['AuditEntryShown'];
 
 const moment = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
 
@@ -32,7 +24,7 @@ function Details({ entry }: { entry: Entry }) {
             <span className="muted">{displayName(name)}</span> <bdi>{displayName(value)}</bdi>
           </span>
         ))}
-      {entry.error !== null && <p className="field-error">{displayName(entry.error)}</p>}
+      {entry.error != null && <p className="field-error">{displayName(entry.error)}</p>}
     </div>
   );
 }
@@ -67,7 +59,7 @@ const COLUMNS: Column<Entry>[] = [
   {
     title: 'Result',
     cell: ({ error }) =>
-      error === null ? <Status tone="accent">OK</Status> : <Status tone="danger">Failed</Status>,
+      error == null ? <Status tone="accent">OK</Status> : <Status tone="danger">Failed</Status>,
   },
 ];
 
@@ -90,10 +82,9 @@ export function AuditPage() {
   });
   const filter = toFilter(useDebounced(fields));
   const paging = useCursors(queryString(filter));
-  const page = useAdminQuery<{ entries: Entry[]; next: number | null }>(
-    `/v1/audit${queryString({ ...filter, before: paging.cursor, limit: 50 })}`,
-  );
-  const retention = useAdminQuery<{ max_age_seconds: number }>('/v1/audit/retention').data;
+  const before = paging.cursor === undefined ? undefined : Number(paging.cursor);
+  const page = useAdminQuery('/v1/audit', { query: { ...filter, before, limit: 50 } });
+  const retention = useAdminQuery('/v1/audit/retention', {}).data;
   const download = useMutation({ mutationFn: exportCsv, onError: toastError });
   return (
     <Page
@@ -124,7 +115,7 @@ export function AuditPage() {
               rows={entries}
               rowKey={(entry) => String(entry.number)}
               empty={
-                next === null
+                next == null
                   ? 'No entries match. A filter must be a whole name.'
                   : 'No matches so far. The search continues on the next page.'
               }

@@ -1,13 +1,11 @@
-import { queryString } from '../../../lib/query-string';
+import { unwrap } from '../../../api';
+import type { paths } from '../../../api/admin-schema';
 import { admin } from '../shared';
 
-export type AuditFilter = Partial<Record<'actor' | 'action' | 'since_ms' | 'until_ms', string | number>>;
-
-interface CsvPage {
-  header: string;
-  rows: string;
-  next: number | null;
-}
+export type AuditFilter = Omit<
+  NonNullable<paths['/v1/audit']['get']['parameters']['query']>,
+  'before' | 'limit'
+>;
 
 /** Tells spreadsheets that the file is UTF-8. */
 const BYTE_ORDER_MARK = '\ufeff';
@@ -15,10 +13,10 @@ const BYTE_ORDER_MARK = '\ufeff';
 /** Downloads all entries that match. The server quotes the cells. */
 export async function exportCsv(filter: AuditFilter): Promise<void> {
   const read = (before?: number) =>
-    admin<CsvPage>('GET', `/v1/audit/export${queryString({ ...filter, before, limit: 1000 })}`);
+    unwrap(admin.GET('/v1/audit/export', { params: { query: { ...filter, before, limit: 1000 } } }));
   let page = await read();
   const parts = [BYTE_ORDER_MARK, page.header, page.rows];
-  while (page.next !== null) {
+  while (page.next != null) {
     page = await read(page.next);
     parts.push(page.rows);
   }

@@ -1,4 +1,5 @@
 import { useState } from 'react';
+import { unwrap } from '../../../api';
 import { Checkbox, Notice, toast } from '../../../ui';
 import {
   admin,
@@ -40,10 +41,9 @@ function PolicyForm({ bucket, stored }: { bucket: Bucket; stored: string }) {
   const store = (document: string | null) =>
     saveSetting(bucket, 'policy', document).then(() => setDraft(undefined));
   const save = useAdminChange(async () => {
-    const verdict = await admin<{ public: boolean }>('POST', '/v1/policy-check', {
-      document: text,
-      bucket: bucket.name,
-    });
+    const verdict = await unwrap(
+      admin.POST('/v1/policy-check', { body: { document: text, bucket: bucket.name } }),
+    );
     if (verdict.public) setAsking('public');
     else await store(text).then(() => toast('Policy saved'));
   });

@@ -3,7 +3,6 @@ import { navigate, routes, useLocation } from '../../../lib/router';
 import { displayName, LinkButton, Page, Tabs } from '../../../ui';
 import { Loaded, useAdminQuery } from '../shared';
 import { Access } from './Access';
-import { bucketPath, type Bucket } from './bucket';
 import { Events } from './Events';
 import { Lifecycle } from './Lifecycle';
 import { ObjectBrowser } from './ObjectBrowser';
@@ -23,7 +22,7 @@ const TABS = [
 ] as const;
 
 export function BucketPage({ name }: { name: string }) {
-  const query = useAdminQuery<Bucket>(bucketPath(name));
+  const query = useAdminQuery('/v1/buckets/{bucket}', { path: { bucket: name } });
   const wanted = useLocation().searchParams.get('tab');
   // A closed tab must unmount at once, or the object browser would list the new address's folder.
   const selected = TABS.find(([id]) => id === wanted)?.[0] ?? 'summary';

@@ -1,10 +1,11 @@
 import { Plus } from 'lucide-react';
 import { useState } from 'react';
 import { Link } from 'react-aria-components';
+import { unwrap } from '../../../api';
 import { formatBytes, formatNumber } from '../../../lib/format';
 import { navigate, routes, useLocation } from '../../../lib/router';
 import { Checkbox, Name, Page, TextField } from '../../../ui';
-import { admin, ChangeButton, ChangeDialog, PagedTable, type Column } from '../shared';
+import { admin, adminQuery, ChangeButton, ChangeDialog, PagedTable, type Column } from '../shared';
 import type { Bucket } from './bucket';
 import { BucketPage } from './BucketPage';
 import { Features, Owner, OWNER_HINT, PublicMark } from './parts';
@@ -41,12 +42,8 @@ function NewBucketDialog({ onClose }: { onClose: () => void }) {
   const [versioning, setVersioning] = useState(false);
   const [lock, setLock] = useState(false);
   async function create() {
-    const bucket = await admin<Bucket>('POST', '/v1/buckets', {
-      name: name.trim(),
-      owner: owner.trim() || null,
-      versioning,
-      object_lock: lock,
-    });
+    const body = { name: name.trim(), owner: owner.trim() || null, versioning, object_lock: lock };
+    const bucket = await unwrap(admin.POST('/v1/buckets', { body }));
     navigate(routes.bucket(bucket.name));
   }
   return (
@@ -97,7 +94,7 @@ function BucketList() {
     >
       <PagedTable
         label="Buckets"
-        path="/v1/buckets"
+        query={(query) => adminQuery('/v1/buckets', { query })}
         searchLabel="Search buckets"
         columns={COLUMNS}
         rowKey={(bucket) => bucket.name}

@@ -41,7 +41,7 @@ function EncryptionDialog({
   current: string;
   onClose: () => void;
 }) {
-  const keys = useAdminQuery<{ id: string; enabled: boolean }[]>('/v1/kms-keys');
+  const keys = useAdminQuery('/v1/kms-keys', {});
   const [choice, setChoice] = useState(current);
   const usable = (keys.data ?? []).filter((key) => key.enabled).map((key) => KMS + key.id);
   const options = [...new Set([NONE, MANAGED, ...usable, current])].map((value) => ({
@@ -67,7 +67,7 @@ function EncryptionDialog({
 export function Encryption({ bucket }: { bucket: Bucket }) {
   const query = useSetting(bucket, 'encryption');
   const [isOpen, setOpen] = useState(false);
-  const current = query.data && (bucket.encrypted ? choiceOf(query.data.document) : NONE);
+  const current = query.data && (bucket.encrypted ? choiceOf(query.data.document ?? null) : NONE);
   return (
     <Section
       title="Default encryption"

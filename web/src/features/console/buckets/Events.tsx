@@ -47,7 +47,7 @@ const KIND: RuleKind = {
 };
 
 function EventForm({ onAdd, onClose }: RuleFormProps) {
-  const targets = useAdminQuery<{ name: string; arn: string }[]>('/v1/webhooks');
+  const targets = useAdminQuery('/v1/webhooks', {});
   const [chosen, setChosen] = useState<string>();
   const [events, setEvents] = useState(Object.keys(EVENTS));
   const [prefix, setPrefix] = useState('');

@@ -2,23 +2,16 @@ import { useQuery } from '@tanstack/react-query';
 import { Link2 } from 'lucide-react';
 import { Fragment, useState } from 'react';
 import { Link } from 'react-aria-components';
+import { unwrap, type AdminSchemas } from '../../../api';
 import { formatBytes, formatDateTime } from '../../../lib/format';
 import { useDebounced } from '../../../lib/hooks';
 import { routes, useLocation } from '../../../lib/router';
 import { Badge, Checkbox, FileIcon, IconButton, Name, Notice } from '../../../ui';
 import { admin, Loaded, Pager, SearchField, Table, useCanChange, useCursors, type Column } from '../shared';
-import { bucketPath, type Bucket } from './bucket';
+import type { Bucket } from './bucket';
 import { PresignDialog } from './PresignDialog';
 
-interface StoredObject {
-  key: string;
-  folder: boolean;
-  size: number;
-  modified_ms: number;
-  version_id: string | null;
-  latest: boolean;
-  delete_marker: boolean;
-}
+type StoredObject = AdminSchemas['ObjectShown'];
 
 interface FolderProps {
   bucket: Bucket;
@@ -63,7 +56,7 @@ function ObjectName({ bucket, folder, object }: FolderProps & { object: StoredOb
         <Name>{name}</Name>
       )}
       {object.delete_marker && <Badge tone="warning">Delete marker</Badge>}
-      {object.version_id !== null && object.latest && <Badge tone="accent">Latest</Badge>}
+      {object.version_id != null && object.latest && <Badge tone="accent">Latest</Badge>}
     </div>
   );
 }
@@ -83,10 +76,11 @@ function Listing({
   const page = useQuery({
     queryKey: ['objects', bucket.name, request],
     queryFn: () =>
-      admin<{ objects: StoredObject[]; next: string | null }>(
-        'POST',
-        `${bucketPath(bucket.name)}/list-objects`,
-        request,
+      unwrap(
+        admin.POST('/v1/buckets/{bucket}/list-objects', {
+          params: { path: { bucket: bucket.name } },
+          body: request,
+        }),
       ),
     refetchOnWindowFocus: false,
     refetchOnReconnect: false,

@@ -82,7 +82,7 @@ function LockDialog({
 export function ObjectLock({ bucket }: { bucket: Bucket }) {
   const query = useSetting(bucket, 'object-lock');
   const [isOpen, setOpen] = useState(false);
-  const current = query.data && retentionOf(query.data.document);
+  const current = query.data && retentionOf(query.data.document ?? null);
   const isVersioned = bucket.versioning === 'enabled';
   return (
     <Section

@@ -1,7 +1,7 @@
 import { useMutation, useQuery } from '@tanstack/react-query';
 import { Download } from 'lucide-react';
 import { useState } from 'react';
-import { accountQuery } from '../../../api';
+import { accountQuery, unwrap, type AdminSchemas } from '../../../api';
 import { formatDateTime } from '../../../lib/format';
 import {
   Button,
@@ -15,7 +15,7 @@ import {
   TextField,
 } from '../../../ui';
 import { admin } from '../shared';
-import { bucketPath, type Bucket } from './bucket';
+import type { Bucket } from './bucket';
 
 const LIFETIMES = [
   { value: '300', label: '5 minutes' },
@@ -26,7 +26,7 @@ const LIFETIMES = [
 
 interface PresignDialogProps {
   bucket: Bucket;
-  object: { key: string; version_id: string | null };
+  object: AdminSchemas['ObjectShown'];
   onClose: () => void;
 }
 
@@ -37,12 +37,12 @@ export function PresignDialog({ bucket, object: { key, version_id }, onClose }: 
   const endpoint = typed ?? account?.s3_url ?? '';
   const sign = useMutation({
     mutationFn: () =>
-      admin<{ url: string; expires_ms: number }>('POST', `${bucketPath(bucket.name)}/presign`, {
-        endpoint,
-        key,
-        version_id,
-        seconds: Number(seconds),
-      }),
+      unwrap(
+        admin.POST('/v1/buckets/{bucket}/presign', {
+          params: { path: { bucket: bucket.name } },
+          body: { endpoint, key, version_id, seconds: Number(seconds) },
+        }),
+      ),
   });
   const footer = sign.data ? (
     <>

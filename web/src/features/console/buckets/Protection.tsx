@@ -1,4 +1,4 @@
-import { useState } from 'react';
+import { useState, type ReactNode } from 'react';
 import { ChangeButton, ConfirmChange, Section, Status } from '../shared';
 import type { Bucket } from './bucket';
 import { Encryption } from './Encryption';
@@ -6,7 +6,7 @@ import { ObjectLock } from './ObjectLock';
 import { saveSetting } from './settings';
 import { toXml } from './xml';
 
-const STATES = {
+const STATES: Record<string, ReactNode> = {
   off: <Status tone="neutral">Off</Status>,
   enabled: <Status tone="accent">On</Status>,
   suspended: <Status tone="warning">Suspended</Status>,

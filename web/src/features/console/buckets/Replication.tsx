@@ -28,7 +28,7 @@ const KIND: RuleKind = {
 };
 
 function ReplicationForm({ bucket, onAdd, onClose }: RuleFormProps) {
-  const remotes = useAdminQuery<{ name: string; url: string }[]>('/v1/remotes');
+  const remotes = useAdminQuery('/v1/remotes', {});
   const [id, setId] = useState('');
   const [prefix, setPrefix] = useState('');
   const [chosen, setChosen] = useState<string>();

@@ -38,7 +38,7 @@ export interface RuleFormProps {
 }
 
 const isRule = (element: Element) => element.localName !== 'Role';
-const childrenOf = (document: string | null) => Array.from(parseXml(document)?.children ?? []);
+const childrenOf = (document?: string | null) => Array.from(parseXml(document ?? null)?.children ?? []);
 
 /** Reads the document again first, so that it keeps what others have changed since the page loaded. */
 async function changeRules(bucket: Bucket, kind: RuleKind, change: (rules: Element[]) => string[]) {
@@ -160,7 +160,7 @@ export function Rules({ bucket, kind, form: Form }: RulesProps) {
       </Loaded>
       {dialog === 'add' && <Form bucket={bucket} onAdd={add} onClose={onClose} />}
       {dialog === 'xml' && query.data && (
-        <XmlDialog bucket={bucket} kind={kind} document={query.data.document} onClose={onClose} />
+        <XmlDialog bucket={bucket} kind={kind} document={query.data.document ?? null} onClose={onClose} />
       )}
       {typeof dialog === 'object' && (
         <ConfirmChange

@@ -3,6 +3,7 @@ import { groupOf, ownerLabel } from '../../../api';
 import { formatBytes, formatCount, formatDateTime, formatNumber } from '../../../lib/format';
 import { navigate, routes } from '../../../lib/router';
 import { displayName, Notice, ProgressBar, TextField } from '../../../ui';
+import { setGroupQuota, setUserQuota } from '../people/model';
 import {
   admin,
   ChangeButton,
@@ -11,12 +12,11 @@ import {
   Facts,
   fieldToBytes,
   Section,
-  segment,
   SizeField,
   sizeField,
   useAdminQuery,
 } from '../shared';
-import { bucketPath, ROOT_OWNER, type Bucket } from './bucket';
+import { ROOT_OWNER, type Bucket } from './bucket';
 import { Owner, OWNER_HINT } from './parts';
 
 interface DialogProps {
@@ -24,21 +24,29 @@ interface DialogProps {
   onClose: () => void;
 }
 
-function ownerPath(owner: string): string {
+function setQuota(owner: string, quota: number | null): Promise<unknown> {
   const group = groupOf(owner);
-  return group ? `/v1/user-groups/${segment(group)}` : `/v1/users/${segment(owner)}`;
+  return group ? setGroupQuota(group, quota) : setUserQuota(owner, quota);
+}
+
+/** The bytes in all buckets of an owner. The root key has no account that counts them. */
+function useUsedBytes(owner: string): number | undefined {
+  const group = groupOf(owner) ?? '';
+  const isUser = !group && owner !== ROOT_OWNER;
+  const ofGroup = useAdminQuery('/v1/user-groups/{group}', { path: { group } }, { enabled: group !== '' });
+  const ofUser = useAdminQuery('/v1/users/{user}', { path: { user: owner } }, { enabled: isUser });
+  return (group ? ofGroup : ofUser).data?.used;
 }
 
 function QuotaDialog({ bucket: { owner, owner_quota }, onClose }: DialogProps) {
   const [size, setSize] = useState(sizeField(owner_quota));
   const quota = fieldToBytes(size);
-  const change = quota === null && !groupOf(owner) ? { no_quota: true } : { quota };
   return (
     <ChangeDialog
       title={`Quota of ${displayName(ownerLabel(owner))}`}
       submitLabel="Save"
       done="Quota saved"
-      onSubmit={() => admin('PATCH', ownerPath(owner), change)}
+      onSubmit={() => setQuota(owner, quota)}
       onClose={onClose}
     >
       <p>
@@ -57,7 +65,12 @@ function HandOverDialog({ bucket, onClose }: DialogProps) {
       title={`Hand over ${bucket.name}?`}
       confirmLabel="Hand over"
       done="Bucket handed over"
-      onConfirm={() => admin('POST', `${bucketPath(bucket.name)}/hand-over`, { to: to.trim() })}
+      onConfirm={() =>
+        admin.POST('/v1/buckets/{bucket}/hand-over', {
+          params: { path: { bucket: bucket.name } },
+          body: { to: to.trim() },
+        })
+      }
       onClose={onClose}
     >
       <p>
@@ -71,7 +84,7 @@ function HandOverDialog({ bucket, onClose }: DialogProps) {
 
 function DeleteDialog({ bucket, onClose }: DialogProps) {
   async function remove() {
-    await admin('DELETE', bucketPath(bucket.name));
+    await admin.DELETE('/v1/buckets/{bucket}', { params: { path: { bucket: bucket.name } } });
     navigate(routes.buckets, { replace: true });
   }
   return (
@@ -96,7 +109,7 @@ function DeleteDialog({ bucket, onClose }: DialogProps) {
 export function Summary({ bucket }: { bucket: Bucket }) {
   const [dialog, setDialog] = useState<'quota' | 'hand-over' | 'delete'>();
   const hasAccount = bucket.owner !== ROOT_OWNER;
-  const used = useAdminQuery<{ used: number }>(ownerPath(bucket.owner), { enabled: hasAccount }).data?.used;
+  const used = useUsedBytes(bucket.owner);
   const quota = bucket.owner_quota;
   const props = { bucket, onClose: () => setDialog(undefined) };
   return (
@@ -117,11 +130,11 @@ export function Summary({ bucket }: { bucket: Bucket }) {
         <Facts
           facts={[
             ['Owner', <Owner bucket={bucket} />],
-            ['Quota', quota === null ? 'No limit' : formatBytes(quota)],
+            ['Quota', quota == null ? 'No limit' : formatBytes(quota)],
             ["Used by the owner's buckets", used !== undefined && formatBytes(used)],
           ]}
         />
-        {quota !== null && used !== undefined && (
+        {quota != null && used !== undefined && (
           <ProgressBar label="Quota used" value={used / quota} danger={used >= quota * 0.9} />
         )}
         <div className="row wrap card-actions">

@@ -1,7 +1,7 @@
 // A bucket's settings, which are S3's XML documents.
-import { queryClient } from '../../../api';
-import { admin, useAdminQuery } from '../shared';
-import { bucketPath, type Bucket } from './bucket';
+import { queryClient, unwrap } from '../../../api';
+import { admin, adminQuery, useAdminQuery } from '../shared';
+import type { Bucket } from './bucket';
 
 export type SettingName =
   | 'encryption'
@@ -13,18 +13,18 @@ export type SettingName =
   | 'replication'
   | 'versioning';
 
-interface Setting {
-  document: string | null;
-}
+const ROUTE = '/v1/buckets/{bucket}/settings/{setting}';
 
-const path = (bucket: Bucket, name: SettingName) => `${bucketPath(bucket.name)}/settings/${name}`;
+const paramsOf = (bucket: Bucket, setting: SettingName) => ({ path: { bucket: bucket.name, setting } });
 
-export const useSetting = (bucket: Bucket, name: SettingName) => useAdminQuery<Setting>(path(bucket, name));
+export const useSetting = (bucket: Bucket, name: SettingName) => useAdminQuery(ROUTE, paramsOf(bucket, name));
 
-export const readSetting = (bucket: Bucket, name: SettingName) => admin<Setting>('GET', path(bucket, name));
+export const readSetting = (bucket: Bucket, name: SettingName) =>
+  unwrap(admin.GET(ROUTE, { params: paramsOf(bucket, name) }));
 
 /** Null removes the setting. */
 export async function saveSetting(bucket: Bucket, name: SettingName, document: string | null): Promise<void> {
-  const stored = await admin<Setting>('PUT', path(bucket, name), { document });
-  queryClient.setQueryData(['admin', path(bucket, name)], stored);
+  const params = paramsOf(bucket, name);
+  const stored = await unwrap(admin.PUT(ROUTE, { params, body: { document } }));
+  queryClient.setQueryData(adminQuery(ROUTE, params).queryKey, stored);
 }

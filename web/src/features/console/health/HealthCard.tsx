@@ -4,7 +4,7 @@ import { formatCount } from '../../../lib/format';
 import { queryString } from '../../../lib/query-string';
 import { routes } from '../../../lib/router';
 import type { Health, Reason } from '../cluster';
-import { Prose } from '../Prose';
+import { ServerMessage } from '../shared';
 import { LEVELS } from './health';
 
 const ICONS = { ok: CircleCheck, warning: TriangleAlert, critical: CircleAlert };
@@ -16,8 +16,8 @@ const SUMMARIES = {
 };
 
 function linkOf({ code, host, device }: Reason): [label: string, href: string] | undefined {
-  if (device !== null) return [`Show disk ${device}`, routes.topology + queryString({ disk: device })];
-  if (host !== null) return [`Show ${host}`, routes.topology + queryString({ host })];
+  if (device != null) return [`Show disk ${device}`, routes.topology + queryString({ disk: device })];
+  if (host != null) return [`Show ${host}`, routes.topology + queryString({ host })];
   if (/^(data_lost$|groups_|packs_|job_|pool_changing$)/.test(code)) return ['Show jobs', routes.jobs];
   return code.startsWith('layout_') ? ['Show topology', routes.topology] : undefined;
 }
@@ -32,10 +32,10 @@ function Reasons({ label, reasons, hasLinks }: { label: string; reasons: Reason[
           <li key={index} className={`reason hue-${hue}`}>
             <div className="reason-text">
               <p>
-                <Prose>{reason.message}</Prose>
+                <ServerMessage>{reason.message}</ServerMessage>
               </p>
               <p className="muted small">
-                <strong>Next step:</strong> <Prose>{reason.action}</Prose>
+                <strong>Next step:</strong> <ServerMessage>{reason.action}</ServerMessage>
               </p>
             </div>
             {link && (

@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { sessionQuery } from '../../../api';
-import { LIVE, type Health } from '../cluster';
+import { LIVE } from '../cluster';
 import { useAdminQuery } from '../shared';
 
 export const LEVELS = {
@@ -11,7 +11,7 @@ export const LEVELS = {
 
 const OUTAGE_CODES = ['no_quorum', 'metadata_unavailable'];
 
-export const useHealth = () => useAdminQuery<Health>('/v1/health', LIVE);
+export const useHealth = () => useAdminQuery('/v1/health', {}, LIVE);
 
 /** Whether the metadata service is down. Only the health route answers then. */
 export function useOutage(): boolean {

@@ -1,19 +1,11 @@
 import { Link } from 'react-aria-components';
+import type { AdminSchemas } from '../../../api';
 import { formatBytes } from '../../../lib/format';
-import { queryString } from '../../../lib/query-string';
 import { routes } from '../../../lib/router';
 import { Name } from '../../../ui';
 import { Loaded, Pager, Section, Status, Table, useAdminQuery, useCursors, type Column } from '../shared';
 
-interface Damaged {
-  bucket: string;
-  key: string;
-  version_id: string;
-  latest: boolean;
-  state: 'lost' | 'unavailable';
-  size: number;
-  unreadable_bytes: number;
-}
+type Damaged = AdminSchemas['DamagedObject'];
 
 const COLUMNS: Column<Damaged>[] = [
   { title: 'Object', cell: (object) => <Name>{object.key}</Name> },
@@ -45,8 +37,9 @@ const COLUMNS: Column<Damaged>[] = [
 
 export function DamagedObjects() {
   const paging = useCursors('');
-  const page = useAdminQuery<{ objects: Damaged[]; next: string | null }>(
-    `/v1/objects/damaged${queryString({ limit: 50, after: paging.cursor })}`,
+  const page = useAdminQuery(
+    '/v1/objects/damaged',
+    { query: { limit: 50, after: paging.cursor } },
     { refreshMs: 5000 },
   );
   return (

@@ -5,7 +5,13 @@ import { ProgressBar } from '../../../ui';
 import type { Job } from '../cluster';
 import { admin, ChangeButton, ConfirmChange, Facts, Section, Status, useAdminChange } from '../shared';
 
-const TEXTS = {
+interface JobTexts {
+  title: string;
+  work: string;
+  whilePaused: string;
+}
+
+const TEXTS: Record<string, JobTexts> = {
   rebuild: {
     title: 'Rebuild',
     work: 'Recreates missing and damaged shards.',
@@ -28,7 +34,10 @@ const TEXTS = {
   },
 };
 
-const STATES = {
+/** During an upgrade, the leader can report a job that this console does not know. */
+const textsOf = (job: string): JobTexts => TEXTS[job] ?? { title: job, work: '', whilePaused: '' };
+
+const STATES: Record<string, ReactNode> = {
   idle: <Status tone="neutral">Idle</Status>,
   running: <Status tone="accent">Running</Status>,
   paused: <Status tone="warning">Paused</Status>,
@@ -36,8 +45,9 @@ const STATES = {
 
 export function PauseButton({ job: { job, state } }: { job: Job }) {
   const [asking, setAsking] = useState(false);
-  const { title, whilePaused } = TEXTS[job];
-  const resume = useAdminChange(() => admin('POST', `/v1/jobs/${job}/resume`), `${title} resumed`);
+  const { title, whilePaused } = textsOf(job);
+  const params = { path: { job } };
+  const resume = useAdminChange(() => admin.POST('/v1/jobs/{job}/resume', { params }), `${title} resumed`);
   return (
     <>
       {state === 'paused' ? (
@@ -54,7 +64,7 @@ export function PauseButton({ job: { job, state } }: { job: Job }) {
           title={`Pause the ${job}?`}
           confirmLabel="Pause"
           done={`${title} paused`}
-          onConfirm={() => admin('POST', `/v1/jobs/${job}/pause`)}
+          onConfirm={() => admin.POST('/v1/jobs/{job}/pause', { params })}
           onClose={() => setAsking(false)}
         >
           <p>{whilePaused} The job stays paused across restarts, until you resume it.</p>
@@ -79,7 +89,7 @@ interface JobCardProps {
 }
 
 export function JobCard({ job, progress, actions }: JobCardProps) {
-  const { title, work } = TEXTS[job.job];
+  const { title, work } = textsOf(job.job);
   const left = job.left_bytes ?? Number(/\d+/.exec(job.left)?.[0] ?? 0);
   const peak = usePeak(left);
   const isFinished = job.state === 'idle' && peak > 0;
@@ -102,7 +112,7 @@ export function JobCard({ job, progress, actions }: JobCardProps) {
           [
             'Time left',
             job.state === 'running' &&
-              (job.estimate_s === null ? 'Not known yet' : `About ${formatDuration(job.estimate_s)}`),
+              (job.estimate_s == null ? 'Not known yet' : `About ${formatDuration(job.estimate_s)}`),
           ],
         ]}
       />

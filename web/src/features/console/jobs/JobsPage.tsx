@@ -9,13 +9,13 @@ import { MigrationCard } from './MigrationCard';
 import { RateLimit } from './RateLimit';
 
 function scrubProgress(devices: Device[]): number {
-  const percents = devices.flatMap(({ up, scrubbed }) => (up && scrubbed !== null ? [scrubbed] : []));
+  const percents = devices.flatMap(({ up, scrubbed }) => (up && scrubbed != null ? [scrubbed] : []));
   return percents.reduce((sum, percent) => sum + percent, 0) / 100 / Math.max(1, percents.length);
 }
 
 function Jobs({ status: { jobs, devices, groups } }: { status: ClusterStatus }) {
   const pools = usePools().data ?? [];
-  const scrub = useAdminChange(() => admin('POST', '/v1/scrub'), 'Scrub started');
+  const scrub = useAdminChange(() => admin.POST('/v1/scrub'), 'Scrub started');
   const compaction = jobs.find(({ job }) => job === 'compaction');
   const scrubNow = (
     <ChangeButton icon={ScanSearch} isPending={scrub.isPending} onPress={() => scrub.mutate()}>

@@ -12,7 +12,7 @@ interface MigrationCardProps {
 }
 
 export function MigrationCard({ pool, change, compaction }: MigrationCardProps) {
-  const rate = change.waits_for === null ? compaction.bytes_per_s : 0;
+  const rate = change.waits_for == null ? compaction.bytes_per_s : 0;
   const atLeast = change.truncated ? 'More than ' : '';
   return (
     <Section

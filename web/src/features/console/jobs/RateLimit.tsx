@@ -13,7 +13,7 @@ function LimitDialog({ current, onClose }: { current: number; onClose: () => voi
       title="Rate limit of jobs"
       submitLabel="Save"
       done="Rate limit saved"
-      onSubmit={() => admin('PUT', '/v1/job-limit', { bytes_per_s: Math.ceil(Number(limit) * MB) })}
+      onSubmit={() => admin.PUT('/v1/job-limit', { body: { bytes_per_s: Math.ceil(Number(limit) * MB) } })}
       onClose={onClose}
     >
       <p>
@@ -33,7 +33,7 @@ function LimitDialog({ current, onClose }: { current: number; onClose: () => voi
 }
 
 export function RateLimit() {
-  const current = useAdminQuery<{ bytes_per_s: number }>('/v1/job-limit').data?.bytes_per_s;
+  const current = useAdminQuery('/v1/job-limit', {}).data?.bytes_per_s;
   const [isOpen, setOpen] = useState(false);
   if (current === undefined) return null;
   return (

@@ -1,23 +1,17 @@
+import type { AdminSchemas } from '../../../api';
 import { formatBytes, formatDuration } from '../../../lib/format';
 import { ProgressBar } from '../../../ui';
 import { Facts, Loaded, Section, useAdminQuery } from '../shared';
 import { Figure } from './Figure';
 
-interface Outlook {
-  usable_total: number;
-  usable_free: number;
-  logical: number;
-  stored: number;
-  growth_per_day: number | null;
-  days_until_full: number | null;
-}
+type Outlook = AdminSchemas['CapacityOutlook'];
 
 /** Tiny objects live in the metadata, and would pass for savings in a nearly empty cluster. */
 const SAVINGS_FROM_BYTES = 1e6;
 
 function forecast({ growth_per_day: growth, days_until_full: days }: Outlook): string {
-  if (growth === null) return 'Needs six hours of history';
-  if (days === null) return 'Not growing';
+  if (growth == null) return 'Needs six hours of history';
+  if (days == null) return 'Not growing';
   if (days > 3650) return 'Lasts over 10 years';
   return days < 1 ? 'Full within a day' : `Full in about ${formatDuration(days * 86_400)}`;
 }
@@ -31,7 +25,7 @@ function Capacity({ outlook }: { outlook: Outlook }) {
       <ProgressBar label="Usable capacity in use" value={used} danger={used >= 0.9} />
       <Facts
         facts={[
-          growth === null
+          growth == null
             ? ['In use', `${Math.round(used * 100)}%`]
             : ['Growth', `${growth < 0 ? '−' : ''}${formatBytes(Math.abs(growth))} a day`],
           ['Forecast', forecast(outlook)],
@@ -59,7 +53,7 @@ function Savings({ outlook: { logical, stored } }: { outlook: Outlook }) {
 }
 
 export function CapacityCards() {
-  const query = useAdminQuery<Outlook>('/v1/capacity', { refreshMs: 15_000 });
+  const query = useAdminQuery('/v1/capacity', {}, { refreshMs: 15_000 });
   return (
     <>
       <Section title="Usable capacity">

@@ -1,36 +1,12 @@
 import { useState } from 'react';
 import { Button as AriaButton } from 'react-aria-components';
+import type { AdminSchemas } from '../../../api';
 import { formatBytes, formatDuration, formatNumber } from '../../../lib/format';
 import { Badge, Dialog, Notice, ProgressBar } from '../../../ui';
-import { Prose } from '../Prose';
-import { Facts, Loaded, Section, Table, useAdminQuery } from '../shared';
+import { Facts, Loaded, Section, ServerMessage, Table, useAdminQuery } from '../shared';
 import { Figure } from './Figure';
 
-interface Report {
-  nines: number;
-  object_nines: number;
-  metadata_nines: number;
-  nines_when_repaired: number;
-  nines_when_full: number;
-  other_pools: Record<string, number>;
-  shards: number;
-  spare: number;
-  groups: number;
-  hosts: number;
-  afr: number;
-  host_afr: number;
-  latent: number;
-  live_bytes: number;
-  rebuild_bytes_per_second: number;
-  detect_hours: number;
-  replace_hours: number;
-  scrub_hours: number;
-  voters: number;
-  packs: number;
-  damage: string[];
-  sources: Record<string, string | undefined>;
-  advice: string[];
-}
+type Report = AdminSchemas['DurabilityReport'];
 
 /** The bar is full at S3's eleven nines. */
 const NINES_GOAL = 11;
@@ -68,7 +44,7 @@ function InputsDialog({ report, onClose }: { report: Report; onClose: () => void
       </p>
       {report.damage.map((text) => (
         <Notice key={text} tone="warning">
-          <Prose>{text}</Prose>
+          <ServerMessage>{text}</ServerMessage>
         </Notice>
       ))}
       <Facts
@@ -106,7 +82,7 @@ function InputsDialog({ report, onClose }: { report: Report; onClose: () => void
       </div>
       {report.advice.map((text) => (
         <Notice key={text}>
-          <Prose>{text}</Prose>
+          <ServerMessage>{text}</ServerMessage>
         </Notice>
       ))}
     </Dialog>
@@ -114,7 +90,7 @@ function InputsDialog({ report, onClose }: { report: Report; onClose: () => void
 }
 
 export function DurabilityCard() {
-  const query = useAdminQuery<Report>('/v1/durability', { refreshMs: 5000 });
+  const query = useAdminQuery('/v1/durability', {}, { refreshMs: 5000 });
   const [isOpen, setOpen] = useState(false);
   const open = query.data && (
     <AriaButton className="text-button" onPress={() => setOpen(true)}>

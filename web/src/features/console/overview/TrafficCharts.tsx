@@ -1,24 +1,12 @@
 import { useState } from 'react';
+import type { AdminSchemas } from '../../../api';
 import { formatBytes, formatCount, formatNumber } from '../../../lib/format';
 import { Select } from '../../../ui';
 import { Loaded, useAdminQuery } from '../shared';
 import { Chart } from './Chart';
 
-interface Point {
-  time_ms: number;
-  requests: number;
-  client_errors: number;
-  server_errors: number;
-  bytes_in: number;
-  bytes_out: number;
-  median_ms: number | null;
-  p99_ms: number | null;
-}
-
-interface History {
-  step_seconds: number;
-  points: Point[];
-}
+type Point = AdminSchemas['TrafficPoint'];
+type History = AdminSchemas['TrafficHistory'];
 
 const PERIODS = [
   { value: '24', label: 'Last 24 hours' },
@@ -32,7 +20,7 @@ const latency = (ms: number) => (ms >= 1000 ? `${twoDigits(ms / 1000)} s` : `${t
 function Charts({ history: { step_seconds: seconds, points } }: { history: History }) {
   const times = points.map((point) => point.time_ms);
   const values = (field: keyof Point, divisor = 1) =>
-    points.map((point) => (point[field] === null ? null : point[field] / divisor));
+    points.map((point) => (point[field] == null ? null : point[field] / divisor));
   return (
     <div className="card-grid">
       <Chart
@@ -71,7 +59,7 @@ function Charts({ history: { step_seconds: seconds, points } }: { history: Histo
 
 export function TrafficCharts() {
   const [hours, setHours] = useState('24');
-  const query = useAdminQuery<History>(`/v1/traffic?hours=${hours}`, { refreshMs: 30_000 });
+  const query = useAdminQuery('/v1/traffic', { query: { hours: Number(hours) } }, { refreshMs: 30_000 });
   const requests = query.data?.points.reduce((sum, point) => sum + point.requests, 0);
   return (
     <>

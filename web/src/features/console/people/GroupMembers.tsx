@@ -1,22 +1,26 @@
 import { UserPlus } from 'lucide-react';
 import { useState } from 'react';
-import { queryClient, spacesQuery } from '../../../api';
+import { queryClient, spacesQuery, type AdminSchemas } from '../../../api';
 import { formatCount } from '../../../lib/format';
 import { Notice } from '../../../ui';
-import { admin, ChangeDialog, ConfirmChange, PagedTable, Section, type Column } from '../shared';
-import { groupPath, type Group } from './model';
+import {
+  admin,
+  adminQuery,
+  ChangeDialog,
+  ConfirmChange,
+  DialogButton,
+  PagedTable,
+  Section,
+  type Column,
+} from '../shared';
+import type { Group } from './model';
 import { NameField } from './NameField';
-import { DialogButton, UserLink, type DialogProps } from './parts';
+import { UserLink, type DialogProps } from './parts';
 
-interface Member {
-  name: string;
-  display_name: string;
-  /** The membership comes from a provider's group. */
-  mapped: boolean;
-}
+type Member = AdminSchemas['GroupMember'];
 
 async function changeMembers(group: string, action: 'add-member' | 'remove-member', user: string) {
-  await admin('POST', `${groupPath(group)}/${action}`, { user });
+  await admin.POST(`/v1/user-groups/{group}/${action}`, { params: { path: { group } }, body: { user } });
   // The administrator may be that member.
   void queryClient.invalidateQueries(spacesQuery);
 }
@@ -81,7 +85,7 @@ export function GroupMembers({ group: { name, members } }: { group: Group }) {
     >
       <PagedTable
         label="Members"
-        path={`${groupPath(name)}/members`}
+        query={(query) => adminQuery('/v1/user-groups/{group}/members', { path: { group: name }, query })}
         searchLabel="Search members"
         columns={columns}
         rowKey={(member) => member.name}

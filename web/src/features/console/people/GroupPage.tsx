@@ -3,16 +3,25 @@ import { useState } from 'react';
 import { groupSubject, queryClient, spacesQuery } from '../../../api';
 import { navigate, routes } from '../../../lib/router';
 import { displayName, Page, TextField } from '../../../ui';
-import { admin, ChangeDialog, ConfirmChange, Loaded, Section, useAdminQuery } from '../shared';
+import {
+  admin,
+  BackLink,
+  ChangeDialog,
+  ConfirmChange,
+  DialogButton,
+  Loaded,
+  Section,
+  useAdminQuery,
+} from '../shared';
 import { GroupMembers } from './GroupMembers';
-import { groupPath, type Group } from './model';
-import { BackLink, DialogButton, type DialogProps } from './parts';
+import { setGroupQuota } from './model';
+import type { DialogProps } from './parts';
 import { Storage } from './Storage';
 
 type Props = DialogProps & { group: string };
 
 export function GroupPage({ name }: { name: string }) {
-  const query = useAdminQuery<Group>(groupPath(name));
+  const query = useAdminQuery('/v1/user-groups/{group}', { path: { group: name } });
   return (
     <Page
       title={displayName(name)}
@@ -28,7 +37,7 @@ export function GroupPage({ name }: { name: string }) {
               owner={groupSubject(name)}
               usage={group}
               empty="No team spaces yet. They belong to the group, and stay when a member leaves."
-              onQuota={(quota) => admin('PATCH', groupPath(name), { quota })}
+              onQuota={(quota) => setGroupQuota(name, quota)}
               actions={
                 <DialogButton
                   icon={Plus}
@@ -60,7 +69,7 @@ export function GroupPage({ name }: { name: string }) {
 function TeamSpaceDialog({ group, onClose }: Props) {
   const [name, setName] = useState('');
   async function create() {
-    await admin('POST', '/v1/buckets', { name: name.trim(), owner: groupSubject(group) });
+    await admin.POST('/v1/buckets', { body: { name: name.trim(), owner: groupSubject(group) } });
     void queryClient.invalidateQueries(spacesQuery);
   }
   return (
@@ -81,7 +90,7 @@ function TeamSpaceDialog({ group, onClose }: Props) {
 
 function DeleteDialog({ group, onClose }: Props) {
   async function remove() {
-    await admin('DELETE', groupPath(group));
+    await admin.DELETE('/v1/user-groups/{group}', { params: { path: { group } } });
     navigate(routes.groups, { replace: true });
   }
   return (

@@ -1,12 +1,13 @@
 import { Plus } from 'lucide-react';
 import { useState } from 'react';
 import { Link } from 'react-aria-components';
+import { unwrap } from '../../../api';
 import { navigate, useLocation } from '../../../lib/router';
 import { Name, Page, TextField } from '../../../ui';
-import { admin, ChangeDialog, PagedTable, type Column } from '../shared';
+import { admin, adminQuery, ChangeDialog, DialogButton, PagedTable, type Column } from '../shared';
 import { GroupPage } from './GroupPage';
 import { groupUrl, usageText, type Group } from './model';
-import { DialogButton, type DialogProps } from './parts';
+import type { DialogProps } from './parts';
 
 const COLUMNS: Column<Group>[] = [
   {
@@ -21,7 +22,7 @@ const COLUMNS: Column<Group>[] = [
   {
     title: 'Quota',
     kind: 'number',
-    cell: (group) => (group.quota === null ? <span className="muted">None</span> : usageText(group)),
+    cell: (group) => (group.quota == null ? <span className="muted">None</span> : usageText(group)),
   },
 ];
 
@@ -44,7 +45,7 @@ export function GroupsPage() {
     >
       <PagedTable
         label="Groups"
-        path="/v1/user-groups"
+        query={(query) => adminQuery('/v1/user-groups', { query })}
         searchLabel="Search groups"
         columns={COLUMNS}
         rowKey={(group) => group.name}
@@ -57,7 +58,7 @@ export function GroupsPage() {
 function NewGroupDialog({ onClose }: DialogProps) {
   const [name, setName] = useState('');
   async function create() {
-    const group = await admin<Group>('POST', '/v1/user-groups', { name: name.trim() });
+    const group = await unwrap(admin.POST('/v1/user-groups', { body: { name: name.trim() } }));
     navigate(groupUrl(group.name));
   }
   return (

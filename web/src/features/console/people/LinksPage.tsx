@@ -1,24 +1,13 @@
 import { useState } from 'react';
 import { Link } from 'react-aria-components';
+import type { AdminSchemas } from '../../../api';
 import { formatCount, formatDate, formatWhen } from '../../../lib/format';
 import { joinPath } from '../../../lib/paths';
 import { displayName, Name, Page } from '../../../ui';
-import { admin, ConfirmChange, PagedTable, segment, Status, type Column } from '../shared';
+import { admin, adminQuery, ConfirmChange, DialogButton, PagedTable, Status, type Column } from '../shared';
 import { userUrl } from './model';
-import { DialogButton } from './parts';
 
-interface PublicLink {
-  position: string;
-  id: string;
-  bucket: string;
-  path: string;
-  kind: 'download' | 'upload';
-  creator: string;
-  created_ms: number;
-  expires_ms: number | null;
-  has_password: boolean;
-  downloads_left: number | null;
-}
+type PublicLink = AdminSchemas['LinkShown'];
 
 const target = ({ bucket, path }: PublicLink) => joinPath(bucket, path);
 
@@ -26,7 +15,7 @@ function Target({ link }: { link: PublicLink }) {
   const terms = [
     link.kind === 'upload' ? 'Upload' : 'Download',
     link.has_password ? 'Password' : 'No password',
-    link.downloads_left !== null && `${formatCount(link.downloads_left, link.kind)} left`,
+    link.downloads_left != null && `${formatCount(link.downloads_left, link.kind)} left`,
   ];
   return (
     <>
@@ -39,7 +28,7 @@ function Target({ link }: { link: PublicLink }) {
 function Expiry({ link: { expires_ms, downloads_left } }: { link: PublicLink }) {
   const [now] = useState(Date.now);
   if (downloads_left === 0) return <Status tone="neutral">Used up</Status>;
-  if (expires_ms === null) return 'Never';
+  if (expires_ms == null) return 'Never';
   return expires_ms <= now ? <Status tone="neutral">Expired</Status> : formatDate(expires_ms);
 }
 
@@ -49,7 +38,9 @@ function RevokeButton({ link }: { link: PublicLink }) {
     <ConfirmChange
       title="Revoke this link?"
       confirmLabel="Revoke"
-      onConfirm={() => admin('DELETE', `/v1/links/${segment(link.bucket)}/${segment(link.id)}`)}
+      onConfirm={() =>
+        admin.DELETE('/v1/links/{bucket}/{id}', { params: { path: { bucket: link.bucket, id: link.id } } })
+      }
       done="The link is revoked."
       onClose={onClose}
     >
@@ -85,7 +76,7 @@ export function LinksPage() {
     <Page title="Public links" description="Links of all users that work without an account.">
       <PagedTable
         label="Public links"
-        path="/v1/links"
+        query={(query) => adminQuery('/v1/links', { query })}
         searchLabel="Search by space, path or user"
         columns={COLUMNS}
         rowKey={({ position }) => position}

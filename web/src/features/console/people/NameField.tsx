@@ -1,8 +1,8 @@
-import { queryString } from '../../../lib/query-string';
+import { unwrap } from '../../../api';
 import { SuggestField } from '../../sharing/SuggestField';
 import { admin } from '../shared';
 
-const LISTS = { user: '/v1/users', group: '/v1/user-groups', policy: '/v1/policies' };
+const LISTS = { user: '/v1/users', group: '/v1/user-groups', policy: '/v1/policies' } as const;
 const SUGGESTIONS = 20;
 
 interface NameFieldProps {
@@ -17,10 +17,7 @@ interface NameFieldProps {
 /** Takes the name of an existing user, group or shared policy. */
 export function NameField({ kind, ...props }: NameFieldProps) {
   async function suggest(search: string) {
-    const found = await admin<{ name: string }[]>(
-      'GET',
-      LISTS[kind] + queryString({ search, limit: SUGGESTIONS }),
-    );
+    const found = await unwrap(admin.GET(LISTS[kind], { params: { query: { search, limit: SUGGESTIONS } } }));
     return found.map(({ name }) => name);
   }
   return <SuggestField {...props} source={LISTS[kind]} suggest={suggest} />;

@@ -1,9 +1,10 @@
 import { useState } from 'react';
+import { unwrap, type AdminSchemas } from '../../../api';
 import { navigate } from '../../../lib/router';
 import { Checkbox, Select, TextField, toastError } from '../../../ui';
 import { admin, ChangeDialog } from '../shared';
 import { invite, type Invitation } from './invitations';
-import { userUrl, type User } from './model';
+import { userUrl } from './model';
 import type { DialogProps } from './parts';
 
 const METHODS = [
@@ -24,13 +25,14 @@ export function NewUserDialog({
   const [space, setSpace] = useState(true);
 
   async function create() {
-    const user = await admin<User>('POST', '/v1/users', {
+    const body: AdminSchemas['UserOrder'] = {
       name: name.trim(),
       display_name: fullName.trim() || undefined,
       email: email.trim() || undefined,
       password: method === 'password' ? password : undefined,
       space: space && method !== 'none',
-    });
+    };
+    const user = await unwrap(admin.POST('/v1/users', { body }));
     // The user exists now, so a link that fails must not keep this form open.
     if (method === 'invitation') await invite(user).then(onInvited, toastError);
     navigate(userUrl(user.name));

@@ -1,12 +1,10 @@
 import { useState, type ReactNode } from 'react';
+import type { AdminSchemas } from '../../../api';
 import { Button, displayName, TextField } from '../../../ui';
 import { ChangeDialog, PolicyEditor, useCanChange } from '../shared';
 import type { DialogProps } from './parts';
 
-export interface Policy {
-  name: string;
-  document: string;
-}
+export type Policy = AdminSchemas['PolicyShown'];
 
 const EXAMPLE = JSON.stringify(
   {

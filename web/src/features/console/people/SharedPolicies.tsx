@@ -1,10 +1,9 @@
 import { Plus, Trash2 } from 'lucide-react';
 import { displayName, Name } from '../../../ui';
-import { admin, ConfirmChange, PagedTable, segment, type Column } from '../shared';
-import { DialogButton } from './parts';
+import { admin, adminQuery, ConfirmChange, DialogButton, PagedTable, type Column } from '../shared';
 import { OpenPolicyButton, PolicyDialog, type Policy } from './PolicyDialog';
 
-const save = (policy: Policy) => admin('POST', '/v1/policies', policy);
+const save = (policy: Policy) => admin.POST('/v1/policies', { body: policy });
 
 function Actions({ policy }: { policy: Policy }) {
   const name = displayName(policy.name);
@@ -12,7 +11,7 @@ function Actions({ policy }: { policy: Policy }) {
     <ConfirmChange
       title={`Delete the policy “${name}”?`}
       confirmLabel="Delete"
-      onConfirm={() => admin('DELETE', `/v1/policies/${segment(policy.name)}`)}
+      onConfirm={() => admin.DELETE('/v1/policies/{policy}', { params: { path: { policy: policy.name } } })}
       onClose={onClose}
     >
       Only a policy that is attached to nobody can be deleted. This cannot be undone.
@@ -50,7 +49,7 @@ export function SharedPolicies() {
       </div>
       <PagedTable
         label="Shared policies"
-        path="/v1/policies"
+        query={(query) => adminQuery('/v1/policies', { query })}
         searchLabel="Search policies"
         columns={COLUMNS}
         rowKey={({ name }) => name}

@@ -4,8 +4,11 @@ import { ownerLabel } from '../../../api';
 import { formatBytes } from '../../../lib/format';
 import { routes } from '../../../lib/router';
 import { Name, Notice, ProgressBar } from '../../../ui';
+import type { Bucket } from '../buckets/bucket';
 import {
+  adminQuery,
   ChangeDialog,
+  DialogButton,
   fieldToBytes,
   PagedTable,
   Section,
@@ -14,13 +17,7 @@ import {
   type Column,
 } from '../shared';
 import { usageText, type Usage } from './model';
-import { DialogButton, type DialogProps } from './parts';
-
-interface Bucket {
-  name: string;
-  objects: number;
-  size: number;
-}
+import type { DialogProps } from './parts';
 
 const COLUMNS: Column<Bucket>[] = [
   {
@@ -53,7 +50,7 @@ export function Storage({
   return (
     <Section
       title={title}
-      description={`${usageText(usage)} used${usage.quota === null ? ', with no quota' : ''}.`}
+      description={`${usageText(usage)} used${usage.quota == null ? ', with no quota' : ''}.`}
       actions={
         <>
           <DialogButton dialog={(onClose) => <QuotaDialog {...quota} onClose={onClose} />}>
@@ -63,7 +60,7 @@ export function Storage({
         </>
       }
     >
-      {usage.quota !== null && (
+      {usage.quota != null && (
         <ProgressBar
           label="Quota used"
           value={usage.used / usage.quota}
@@ -72,8 +69,7 @@ export function Storage({
       )}
       <PagedTable
         label="Spaces"
-        path="/v1/buckets"
-        params={{ owner }}
+        query={(page) => adminQuery('/v1/buckets', { query: { ...page, owner } })}
         columns={COLUMNS}
         rowKey={({ name }) => name}
         empty={empty}

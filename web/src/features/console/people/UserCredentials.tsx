@@ -1,24 +1,27 @@
+import type { AdminSchemas } from '../../../api';
 import { formatWhen } from '../../../lib/format';
 import { displayName, Name } from '../../../ui';
-import { admin, ConfirmChange, Loaded, Section, Table, useAdminQuery, type Column } from '../shared';
-import { userPath } from './model';
-import { DialogButton } from './parts';
+import {
+  admin,
+  ConfirmChange,
+  DialogButton,
+  Loaded,
+  Section,
+  Table,
+  useAdminQuery,
+  type Column,
+} from '../shared';
 
-const KINDS = {
+const KINDS: Record<string, { label: string; effect: string }> = {
   device: { label: 'Sync device', effect: 'It stops syncing at once. Its files stay on it.' },
   browser: { label: 'Browser session', effect: 'That browser is signed out at once.' },
   app_password: { label: 'App password', effect: 'Apps that use this password lose access at once.' },
 };
 
-interface Credential {
-  id: string;
-  kind: keyof typeof KINDS;
-  name: string;
-  created_ms: number;
-}
+type Credential = AdminSchemas['CredentialShown'];
 
 export function UserCredentials({ name: user }: { name: string }) {
-  const credentials = useAdminQuery<Credential[]>(`${userPath(user)}/credentials`);
+  const credentials = useAdminQuery('/v1/users/{user}/credentials', { path: { user } });
   const revokeButton = ({ id, kind, name }: Credential) => (
     <DialogButton
       aria-label={`Revoke ${displayName(name)}`}
@@ -26,10 +29,12 @@ export function UserCredentials({ name: user }: { name: string }) {
         <ConfirmChange
           title={`Revoke “${displayName(name)}”?`}
           confirmLabel="Revoke"
-          onConfirm={() => admin('POST', `${userPath(user)}/revoke`, { id })}
+          onConfirm={() =>
+            admin.POST('/v1/users/{user}/revoke', { params: { path: { user } }, body: { id } })
+          }
           onClose={onClose}
         >
-          {KINDS[kind].effect}
+          {KINDS[kind]?.effect}
         </ConfirmChange>
       )}
     >
@@ -42,7 +47,7 @@ export function UserCredentials({ name: user }: { name: string }) {
       cell: ({ name, kind }) => (
         <>
           <Name>{name}</Name>
-          <span className="muted small">{KINDS[kind].label}</span>
+          <span className="muted small">{KINDS[kind]?.label}</span>
         </>
       ),
     },

@@ -1,33 +1,29 @@
 import { Plus } from 'lucide-react';
+import { unwrap, type AdminSchemas } from '../../../api';
 import { formatWhen } from '../../../lib/format';
-import { queryString } from '../../../lib/query-string';
 import { CopyField, Name } from '../../../ui';
 import { SecretDialog } from '../../account/parts';
 import {
   admin,
   ChangeButton,
   ConfirmChange,
+  DialogButton,
   Loaded,
   Section,
-  segment,
   Table,
   useAdminChange,
   useAdminQuery,
   type Column,
 } from '../shared';
-import { DialogButton } from './parts';
 
-interface Key {
-  access_key: string;
-  created_ms: number;
-}
+type Key = AdminSchemas['KeyShown'];
 
 function RevokeButton({ access }: { access: string }) {
   const dialog = (onClose: () => void) => (
     <ConfirmChange
       title={`Revoke the key ${access}?`}
       confirmLabel="Revoke"
-      onConfirm={() => admin('DELETE', `/v1/keys/${segment(access)}`)}
+      onConfirm={() => admin.DELETE('/v1/keys/{access_key}', { params: { path: { access_key: access } } })}
       onClose={onClose}
     >
       Programs that use this key lose access. This cannot be undone.
@@ -54,8 +50,8 @@ const COLUMNS: Column<Key>[] = [
 ];
 
 export function UserKeys({ name: user }: { name: string }) {
-  const keys = useAdminQuery<Key[]>(`/v1/keys${queryString({ user })}`);
-  const create = useAdminChange(() => admin<Key & { secret_key: string }>('POST', '/v1/keys', { user }));
+  const keys = useAdminQuery('/v1/keys', { query: { user } });
+  const create = useAdminChange(() => unwrap(admin.POST('/v1/keys', { body: { user } })));
   return (
     <Section
       title="S3 keys"
@@ -77,7 +73,7 @@ export function UserKeys({ name: user }: { name: string }) {
           />
         )}
       </Loaded>
-      {create.data && (
+      {create.data?.secret_key && (
         <SecretDialog title={`S3 key of ${user}`} onClose={create.reset}>
           <CopyField label="Access key" value={create.data.access_key} />
           <CopyField

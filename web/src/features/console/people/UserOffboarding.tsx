@@ -1,7 +1,6 @@
 import { useState } from 'react';
-import { groupSubject, ownerLabel } from '../../../api';
+import { groupSubject, ownerLabel, unwrap } from '../../../api';
 import { formatCount } from '../../../lib/format';
-import { queryString } from '../../../lib/query-string';
 import { navigate, routes } from '../../../lib/router';
 import { Notice, Select } from '../../../ui';
 import {
@@ -9,13 +8,14 @@ import {
   ChangeButton,
   ChangeDialog,
   ConfirmChange,
+  DialogButton,
   Section,
   useAdminChange,
   useAdminQuery,
 } from '../shared';
-import { changeUser, userPath, type User } from './model';
+import { changeUser, type User } from './model';
 import { NameField } from './NameField';
-import { DialogButton, type DialogProps } from './parts';
+import type { DialogProps } from './parts';
 
 const RECEIVERS = [
   { value: 'user', label: 'A user' },
@@ -76,7 +76,9 @@ function HandOverDialog({ name, onClose }: Props) {
       title={`Hand over the spaces of ${name}?`}
       submitLabel="Hand over"
       danger
-      onSubmit={() => admin<string[]>('POST', `${userPath(name)}/hand-over`, { to })}
+      onSubmit={() =>
+        unwrap(admin.POST('/v1/users/{user}/hand-over', { params: { path: { user: name } }, body: { to } }))
+      }
       done={(spaces) => `Handed ${formatCount(spaces.length, 'space')} to ${ownerLabel(to)}.`}
       onClose={onClose}
     >
@@ -97,9 +99,9 @@ function HandOverDialog({ name, onClose }: Props) {
 }
 
 function RemoveDialog({ name, onClose }: Props) {
-  const owned = useAdminQuery<unknown[]>(`/v1/buckets${queryString({ owner: name, limit: 1 })}`);
+  const owned = useAdminQuery('/v1/buckets', { query: { owner: name, limit: 1 } });
   async function remove() {
-    await admin('DELETE', userPath(name));
+    await admin.DELETE('/v1/users/{user}', { params: { path: { user: name } } });
     navigate(routes.users, { replace: true });
   }
   return (

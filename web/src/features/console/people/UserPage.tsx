@@ -2,10 +2,9 @@ import { Link } from 'react-aria-components';
 import { formatDate } from '../../../lib/format';
 import { routes } from '../../../lib/router';
 import { displayName, Notice, Page } from '../../../ui';
-import { Facts, Loaded, Section, useAdminQuery } from '../shared';
+import { BackLink, DialogButton, Facts, Loaded, Section, useAdminQuery } from '../shared';
 import type { Invitation } from './invitations';
-import { changeUser, groupUrl, ROLE_LABELS, userPath, type User } from './model';
-import { BackLink, DialogButton } from './parts';
+import { groupUrl, ROLE_LABELS, setUserQuota, type User } from './model';
 import { RoleDialog } from './RoleDialog';
 import { Storage } from './Storage';
 import { UserCredentials } from './UserCredentials';
@@ -15,7 +14,7 @@ import { UserPolicies } from './UserPolicies';
 import { UserSignIn } from './UserSignIn';
 
 export function UserPage({ name, onInvited }: { name: string; onInvited: (invitation: Invitation) => void }) {
-  const query = useAdminQuery<User>(userPath(name));
+  const query = useAdminQuery('/v1/users/{user}', { path: { user: name } });
   const fullName = query.data?.display_name;
   return (
     <Page
@@ -40,7 +39,7 @@ export function UserPage({ name, onInvited }: { name: string; onInvited: (invita
               owner={name}
               usage={user}
               empty="This user owns no spaces or buckets."
-              onQuota={(quota) => changeUser(name, quota === null ? { no_quota: true } : { quota })}
+              onQuota={(quota) => setUserQuota(name, quota)}
             />
             <UserCredentials name={name} />
             <UserKeys name={name} />

@@ -1,10 +1,18 @@
 import { Plus } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
 import { displayName, ErrorNotice, Name, Notice } from '../../../ui';
-import { ChangeDialog, ConfirmChange, Section, Table, useAdminQuery, type Column } from '../shared';
-import { changeUser, userPath, type User } from './model';
+import {
+  ChangeDialog,
+  ConfirmChange,
+  DialogButton,
+  Section,
+  Table,
+  useAdminQuery,
+  type Column,
+} from '../shared';
+import { changeUser, type User } from './model';
 import { NameField } from './NameField';
-import { DialogButton, type DialogProps } from './parts';
+import type { DialogProps } from './parts';
 import { OpenPolicyButton, PolicyDialog, type Policy } from './PolicyDialog';
 
 interface Row {
@@ -68,9 +76,11 @@ export function UserPolicies({ user }: { user: User }) {
     ...user.attached.map((name) => ({ name, isShared: true })),
   ];
   const save = ({ name, document }: Policy) => changeUser(user.name, { put_policy: [name, document] });
-  const own = useAdminQuery<Policy[]>(`${userPath(user.name)}/policies`, {
-    enabled: user.policies.length > 0,
-  });
+  const own = useAdminQuery(
+    '/v1/users/{user}/policies',
+    { path: { user: user.name } },
+    { enabled: user.policies.length > 0 },
+  );
   const warning = rows.length === 0 && (
     <Notice tone="warning">
       With a first policy, {user.name} loses all access that it does not allow, also to their own spaces.

@@ -1,16 +1,15 @@
-import { admin, ChangeButton, ConfirmChange, Facts, Section, useAdminChange } from '../shared';
+import { admin, ChangeButton, ConfirmChange, DialogButton, Facts, Section, useAdminChange } from '../shared';
 import { invite, type Invitation } from './invitations';
-import { signInMethod, userPath, type User } from './model';
-import { DialogButton } from './parts';
+import { signInMethod, type User } from './model';
 
 export function UserSignIn({ user, onInvited }: { user: User; onInvited: (invitation: Invitation) => void }) {
   const link = useAdminChange(() => invite(user).then(onInvited));
-  const isLocal = user.issuer === null;
+  const isLocal = user.issuer == null;
   const resetTwoStep = (onClose: () => void) => (
     <ConfirmChange
       title={`Reset two-step verification of ${user.name}?`}
       confirmLabel="Reset"
-      onConfirm={() => admin('POST', `${userPath(user.name)}/reset-totp`)}
+      onConfirm={() => admin.POST('/v1/users/{user}/reset-totp', { params: { path: { user: user.name } } })}
       done="Two-step verification is reset."
       onClose={onClose}
     >

@@ -2,11 +2,11 @@ import { UserPlus } from 'lucide-react';
 import { useState } from 'react';
 import { useLocation } from '../../../lib/router';
 import { Name, Page, Tabs } from '../../../ui';
-import { PagedTable, Status, type Column } from '../shared';
+import { adminQuery, DialogButton, PagedTable, Status, type Column } from '../shared';
 import { InvitationDialog, type Invitation } from './invitations';
 import { ROLE_LABELS, signInMethod, usageText, type User } from './model';
 import { NewUserDialog } from './NewUserDialog';
-import { DialogButton, UserLink } from './parts';
+import { UserLink } from './parts';
 import { SharedPolicies } from './SharedPolicies';
 import { UserPage } from './UserPage';
 
@@ -26,7 +26,7 @@ const COLUMNS: Column<User>[] = [
   {
     title: 'Quota',
     kind: 'number',
-    cell: (user) => (user.quota === null ? <span className="muted">None</span> : usageText(user)),
+    cell: (user) => (user.quota == null ? <span className="muted">None</span> : usageText(user)),
     desktopOnly: true,
   },
 ];
@@ -51,7 +51,7 @@ function UserList({ onInvited }: { onInvited: (invitation: Invitation) => void }
   const users = (
     <PagedTable
       label="Users"
-      path="/v1/users"
+      query={(query) => adminQuery('/v1/users', { query })}
       searchLabel="Search users"
       columns={COLUMNS}
       rowKey={({ name }) => name}

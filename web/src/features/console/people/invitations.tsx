@@ -1,19 +1,17 @@
 // Links with which a user chooses a password: the first one, or a new one.
+import { unwrap, type AdminSchemas } from '../../../api';
 import { formatDateTime } from '../../../lib/format';
 import { CopyField } from '../../../ui';
 import { SecretDialog } from '../../account/parts';
 import { admin } from '../shared';
-import { userPath, type User } from './model';
+import type { User } from './model';
 import type { DialogProps } from './parts';
 
-export interface Invitation {
-  user: User;
-  path: string;
-  expires_ms: number;
-}
+export type Invitation = AdminSchemas['InvitationShown'] & { user: User };
 
 export async function invite(user: User): Promise<Invitation> {
-  return { ...(await admin<Omit<Invitation, 'user'>>('POST', `${userPath(user.name)}/invite`)), user };
+  const link = await unwrap(admin.POST('/v1/users/{user}/invite', { params: { path: { user: user.name } } }));
+  return { ...link, user };
 }
 
 export function InvitationDialog({ invitation, onClose }: DialogProps & { invitation: Invitation }) {

@@ -1,40 +1,14 @@
 // Users and groups as the admin API returns them, and their addresses.
-import type { Schemas } from '../../../api';
+import type { AdminSchemas } from '../../../api';
 import { formatBytes } from '../../../lib/format';
 import { queryString } from '../../../lib/query-string';
 import { routes } from '../../../lib/router';
-import { admin, segment } from '../shared';
+import { admin } from '../shared';
 
-export type AdminRole = Schemas['AdminRole'];
-
-export interface Usage {
-  quota: number | null;
-  used: number;
-}
-
-export interface User extends Usage {
-  name: string;
-  arn: string;
-  display_name: string;
-  email: string | null;
-  disabled: boolean;
-  /** The names of the user's own policies. */
-  policies: string[];
-  /** The names of shared policies. */
-  attached: string[];
-  created_ms: number;
-  role: AdminRole | null;
-  groups: string[];
-  /** The provider's URL, or "ldap". Null for a local user. */
-  issuer: string | null;
-  has_password: boolean;
-  totp: boolean;
-}
-
-export interface Group extends Usage {
-  name: string;
-  members: number;
-}
+export type AdminRole = AdminSchemas['AdminRole'];
+export type User = AdminSchemas['UserShown'];
+export type Group = AdminSchemas['UserGroup'];
+export type Usage = Pick<User | Group, 'quota' | 'used'>;
 
 export const ROLE_LABELS: Record<AdminRole, string> = {
   administrator: 'Administrator',
@@ -47,12 +21,19 @@ export const ROLE_OPTIONS = [
   { value: 'administrator', label: ROLE_LABELS.administrator },
 ] as const;
 
-export const userPath = (name: string) => `/v1/users/${segment(name)}`;
-export const groupPath = (name: string) => `/v1/user-groups/${segment(name)}`;
 export const userUrl = (user: string) => routes.users + queryString({ user });
 export const groupUrl = (group: string) => routes.groups + queryString({ group });
 
-export const changeUser = (name: string, change: object) => admin<User>('PATCH', userPath(name), change);
+export const changeUser = (user: string, body: AdminSchemas['UserChange']) =>
+  admin.PATCH('/v1/users/{user}', { params: { path: { user } }, body });
+
+/** Null removes the quota. */
+export const setUserQuota = (user: string, quota: number | null) =>
+  changeUser(user, quota === null ? { no_quota: true } : { quota });
+
+/** Null removes the quota. */
+export const setGroupQuota = (group: string, quota: number | null) =>
+  admin.PATCH('/v1/user-groups/{group}', { params: { path: { group } }, body: { quota } });
 
 export function signInMethod({ issuer, has_password, totp }: User): string {
   if (issuer) return issuer === 'ldap' ? 'LDAP' : 'Single sign-on';
@@ -61,5 +42,5 @@ export function signInMethod({ issuer, has_password, totp }: User): string {
 }
 
 export function usageText({ used, quota }: Usage): string {
-  return quota === null ? formatBytes(used) : `${formatBytes(used)} of ${formatBytes(quota)}`;
+  return quota == null ? formatBytes(used) : `${formatBytes(used)} of ${formatBytes(quota)}`;
 }

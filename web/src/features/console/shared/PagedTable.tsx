@@ -2,8 +2,7 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Search } from 'lucide-react';
 import { useState } from 'react';
 import { useDebounced } from '../../../lib/hooks';
-import { queryString } from '../../../lib/query-string';
-import { admin } from './api';
+import type { AdminQuery } from './api';
 import { Loaded } from './layout';
 import { Pager, useCursors } from './Pager';
 import { Table, type TableProps } from './Table';
@@ -34,10 +33,8 @@ export function SearchField({ label, value, onChange }: SearchFieldProps) {
 }
 
 interface PagedTableProps<T> extends Omit<TableProps<T>, 'rows' | 'rowKey'> {
-  /** A route that takes `after`, `limit` and `search`, and returns an array. */
-  path: string;
-  /** More query parameters. */
-  params?: Record<string, string | undefined>;
+  /** The query for one page of rows. */
+  query: (page: { after?: string; limit?: number; search?: string }) => AdminQuery<T[]>;
   /** The row's value for `after`. It must be unique. */
   rowKey: (row: T) => string;
   /** Leave it out for a table without a search field. */
@@ -45,15 +42,13 @@ interface PagedTableProps<T> extends Omit<TableProps<T>, 'rows' | 'rowKey'> {
 }
 
 /** A table that the server pages and searches. */
-export function PagedTable<T>({ path, params, searchLabel, empty, ...table }: PagedTableProps<T>) {
+export function PagedTable<T>({ query, searchLabel, empty, ...table }: PagedTableProps<T>) {
   const [typed, setTyped] = useState('');
-  const filter = { ...params, search: useDebounced(typed.trim()) || undefined };
-  const paging = useCursors(path + queryString(filter));
-  // One more row than is shown tells whether a next page exists.
-  const url = path + queryString({ ...filter, after: paging.cursor, limit: PAGE_ROWS + 1 });
+  const search = useDebounced(typed.trim()) || undefined;
+  const paging = useCursors(JSON.stringify(query({ search }).queryKey));
   const page = useQuery({
-    queryKey: ['admin', url],
-    queryFn: () => admin<T[]>('GET', url),
+    // One more row than is shown tells whether a next page exists.
+    ...query({ search, after: paging.cursor, limit: PAGE_ROWS + 1 }),
     placeholderData: keepPreviousData,
   });
   const last = page.data && page.data.length > PAGE_ROWS ? page.data[PAGE_ROWS - 1] : undefined;
@@ -65,7 +60,7 @@ export function PagedTable<T>({ path, params, searchLabel, empty, ...table }: Pa
           <Table
             {...table}
             rows={rows.slice(0, PAGE_ROWS)}
-            empty={filter.search ? 'Nothing matches this search.' : empty}
+            empty={search ? 'Nothing matches this search.' : empty}
           />
         )}
       </Loaded>

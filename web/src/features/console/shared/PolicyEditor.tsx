@@ -1,17 +1,16 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
+import { unwrap, type AdminSchemas } from '../../../api';
+import { asSentence } from '../../../lib/format';
 import { useDebounced } from '../../../lib/hooks';
 import { ErrorNotice, Notice } from '../../../ui';
-import { admin, sentence, useCanChange } from './api';
+import { admin, useCanChange } from './api';
 import { CodeField } from './CodeField';
 import { Status } from './Status';
 
-interface Verdict {
-  error: string | null;
-  public: boolean;
-}
+type Verdict = AdminSchemas['PolicyVerdict'];
 
 function VerdictNote({ verdict }: { verdict: Verdict }) {
-  if (verdict.error !== null) return <span className="field-error">{sentence(verdict.error)}</span>;
+  if (verdict.error != null) return <span className="field-error">{asSentence(verdict.error)}</span>;
   if (!verdict.public) return <Status tone="accent">Valid policy</Status>;
   return (
     <Notice tone="warning">
@@ -34,7 +33,7 @@ export function PolicyEditor({ label = 'Policy', value, onChange, bucket }: Poli
   const isEmpty = document.trim() === '';
   const check = useQuery({
     queryKey: ['policy-check', bucket, document],
-    queryFn: () => admin<Verdict>('POST', '/v1/policy-check', { document, bucket }),
+    queryFn: () => unwrap(admin.POST('/v1/policy-check', { body: { document, bucket } })),
     enabled: !isEmpty,
     placeholderData: keepPreviousData,
     gcTime: 0,

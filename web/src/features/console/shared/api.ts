@@ -1,46 +1,40 @@
 import { useMutation, useQuery } from '@tanstack/react-query';
-import { ApiError, CSRF_HEADER, offlineError, queryClient, replyError, useUser } from '../../../api';
+import createClient, { type ClientPathsWithMethod, type MethodResponse } from 'openapi-fetch';
+import { CSRF_HEADER, queryClient, throwApiErrors, unwrap, useUser } from '../../../api';
+import type { paths } from '../../../api/admin-schema';
 import { toast, toastError } from '../../../ui';
 
-type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
+/** The typed client of the admin API. A failed call throws an `ApiError`; `unwrap` returns a reply's data. */
+export const admin = createClient<paths>({ baseUrl: '/api/admin', headers: CSRF_HEADER });
+admin.use(throwApiErrors);
 
-/** A name as one segment of a path. */
-export const segment = encodeURIComponent;
+type GetPath = ClientPathsWithMethod<typeof admin, 'get'>;
+type Params<Path extends GetPath> = paths[Path]['get']['parameters'];
+type Reply<Path extends GetPath> = MethodResponse<typeof admin, 'get', Path>;
 
-function refusal(status: number, body: unknown): ApiError {
-  const error =
-    typeof body === 'object' && body !== null && 'error' in body
-      ? new ApiError(status, status === 503 ? 'busy' : 'refused', String(body.error))
-      : replyError(status, body);
-  error.message = sentence(error.message);
-  return error;
+export interface AdminQuery<T> {
+  queryKey: readonly unknown[];
+  queryFn: () => Promise<T>;
 }
 
-/** The server's messages are lower-case phrases. One that starts with a name keeps its case. */
-export function sentence(text: string): string {
-  const isWord = /^(a|an|the|there|this|that|it|no|not|only|you|your|choose|all|every|nothing) /.test(text);
-  return (isWord ? text.charAt(0).toUpperCase() + text.slice(1) : text) + (/[.?!]$/.test(text) ? '' : '.');
-}
-
-/** Calls the admin API with the session. `path` is like "/v1/users". Throws an `ApiError`. */
-export async function admin<T = unknown>(method: Method, path: string, body?: unknown): Promise<T> {
-  const response = await fetch(`/api/admin${path}`, {
-    method,
-    headers: { ...CSRF_HEADER, 'Content-Type': 'application/json' },
-    body: body === undefined ? undefined : JSON.stringify(body),
-  }).catch(() => {
-    throw offlineError();
-  });
-  const data: unknown = await response.json().catch(() => undefined);
-  if (!response.ok) throw refusal(response.status, data);
-  return data as T;
+/** The query for a GET route. `refreshConsole` invalidates it. */
+export function adminQuery<Path extends GetPath>(path: Path, params: Params<Path>): AdminQuery<Reply<Path>> {
+  // TypeScript cannot resolve the client's conditional types while the path is generic.
+  const get = admin.GET as (
+    path: Path,
+    init: { params: Params<Path> },
+  ) => Promise<{ data?: Reply<Path>; response: Response }>;
+  return { queryKey: ['admin', path, params], queryFn: () => unwrap(get(path, { params })) };
 }
 
 /** Reads `path`, and again after every change. */
-export function useAdminQuery<T>(path: string, options: { refreshMs?: number; enabled?: boolean } = {}) {
+export function useAdminQuery<Path extends GetPath>(
+  path: Path,
+  params: Params<Path>,
+  options: { refreshMs?: number; enabled?: boolean } = {},
+) {
   return useQuery({
-    queryKey: ['admin', path],
-    queryFn: () => admin<T>('GET', path),
+    ...adminQuery(path, params),
     refetchInterval: options.refreshMs,
     enabled: options.enabled,
   });

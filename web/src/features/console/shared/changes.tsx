@@ -1,4 +1,4 @@
-import type { ReactNode } from 'react';
+import { useState, type ReactNode } from 'react';
 import { Button, FormDialog, toast } from '../../../ui';
 import type { ButtonProps } from '../../../ui/Button';
 import { refreshConsole, useCanChange } from './api';
@@ -6,6 +6,21 @@ import { refreshConsole, useCanChange } from './api';
 /** A button that is disabled for a read-only administrator. */
 export function ChangeButton({ isDisabled, ...props }: ButtonProps) {
   return <Button {...props} isDisabled={!useCanChange() || isDisabled} />;
+}
+
+interface DialogButtonProps extends Omit<Parameters<typeof ChangeButton>[0], 'onPress'> {
+  dialog: (onClose: () => void) => ReactNode;
+}
+
+/** A button for a change that needs a dialog. */
+export function DialogButton({ dialog, ...button }: DialogButtonProps) {
+  const [isOpen, setIsOpen] = useState(false);
+  return (
+    <>
+      <ChangeButton {...button} onPress={() => setIsOpen(true)} />
+      {isOpen && dialog(() => setIsOpen(false))}
+    </>
+  );
 }
 
 interface ChangeDialogProps<T> {

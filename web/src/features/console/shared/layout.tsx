@@ -1,6 +1,7 @@
 import type { UseQueryResult } from '@tanstack/react-query';
+import { ArrowLeft } from 'lucide-react';
 import { useId, type ReactNode } from 'react';
-import { ErrorState, Skeleton } from '../../../ui';
+import { ErrorState, LinkButton, Skeleton } from '../../../ui';
 
 interface SectionProps {
   title: string;
@@ -52,4 +53,12 @@ export function Loaded<T>({ query, rows = 3, children }: LoadedProps<T>) {
   if (query.data !== undefined) return children(query.data);
   if (query.error) return <ErrorState error={query.error} onRetry={query.refetch} />;
   return <Skeleton rows={rows} />;
+}
+
+export function BackLink({ href, children }: { href: string; children: string }) {
+  return (
+    <LinkButton variant="ghost" icon={ArrowLeft} href={href}>
+      {children}
+    </LinkButton>
+  );
 }

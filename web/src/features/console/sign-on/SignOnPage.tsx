@@ -1,31 +1,27 @@
 import { useMutation } from '@tanstack/react-query';
 import { useState } from 'react';
 import { Form } from 'react-aria-components';
-import { queryClient, sessionQuery } from '../../../api';
+import { queryClient, sessionQuery, unwrap } from '../../../api';
+import { asSentence } from '../../../lib/format';
 import { Button, Checkbox, ErrorNotice, Notice, Page, toast } from '../../../ui';
 import {
   admin,
+  adminQuery,
   ChangeButton,
   ConfirmChange,
   Loaded,
   Section,
-  sentence,
   useAdminQuery,
   useCanChange,
 } from '../shared';
 import { LdapFields } from './LdapFields';
 import { Mappings } from './Mappings';
 import { OidcFields } from './OidcFields';
-import { effectsOf, NEW_LDAP, NEW_OIDC, SETTINGS_PATH, type Settings } from './settings';
+import { effectsOf, NEW_LDAP, NEW_OIDC, type Settings } from './settings';
 import './sign-on.css';
 
-interface TestResult {
-  oidc_error: string | null;
-  ldap_error: string | null;
-}
-
 export function SignOnPage() {
-  const query = useAdminQuery<Settings>(SETTINGS_PATH);
+  const query = useAdminQuery('/v1/sign-on', {});
   return (
     <Page
       title="Sign-on"
@@ -45,14 +41,15 @@ function SettingsForm({ saved }: { saved: Settings }) {
   const effects = effectsOf(saved, settings);
 
   async function store() {
-    queryClient.setQueryData(['admin', SETTINGS_PATH], await admin('PUT', SETTINGS_PATH, settings));
+    const stored = await unwrap(admin.PUT('/v1/sign-on', { body: settings }));
+    queryClient.setQueryData(adminQuery('/v1/sign-on', {}).queryKey, stored);
     setDraft(undefined);
     toast('The sign-on settings are saved.');
     void queryClient.invalidateQueries({ queryKey: sessionQuery.queryKey });
   }
   const save = useMutation({ mutationFn: store });
   const test = useMutation({
-    mutationFn: () => admin<TestResult>('POST', `${SETTINGS_PATH}/test`, settings),
+    mutationFn: () => unwrap(admin.POST('/v1/sign-on/test', { body: settings })),
   });
   function edit(next: Settings | undefined) {
     setDraft(next);
@@ -122,11 +119,11 @@ function SettingsForm({ saved }: { saved: Settings }) {
   );
 }
 
-function Verdict({ name, error, success }: { name: string; error: string | null; success: string }) {
+function Verdict({ name, error, success }: { name: string; error?: string | null; success: string }) {
   return (
     <div role={error ? undefined : 'status'}>
       <Notice tone={error ? 'danger' : 'accent'}>
-        <strong>{name}:</strong> {error ? sentence(error) : success}
+        <strong>{name}:</strong> {error ? asSentence(error) : success}
       </Notice>
     </div>
   );

@@ -1,45 +1,10 @@
 // The sign-on settings as the admin API has them, and what a change to them does.
-import type { AdminRole } from '../people/model';
+import type { AdminSchemas } from '../../../api';
 
-export const SETTINGS_PATH = '/v1/sign-on';
-
-export interface Oidc {
-  label: string;
-  issuer: string;
-  client_id: string;
-  /** Null keeps the stored secret. An empty text removes it. */
-  client_secret: string | null;
-  web_url: string;
-  scopes: string;
-  username_claim: string;
-  groups_claim: string;
-}
-
-export interface Ldap {
-  url: string;
-  ca: string;
-  bind_dn: string;
-  /** Null keeps the stored password. */
-  bind_password: string | null;
-  base_dn: string;
-  user_filter: string;
-  id_attribute: string;
-  group_base_dn: string;
-}
-
-export interface Mapping {
-  external: string;
-  group: string | null;
-  role: AdminRole | null;
-}
-
-export interface Settings {
-  require_totp: boolean;
-  oidc: Oidc | null;
-  ldap: Ldap | null;
-  mappings: Mapping[];
-  require_mapping: boolean;
-}
+export type Oidc = AdminSchemas['Oidc'];
+export type Ldap = AdminSchemas['Ldap'];
+export type Mapping = AdminSchemas['Mapping'];
+export type Settings = AdminSchemas['SignOn'];
 
 export const NEW_OIDC: Oidc = {
   label: '',

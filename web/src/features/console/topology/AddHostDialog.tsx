@@ -1,15 +1,12 @@
 import { useMutation } from '@tanstack/react-query';
 import { useState } from 'react';
+import { unwrap, type AdminSchemas } from '../../../api';
 import { formatDuration } from '../../../lib/format';
 import { Button, Checkbox, CopyField, Dialog, ErrorNotice } from '../../../ui';
 import { shellWord } from '../../account/addresses';
 import { admin, CodeField } from '../shared';
 
-interface JoinToken {
-  address: string;
-  token: string;
-  seconds: number;
-}
+type JoinToken = AdminSchemas['JoinToken'];
 
 const ROLES = {
   storage: 'Storage: holds shards on its disks',
@@ -53,7 +50,9 @@ function Instructions({ roles, join }: { roles: string[]; join: JoinToken }) {
 
 export function AddHostDialog({ onClose }: { onClose: () => void }) {
   const [roles, setRoles] = useState(['storage']);
-  const create = useMutation({ mutationFn: () => admin<JoinToken>('POST', '/v1/join-tokens', { roles }) });
+  const create = useMutation({
+    mutationFn: () => unwrap(admin.POST('/v1/join-tokens', { body: { roles } })),
+  });
   const footer = create.data ? (
     <Button variant="primary" onPress={onClose}>
       Done

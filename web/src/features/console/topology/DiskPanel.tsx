@@ -1,4 +1,5 @@
 import { useState } from 'react';
+import type { AdminSchemas } from '../../../api';
 import { formatBytes, formatNumber } from '../../../lib/format';
 import { Checkbox, displayName, Notice } from '../../../ui';
 import type { Device } from '../cluster';
@@ -11,7 +12,8 @@ interface DialogProps {
   onClose: () => void;
 }
 
-const order = (disk: Device, change: object) => admin('PATCH', `/v1/devices/${disk.device}`, change);
+const order = ({ device }: Device, body: AdminSchemas['DeviceOrder']) =>
+  admin.PATCH('/v1/devices/{device}', { params: { path: { device } }, body });
 
 function DrainDialog({ disk, onClose }: DialogProps) {
   return (
@@ -102,8 +104,8 @@ export function DiskPanel({ disk }: { disk: Device }) {
         facts={[
           ['Host', disk.host && displayName(disk.host)],
           ['Path', disk.path && displayName(disk.path)],
-          ['Shards', disk.live !== null && `${formatBytes(disk.live)} (${percent(fillOf([disk]))})`],
-          ['Free', disk.free !== null && formatBytes(disk.free)],
+          ['Shards', disk.live != null && `${formatBytes(disk.live)} (${percent(fillOf([disk]))})`],
+          ['Free', disk.free != null && formatBytes(disk.free)],
           [
             'Placement groups',
             formatNumber(disk.groups) +

@@ -3,12 +3,12 @@ import { formatBytes, formatCount, formatDateTime } from '../../../lib/format';
 import { Checkbox, displayName, Notice, Select, TextField } from '../../../ui';
 import {
   admin,
+  adminQuery,
   ChangeButton,
   ChangeDialog,
   ConfirmChange,
   Facts,
   Section,
-  segment,
   Status,
   useAdminChange,
 } from '../shared';
@@ -29,8 +29,6 @@ const DURATIONS = [
   { value: '7d', label: '7 days' },
 ];
 
-const nodePath = (host: HostNode) => `/v1/nodes/${segment(host.name)}`;
-const maintenancePath = (host: HostNode) => `/v1/maintenance/${segment(host.name)}`;
 const stored = (host: HostNode) => formatBytes(host.disks.reduce((sum, disk) => sum + (disk.live ?? 0), 0));
 
 function MaintenanceDialog({ host, name, onClose }: DialogProps) {
@@ -41,7 +39,12 @@ function MaintenanceDialog({ host, name, onClose }: DialogProps) {
       title={`Maintenance of ${name}`}
       submitLabel="Start maintenance"
       done={`${name} is in maintenance`}
-      onSubmit={() => admin('PUT', maintenancePath(host), { duration, reason })}
+      onSubmit={() =>
+        admin.PUT('/v1/maintenance/{node}', {
+          params: { path: { node: host.name } },
+          body: { duration, reason },
+        })
+      }
       onClose={onClose}
     >
       <p>While the host is in maintenance, you can stop it without causing a rebuild of its disks.</p>
@@ -53,7 +56,7 @@ function MaintenanceDialog({ host, name, onClose }: DialogProps) {
         onChange={setReason}
       />
       <h3>While it is stopped</h3>
-      <ImpactReport path={`${nodePath(host)}/ok-to-stop`} />
+      <ImpactReport query={adminQuery('/v1/nodes/{node}/ok-to-stop', { path: { node: host.name } })} />
     </ChangeDialog>
   );
 }
@@ -64,7 +67,7 @@ function DrainDialog({ host, name, onClose }: DialogProps) {
       title={`Drain ${name}?`}
       confirmLabel="Drain"
       done={`${name} is draining`}
-      onConfirm={() => admin('POST', `${nodePath(host)}/drain`)}
+      onConfirm={() => admin.POST('/v1/nodes/{node}/drain', { params: { path: { node: host.name } } })}
       onClose={onClose}
     >
       <p>
@@ -86,7 +89,9 @@ function RemoveDialog({ host, name, onClose }: DialogProps) {
       title={`Remove ${name}?`}
       confirmLabel="Remove"
       done={`${name} is removed`}
-      onConfirm={() => admin('DELETE', `${nodePath(host)}?force=${String(force)}`)}
+      onConfirm={() =>
+        admin.DELETE('/v1/nodes/{node}', { params: { path: { node: host.name }, query: { force } } })
+      }
       onClose={onClose}
     >
       <p>
@@ -116,7 +121,7 @@ export function HostPanel({ host }: { host: HostNode }) {
   const [dialog, setDialog] = useState<'maintenance' | 'drain' | 'remove'>();
   const name = displayName(host.name);
   const end = useAdminChange(
-    () => admin('DELETE', maintenancePath(host)),
+    () => admin.DELETE('/v1/maintenance/{node}', { params: { path: { node: host.name } } }),
     `The maintenance of ${name} has ended`,
   );
   const state = hostState(host);

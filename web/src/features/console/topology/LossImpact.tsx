@@ -1,28 +1,18 @@
-import { queryString } from '../../../lib/query-string';
+import { useQuery } from '@tanstack/react-query';
+import type { AdminSchemas } from '../../../api';
 import { Notice } from '../../../ui';
-import type { Groups, Reason } from '../cluster';
 import { GroupsBar } from '../GroupsBar';
-import { Prose } from '../Prose';
-import { Facts, Loaded, Status, useAdminQuery } from '../shared';
-
-interface Impact {
-  ok: boolean;
-  quorum: boolean;
-  reads: boolean;
-  writes: boolean;
-  groups: Groups;
-  reasons: Reason[];
-}
+import { adminQuery, Facts, Loaded, ServerMessage, Status, type AdminQuery } from '../shared';
 
 const verdict = (holds: boolean, yes: string, no: string) => (
   <Status tone={holds ? 'accent' : 'danger'}>{holds ? yes : no}</Status>
 );
 
 /** What a route such as /v1/what-if says about a loss. */
-export function ImpactReport({ path }: { path: string }) {
-  const query = useAdminQuery<Impact>(path, { refreshMs: 10_000 });
+export function ImpactReport({ query }: { query: AdminQuery<AdminSchemas['Impact']> }) {
+  const report = useQuery({ ...query, refetchInterval: 10_000 });
   return (
-    <Loaded query={query}>
+    <Loaded query={report}>
       {(impact) => (
         <div className="tight">
           <Facts
@@ -36,7 +26,7 @@ export function ImpactReport({ path }: { path: string }) {
           <GroupsBar groups={impact.groups} />
           {impact.reasons.map(({ message }) => (
             <Notice key={message} tone="warning">
-              <Prose>{message}</Prose>
+              <ServerMessage>{message}</ServerMessage>
             </Notice>
           ))}
         </div>
@@ -50,7 +40,7 @@ export function LossImpact({ lose }: { lose: string[] }) {
   return (
     <div className="tight panel-part">
       <h3>If it were lost now</h3>
-      <ImpactReport path={`/v1/what-if${queryString({ lose: lose.join(',') })}`} />
+      <ImpactReport query={adminQuery('/v1/what-if', { query: { lose: lose.join(',') } })} />
     </div>
   );
 }

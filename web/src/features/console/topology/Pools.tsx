@@ -1,7 +1,8 @@
 import { useState } from 'react';
+import { unwrap, type AdminSchemas } from '../../../api';
 import { formatNumber } from '../../../lib/format';
 import { Notice, Select, TextField } from '../../../ui';
-import { usePools, type Pool, type Said } from '../cluster';
+import { usePools, type Pool } from '../cluster';
 import { admin, ChangeButton, ChangeDialog, Loaded, Section, Status, Table } from '../shared';
 
 const DOMAINS = [
@@ -19,7 +20,7 @@ function profileHint(profile: string): string {
   return `Survives the loss of ${parity} of ${data + parity} shards, and takes ${(1 + parity / data).toFixed(2)} times the data's size.`;
 }
 
-function outcome({ message }: Said): string {
+function outcome({ message }: AdminSchemas['Said']): string {
   const warning = /^warning: ([^.]+)/m.exec(message)?.[1];
   return warning ? `Pool changed, but ${warning}.` : 'Pool changed. The Jobs page shows any migration.';
 }
@@ -42,7 +43,7 @@ function PoolDialog({ pool, onClose }: { pool: Pool; onClose: () => void }) {
       danger
       isSubmitDisabled={isSame}
       done={outcome}
-      onSubmit={() => admin<Said>('PATCH', '/v1/pools', change)}
+      onSubmit={() => unwrap(admin.PATCH('/v1/pools', { body: change }))}
       onClose={onClose}
     >
       <TextField

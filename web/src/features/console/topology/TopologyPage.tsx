@@ -3,11 +3,11 @@ import { useEffect, useRef, useState } from 'react';
 import { queryString } from '../../../lib/query-string';
 import { navigate, routes, useLocation } from '../../../lib/router';
 import { Page } from '../../../ui';
-import { LIVE, useStatus, type Host } from '../cluster';
+import { LIVE, useStatus } from '../cluster';
 import { ChangeButton, Loaded, useAdminQuery } from '../shared';
 import { AddHostDialog } from './AddHostDialog';
 import { ClusterMap } from './ClusterMap';
-import { hostNodes, zonesOf, type MaintenanceWindow, type Selection, type Zone } from './layout';
+import { hostNodes, zonesOf, type Selection, type Zone } from './layout';
 import { Pools } from './Pools';
 import { SelectionPanel } from './SelectionPanel';
 import './topology.css';
@@ -38,8 +38,8 @@ function Explorer({ zones }: { zones: Zone[] }) {
 
 export function TopologyPage() {
   const status = useStatus();
-  const hosts = useAdminQuery<Host[]>('/v1/nodes', LIVE);
-  const windows = useAdminQuery<MaintenanceWindow[]>('/v1/maintenance', { refreshMs: 15_000 }).data ?? [];
+  const hosts = useAdminQuery('/v1/nodes', {}, LIVE);
+  const windows = useAdminQuery('/v1/maintenance', {}, { refreshMs: 15_000 }).data ?? [];
   const [adding, setAdding] = useState(false);
   return (
     <Page

@@ -1,12 +1,9 @@
 // Arranges hosts and disks into zones and racks.
+import type { AdminSchemas } from '../../../api';
 import type { Device, Host } from '../cluster';
 import type { Tone } from '../shared';
 
-export interface MaintenanceWindow {
-  host: string;
-  until: string;
-  reason: string;
-}
+export type MaintenanceWindow = AdminSchemas['MaintenanceWindow'];
 
 export interface HostNode extends Host {
   disks: Device[];
