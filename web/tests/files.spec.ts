@@ -45,6 +45,29 @@ test('hostile names stay text and survive a reload', async ({ page, user }) => {
   await checkScreen(page, 'hostile-names');
 });
 
+test('back and forward keep names that look like escapes @desktop', async ({ page, user }) => {
+  const [folder, file] = ['%41 %2F%25 #1?a+b 日本', '%2520 c+d#e?.txt'];
+  await user.api.put(user.space, `${folder}/${file}`, 'the content');
+  const preview = page.getByRole('dialog');
+  await page.goto('/');
+  await openRow(page, folder);
+  await openRow(page, file);
+  await expect(preview).toContainText('the content');
+  await page.reload();
+  await expect(preview).toContainText('the content');
+
+  await page.goBack();
+  await expect(preview).toBeHidden();
+  await expect(row(page, file)).toBeVisible();
+  await page.goForward();
+  await expect(preview).toContainText('the content');
+  // Closing the preview goes back, so one more step leaves the folder.
+  await page.keyboard.press('Escape');
+  await expect(preview).toBeHidden();
+  await page.goBack();
+  await expect(row(page, folder)).toBeVisible();
+});
+
 test('a conflicted copy replaces its original @desktop', async ({ page, user }) => {
   const copy = 'plan (conflicted copy, laptop, 2026-11-23) 2.txt';
   await user.api.put(user.space, 'plan.txt', 'first');

@@ -74,7 +74,7 @@ function Entry() {
           <Shell user={user} />
         </Route>
       )}
-      {session.data && <Route component={session.data.setup_needed ? SetupPage : SignInPage} />}
+      {session.data && <Route>{session.data.setup_needed ? <SetupPage /> : <SignInPage />}</Route>}
       <Route path={routes.offline} component={OfflineWithoutSession} />
       <Route>
         <NoSession session={session} />

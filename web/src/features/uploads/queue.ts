@@ -98,7 +98,8 @@ class UploadQueue {
       this.running.get(item)?.abort();
       abandon(item);
     }
-    if (this.stop !== 'signed_out' && this.items.every(isFinished)) this.stop = undefined;
+    const isIdle = this.items.every((item) => isFinished(item) || item.state === 'failed');
+    if (this.stop !== 'signed_out' && isIdle) this.stop = undefined;
     this.reschedule();
   }
 
@@ -167,6 +168,7 @@ class UploadQueue {
       this.transferred += bytes;
     };
     const isStopped = () => signal.aborted;
+    let internalErrors = 0;
     while (!isStopped()) {
       item.state = 'sending';
       try {
@@ -175,9 +177,12 @@ class UploadQueue {
         if (outcome === 'done') spaceChanged({ id: item.space });
         return;
       } catch (error) {
+        // An accepted piece resets `failures`, and with it this count.
+        if (item.failures === 0) internalErrors = 0;
+        if (error instanceof ApiError && error.status === 500) internalErrors += 1;
         item.failures += 1;
         const readable = await isReadable(item.file);
-        if (signal.aborted || !this.shouldRetry(item, error, readable)) return;
+        if (signal.aborted || !this.shouldRetry(item, error, readable, internalErrors)) return;
         item.state = 'reconnecting';
         await backoff(item.failures, signal);
       }
@@ -185,7 +190,7 @@ class UploadQueue {
   }
 
   /** Otherwise fails the item or stops the queue. */
-  private shouldRetry(item: Item, error: unknown, readable: boolean): boolean {
+  private shouldRetry(item: Item, error: unknown, readable: boolean, internalErrors: number): boolean {
     const status = error instanceof ApiError ? error.status : undefined;
     if (status === 507 || status === 401) {
       // The server has not kept these bytes. Pieces that it has are counted again on resuming.
@@ -195,7 +200,7 @@ class UploadQueue {
     }
     if (readable && status !== undefined) {
       if (TRANSIENT.has(status)) return true;
-      if (status === 500 && item.failures <= INTERNAL_ERROR_RETRIES) return true;
+      if (status === 500 && internalErrors <= INTERNAL_ERROR_RETRIES) return true;
     }
     item.state = 'failed';
     item.error = errorMessage(error);

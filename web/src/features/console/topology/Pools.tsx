@@ -1,6 +1,6 @@
 import { useState } from 'react';
 import { unwrap, type AdminSchemas } from '../../../api';
-import { formatNumber } from '../../../lib/format';
+import { asSentence, formatNumber } from '../../../lib/format';
 import { Notice, Select, TextField } from '../../../ui';
 import { usePools, type Pool } from '../cluster';
 import { admin, ChangeButton, ChangeDialog, Loaded, Section, Status, Table } from '../shared';
@@ -20,9 +20,10 @@ function profileHint(profile: string): string {
   return `Survives the loss of ${parity} of ${data + parity} shards, and takes ${(1 + parity / data).toFixed(2)} times the data's size.`;
 }
 
+/** The first line of the reply confirms the change. Any further line is a warning. */
 function outcome({ message }: AdminSchemas['Said']): string {
-  const warning = /^warning: ([^.]+)/m.exec(message)?.[1];
-  return warning ? `Pool changed, but ${warning}.` : 'Pool changed. The Jobs page shows any migration.';
+  const warnings = message.split('\n').slice(1).map(asSentence);
+  return `Pool changed. ${warnings.join(' ') || 'The Jobs page shows any migration.'}`;
 }
 
 function PoolDialog({ pool, onClose }: { pool: Pool; onClose: () => void }) {
