@@ -40,7 +40,7 @@ test('the set-up page of hf leads to a synced folder @desktop', async ({ user, s
     await page.getByRole('checkbox', { name: 'films' }).uncheck();
     await folder.fill('Work');
     await button(page, 'Start syncing').click();
-    await expect(page.getByRole('alert')).toContainText('Give the whole path');
+    await expect(page.getByRole('alert')).toContainText('Enter the full path');
     await folder.fill('~/Work');
     await checkScreen(page, 'hf-folders');
     await button(page, 'Start syncing').click();

@@ -80,7 +80,7 @@ fn measure(run: &Run, cells: &mut Cells) -> Result {
         away.poll(start + run.wait, |host| host.metric(APPLIED).is_ok_and(|applied| applied >= goal))?;
     let waited = start.elapsed().as_secs_f64();
     cells.set(&DURATION, if caught_up { Value::Number(waited) } else { Value::Over(waited) });
-    let snapshots = away.log().matches("taking over the metadata from another member").count() as f64;
+    let snapshots = away.log().matches("copying the metadata from another member").count() as f64;
     if !caught_up && snapshots == 0.0 {
         return Err("the member did not catch up".into());
     }

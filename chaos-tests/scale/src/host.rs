@@ -74,6 +74,11 @@ impl Host {
     pub fn command(&self) -> Command {
         let mut command = Command::new(&self.binary);
         command.current_dir(&self.dir).args(["--operator", "../operator"]).stdin(Stdio::null());
+        // The audit and the archive log their ends at the debug level.
+        command.env(
+            "HOLDFAST_LOG",
+            "info,holdfast_meta_raft_server::collector=debug,holdfast_storage_node_maintenance::archive=debug",
+        );
         command
     }
 

@@ -125,9 +125,9 @@ fn watch_jobs(run: &Run, host: &mut Host, start: Instant) -> Result<[Option<f64>
         pause(WATCH_INTERVAL);
         let log = host.log();
         let ended = [
-            log.contains("every reference counter is right"),
+            log.contains("reference audit passed"),
             host.metric("holdfast_chunks_condemned_total").is_ok_and(|chunks| chunks > 0.0),
-            log.contains("a whole state of the metadata is archived"),
+            log.contains("metadata snapshot archived"),
         ];
         for (end, _) in ends.iter_mut().zip(ended).filter(|(_, ended)| *ended) {
             end.get_or_insert(start.elapsed().as_secs_f64());

@@ -55,9 +55,7 @@ fn prepare(run: &Run) -> Result {
     }
     // Five hosts are too few for 8+4 over hosts, and both sizes must have the same profile.
     leader.create_pool(host_count(run) * HOST_DISKS, &["--profile", "8+4", "--domain", "device"])?;
-    leader.wait_for("the metadata archive", |host| {
-        host.log().contains("a whole state of the metadata is archived")
-    })?;
+    leader.wait_for("the metadata archive", |host| host.log().contains("metadata snapshot archived"))?;
     others.iter_mut().try_for_each(Host::wait_until_ready)?;
     leader.stop()
 }

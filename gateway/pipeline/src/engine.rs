@@ -65,7 +65,7 @@ pub struct EngineConfig {
 }
 
 impl EngineConfig {
-    /// Defaults. docs/adr/0001 has the measurements behind the inline limit.
+    /// Defaults. docs/adr/0001 has the reasons for the inline limit.
     pub fn new(gc_grace: Duration) -> Self {
         Self {
             gc_grace,

@@ -122,7 +122,7 @@ impl Front {
         let door = S3Door { gateway, log: AccessLog::default() };
         let (service, plain) = door.services(domains.clone());
         let id: Arc<str> = format!("{:032X}", rand::random::<u128>()).into();
-        tracing::info!(%id, "S3 gateway ID, sent in responses as x-amz-id-2");
+        tracing::debug!(%id, "S3 gateway ID, sent in responses as x-amz-id-2");
         let (requests, of_address) = (Arc::new(Semaphore::new(in_all)), Seats::new(per_address));
         Self { id, service, plain, door, domains, routes, metrics, requests, of_address }
     }

@@ -137,7 +137,7 @@ fn nothing_acknowledged_is_lost_while_hosts_die_and_devices_come_and_go() {
     load.more(50);
     cluster.until("another leader", |status| status["members_down"] == 1);
     // Of the other two, neither can be spared.
-    assert!(cluster.refused(&["node", "remove", &cluster.leader()]).contains("would stand still"));
+    assert!(cluster.refused(&["node", "remove", &cluster.leader()]).contains("would lose its quorum"));
     cluster.script("start", &[&leads]);
     cluster.until_healthy();
 

@@ -1,4 +1,4 @@
-//! `holdfast migrate` between two Holdfast servers, with a faulty network. `deploy/tests/migration` uses a real MinIO.
+//! `holdfast migrate` between two Holdfast servers, with a faulty network. `deploy/tests/integrations` uses a real MinIO.
 
 use crate::common::{
     ACCESS_KEY, Client, SECRET_KEY, Server, holdfast, noise, put_in_parts, suites::make_user,
@@ -136,7 +136,10 @@ fn a_later_run_catches_up_and_spares_what_clients_wrote() {
     let (code, output) = migrate(&source.s3, &target.s3, &["--verify"]);
     assert!(code == 3 && output.contains("plain/added: the version is missing"), "{output}");
     let (code, output) = migrate(&source.s3, &target.s3, &["--quick"]);
-    assert!(code == 3 && output.contains("plain/deleted: this version was deleted at the source"), "{output}");
+    assert!(
+        code == 3 && output.contains("plain/deleted: this version was deleted at the source"),
+        "{output}"
+    );
     assert_eq!(to.list("plain", ""), ["added", "both", "changed", "deleted", "own"]);
     let (code, output) = migrate(&source.s3, &target.s3, &["--mirror"]);
     assert!(code == 3 && output.contains("plain/both: a client has written this key"), "{output}");

@@ -93,7 +93,9 @@ fn a_file_is_downloaded_by_whoever_has_its_link() {
     for url in [url, other] {
         assert_eq!(curl(&[&format!("{url}/huge")]).status, "404");
     }
-    assert!(a.refused(&["link", "create", "docs/nothing"]).contains("there is nothing of that name"));
+    assert!(
+        a.refused(&["link", "create", "docs/nothing"]).contains("the file, folder or link does not exist")
+    );
 }
 
 #[test]
@@ -288,7 +290,7 @@ fn a_link_ends_with_its_time_or_its_downloads() {
     assert!(!a.run(&["link", "list", "docs"]).contains("until"));
     assert!(a.refused(&["link", "create", "docs/team", "--max-downloads", "0"]).contains("at least"));
     // Nobody makes links to what is another's.
-    assert!(a.refused(&["link", "create", "nobodys/file"]).contains("not yours"));
+    assert!(a.refused(&["link", "create", "nobodys/file"]).contains("you have no access to it"));
 }
 
 #[test]

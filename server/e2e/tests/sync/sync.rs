@@ -285,7 +285,7 @@ fn files_are_kept_without_a_directory_too() {
     assert!(a.output(&["cat", "box/other/moved"]).stdout == common::noise(5, 2 << 20));
     a.run(&["rm", "box/other/moved"]);
     assert!(a.refused(&["cat", "box/other/moved"]).contains("no such file"));
-    assert!(a.refused(&["cat", "nowhere/file"]).contains("no space"));
+    assert!(a.refused(&["cat", "nowhere/file"]).contains("does not exist, or you have no access"));
 }
 
 #[test]
@@ -324,7 +324,7 @@ fn whole_directories_are_copied_and_deleted_without_a_synced_one() {
         world.device_of("bob", "bobs")
     };
     a.run(&["share", "box", "bob", "--role", "editor"]);
-    assert!(bob.refused(&["spaces", "delete", "box", "--with-files"]).contains("may not"));
+    assert!(bob.refused(&["spaces", "delete", "box", "--with-files"]).contains("permission to delete"));
     assert!(a.run(&["ls", "box"]).contains("tree/"));
     a.run(&["spaces", "delete", "box", "--with-files"]);
     assert!(!a.run(&["spaces"]).contains("box"));
@@ -346,7 +346,7 @@ fn who_guesses_at_a_users_password_is_shut_out_and_a_code_lets_the_user_in() {
     for user in ["alice", "nobody"] {
         for guess in 0..10 {
             let (_, said) = login(user, "--password-stdin", &format!("guess {guess}"));
-            assert!(said.contains("name is wrong, or the password"), "{said}");
+            assert!(said.contains("wrong user name, password or code"), "{said}");
         }
         let (is_in, said) = login(user, "--password-stdin", PASSWORD);
         assert!(!is_in && said.contains("too many wrong passwords") && !said.contains("port"), "{said}");
@@ -392,8 +392,8 @@ fn a_revoked_device_and_a_stranger_get_nothing() {
             .success()
     );
     assert_eq!(bob.run(&["spaces"]).trim(), "0 B used");
-    assert!(bob.refused(&["ls", "docs"]).contains("there is no space docs"));
-    assert!(bob.refused(&["cat", "docs/file"]).contains("there is no space docs"));
+    assert!(bob.refused(&["ls", "docs"]).contains("the space docs does not exist"));
+    assert!(bob.refused(&["cat", "docs/file"]).contains("the space docs does not exist"));
     // A device that was lost.
     let devices = a.run(&["devices"]);
     let desk = devices.lines().find(|line| line.ends_with("desk")).and_then(|line| line.split(' ').next());
@@ -429,12 +429,12 @@ fn a_folder_is_shared_and_goes_where_its_owner_has_it() {
     let mut bob = world.device_of("bob", "desk");
     let root = bob.root.display().to_string();
     assert!(bob.refused(&["sync", "add", "docs/team", &root]).contains("not shared"));
-    assert!(a.refused(&["share", "docs/none", "bob", "--role", "viewer"]).contains("no such directory"));
+    assert!(a.refused(&["share", "docs/none", "bob", "--role", "viewer"]).contains("folder does not exist"));
     assert!(a.refused(&["share", "docs/team", "nobody", "--role", "viewer"]).contains("no user"));
     a.run(&["share", "docs/team", "bob", "--role", "viewer"]);
     assert!(a.run(&["shares", "docs"]).contains("bob"));
     assert!(bob.run(&["spaces"]).contains("docs/team"));
-    assert!(bob.refused(&["ls", "docs"]).contains("no space"));
+    assert!(bob.refused(&["ls", "docs"]).contains("does not exist, or you have no access"));
     bob.run(&["sync", "add", "docs/team", &root]);
     bob.start();
     bob.wait();
@@ -475,7 +475,7 @@ fn what_goes_beyond_a_quota_waits_on_its_device() {
     fs::write(a.root.join("large"), common::noise(9, 2_000_000)).expect("it is written");
     assert!(a.refused(&["sync", "wait", "--timeout", "60"]).contains("not synced"));
     let status = a.run(&["sync", "status"]);
-    assert!(status.contains("large: the owner of the space may not store more"), "{status}");
+    assert!(status.contains("large: the owner of the space has reached the storage quota"), "{status}");
     assert!(a.run(&["spaces"]).contains("of 1.0 MB"));
     b.wait();
     assert_eq!(b.tree(), ["small=fits"]);

@@ -457,7 +457,7 @@ fn a_folder_of_ones_own_is_synced_alone() {
     a.write("films/one", "x");
     a.wait();
     let root = b.root.display().to_string();
-    assert!(b.refused(&["sync", "add", "docs/My Plays", &root]).contains("no such directory"));
+    assert!(b.refused(&["sync", "add", "docs/My Plays", &root]).contains("folder does not exist"));
     b.run(&["sync", "add", "docs/My Work/", &root]);
     agree_on(&b, "plan", "one");
     b.write("plan", "two");
@@ -469,7 +469,7 @@ fn a_folder_of_ones_own_is_synced_alone() {
     // Where it is called otherwise by now, nothing is taken for deleted.
     fs::rename(a.root.join("My Work"), a.root.join("Work")).expect("it is renamed");
     a.wait();
-    eventually("it says so", || b.run(&["sync", "status"]).contains("no such directory"));
+    eventually("it says so", || b.run(&["sync", "status"]).contains("folder does not exist"));
     assert!(b.has("plan") && a.has("Work/plan"));
 }
 

@@ -104,7 +104,9 @@ fn a_directory_that_got_the_inode_of_a_shared_one_is_not_shared() {
     let bob = world.device_of("bob", "desk");
     let seen = bob.run(&["spaces"]);
     assert!(!seen.contains("private"), "{seen}");
-    assert!(bob.refused(&["cat", &format!("docs/private{}/diary", tries - 1)]).contains("no space"));
+    assert!(
+        bob.refused(&["cat", &format!("docs/private{}/diary", tries - 1)]).contains("you have no access")
+    );
 }
 
 #[test]

@@ -142,7 +142,7 @@ fn a_file_whose_key_the_system_has_not_is_left_to_s3() {
     assert_eq!(client.with_headers("PUT", "/docs/own", &customer, b"under a client's own key").status, 200);
     eventually("it is listed", || says("own: encrypted with a key that hf cannot use"));
     assert!(!a.has("own"));
-    assert!(a.refused(&["cat", "docs/own"]).contains("whoever wrote the file has its key"));
+    assert!(a.refused(&["cat", "docs/own"]).contains("encrypted with a customer-provided key"));
     client.delete("/docs/own");
     // A key that may not be used any more opens nothing, and nothing is lost for it.
     world.operate(&["kms", "key", "disable", "ledger"]);

@@ -200,7 +200,7 @@ fn a_thousand_directories_deep_and_paths_beyond_all_limits_keep_nothing_else() {
     let [a, b] = two_with(&world, "w before x");
     shell(&a, "mkdir -p $(printf 'd/%.0s' {1..1000}) $(printf '%0200d/' {1..170}); w after y");
     assert!(a.refused(&["sync", "wait", "--timeout", "200"]).contains("not synced"));
-    assert!(a.run(&["sync", "status"]).contains("a path has 1024 bytes at most"));
+    assert!(a.run(&["sync", "status"]).contains("a path must be at most 1024 bytes"));
     b.wait();
     assert!(b.read("after") == "y" && b.has(&"d/".repeat(512)));
 }

@@ -72,7 +72,7 @@ fn what_a_viewer_changes_is_again_as_others_have_it() {
     settled(&bob, &all);
     assert!(bob.refused(&["sync", "wait", "--timeout", "60"]).contains("not synced"));
     assert!(
-        bob.run(&["sync", "status"]).contains("): you may not do that"),
+        bob.run(&["sync", "status"]).contains("): you do not have permission to do that"),
         "{}",
         bob.run(&["sync", "status"])
     );
@@ -132,7 +132,7 @@ fn who_edits_a_directory_in_one_that_is_only_looked_at_writes_there() {
     // Whoever may write to all of it is not kept from a part.
     team.share("team", "bob", "editor");
     let narrower = team.alice.refused(&["share", "docs/team/drafts", "bob", "--role", "viewer"]);
-    assert!(narrower.contains("bob may write to all of"), "{narrower}");
+    assert!(narrower.contains("bob is an editor of"), "{narrower}");
 }
 
 #[test]
@@ -202,13 +202,17 @@ fn who_only_looks_restores_nothing_and_what_editors_write_is_the_owners() {
     let (viewer, editor) = (team.guest("bob", "viewer"), team.guest("carol", "editor"));
     let versions = viewer.run(&["versions", "docs/team:plan"]);
     let eldest = versions.lines().last().and_then(|line| line.split_whitespace().next()).expect("a version");
-    assert!(viewer.refused(&["restore", "docs/team:plan", "--version", eldest]).contains("may not"));
+    assert!(
+        viewer
+            .refused(&["restore", "docs/team:plan", "--version", eldest])
+            .contains("do not have permission")
+    );
     assert_eq!(viewer.read("plan"), "second");
     team.world.operate(&["user", "quota", "alice", "100000"]);
     fs::write(editor.root.join("large"), common::noise(1, 300_000)).expect("it is written");
     assert!(editor.refused(&["sync", "wait", "--timeout", "60"]).contains("not synced"));
     let status = editor.run(&["sync", "status"]);
-    assert!(status.contains("the owner of the space may not store more"), "{status}");
+    assert!(status.contains("the owner of the space has reached the storage quota"), "{status}");
     assert!(!team.alice.has("team/large"));
 }
 
@@ -397,7 +401,7 @@ fn one_share_too_many_is_refused_in_plain_words() {
     team.alice.wait();
     (0..100).for_each(|number| team.share(&format!("team/{number}"), "bob", "viewer"));
     let said = team.alice.refused(&["share", "docs/team/100", "bob", "--role", "viewer"]);
-    assert!(said.contains("as many shares") && said.contains("hf unshare"), "{said}");
+    assert!(said.contains("at most 100 shares") && said.contains("hf unshare"), "{said}");
     team.alice.run(&["unshare", "docs/team/0", "bob"]);
     team.share("team/100", "bob", "viewer");
 }

@@ -92,7 +92,7 @@ fn nothing_is_taken_away_where_nobody_knows_what_there_was() {
     assert!(said.contains("1 other file could not be restored"), "{said}");
     a.wait();
     assert_eq!(a.read("file"), "replaces it");
-    assert!(a.refused(&["restore", "docs/file"]).contains("say which version"));
+    assert!(a.refused(&["restore", "docs/file"]).contains("choose the version"));
 }
 
 #[test]
@@ -264,8 +264,8 @@ fn a_directory_and_a_space_become_what_they_were() {
     agree(&[&a, &b]);
     assert_eq!(b.tree(), then);
     assert!(a.run(&["restore", "docs", "--at", &moment]).starts_with("Nothing to restore"), "they are");
-    assert!(a.refused(&["restore", "docs", "--at", "1d"]).contains("did not exist then"));
-    assert!(a.refused(&["restore", "docs/taem", "--at", &moment]).contains("no file is there"));
+    assert!(a.refused(&["restore", "docs", "--at", "1d"]).contains("did not exist at that time"));
+    assert!(a.refused(&["restore", "docs/taem", "--at", &moment]).contains("no files or earlier versions"));
     assert!(a.refused(&["restore", "docs", "--at", "soon"]).contains("not a time"));
     // A directory that was deleted and made again is another one.
     let moment = a_moment_between();

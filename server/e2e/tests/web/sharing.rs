@@ -55,7 +55,7 @@ fn shares_and_links_stop_while_their_owner_is_disabled() {
     world.operate(&["user", "disable", "alice"]);
     assert_eq!(statuses(), [404; 4]);
     assert_eq!(ok(bob.get("/spaces", &[])), json!([]));
-    assert!(laptop.refused(&["ls", "docs/team"]).contains("there is no"));
+    assert!(laptop.refused(&["ls", "docs/team"]).contains("docs/team was not found"));
     assert!(!laptop.run(&["spaces"]).contains("docs"));
 
     world.operate(&["user", "enable", "alice"]);
