@@ -49,7 +49,7 @@ test('back and forward keep names that look like escapes @desktop', async ({ pag
   const [folder, file] = ['%41 %2F%25 #1?a+b 日本', '%2520 c+d#e?.txt'];
   await user.api.put(user.space, `${folder}/${file}`, 'the content');
   const preview = page.getByRole('dialog');
-  await page.goto('/');
+  await page.goto(folderUrl(user.space));
   await openRow(page, folder);
   await openRow(page, file);
   await expect(preview).toContainText('the content');
