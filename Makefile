@@ -3,20 +3,22 @@
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help run setup setup-test rocksdb web build programs build-tests dist windows check-cross \
-	test test-all test-rust test-sdk test-web test-deploy quick lint lint-rust lint-sdk lint-web lint-scripts deny \
+	test test-all test-rust test-sdk test-web test-deploy quick lint lint-all lint-format lint-rust lint-web lint-scripts deny \
 	sim torment scale chaos fuzz bench bench-web bench-peers bench-scale
 
 # `make test` runs the regular tests in the incremental profile. `make test-all` sets TIER=all: every test, with release builds.
 TIER ?= regular
 ifeq ($(TIER),all)
+TEST_CARGO = $(CARGO)
 PROFILE = --release
 BIN_DIR = target/release
 NEXTEST_TIER = --profile all
 FUZZ_SECONDS = 5
 else
+TEST_CARGO = $(DEBUG_CARGO)
 BIN_DIR = target/debug
 FUZZ_SECONDS = 60
-TESTED = --exclude holdfast-chaos-tests-peers --exclude holdfast-chaos-tests-scale
+TESTED = $(REGULAR)
 NEXTEST_TIER = $(if $(FILTER),--profile all)
 WEB_TIER = $(if $(FILTER),,--grep-invert @long)
 DEPLOY_TIER = $(if $(FILTER),,-m 'not long')
@@ -26,12 +28,15 @@ NEEDS_PROGRAMS = $(if $(HOLDFAST_BIN_DIR),,programs)
 
 # RocksDB is built once for a machine and linked by every later build.
 CARGO = ROCKSDB_LIB_DIR="$$(deploy/rocksdb.sh)" && export ROCKSDB_LIB_DIR ROCKSDB_STATIC=1 && cargo
+# Debug builds compile the workspace with clippy's driver, so linting needs no second pass over it and its dependencies.
+DEBUG_CARGO = export RUSTC_WORKSPACE_WRAPPER=clippy-driver && $(CARGO)
 # Cargo takes features from the selected packages, and compiles a dependency again when they change. So commands select
 # the whole workspace and name their targets, or add these packages, which together turn on every feature.
 ALL_FEATURES = -p holdfast-server -p holdfast-client-cli -p holdfast-e2e-sdk
+REGULAR = --exclude holdfast-chaos-tests-peers --exclude holdfast-chaos-tests-scale
 PROGRAMS = --bin holdfast --bin hf --bin holdfast-chaos
 RELEASE = $(CARGO) build --release --locked --workspace
-NEXTEST = $(CARGO) nextest run $(PROFILE) --locked
+NEXTEST = $(TEST_CARGO) nextest run $(PROFILE) --locked
 SOAK = $(CARGO) nextest run --release --locked --profile soak --no-capture
 
 PYTHON_TOOLS = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/holdfast/lint
@@ -71,11 +76,11 @@ build: setup web ## Build holdfast, hf and holdfast-chaos in target/release
 run: build ## Build and start a whole system in one process
 	@target/release/holdfast dev $(ARGS)
 
-programs: setup web
-	@$(CARGO) build $(PROFILE) --locked --workspace $(PROGRAMS)
+programs: setup-test web
+	@$(TEST_CARGO) build $(PROFILE) --locked --workspace $(PROGRAMS)
 
-build-tests: setup web
-	@$(CARGO) build $(PROFILE) --locked --workspace $(TESTED) $(PROGRAMS) --bin xtask --tests
+build-tests: setup-test web
+	@$(TEST_CARGO) build $(PROFILE) --locked --workspace $(TESTED) --bins --tests
 
 dist: ## Build tarballs, Debian packages and a container image in target/dist
 	@deploy/dist.sh
@@ -85,13 +90,15 @@ windows: ## Build the installer of hf for Windows in target/dist
 
 # Testing
 
-STAGES = setup-test rocksdb web build-tests lint-rust lint-web lint-scripts test-rust test-deploy test-web
+BUILD_STAGES = setup-test rocksdb web build-tests
+TEST_STAGES = test-rust test-deploy test-web
 
 test: ## Run the linters and the regular tests; SUITE=web and FILTER='test(name)' run only some Rust tests
-	@$(if $(FILTER)$(SUITE),$(MAKE) --no-print-directory test-rust,deploy/stages.sh $(STAGES))
+	@$(if $(FILTER)$(SUITE),$(MAKE) --no-print-directory test-rust,\
+		deploy/stages.sh $(BUILD_STAGES) lint-rust lint-web lint-scripts $(TEST_STAGES))
 
 test-all: ## Run the linters and all tests, the long suites too, with release builds
-	@TIER=all deploy/stages.sh $(STAGES) lint-sdk test-sdk fuzz check-cross
+	@TIER=all deploy/stages.sh $(BUILD_STAGES) lint-all $(TEST_STAGES) test-sdk fuzz check-cross
 
 test-rust: setup-test $(NEEDS_PROGRAMS)
 	@$(NEXTEST) --workspace $(TESTED) $(if $(SUITE),--test $(SUITE),--tests) $(NEXTEST_TIER) $(if $(FILTER),-E '$(FILTER)')
@@ -114,14 +121,20 @@ quick: setup-test ## Test one crate: make quick CRATE=gateway-files
 
 lint: lint-rust lint-web lint-scripts ## Run rustfmt, clippy, the layout rules, ShellCheck, ruff, mypy, tsc, ESLint and Prettier
 
-lint-rust: setup-test
+lint-format: setup-test
 	@cargo fmt --all --check
 	@cargo fmt --check --manifest-path chaos-tests/fuzz/Cargo.toml
-	@$(CARGO) build --quiet --locked --workspace --bin xtask && target/debug/xtask tidy
-	@$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
 
-lint-sdk: setup-test
-	@$(CARGO) clippy --locked --workspace --test sdk -- -D warnings
+# Cargo repeats the warnings of crates that are already built.
+lint-rust: lint-format
+	@mkdir -p target && $(DEBUG_CARGO) build --quiet --locked --workspace $(REGULAR) --bins --tests 2>target/clippy.log; \
+		status=$$?; cat target/clippy.log >&2; [ $$status -eq 0 ] && ! grep -q '^warning' target/clippy.log
+	@target/debug/xtask tidy
+
+# Adds the targets that `make test` does not build: the benchmarks and the tests with the AWS SDK.
+lint-all: lint-format lint-web lint-scripts
+	@$(RELEASE) --bin xtask && target/release/xtask tidy
+	@$(CARGO) clippy --locked --workspace --all-targets --test sdk -- -D warnings
 
 lint-web: web/node_modules/.package-lock.json
 	@$(NPM) run --silent lint

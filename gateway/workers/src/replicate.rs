@@ -8,7 +8,7 @@
 mod copy;
 mod remote;
 
-pub use remote::{Fault, RemoteBucket, between};
+pub use remote::{Fault, RemoteBucket, child_text};
 
 use crate::journal::{
     Ahead, Entry, Follower, Follows, Moved, Page, Part, Renamed, Taken, lanes, leads, parts,

@@ -11,7 +11,7 @@ use holdfast_gateway_common::{
     clock::{rfc3339_s, unix_ms},
     text::escaped,
 };
-use holdfast_gateway_workers::replicate::between;
+use holdfast_gateway_workers::replicate::child_text;
 use hyper::{Method, Response, header};
 use percent_encoding::percent_decode_str;
 
@@ -137,7 +137,7 @@ pub async fn complete(
     response.headers_mut().insert(header::CONTENT_TYPE, header::HeaderValue::from_static("application/xml"));
     let mut code = None;
     let edit = |text: &str| {
-        code = between(text, "Code").map(str::to_owned);
+        code = child_text(text, "Code");
         let name = code.as_deref().unwrap_or_default();
         let element = |(name, value): &Detail| format!("<{name}>{}</{name}>", escaped(value));
         let details: String = failed.all(name, text, given).iter().map(element).collect();
