@@ -1,4 +1,4 @@
-//! The console's charts and forecast, from what the gateways have [recorded](crate::recorder).
+//! The console's charts and forecast, from what the gateways have [recorded](recorder).
 
 use crate::{
     Admin, AdminError,
@@ -107,7 +107,7 @@ impl Admin {
         let (meta, facts) = (self.metadata(), self.look().await?.facts().await?);
         let capacity = Capacity::of(&facts, &facts.liveness());
         let Some((pool, room)) = facts.topology.pool.as_ref().zip(capacity.pools.first()) else {
-            return Ok(Json(CapacityOutlook::default()));
+            return Ok(CapacityOutlook::default());
         };
         let without_parity = |raw: u64| raw as f64 * pool.profile.data() as f64 / pool.profile.total() as f64;
         let growth: Growth = recorder::read(&meta, GROWTH_KEY.to_owned()).await?;

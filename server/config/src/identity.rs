@@ -3,7 +3,7 @@
 //! The identity is written before anything else is made, and again when the system has been set up. From then on a
 //! missing metadata store is a loss to be reported, and never a reason to begin anew over devices that hold data.
 
-use crate::{Config, host_identity::HostIdentity, identity::has_metadata};
+use crate::{Config, host_identity::HostIdentity};
 use holdfast_core::profile::Profile;
 use holdfast_kv::durable;
 use holdfast_storage_node_server::Superblock;

@@ -2,7 +2,7 @@
 
 use super::{Answer, Problem};
 use crate::{
-    Admin, AdminError,
+    Admin, AdminError, Code,
     health::{DAMAGED_MAX, DamagedPage, MaintenanceWindow, UsagePage},
 };
 use axum::{

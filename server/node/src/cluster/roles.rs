@@ -6,6 +6,7 @@ mod rpc;
 mod storage;
 
 use super::{
+    formation::Admission,
     found,
     opener::Opener,
     ports::{Ports, listening},
