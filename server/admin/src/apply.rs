@@ -58,7 +58,10 @@ impl Admin {
             refuse_lockout(origin, &planned.change.target)?;
         }
         if !request.dry_run {
-            carry_out(&meta, origin, &plan.steps, |_| ()).await?;
+            let mut made = String::new();
+            let result =
+                carry_out(&meta, origin, &plan.steps, |change| made += &format!("\n  {change}")).await;
+            result.map_err(|error| AdminError::new(error.code(), format!("{error}{made}")))?;
         }
         Ok(Applied {
             changes: plan.steps.into_iter().map(|planned| planned.change).collect(),

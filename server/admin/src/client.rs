@@ -179,7 +179,7 @@ impl AdminClient {
     /// # Errors
     /// As [`Self::require_local`] and [`Self::send`], or if the file cannot be written.
     pub async fn rotate_recovery_key(&self) -> Result<PathBuf, AdminError> {
-        let dir = target::recovery_key_dir(self.require_local("cluster recovery-key")?);
+        let dir = target::recovery_key_dir(self.require_local("cluster recovery-key")?)?;
         let path = dir.join(credentials::RECOVERY_FILE);
         // The old key stays in place until the cluster has accepted the new one.
         let fresh = dir.join(format!("{}.new", credentials::RECOVERY_FILE));

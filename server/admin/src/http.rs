@@ -148,7 +148,14 @@ async fn authenticate(
             .into_response();
     }
     request.extensions_mut().insert(origin.clone());
-    recording::record(&meta, &origin, request, |request| next.run(request)).await
+    if recording::is_read(&request) {
+        return next.run(request).await;
+    }
+    // A change runs in its own task, so that it is finished and recorded even if the caller stops waiting.
+    let change = async move { recording::record(&meta, &origin, request, |request| next.run(request)).await };
+    tokio::spawn(change)
+        .await
+        .unwrap_or_else(|error| AdminError::new(Code::Internal, error.to_string()).into_response())
 }
 
 /// Connections that are served at once.

@@ -1,6 +1,6 @@
 //! Imports MinIO's users, groups, policies and access keys, for `holdfast migrate --users`.
 
-use crate::{Admin, AdminError, audit::Origin};
+use crate::{Admin, AdminError, Code, audit::Origin};
 use base64::{Engine, engine::general_purpose::STANDARD};
 use holdfast_gateway_migrate::{
     Mode, Report,
@@ -71,7 +71,10 @@ impl Admin {
         let zip = STANDARD
             .decode(&request.export)
             .map_err(|_| AdminError::invalid("`export` must be in Base64"))?;
-        let export = Export::read(&zip).map_err(AdminError::invalid)?;
+        let export = tokio::task::spawn_blocking(move || Export::read(&zip))
+            .await
+            .map_err(|error| AdminError::new(Code::Internal, error.to_string()))?
+            .map_err(AdminError::invalid)?;
         let (sender, problems) = mpsc::channel();
         let report = Report::new(move |found| {
             let _receiver_outlives_the_import =

@@ -106,6 +106,10 @@ impl Monitor {
         self.phase_changed.notify_one();
     }
 
+    fn phase(&self) -> Phase {
+        *self.phase.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Adds the gateway's sync connections to the host's heartbeats.
     pub fn report_sync_connections(&self, limit: ConnectionLimit) {
         self.sync_connections.get_or_init(|| limit);
@@ -142,7 +146,7 @@ impl Monitor {
     /// Why this host cannot serve: a code and a message. Damaged data and lost disks are no such reason,
     /// because another host would do no better.
     fn why_unready(&self, snapshot: Option<&Snapshot>) -> Option<(&'static str, String)> {
-        let phase = *self.phase.lock().unwrap_or_else(PoisonError::into_inner);
+        let phase = self.phase();
         if phase == Phase::Stopping {
             return Some(("shutting_down", "this host is shutting down".to_owned()));
         }
@@ -201,7 +205,8 @@ impl Monitor {
             };
             // One host logs for the cluster. Without metadata, each logs for itself.
             let snapshot = Arc::new(snapshot);
-            if started.elapsed() > QUIET_START {
+            // A host that is stopping would report its own disks as lost.
+            if started.elapsed() > QUIET_START && self.phase() != Phase::Stopping {
                 if snapshot.facts.as_ref().is_none_or(|facts| facts.heartbeats.leader == self.host.0) {
                     log_changes(logged.as_ref().map(|logged| &logged.health), &snapshot.health);
                 }

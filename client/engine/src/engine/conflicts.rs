@@ -12,8 +12,8 @@ use holdfast_client_sync::{Base, Id, Side, conflicted};
 use serde::{Deserialize, Serialize};
 use std::io::ErrorKind;
 
-/// Why a file is not synced that both sides changed.
-pub const HELD: &str = "changed both here and on the server: choose a version with \"hf conflicts resolve\"";
+/// Why a file is not synced that both sides changed. Released versions of `hf` compare this text, so it must not change.
+pub const HELD: &str = "both sides changed it: \"hf conflicts resolve\"";
 
 /// Names that are tried for a copy.
 const NAMES_TRIED: u32 = 1000;

@@ -6,8 +6,8 @@ use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::Value;
 use std::{collections::BTreeMap, io::Read};
 
-/// Bytes of one file in the archive, unpacked.
-const FILE_BYTES_MAX: u64 = 64 << 20;
+/// Bytes of all files in the archive, unpacked. A metadata member holds them in memory.
+const UNPACKED_BYTES_MAX: u64 = 128 << 20;
 
 pub struct Export {
     pub(super) policies: BTreeMap<String, Value>,
@@ -78,6 +78,7 @@ impl Export {
 fn unpack(zip: &[u8]) -> Result<BTreeMap<String, Vec<u8>>, Box<dyn std::error::Error>> {
     let archive = ZipArchive::from_slice(zip)?;
     let (mut entries, mut files) = (archive.entries(), BTreeMap::new());
+    let mut budget = UNPACKED_BYTES_MAX;
     while let Some(record) = entries.next_entry()? {
         let path = String::from_utf8_lossy(record.file_path().as_ref()).into_owned();
         let name = path.rsplit(['/', '\\']).next().unwrap_or_default();
@@ -90,7 +91,9 @@ fn unpack(zip: &[u8]) -> Result<BTreeMap<String, Vec<u8>>, Box<dyn std::error::E
             false => Box::new(entry.data()),
         };
         let mut bytes = Vec::new();
-        entry.verifying_reader(content).take(FILE_BYTES_MAX).read_to_end(&mut bytes)?;
+        entry.verifying_reader(content).take(budget + 1).read_to_end(&mut bytes)?;
+        let too_large = || format!("its files are larger than {} MiB together", UNPACKED_BYTES_MAX >> 20);
+        budget = budget.checked_sub(bytes.len() as u64).ok_or_else(too_large)?;
         files.insert(name.to_owned(), bytes);
     }
     Ok(files)

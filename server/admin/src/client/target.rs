@@ -4,7 +4,7 @@ use crate::{AdminError, http::local};
 use holdfast_server_config::{
     flags::{DATA, OPERATOR},
     host_identity::HostIdentity,
-    identity::{Identity, OPERATOR_DIR},
+    identity::{Identity, OPERATOR_DIR, has_metadata},
 };
 use std::path::{Path, PathBuf};
 
@@ -92,9 +92,17 @@ fn identity_dir(given: &Path) -> PathBuf {
 }
 
 /// Where the recovery key belongs: in the data directory of a single host, and otherwise beside the operator identity.
-pub(super) fn recovery_key_dir(given: &Path) -> PathBuf {
+pub(super) fn recovery_key_dir(given: &Path) -> Result<PathBuf, AdminError> {
+    // A key in such a member's directory would be lost with it, and recovery would pick the operator's outdated one.
+    if has_metadata(given) && !has_operator(given) {
+        return Err(AdminError::invalid(format!(
+            "{} is a member's data directory without an operator identity, and the recovery key is kept beside that \
+             identity: use --operator DIR",
+            given.display()
+        )));
+    }
     let dir = identity_dir(given);
-    dir.parent().filter(|data| Identity::exists(data)).unwrap_or(&dir).to_owned()
+    Ok(dir.parent().filter(|data| Identity::exists(data)).unwrap_or(&dir).to_owned())
 }
 
 pub(super) fn no_identity(dir: &Path) -> AdminError {

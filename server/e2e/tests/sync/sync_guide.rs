@@ -83,9 +83,7 @@ impl Reader {
         laptop.run(&["sync", "remove", &root]);
         laptop.write("report.odt", "mine");
         laptop.run(&["sync", "add", "docs", &root, "--conflicts", "manual"]);
-        eventually("it is kept apart", || {
-            laptop.run(&["sync", "status"]).contains("changed both here and on the server")
-        });
+        eventually("it is kept apart", || laptop.run(&["sync", "status"]).contains("both sides changed it"));
         self.type_in(line, "");
         self.laptop.wait();
         assert_eq!(self.laptop.run(&["cat", "docs/report.odt"]), "mine");
