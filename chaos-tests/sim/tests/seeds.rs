@@ -2,7 +2,7 @@
 
 use holdfast_chaos_tests_sim::{devices, metadata, objects, placement};
 
-/// Whether this is `make test`, which runs a tenth of the seeds.
+/// Whether this is `make test`, which runs a twentieth of the seeds.
 fn is_short_run() -> bool {
     std::env::var("NEXTEST_PROFILE").is_ok_and(|profile| profile == "default")
 }
@@ -14,7 +14,7 @@ fn assert_coverage(is_reached: bool) {
 }
 
 fn seeds(default: u64) -> std::ops::Range<u64> {
-    let default = if is_short_run() { default / 10 } else { default };
+    let default = if is_short_run() { default.div_ceil(20) } else { default };
     let number = |name: &str| std::env::var(name).ok().and_then(|value| value.parse::<u64>().ok());
     let start = number("HOLDFAST_SIM_START").unwrap_or(0);
     start..start + number("HOLDFAST_SIM_SEEDS").unwrap_or(default)

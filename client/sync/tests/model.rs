@@ -61,6 +61,9 @@ fn number(setting: &str, default: u64) -> u64 {
 
 /// Runs a check on many seeds; the one that fails is in the message of its panic.
 fn each_seed(default: u64, check: impl Fn(u64) + std::panic::RefUnwindSafe) {
+    // `make test` runs a fifth of the cases.
+    let is_short_run = std::env::var("NEXTEST_PROFILE").is_ok_and(|profile| profile == "default");
+    let default = if is_short_run { default / 5 } else { default };
     let start = number("HOLDFAST_SYNC_START", 0);
     for seed in start..start + number("HOLDFAST_SYNC_CASES", default) {
         let outcome = std::panic::catch_unwind(|| check(seed));

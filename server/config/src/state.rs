@@ -264,7 +264,7 @@ mod tests {
                     [[policy]]\nname = 'p'\ndocument_file = 'missing.json'\n[[users]]\n";
         let error = State::from_text("f", text, Path::new("/none")).err().expect("errors").0;
         let expected = [
-            "f:2: a name has",
+            "f:2: a name must have",
             "f:3: keep secrets out of this file",
             "f:4: \"lots\" is not a size",
             "f:8: this environment variable is not set",

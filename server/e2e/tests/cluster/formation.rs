@@ -127,6 +127,7 @@ fn a_single_host_starts_from_the_environment_and_logs_json_without_secrets() {
     let root = tempfile::tempdir().unwrap();
     let mut node = Node::single(root.path().to_owned());
     node.variables.insert("LOG_FORMAT", "json".into());
+    node.variables.insert("LOG", "debug".into());
     assert!(!node.is_ready());
     node.start();
     node.until(Node::is_ready);

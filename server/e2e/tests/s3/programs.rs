@@ -10,6 +10,7 @@ use common::{
 use std::{
     path::{Path, PathBuf},
     process::Command,
+    time::Instant,
 };
 
 /// A store as programs are told of it, and a place for their files.
@@ -244,22 +245,32 @@ const PROGRAMS: [Program; 8] = [
     ("terraform", &["version"], terraform),
 ];
 
-/// Lets all programs that are there use a store, one after another.
-fn all_use(store: &Store<'_>) {
-    for (program, args, with) in PROGRAMS {
+/// Runs the installed programs that `is_chosen` selects by their command, one after another.
+fn use_store(store: &Store<'_>, is_chosen: impl Fn(&str) -> bool) {
+    for (program, args, with) in PROGRAMS.into_iter().filter(|(program, ..)| is_chosen(program)) {
         let can = program != "s3fs" || common::can("/dev/fuse", || Path::new("/dev/fuse").exists());
         if can && has(program, args) {
+            let start = Instant::now();
             with(store);
-            println!("{program} {args:?} is content");
+            println!("{program} {args:?} passed in {:.0?}", start.elapsed());
         }
     }
 }
 
-#[test]
-fn programs_that_people_use_work_with_one_process() {
+fn use_one_process(is_chosen: impl Fn(&str) -> bool) {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let server = Server::start(&dir.path().join("data"), &[]);
-    all_use(&Store { s3: &server.s3, access: ACCESS_KEY, secret: SECRET_KEY, dir: dir.path() });
+    use_store(&Store { s3: &server.s3, access: ACCESS_KEY, secret: SECRET_KEY, dir: dir.path() }, is_chosen);
+}
+
+#[test]
+fn programs_that_people_use_work_with_one_process() {
+    use_one_process(|program| program != "terraform");
+}
+
+#[test]
+fn terraform_works_with_one_process() {
+    use_one_process(|program| program == "terraform");
 }
 
 #[test]
@@ -267,5 +278,5 @@ fn programs_that_people_use_work_with_a_cluster() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let cluster = Cluster::up(&dir.path().join("c"), &["--gateways", "1"]);
     let (access, secret) = cluster.keys();
-    all_use(&Store { s3: &cluster.gateways[0], access, secret, dir: dir.path() });
+    use_store(&Store { s3: &cluster.gateways[0], access, secret, dir: dir.path() }, |_| true);
 }

@@ -533,7 +533,7 @@ fn what_cannot_be_copied_is_refused_at_once() {
     };
     refused("plain", "arn:aws:s3:far::copy", "", 400, "Versioning must be");
     refused("box", "arn:aws:s3:::copy", "", 400, "arn:aws:s3:REMOTE::BUCKET");
-    refused("box", "arn:aws:s3:nowhere::copy", "", 400, "no remote nowhere");
+    refused("box", "arn:aws:s3:nowhere::copy", "", 400, "The remote nowhere does not exist");
     refused("box", "arn:aws:s3:far::forgetful", "", 400, "must have versioning enabled");
     refused("box", "arn:aws:s3:far::missing", "", 400, "must exist");
     let existing = "<ExistingObjectReplication><Status>Enabled</Status></ExistingObjectReplication>";
@@ -600,7 +600,8 @@ fn other_store(headers: &'static str) -> (String, Arc<Mutex<Vec<String>>>) {
         for mut stream in listener.incoming().flatten() {
             let lines = BufReader::new(&stream).lines().map_while(Result::ok);
             let head: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
-            let body = if head[0].starts_with("GET") { "<Status>Enabled</Status>" } else { "" };
+            let versioning = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
+            let body = if head[0].starts_with("GET") { versioning } else { "" };
             seen.lock().expect("a lock").push(head[0].clone());
             let length = body.len();
             write!(

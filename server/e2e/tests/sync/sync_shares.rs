@@ -307,7 +307,7 @@ async fn what_is_moved_into_a_share_comes_without_its_past_and_its_owner_keeps_t
     for (refused, why) in [
         (&["restore", "docs/team:deal/offer", "--version", &number][..], "has no version"),
         (&["versions", "docs/team:deal/offer", "--version", &number, "--name", "mine"], "no such"),
-        (&["restore", "docs/team:deal/salaries"], "there is no docs/team/deal/salaries"),
+        (&["restore", "docs/team:deal/salaries"], "docs/team/deal/salaries was not found"),
         (&["versions", "docs/team:deal/salaries"], "no such"),
     ] {
         let said = bob.refused(refused);
