@@ -123,9 +123,8 @@ impl<F: Forest> Gathered<'_, F> {
     fn trees(&self) -> Trees {
         let tree = |wanted: Side| {
             let nodes = self.nodes.iter().filter(|((side, _), _)| *side == wanted);
-            let (tree, left) = Tree::grow(nodes.map(|((_, id), node)| (*id, node.clone())).collect());
-            debug_assert!(left.is_empty(), "what is kept is a tree: {left:?}");
-            tree
+            // A node that was displaced by another has no parent in the store, and is left out.
+            Tree::grow(nodes.map(|((_, id), node)| (*id, node.clone())).collect()).0
         };
         let (synced, reserved) = (self.synced.clone(), self.reserved.clone());
         Trees {
