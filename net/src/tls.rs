@@ -228,7 +228,9 @@ impl std::str::FromStr for Secret {
     type Err = TlsError;
 
     fn from_str(text: &str) -> Result<Self, TlsError> {
-        let wrong = || TlsError::Certificate("a join token looks like hf1.HASH.SECRET".to_owned());
+        let wrong = || {
+            TlsError::Certificate("the join token must have the form hf1.HASH.SECRET: copy the whole token from `holdfast cluster token create`".to_owned())
+        };
         let mut parts = text.trim().split('.');
         let (Some("hf1"), Some(hash), Some(secret), None) =
             (parts.next(), parts.next(), parts.next(), parts.next())

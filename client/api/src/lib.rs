@@ -515,7 +515,9 @@ impl Server for Api {
                 chunks.push((id, chunk.bytes));
             }
         }
-        let (file, node) = first.ok_or(LinkError::Malformed("the chunk list names no file"))?;
+        let (file, node) = first.ok_or(LinkError::Malformed(
+            "the list of a file's chunks does not say which file it describes",
+        ))?;
         Ok(Listed { node, file, chunks })
     }
 

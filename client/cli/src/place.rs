@@ -156,7 +156,9 @@ impl Remote<'_> {
         let on_server = self.on_server(text).await?;
         match on_server.split_once(':') {
             Some((share, path)) if on_server != text && without_pin(share) != share && !path.is_empty() => {
-                plain(format!("{text} is inside a shared folder: name the top of the synced folder"))
+                plain(format!(
+                    "{text} is a subfolder of a folder shared with you: give the path of the synced folder itself"
+                ))
             }
             Some((space, path)) if on_server != text => Ok(whole(&format!("{space}/{path}")).to_owned()),
             Some(_) | None => Ok(whole(&on_server).to_owned()),

@@ -234,8 +234,8 @@ pub async fn relocate(home: &Home, from: &Path, to: &Path) -> Result<PathBuf> {
     if !is_moved {
         if to.symlink_metadata().is_ok() {
             return plain(format!(
-                "{} exists and is not the synced folder: give a path that does not exist yet, or the one where the folder is now, \
-                 with its hidden .holdfast",
+                "{} exists and is not the synced folder: to move the folder, give a path that does not exist yet; \
+                 if you already moved it, give its new path, which must contain its hidden .holdfast",
                 to.display()
             ));
         } else if !is_marked(&source) {

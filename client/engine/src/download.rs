@@ -59,7 +59,7 @@ impl Download<'_> {
         let mut left: u64 = ranges.iter().map(|range| range.end - range.start).sum();
         while let Some(data) = receiving.next().await? {
             let rest = left.checked_sub(data.len() as u64);
-            left = rest.ok_or(LinkError::Malformed("more data than requested"))?;
+            left = rest.ok_or(LinkError::Malformed("a download returned more bytes than were requested"))?;
             take(&data)?;
             // What comes faster than it is written would keep all else from its turn.
             yield_now().await;

@@ -48,7 +48,8 @@ impl dyn Database {
 
     /// The same where there must be one.
     pub fn one<T>(&self, sql: &str, values: Params<'_>, read: impl Fn(Row<'_>) -> Result<T>) -> Result<T> {
-        self.first(sql, values, read)?.ok_or_else(|| unexpected("a row is missing"))
+        self.first(sql, values, read)?
+            .ok_or_else(|| unexpected("a required record is missing from the sync database"))
     }
 
     /// The only column of that.

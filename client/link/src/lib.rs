@@ -185,7 +185,7 @@ impl Stream {
     pub async fn reply(&mut self, patience: Duration) -> Result<Option<reply::Reply>, LinkError> {
         match self.receive_within::<Reply>(patience).await?.map(|reply| reply.reply) {
             None => Ok(None),
-            Some(None) => Err(LinkError::Malformed("an empty reply")),
+            Some(None) => Err(LinkError::Malformed("the server's reply is empty")),
             Some(Some(reply::Reply::Failure(failure))) => Err(LinkError::Refused(failure)),
             Some(reply) => Ok(reply),
         }

@@ -74,19 +74,19 @@ pub struct Node {
 /// Why a tree cannot be changed so.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum TreeError {
-    #[error("the node is there already")]
+    #[error("the file or folder is already in the sync database")]
     Exists,
-    #[error("there is no such node")]
+    #[error("the file or folder is not in the sync database")]
     Missing,
-    #[error("the parent is not a directory of the tree")]
+    #[error("the parent folder is not in the sync database")]
     NoParent,
-    #[error("another node has the name")]
+    #[error("another file or folder already has this name")]
     Taken,
     #[error("the directory would be inside itself")]
     Cycle,
     #[error("the directory is not empty")]
     NotEmpty,
-    #[error("a directory cannot become a file, nor a file a directory")]
+    #[error("the sync database cannot change a folder into a file, or a file into a folder")]
     OtherClass,
 }
 

@@ -238,6 +238,9 @@ impl Space {
             }
             tokio::time::sleep(Duration::from_millis(rand::random_range(0..=4 * attempt))).await;
         }
-        fail(ErrorKind::Busy, "many clients are locking files in this space: try again")
+        fail(
+            ErrorKind::Busy,
+            "cannot update the file lock because other clients are changing locks in this space at the same time: try again",
+        )
     }
 }

@@ -166,7 +166,7 @@ pub(crate) fn explain(error: GatewayError) -> GatewayError {
         Some(Rejection::NoSuchUpload) => (ErrorKind::NotFound, "the upload has finished or expired"),
         Some(Rejection::BadKey) => (
             ErrorKind::Invalid,
-            "a path in this folder would be too long, or has a name that only S3 clients can change",
+            "a file in this folder would get too long a path, or has an S3 key that is not a valid file name: use a shorter name, or rename that file with an S3 client",
         ),
         Some(Rejection::BucketState) => {
             (ErrorKind::Invalid, "nothing can be moved or renamed in a space with object lock")

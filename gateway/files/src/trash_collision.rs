@@ -12,7 +12,8 @@ use holdfast_meta_raft_machine::{
 /// Pages of versions that are judged for one name, at most.
 const PAGES_MAX: usize = 100;
 
-const GUARDED: &str = "an access policy protects earlier files with this name: choose another name";
+const GUARDED: &str =
+    "a deleted file had this name, and an access policy restricts its versions: choose another name";
 
 /// What has a name, or had it.
 enum Had {

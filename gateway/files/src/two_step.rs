@@ -59,7 +59,7 @@ impl Files {
         if self.two_step(caller).await?.required {
             fail(
                 ErrorKind::Denied,
-                "your administrator requires two-step verification, and can reset it for a new phone",
+                "your administrator requires two-step verification, so you cannot turn it off: to use a new phone, ask them to reset it",
             )?;
         }
         self.confirm_password(caller, password, "totp.disable").await?;

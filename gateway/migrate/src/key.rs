@@ -141,7 +141,7 @@ async fn attempt(
         );
     }
     for at in plan.gaps {
-        key.problem(Some(&source[at]), "the version is missing, and cannot be added below newer ones");
+        key.problem(Some(&source[at]), "this version is missing at the destination and cannot be copied, because newer versions are already there");
     }
     let mut after = stored.last().and_then(|newest| newest.import_id.clone());
     for version in plan.missing.into_iter().map(|at| &source[at]) {
@@ -208,7 +208,7 @@ async fn remove(key: &Key, Stored { version, import_id }: &Stored<'_>) -> Result
         Ok(_) => {
             key.problem(
                 Some(version),
-                "the source still has this version, but its listing does not match the copy",
+                "the copied version was kept: the source can still read it, but does not list a matching version",
             );
             return Ok(());
         }

@@ -39,7 +39,10 @@ impl Shared {
         // Who reaches too few devices to write is cut off, and knows nothing of them.
         let is_cut_off = !self.placement.has_able_group(domain.pool(), true);
         if !weak.is_empty() && !is_cut_off {
-            tracing::warn!(packs = weak.len(), "rewriting degraded chunks from a new upload");
+            tracing::warn!(
+                packs = weak.len(),
+                "upload duplicates data in packs with unavailable shards: storing a new copy instead of deduplicating"
+            );
             // From then on the new bytes count, and not those that are away.
             let report = Command::ReportMissing { shards: weak.into_values().collect() };
             self.meta.request(Request::idempotent(report)).await?;

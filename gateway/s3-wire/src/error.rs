@@ -124,7 +124,7 @@ pub fn rejection(rejection: &Rejection) -> S3Error {
         Rejection::ChunkGone(_) | Rejection::SegmentGone | Rejection::StaleEpoch { .. } => {
             s3_error!(SlowDown, "The request conflicted with background maintenance. Please try again.")
         }
-        Rejection::RequestExpired => s3_error!(RequestTimeTooSkewed, "The request is too old"),
+        Rejection::RequestExpired => s3_error!(RequestTimeTooSkewed, "The request took too long to be retried safely, or the hosts' clocks differ. Please try again."),
         Rejection::NoSuchVersion => no_such_version(),
         Rejection::IsMarker => {
             s3_error!(MethodNotAllowed, "The specified method is not allowed against this resource.")

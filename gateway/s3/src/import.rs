@@ -24,7 +24,12 @@ pub fn of_write(scene: &Scene) -> S3Result<Option<String>> {
     if !may_import(&scene.who) || scene.who.canonical() != Some(&scene.bucket()?.config.owner) {
         return Err(s3_error!(AccessDenied, "Only the bucket's owner can import versions"));
     }
-    let malformed = || error::argument(IMPORT_HEADER, "The value must be MODIFIED_MS named|null ID [AFTER]");
+    let malformed = || {
+        error::argument(
+            IMPORT_HEADER,
+            "The import header must contain, separated by spaces: the modification time in milliseconds, the word named or null, the version ID, and optionally the ID of the preceding version",
+        )
+    };
     Ok(Some(Import::parse(text).ok_or_else(malformed)?.to_string()))
 }
 

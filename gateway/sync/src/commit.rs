@@ -49,7 +49,7 @@ async fn more_chunks(stream: &mut Stream, changes: &mut [NameChange]) -> Result<
         let Some(name_change::Change::Put(put)) = change.filter(|_| count <= CHUNKS_MAX) else {
             return Ok(refuse(
                 Code::Malformed,
-                "the commit has too many chunks, or chunks that belong to no file",
+                "the upload request lists too many chunks, or lists chunks without a file: update hf",
             )?);
         };
         put.chunks.extend(chunks);
@@ -101,7 +101,10 @@ pub(super) fn file_of(segments: Vec<SegmentRef>, content: [u8; 32], chunks: usiz
 /// Refuses more chunks than so many bytes are cut into: each costs as much to keep track of, however small it is.
 pub(super) fn check_cuts(chunks: usize, bytes: u64) -> Result<(), Refused> {
     match chunks as u64 > bytes / DEVICE_CHUNKER.min() as u64 + 1 {
-        true => refuse(Code::Invalid, "the file is split into smaller chunks than the server accepts"),
+        true => refuse(
+            Code::Invalid,
+            "the client uploaded the file in chunks below the server's minimum chunk size: update hf",
+        ),
         false => Ok(()),
     }
 }
@@ -136,7 +139,7 @@ impl Session {
         }
         let mut asked = asked;
         if count_chunks(&asked.changes) > CHUNKS_OF_FRAME {
-            refuse(Code::Malformed, "too many chunks in one frame")?;
+            refuse(Code::Malformed, "the client listed too many chunks in one upload message: update hf")?;
         }
         if puts_of(&asked.changes).map(|(_, put)| put.segments.len()).sum::<usize>() > SEGMENTS_MAX {
             refuse(

@@ -60,7 +60,7 @@ impl SyncDoor {
             }
             for sent in all {
                 if let Err(error) = sent.park(shared, pause).await {
-                    tracing::debug!(%error, "cannot extend the lease on uncommitted uploads, will retry");
+                    tracing::debug!(%error, "cannot extend the protection of unfinished uploads from garbage collection, will retry");
                 }
             }
         }

@@ -15,7 +15,7 @@ impl Session {
             "viewer" => at.share(&call.path, &call.user, Role::Viewer).await?,
             "editor" => at.share(&call.path, &call.user, Role::Editor).await?,
             "" => at.unshare(&call.path, &call.user).await?,
-            _ => refuse(Code::Invalid, "a role is viewer or editor")?,
+            _ => refuse(Code::Invalid, "the role must be viewer or editor")?,
         }
         say_done(stream).await
     }

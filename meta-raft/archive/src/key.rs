@@ -30,7 +30,7 @@ pub enum SealError {
     Sealed(&'static str),
     #[error("the {0} is malformed, or was written by a newer release")]
     Malformed(&'static str),
-    #[error("a recovery key is written as {PREFIX} and {} digits", 64 + CHECK)]
+    #[error("the recovery key must be {PREFIX} followed by {} hexadecimal digits", 64 + CHECK)]
     Written,
 }
 

@@ -120,8 +120,11 @@ fn recount<V: View + ?Sized>(view: &V, sum: usize) -> Result<Mismatch, KvError> 
         }
     })?;
     let wrong = counters.into_iter().find(|(_, (recorded, found))| recorded.unwrap_or(0) != *found);
-    let (counter, (recorded, found)) =
-        wrong.ok_or_else(|| KvError::Storage("two reads of one snapshot differ".to_owned()))?;
+    let (counter, (recorded, found)) = wrong.ok_or_else(|| {
+        KvError::Storage(
+            "the metadata check read the same records twice and got different results".to_owned(),
+        )
+    })?;
     Ok(counter.mismatch(recorded, found))
 }
 
@@ -146,7 +149,9 @@ fn read_record(
     misplaced: &mut Option<Mismatch>,
 ) -> Result<(), KvError> {
     let (is_in, id) = (|table| keys::is_in(table, key), key.get(keys::TABLE_LEN..).unwrap_or_default());
-    let bad_key = |what: &str| KvError::Storage(format!("a key of {what} has the wrong length"));
+    let bad_key = |what: &str| {
+        KvError::Storage(format!("a metadata record of {what} is damaged: its key has the wrong length"))
+    };
     let mut refer = |segment: SegmentId| visit(Counter::SegmentRefs(segment), Entry::Found(1));
     if is_in(Table::Version) {
         if let Content::Segments(segments) = Version::from_bytes(value)?.content {

@@ -18,7 +18,7 @@ pub(crate) struct Expiring {
 }
 
 impl Record for Expiring {
-    const WHAT: &'static str = "an expiring record";
+    const WHAT: &'static str = "a temporary metadata record with an expiry time";
 
     fn to_bytes(&self) -> Vec<u8> {
         codec::encode(self)

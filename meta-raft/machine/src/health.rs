@@ -116,8 +116,11 @@ pub fn bucket_usage(
 /// Hosts that were put into maintenance, including those whose time has run out.
 pub fn maintenance(view: &dyn View) -> Result<Vec<(HostId, Maintenance)>, KvError> {
     let record = |(key, value): &(Vec<u8>, Vec<u8>)| {
-        let id =
-            keys::tail(key).ok_or_else(|| KvError::Storage("a maintenance key is too short".to_owned()))?;
+        let id = keys::tail(key).ok_or_else(|| {
+            KvError::Storage(
+                "the metadata record of a maintenance window is damaged: its key is too short".to_owned(),
+            )
+        })?;
         Ok((HostId(u64::from_be_bytes(id)), Maintenance::from_bytes(value)?))
     };
     scan_prefix(view, &keys::table(Table::Maintenance), usize::MAX)?.iter().map(record).collect()

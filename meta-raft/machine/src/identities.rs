@@ -66,7 +66,8 @@ pub fn changes(view: &(impl View + ?Sized), after: u64) -> Result<Option<Identit
             break;
         }
         let Some(entry) = view.get(&keys::identity_change(page.number))? else { return Ok(None) };
-        let Logged { number, names } = codec::decode("a change of identities", &entry)?;
+        let Logged { number, names } =
+            codec::decode("the metadata record of a change to users, access keys or policies", &entry)?;
         for name in names {
             let value = view.get(&keys::identity(&name))?.map(|value| text(&value));
             bytes += name.len() + value.as_ref().map_or(0, String::len);
@@ -82,7 +83,8 @@ pub fn changes(view: &(impl View + ?Sized), after: u64) -> Result<Option<Identit
 pub(crate) fn oldest(view: &(impl View + ?Sized), before: u64) -> Result<Vec<Vec<u8>>, KvError> {
     let entries = holdfast_core::kv::scan_prefix(view, &keys::table(Table::IdentityLog), 2)?;
     let is_old = |value: &[u8]| {
-        codec::decode::<Logged>("a change of identities", value).is_ok_and(|entry| entry.number < before)
+        codec::decode::<Logged>("the metadata record of a change to users, access keys or policies", value)
+            .is_ok_and(|entry| entry.number < before)
     };
     Ok(entries.into_iter().filter(|(_, value)| is_old(value)).map(|(key, _)| key).collect())
 }

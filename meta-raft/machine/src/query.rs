@@ -31,7 +31,9 @@ fn read<R: Record>(view: &(impl View + ?Sized), key: &[u8]) -> Result<Option<R>,
 
 /// The id that a key of `table` ends in.
 fn id_of<const N: usize>(key: &[u8], what: &str) -> Result<[u8; N], KvError> {
-    keys::tail(key).ok_or_else(|| KvError::Storage(format!("a key of {what} is too short")))
+    keys::tail(key).ok_or_else(|| {
+        KvError::Storage(format!("a metadata record of {what} is damaged: its key is too short"))
+    })
 }
 
 /// # Errors
@@ -359,8 +361,11 @@ pub fn reclaimable(view: &(impl View + ?Sized), limit: usize) -> Result<Vec<Pack
     scan_prefix(view, &keys::table(Table::Reclaim), limit)?
         .iter()
         .map(|(key, _)| {
-            keys::parse_ranked_pack(key)
-                .ok_or_else(|| KvError::Storage("a key of a pack queue is malformed".to_owned()))
+            keys::parse_ranked_pack(key).ok_or_else(|| {
+                KvError::Storage(
+                    "a metadata record of a pack that awaits background maintenance is damaged".to_owned(),
+                )
+            })
         })
         .collect()
 }
@@ -531,8 +536,11 @@ pub fn uploads(
     found
         .iter()
         .map(|(key, value)| {
-            let (object, id) =
-                keys::parse_upload(key).ok_or_else(|| KvError::Storage("an upload has no id".to_owned()))?;
+            let (object, id) = keys::parse_upload(key).ok_or_else(|| {
+                KvError::Storage(
+                    "the metadata record of a multipart upload is damaged: it has no upload ID".to_owned(),
+                )
+            })?;
             Ok((object, id, Upload::from_bytes(value)?))
         })
         .collect()

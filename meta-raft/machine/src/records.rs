@@ -511,7 +511,7 @@ record!(Segment, "a manifest segment");
 /// which members of earlier versions read.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlainChunks(pub Vec<ChunkRef>);
-record!(PlainChunks, "what a segment's chunks are before they are sealed");
+record!(PlainChunks, "the unencrypted chunk list of an object's manifest segment");
 
 /// How many versions and parts name a segment. Apart from [`Segment`], since it changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -586,16 +586,16 @@ pub struct Lease {
     pub since_ms: u64,
     pub expires_ms: u64,
 }
-record!(Lease, "an upload's lease");
+record!(Lease, "the record that protects an unfinished upload from garbage collection");
 
 /// A deleted pack's name, and when it was deleted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tombstone {
     pub since_ms: u64,
 }
-record!(Tombstone, "a tombstone");
+record!(Tombstone, "the metadata record of a deleted pack");
 
-record!(Remembered, "a remembered outcome");
+record!(Remembered, "the saved result of a metadata request, kept for retries");
 /// What a request was answered, for a client that repeats it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Remembered {

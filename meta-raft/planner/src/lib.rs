@@ -138,10 +138,12 @@ pub fn lint(
         for device in &pg.devices {
             match devices.get(device) {
                 Some(record) => *domains.entry(domain.of(&record.place, *device)).or_default() += 1,
-                None => breaches.push(format!("group {id} names device {device}, which does not exist")),
+                None => breaches.push(format!(
+                    "placement group {id} is assigned to device {device}, which does not exist"
+                )),
             }
             if !seen.insert(device) {
-                breaches.push(format!("group {id} names device {device} twice"));
+                breaches.push(format!("placement group {id} has two shards on device {device}"));
             }
         }
         if pg.devices.len() != profile.total() {
@@ -153,7 +155,7 @@ pub fn lint(
         }
         for (name, shards) in domains.iter().filter(|(_, shards)| **shards > profile.parity()) {
             breaches
-                .push(format!("group {id} has {shards} shards in {name}, whose loss it could not survive"));
+                .push(format!("placement group {id} has {shards} shards in failure domain {name}: losing that domain would lose data"));
         }
     }
     breaches
@@ -389,9 +391,12 @@ mod tests {
         };
         let table = [(PgId(0), pg(&[0, 0, 1])), (PgId(1), pg(&[0, 1])), (PgId(2), pg(&[0, 1, 9]))];
         let text = lint(profile, FailureDomain::Rack, &devices, &table).join("\n");
-        for breach in
-            ["device 0 twice", "has 2 devices", "device 9, which does not exist", "could not survive"]
-        {
+        for breach in [
+            "two shards on device 0",
+            "has 2 devices",
+            "device 9, which does not exist",
+            "losing that domain would lose data",
+        ] {
             assert!(text.contains(breach), "{breach}: {text}");
         }
     }

@@ -162,9 +162,11 @@ impl<S: Store, N: SnapshotSource> RaftLog<S, N> {
         let (index, term) = pair.split_at(8);
         let number = |bytes: &[u8]| bytes.iter().fold(0, |sum, &byte| sum << 8 | u64::from(byte));
         self.truncated = (number(index), number(term));
-        let hard_state =
-            self.store.get(b"h")?.ok_or_else(|| LogError::Damaged("it has no hard state".to_owned()))?;
-        self.hard_state = decode("the hard state", &hard_state)?;
+        let hard_state = self
+            .store
+            .get(b"h")?
+            .ok_or_else(|| LogError::Damaged("its record of the Raft term and vote is missing".to_owned()))?;
+        self.hard_state = decode("the record of the Raft term and vote", &hard_state)?;
         let members =
             self.store.get(b"m")?.ok_or_else(|| LogError::Damaged("it has no members".to_owned()))?;
         self.members = decode("the members", &members)?;
@@ -443,7 +445,7 @@ pub fn begin_at(store: &impl Store, index: u64, term: u64, member: MemberId) -> 
 /// Where the store fails, or has no log.
 pub fn survive_alone(store: &impl Store, member: MemberId, skip_terms: u64) -> Result<(), LogError> {
     let hard_state = store.get(b"h")?.ok_or_else(|| LogError::Damaged("there is no log".to_owned()))?;
-    let mut hard_state: HardState = decode("the hard state", &hard_state)?;
+    let mut hard_state: HardState = decode("the record of the Raft term and vote", &hard_state)?;
     let members = ConfState { voters: vec![member.0], ..ConfState::default() };
     let mut batch = Batch::default();
     let mut failure = None;

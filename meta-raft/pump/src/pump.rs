@@ -133,8 +133,10 @@ impl<S: Store, N: SnapshotSource> Pump<S, N> {
     pub fn new(config: &PumpConfig, mut log: RaftLog<S, N>) -> Result<Self, PumpError> {
         let (first, last) = (log.compacted(), log.last());
         if config.applied > last || config.applied < first {
-            let text =
-                format!("the state is at entry {}, and the log holds {first} to {last}", config.applied);
+            let text = format!(
+                "the metadata database has applied log entry {}, but the log only covers entries {first} to {last}",
+                config.applied
+            );
             return Err(LogError::Damaged(text).into());
         }
         // What was applied was committed, even where the log was not told before a crash.

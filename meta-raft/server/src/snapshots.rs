@@ -76,7 +76,8 @@ impl Ticket {
     /// # Errors
     /// Where the bytes are no ticket.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, MetaError> {
-        Ok(codec::decode("a snapshot's ticket", bytes).map_err(KvError::from)?)
+        Ok(codec::decode("the description of a metadata snapshot sent by the leader", bytes)
+            .map_err(KvError::from)?)
     }
 }
 

@@ -53,7 +53,10 @@ pub fn read(path: &Path) -> io::Result<Watermark> {
     };
     let newest = bytes.chunks_exact(SLOT).filter_map(parse).max();
     newest.map(Watermark).ok_or_else(|| {
-        io::Error::new(io::ErrorKind::InvalidData, "the watermark file of the metadata log is damaged")
+        io::Error::new(
+            io::ErrorKind::InvalidData,
+            "the file that records how far the metadata log was written is damaged",
+        )
     })
 }
 
@@ -99,7 +102,7 @@ impl Drop for Keeper {
         if let Some(thread) = self.thread.take() {
             thread.thread().unpark();
             if thread.join().is_err() {
-                tracing::error!("the thread that writes the metadata log's watermark panicked");
+                tracing::error!("the thread that records how far the metadata log was written has crashed");
             }
         }
     }
@@ -113,7 +116,7 @@ fn keep(file: &File, mut written: u64, durable: &AtomicU64, stop: &AtomicBool) {
         if index != written {
             let at = (turn % 2) * SLOT as u64;
             if let Err(error) = file.write_all_at(&slot(index), at).and_then(|()| file.sync_data()) {
-                fail_stop("writing the watermark of the metadata log", &error);
+                fail_stop("recording how far the metadata log was written", &error);
             }
             turn += 1;
             written = index;

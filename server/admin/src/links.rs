@@ -48,7 +48,9 @@ impl Admin {
     pub async fn public_links(&self, page: Search) -> Result<Vec<LinkShown>, AdminError> {
         let meta = self.metadata();
         let after = hex::decode(page.after.as_deref().unwrap_or_default());
-        let mut after = after.map_err(|_| AdminError::invalid("`after` must be the position of a link"))?;
+        let mut after = after.map_err(|_| {
+            AdminError::invalid("invalid page token: `after` must be a value from the previous page of links")
+        })?;
         let (matches, mut links, mut more) = (page.matcher(), Vec::new(), true);
         while more && links.len() < page.limit() {
             let found;

@@ -77,7 +77,10 @@ pub fn groups_of(
     devices: &BTreeMap<DeviceId, Device>,
 ) -> Result<Vec<(PgId, PgSpec)>, AdminError> {
     let impossible = |cause: String| {
-        AdminError::new(Code::LayoutImpossible, format!("the devices cannot carry the profile: {cause}"))
+        AdminError::new(
+            Code::LayoutImpossible,
+            format!("the erasure coding profile does not fit the available devices: {cause}"),
+        )
     };
     let Pool { profile, pg_count, domain } = *pool;
     let table = first_table(profile, domain, devices, pg_count);

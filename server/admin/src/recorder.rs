@@ -97,7 +97,9 @@ pub async fn read<T: Default + DeserializeOwned>(meta: &Meta, key: String) -> Re
 }
 
 fn decode<T: Default + DeserializeOwned>(bytes: Option<&[u8]>) -> T {
-    bytes.and_then(|bytes| codec::decode("a record of the history", bytes).ok()).unwrap_or_default()
+    bytes
+        .and_then(|bytes| codec::decode("a stored sample of the metrics history", bytes).ok())
+        .unwrap_or_default()
 }
 
 /// Writes the record if `edit` returns true. Of two gateways that change it at once, one succeeds.

@@ -116,7 +116,7 @@ impl Admin {
         let Some((archive, wrapped)) = archive.zip(hex::decode(new.wrapped).ok()) else {
             return fail(
                 Code::InvalidRequest,
-                "the keyring is malformed: use \"holdfast cluster recovery-key\"",
+                "the request does not contain valid encrypted keys for the metadata archive: set the recovery key with \"holdfast cluster recovery-key\"",
             );
         };
         submit(&self.metadata(), Command::SetKeyring { keyring: Keyring { archive, wrapped } }).await

@@ -151,11 +151,11 @@ pub fn storage_class(text: &str) -> Result<String, String> {
         return Ok(text.to_owned());
     }
     let others: Vec<_> = STORAGE_CLASSES.into_iter().filter(|class| *class != STANDARD).collect();
-    Err(format!("a pool is for one of {}", others.join(", ")))
+    Err(format!("the pool's storage class must be one of {}", others.join(", ")))
 }
 
 pub fn class_pool(text: &str) -> Result<(String, Profile), String> {
-    let (class, profile) = text.split_once('=').ok_or("a pool is written as CLASS=K+M")?;
+    let (class, profile) = text.split_once('=').ok_or("a pool must have the form CLASS=K+M")?;
     let profile = profile.parse::<Profile>().map_err(|error| error.to_string())?;
     Ok((storage_class(class)?, profile))
 }

@@ -366,7 +366,10 @@ impl Config {
         }
         let listen = file.parsed("listen", address);
         if file.has("advertise") && !file.has("listen") {
-            file.error("advertise", "advertise needs listen");
+            file.error(
+                "advertise",
+                "`advertise` is set without `listen`: set `listen` too, or remove `advertise`",
+            );
         }
         let advertise = Some(host::advertise(&mut file, listen)).filter(|_| listen.is_some());
         let config = Self {

@@ -228,7 +228,10 @@ fn recover_identity(config: &HostConfig, sources: Sources, key: &RecoveryKey) ->
     // If it was a member, it must not vote again.
     identity.started = true;
     identity.write(&config.data)?;
-    println!("{} is host {id} again. Start it, then recover the metadata on another host.", config.name);
+    println!(
+        "Restored the identity of {} as host {id}. Start this host, then recover the metadata on another host.",
+        config.name
+    );
     Ok(())
 }
 

@@ -30,7 +30,7 @@ pub enum SystemError {
     Engine(#[from] EngineError),
     #[error(transparent)]
     Metrics(#[from] prometheus::Error),
-    #[error("the devices cannot carry the profile: {0}")]
+    #[error("the erasure coding profile does not fit the available devices: {0}")]
     Plan(String),
     #[error("{0}")]
     Cluster(String),

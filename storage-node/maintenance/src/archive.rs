@@ -246,7 +246,9 @@ impl Archivist {
     async fn archive_log(&self, run: &mut Run) -> Result<bool, EngineError> {
         let entries = self.meta.entries(run.archive.upto, PIECE_BYTES)?;
         let Some(entries) = entries else {
-            return Err(EngineError::Archive("the log was compacted before it was archived"));
+            return Err(EngineError::Archive(
+                "metadata log entries were deleted before they were copied to the metadata archive",
+            ));
         };
         let Some(last) = entries.last().map(|entry| entry.index) else { return Ok(false) };
         let bytes: usize = entries.iter().map(|entry| entry.data.len()).sum();

@@ -82,7 +82,7 @@ impl Maintenance {
             let command = Command::ReplaceDevice { id: slot, incarnation };
             if let Err(rejection) = self.engine.meta().request(Request::idempotent(command)).await?.accepted()
             {
-                tracing::error!(device = %slot, %rejection, "disk replacement rejected: ignoring the disk");
+                tracing::error!(device = %slot, %rejection, "the metadata service rejected the replacement disk for this device: the disk will not be used");
                 return Ok(false);
             }
             self.engine.shared.placement.refresh().await?;

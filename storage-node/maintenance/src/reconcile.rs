@@ -78,8 +78,10 @@ impl Maintenance {
     /// Compares the groups that the device belongs to, from its cursor on.
     async fn compare_own_groups(&self, device: &Arc<Device>, extent: Extent) -> Result<(), EngineError> {
         let Ok(saved) = device.blocking(|device| device.index_note(CURSOR_NOTE)).await else { return Ok(()) };
-        let saved: Option<Cursor> =
-            saved.and_then(|bytes| codec::decode("a comparison's cursor", &bytes).ok());
+        let saved: Option<Cursor> = saved.and_then(|bytes| {
+            codec::decode("the saved progress of checking a device's shards against the metadata", &bytes)
+                .ok()
+        });
         // An index without a cursor is new or was rebuilt, and may lack much.
         let from_start = Cursor { after: None, is_paced: false };
         let mut cursor = saved.filter(|_| extent == Extent::Next).unwrap_or(from_start);

@@ -85,8 +85,9 @@ impl Superblock {
             return Err(damaged("its checksum is wrong".to_owned()));
         }
         let incarnation = Incarnation::from_hex(&stored.incarnation);
-        let incarnation = incarnation
-            .ok_or_else(|| damaged("its `incarnation` is not 32 hexadecimal digits".to_owned()))?;
+        let incarnation = incarnation.ok_or_else(|| {
+            damaged("the disk's unique ID (the field `incarnation`) must be 32 hexadecimal digits".to_owned())
+        })?;
         Ok(Some(Self { cluster: stored.cluster, slot: DeviceId(stored.slot), incarnation }))
     }
 

@@ -82,7 +82,7 @@ pub enum ShardError {
     #[error("the shard is damaged on the device")]
     Damaged,
     #[error(
-        "the shard was written for epoch {given} of its placement group, and the device has seen epoch {seen}"
+        "the placement group's devices changed while the shard was being written (placement version {given}, now {seen})"
     )]
     StaleEpoch { given: Epoch, seen: Epoch },
     #[error(

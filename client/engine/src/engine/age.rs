@@ -21,7 +21,9 @@ impl Engine {
             match self.means.disk.grow() {
                 Ok(age) => self.store.grow(age)?,
                 // It is as old as it was.
-                Err(error) => tracing::debug!(%error, "cannot update .holdfast/age"),
+                Err(error) => {
+                    tracing::debug!(%error, "cannot update the synced folder's bookkeeping file .holdfast/age")
+                }
             }
         }
         Ok(())

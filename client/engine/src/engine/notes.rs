@@ -88,7 +88,7 @@ impl Engine {
                         ?there,
                         why,
                         unread = unread.contains(&id),
-                        "item still pending"
+                        "file or folder is not synced yet"
                     );
                     self.store.leave(id, pass, tried.contains(&id), why)?;
                 }

@@ -40,7 +40,7 @@ pub(super) fn reconcile(disk: &Disk, store: &Store) -> Result<()> {
                 {
                     continue;
                 }
-                tracing::warn!(path = %String::from_utf8_lossy(path), "restoring an unselected folder that the sync database lacked");
+                tracing::warn!(path = %String::from_utf8_lossy(path), "selective sync setting missing from the sync database: marking the folder as not selected again");
                 store.unselect_unseen(path, *node)?;
             }
             for (path, _) in known.iter().filter(|(path, node)| !is_among(&kept, path, **node)) {

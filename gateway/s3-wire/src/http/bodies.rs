@@ -76,7 +76,9 @@ impl RawBody {
             && normalize(&whole).ok().is_none_or(|plain| plain.differs)
         {
             self.needs_normalizing.store(true, Ordering::Release);
-            return Err("the document must be normalized".into());
+            return Err(
+                "the request's XML body must be converted to standard form before it is parsed".into()
+            );
         }
         Ok(Frame::data(whole))
     }

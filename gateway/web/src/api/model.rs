@@ -92,5 +92,7 @@ pub(crate) fn page_token(after: Option<Vec<u8>>) -> Option<String> {
 
 pub(crate) fn parse_page_token(token: Option<&str>) -> ApiResult<Vec<u8>> {
     let decoded = BASE64_URL_SAFE_NO_PAD.decode(token.unwrap_or_default());
-    decoded.map_err(|_| ApiError::invalid("\"after\" must be the \"next\" of the page before"))
+    decoded.map_err(|_| {
+        ApiError::invalid("invalid page token: set \"after\" to the \"next\" value of the previous response")
+    })
 }

@@ -89,8 +89,12 @@ fn admit(visit: &Visit, hash: &str) -> Reply {
     let token = token(&visit.address, hash).to_hex();
     let cookie =
         format!("link={token}; Path={page}; Max-Age={COOKIE_SECONDS}; HttpOnly; SameSite=Strict{secure}");
-    let mut response =
-        html::message(StatusCode::SEE_OTHER, Icon::Check, "Password accepted", "The link is open.");
+    let mut response = html::message(
+        StatusCode::SEE_OTHER,
+        Icon::Check,
+        "Password accepted",
+        "You can now view the shared files.",
+    );
     if let (Ok(cookie), Ok(to)) = (cookie.parse(), page.parse()) {
         response.headers_mut().insert(header::SET_COOKIE, cookie);
         response.headers_mut().insert(header::LOCATION, to);

@@ -545,7 +545,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let key = keys::version(bucket, node, id);
         let version: Version = self.read(&key)?.ok_or_else(|| {
             KvError::Storage(format!(
-                "version {id} of node {node} is named by its directory and does not exist"
+                "the metadata record of version {id} of file {node} is missing, although its directory lists it"
             ))
         })?;
         usage.objects -= 1;

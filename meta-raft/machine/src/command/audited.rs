@@ -19,7 +19,11 @@ impl Audited {
     /// # Errors
     /// If the command cannot be decoded, or is itself audited.
     pub fn command(&self) -> Result<Option<Command>, Rejection> {
-        match self.command.as_deref().map(|bytes| codec::decode("an audited command", bytes)) {
+        match self
+            .command
+            .as_deref()
+            .map(|bytes| codec::decode("the metadata change that belongs to an audit log entry", bytes))
+        {
             None => Ok(None),
             Some(Ok(Command::Audited(_)) | Err(_)) => Err(Rejection::Malformed),
             Some(Ok(command)) => Ok(Some(command)),

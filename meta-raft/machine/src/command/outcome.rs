@@ -97,7 +97,9 @@ pub enum Rejection {
     ChunkGone(ChunkId),
     #[error("a manifest segment no longer exists")]
     SegmentGone,
-    #[error("the pack was written with epoch {given} of its placement group, which is now at {current}")]
+    #[error(
+        "the placement group's devices changed while the pack was being written (placement version {given}, now {current})"
+    )]
     StaleEpoch { given: Epoch, current: Epoch },
     #[error("the placement group does not exist")]
     NoSuchPg,
@@ -119,7 +121,7 @@ pub enum Rejection {
     CollectionStopped(String),
     #[error("the command needs cluster version {0}: finish upgrading all hosts")]
     NeedsClusterVersion(u32),
-    #[error("the command is malformed")]
+    #[error("the metadata service rejected the request because it contains invalid values")]
     Malformed,
     #[error("the cluster already exists")]
     ClusterExists,
@@ -140,7 +142,7 @@ pub enum Rejection {
     #[error("the device belongs to another host")]
     NotYourDevice,
     #[error(
-        "the device has a different disk than before: if the disk was replaced, run \"holdfast device replace\""
+        "the disk is not the one that the cluster has registered for this device: if you replaced it, run \"holdfast device replace\""
     )]
     NotReplaceable,
     #[error("the version does not exist")]
@@ -153,7 +155,7 @@ pub enum Rejection {
     BucketState,
     #[error("users, keys or policies were changed at the same time: try again")]
     IdentitiesChanged,
-    #[error("change {at} conflicts with a newer change")]
+    #[error("a file or folder was changed by another client first (change {at} of the request)")]
     Overtaken { at: u32 },
     #[error(
         "the owner of the bucket may not store more: ask an administrator to raise the quota, or delete \

@@ -47,4 +47,4 @@ pub struct Archive {
     /// The last entry that is in the archive.
     pub upto: u64,
 }
-record!(Archive, "the archive's position");
+record!(Archive, "the record of the metadata archive's progress");

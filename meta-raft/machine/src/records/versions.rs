@@ -57,7 +57,7 @@ pub struct Extra {
     /// What doors keep with it, by name.
     pub documents: BTreeMap<String, String>,
 }
-record!(Extra, "a version's extras");
+record!(Extra, "the additional attributes of an object version");
 
 /// The document of a bucket that says who is told of its events: with it, the journal tells more.
 pub const NOTIFICATION: &str = "notification";

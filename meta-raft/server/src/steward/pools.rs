@@ -23,7 +23,7 @@ impl Steward {
                     let end = shown.id.group(oldest.first + oldest.pool.pg_count);
                     let next = self.meta.glance(&Packs { pg: None, after, limit: 1 })?;
                     next.first().is_none_or(|(pack, _)| pack.pg() >= end).then(|| {
-                        tracing::info!(pool = %shown.id, profile = %oldest.pool.profile, "retired placement groups are empty");
+                        tracing::info!(pool = %shown.id, profile = %oldest.pool.profile, "all packs have left the pool's previous placement groups: removing those groups");
                         PoolChange::DropRetired { first: oldest.first }
                     })
                 }

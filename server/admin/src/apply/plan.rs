@@ -298,9 +298,9 @@ impl Planner<'_> {
                 self.push("key.delete", access, format!("user {name}"), Step::DeleteKey);
             }
         }
-        deleted
-            .iter()
-            .for_each(|(name, _)| self.push("user.delete", name, "its buckets stay", Step::DeleteUser));
+        deleted.iter().for_each(|(name, _)| {
+            self.push("user.delete", name, "the user's buckets are not deleted", Step::DeleteUser)
+        });
         let policies = self.records.policies_after(None).map(|(name, _)| name);
         let unlisted = policies
             .filter(|name| self.prune.contains(&Prune::Policies) && !state.policies.contains_key(*name));

@@ -218,7 +218,7 @@ fn a_host_cannot_answer_for_another_member() {
     let own = node.variables["LISTEN"].clone();
     node.variables.insert("MEMBERS", format!("{own},{}", own.replace("127.0.0.1", "localhost")));
     node.start();
-    node.until_logged("the host at this address has a different `advertise`");
+    node.until_logged("the host at this address is configured differently: its `advertise`");
     assert!(!node.dir.join("data/meta").exists());
 }
 

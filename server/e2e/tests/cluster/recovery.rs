@@ -68,7 +68,7 @@ fn a_system_whose_metadata_disk_is_lost_comes_back_from_its_devices() {
     std::fs::write(&other, "hfr1.00").expect("a file");
     let (good, text) =
         holdfast(&["recover", "--from-devices", "--data", &shown, "--key", &other.display().to_string()]);
-    assert!(!good && text.contains("a recovery key is written as"), "{text}");
+    assert!(!good && text.contains("the recovery key must be"), "{text}");
     let text = recover(&["--from-devices", "--data", &shown]);
     assert!(text.contains("Restored the metadata up to log entry"), "{text}");
     let (good, text) = holdfast(&["recover", "--from-devices", "--data", &shown]);

@@ -129,7 +129,7 @@ impl Figures {
             (on_disk > 1, format!("{on_disk} shards of a pack share one file system. Give each device its own disk.")),
             (
                 on_host > pool.profile.parity(),
-                "The loss of one host loses data. Spread the pool over more hosts, with the failure domain `node`.".to_owned(),
+                "Losing one host would lose data. Spread the pool over more hosts, with the failure domain `node`.".to_owned(),
             ),
             (
                 low && !pool.spare_disk,
@@ -138,7 +138,7 @@ impl Figures {
             (low && self.detect_hours > 1.0, "A rebuild starts late. Lower `out_after` on the metadata hosts.".to_owned()),
             (
                 low,
-                "The shards do not reach eleven nines. Try more hosts and a wider profile: \
+                "Object durability is below eleven nines. Estimate the effect of more hosts and a wider profile: \
                  `holdfast durability --what-if profile=8+4,hosts=12`."
                     .to_owned(),
             ),
@@ -155,7 +155,7 @@ impl DurabilityReport {
         notes.extend(self.rebuild_paused.then(|| "rebuild paused".to_owned()));
         notes.extend(self.scrub_paused.then(|| "scrub paused".to_owned()));
         notes.extend(
-            (self.most_shards_on_a_host > self.spare).then(|| "one host's loss loses data".to_owned()),
+            (self.most_shards_on_a_host > self.spare).then(|| "losing one host would lose data".to_owned()),
         );
         notes.extend(self.other_pools.iter().map(|(class, nines)| format!("{class}: {nines:.1}")));
         notes.push("failure rates are assumed: see `holdfast durability`".to_owned());
@@ -173,12 +173,12 @@ impl DurabilityReport {
         let mut lines = vec![
             result("an object's shards", self.object_nines),
             result("all metadata", self.metadata_nines),
-            result("both", self.nines),
+            result("shards and metadata", self.nines),
         ];
         lines.extend(
-            (!self.damage.is_empty()).then(|| result("both, once repaired", self.nines_when_repaired)),
+            (!self.damage.is_empty()).then(|| result("the same, after repair", self.nines_when_repaired)),
         );
-        lines.push(result("both, with full disks", self.nines_when_full));
+        lines.push(result("the same, if disks fill", self.nines_when_full));
         lines.extend(
             self.other_pools.iter().map(|(class, nines)| result(&format!("shards in {class}"), *nines)),
         );
@@ -215,11 +215,17 @@ impl DurabilityReport {
                     ByteSize(self.disk_bytes)
                 ),
             ),
-            ("detect", format!("{:.2} h until a silent device is out", self.detect_hours)),
+            (
+                "detect",
+                format!(
+                    "{:.2} h until an unreachable device is marked out and its rebuild starts",
+                    self.detect_hours
+                ),
+            ),
             (
                 "rate",
                 format!(
-                    "{:.1} MB/s of rebuild{}",
+                    "{:.1} MB/s rebuild speed{}",
                     self.rebuild_bytes_per_second / 1e6,
                     paused(self.rebuild_paused)
                 ),
@@ -231,8 +237,11 @@ impl DurabilityReport {
                 "host_afr",
                 format!("{:.2} % of hosts are destroyed with their disks a year", self.host_afr * 100.0),
             ),
-            ("latent", format!("{} of shards go bad a year", self.latent)),
-            ("packs", format!("{} in the object", self.packs)),
+            (
+                "latent",
+                format!("{} is the fraction of shards that are silently corrupted each year", self.latent),
+            ),
+            ("packs", format!("{} packs hold the object that this estimate is for", self.packs)),
         ]
     }
 }

@@ -33,7 +33,7 @@ fn filled(hosts: u32, disks: u32, domain: FailureDomain) -> Facts {
 fn the_layout_decides() {
     let mut one_host = filled(1, 8, FailureDomain::Device);
     let report = what_if(&one_host, &[]);
-    assert!((report.object_nines - 3.0).abs() < 0.01 && report.line().contains("one host's loss"));
+    assert!((report.object_nines - 3.0).abs() < 0.01 && report.line().contains("losing one host"));
     assert_eq!(what_if(&one_host, &["host_afr=0", "latent=0"]).object_nines.floor(), 10.0);
     beats(&mut one_host).for_each(|beat| beat.file_system = 7);
     assert!(what_if(&one_host, &[]).object_nines < 2.0);

@@ -190,7 +190,9 @@ async fn create_or_join(config: &HostConfig, formation: &Formation) -> Result<()
 /// The host's key and certificate request, which outlast a restart between admission and its answer.
 fn join_key(config: &HostConfig) -> Result<(Vec<u8>, Vec<u8>), SystemError> {
     let file = config.data.join(JOIN_KEY);
-    if let Some(kept) = std::fs::read(&file).ok().and_then(|bytes| codec::decode("a join key", &bytes).ok()) {
+    if let Some(kept) = std::fs::read(&file).ok().and_then(|bytes| {
+        codec::decode("the private key that this host saved for joining the cluster", &bytes).ok()
+    }) {
         return Ok(kept);
     }
     let new = authority::request()?;
@@ -221,7 +223,7 @@ async fn ask(tls: &Tls, address: &str, (formation, first): (&Formation, &str), r
             Answer::New
         }
         Ok(_) => Answer::Failed(
-            "the host at this address has a different `advertise`, cluster secret or first entry in `members`"
+            "the host at this address is configured differently: its `advertise` must be this address, and the cluster secret and the first entry of `members` must be the same on all hosts"
                 .to_owned(),
         ),
         Err(NetError::Failed(failure))

@@ -73,7 +73,9 @@ impl Writer {
                 let create = Command::CreateBucket { name: BUCKET.to_owned(), domain: DOMAIN, chunker };
                 let made = meta.request(Request::idempotent(create)).await?.accepted()?;
                 let Outcome::Bucket(id) = made else {
-                    return Err(EngineError::Archive("the archive's bucket cannot be created"));
+                    return Err(EngineError::Archive(
+                        "cannot create the internal bucket that stores the metadata archive",
+                    ));
                 };
                 id
             }

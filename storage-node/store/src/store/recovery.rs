@@ -93,7 +93,10 @@ impl<D: Disk, S: Store> ShardStore<D, S> {
             let pg = key.get(1..).and_then(|pg| Some(PgId(u32::from_be_bytes(pg.try_into().ok()?))));
             let epoch = value.as_slice().try_into().ok().map(|epoch| Epoch(u64::from_be_bytes(epoch)));
             let (Some(pg), Some(epoch)) = (pg, epoch) else {
-                return Err(KvError::Storage("an epoch's record is damaged".to_owned()).into());
+                return Err(KvError::Storage(
+                    "a placement group's record in the device's index is damaged".to_owned(),
+                )
+                .into());
             };
             epochs.insert(pg, epoch);
         }
