@@ -31,7 +31,8 @@ function describe(action: Element): string | undefined {
 const KIND: RuleKind = {
   setting: 'lifecycle',
   title: 'Lifecycle rules',
-  description: 'Delete objects, old versions and unfinished uploads by age. The rules run every hour, or at least once a day in a large bucket.',
+  description:
+    'Delete objects, old versions and unfinished uploads by age. The rules run every hour, or at least once a day in a large bucket.',
   root: 'LifecycleConfiguration',
   columns: [
     ...RULE_COLUMNS,
