@@ -299,8 +299,11 @@ async fn send_over(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     request: Request<Body>,
 ) -> Result<(StatusCode, Bytes), AdminError> {
-    let failed =
-        |error: hyper::Error| unreachable(format!("the connection to the admin API failed: {error}"));
+    let failed = |error: hyper::Error| {
+        unreachable(format!(
+            "the connection to the admin API failed ({error}): check that the address is that of a member's admin port"
+        ))
+    };
     let (mut sender, connection) =
         hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.map_err(failed)?;
     let driver = tokio::spawn(connection);

@@ -60,7 +60,10 @@ impl Admin {
         };
         let roles: Option<Roles> = order.roles.iter().map(role).collect();
         let Some(roles) = roles.filter(|roles| *roles != Roles::NONE) else {
-            return fail(Code::InvalidRequest, "choose from the roles meta, storage and gateway");
+            return fail(
+                Code::InvalidRequest,
+                "choose from the roles meta, storage and gateway. A token for the role operator needs --operator or --data",
+            );
         };
         let ttl = order.ttl_ms.map_or(TOKEN_LIFETIME, Duration::from_millis);
         // A longer token could outlive the admin token or the role that created it by years.

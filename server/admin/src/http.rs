@@ -148,7 +148,8 @@ async fn authenticate(
             .into_response();
     }
     request.extensions_mut().insert(origin.clone());
-    if recording::is_read(&request) {
+    // The time limit must end a long `apply`, because the token is checked only here.
+    if !recording::is_recorded(&request) {
         return next.run(request).await;
     }
     // A change runs in its own task, so that it is finished and recorded even if the caller stops waiting.

@@ -52,8 +52,7 @@ impl Admin {
     /// The record of a valid admin token.
     pub async fn authenticate(&self, secret: Option<&str>) -> Result<AdminToken, AdminError> {
         let refused = || {
-            let text =
-                "the admin token is missing, unknown or expired: create one with \"holdfast admin create\"";
+            let text = "the admin token is missing, unknown, revoked or expired: create one with \"holdfast admin create\"";
             AdminError::new(Code::Unauthenticated, text)
         };
         let (member, secret) = self.member.as_ref().zip(secret).ok_or_else(refused)?;

@@ -7,7 +7,7 @@ Examples:
   holdfast server --config holdfast.toml      Start a server from a configuration file
   holdfast status --operator ./operator       Show the health of a cluster
 
-The commands from status to durability, and apply, need the operator identity or the data directory.
+Administration commands reach the server with --data DIR, --operator DIR or --admin URL.
 The manual starts at docs/README.md.";
 
 pub const DEV: &str = "\

@@ -17,6 +17,9 @@ use utoipa::{
 /// The longest explanation of a malformed request that is passed on.
 const TEXT_MAX: usize = 64 << 10;
 
+/// How axum begins its explanation of a body with wrong fields.
+const AXUM_JSON_ERROR: &str = "Failed to deserialize the JSON body into the target type";
+
 /// The body of every error response.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Problem {
@@ -64,7 +67,7 @@ pub fn decode(status: StatusCode, body: &[u8]) -> AdminError {
         let code = if status == StatusCode::NOT_FOUND { Code::UnknownRoute } else { Code::InvalidRequest };
         return AdminError::new(
             code,
-            "the admin API has no such route: check the request, or upgrade the server",
+            "the admin API has no such route: check the method and the path. For a server of an earlier release, run the command with --operator",
         );
     }
     let problem: Value = serde_json::from_slice(body).unwrap_or_default();
@@ -72,7 +75,10 @@ pub fn decode(status: StatusCode, body: &[u8]) -> AdminError {
     match problem["error"].as_str() {
         Some(message) => AdminError::new(code, message),
         None if body.is_empty() => AdminError::new(code, status.to_string()),
-        None => AdminError::new(code, String::from_utf8_lossy(body)),
+        None => AdminError::new(
+            code,
+            String::from_utf8_lossy(body).replace(AXUM_JSON_ERROR, "invalid request body"),
+        ),
     }
 }
 

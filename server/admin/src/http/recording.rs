@@ -64,6 +64,11 @@ pub fn is_read(request: &Request) -> bool {
     request.method().is_safe() || request.uri().path() == "/v1/policy-check"
 }
 
+/// Whether [`record`] makes an entry for a request.
+pub fn is_recorded(request: &Request) -> bool {
+    !is_read(request) && !SELF_RECORDING.contains(&request.uri().path())
+}
+
 /// Has `serve` answer a request, and records it unless it is a read.
 pub async fn record<F: Future<Output = Response>>(
     meta: &Meta,
@@ -71,7 +76,7 @@ pub async fn record<F: Future<Output = Response>>(
     request: Request,
     serve: impl FnOnce(Request) -> F,
 ) -> Response {
-    if is_read(&request) || SELF_RECORDING.contains(&request.uri().path()) {
+    if !is_recorded(&request) {
         return serve(request).await;
     }
     let (head, body) = request.into_parts();
