@@ -302,15 +302,19 @@ fn operator_commands_work_with_data_operator_and_admin() {
     let actors = added.map(|entry| entry["actor"].as_str().and_then(|actor| actor.split(':').next()));
     assert_eq!(Vec::from_iter(actors.flatten()), ["token", "operator", "uid"], "{log}");
 
-    for command in ["admin list", "admin create another", "cluster recovery-key"] {
+    // The recovery key belongs beside the operator identity, which this member does not have.
+    for (command, with_data) in [("admin list", 0), ("admin create another", 0), ("cluster recovery-key", 1)]
+    {
         let [by_data, by_operator, by_admin] = ways.map(|way| run(way, command));
         assert_eq!(
             [by_data.0, by_operator.0, by_admin.0],
-            [Some(0), Some(0), Some(1)],
+            [Some(with_data), Some(0), Some(1)],
             "{command}: {by_data:?}"
         );
         assert!(by_admin.2.contains("an admin token cannot run"), "{by_admin:?}");
     }
+
+    assert!(!Path::new(&data).join("recovery.key").exists());
 
     cluster.script("kill", &["storage-1"]);
     eventually("the stopped host may rejoin", || run(ways[2], "node rejoin storage-1").0 == Some(0));
