@@ -19,10 +19,9 @@ TEST_CARGO = $(DEBUG_CARGO)
 BIN_DIR = target/debug
 FUZZ_SECONDS = 60
 TESTED = $(REGULAR)
-NEXTEST_TIER = $(if $(FILTER),--profile all)
-WEB_TIER = $(if $(FILTER),,--grep-invert @long)
 # The regular tests wait much of the time, so more of them run at once than there are cores.
-export NEXTEST_TEST_THREADS ?= $(shell echo $$(($$(nproc) + 2)))
+NEXTEST_TIER = --test-threads $$(($$(nproc) + 2)) $(if $(FILTER),--profile all)
+WEB_TIER = $(if $(FILTER),,--grep-invert @long)
 DEPLOY_TIER = $(if $(FILTER),,-m 'not long')
 endif
 WITH_PROGRAMS = export HOLDFAST_BIN_DIR="$(abspath $(or $(HOLDFAST_BIN_DIR),$(BIN_DIR)))"
