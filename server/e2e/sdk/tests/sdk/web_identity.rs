@@ -16,10 +16,13 @@ fn assume_role(address: &str, root: &Client) {
     };
     let url = format!("http://{}", provider.address);
     iam(&[("Action", "CreateOpenIDConnectProvider"), ("Url", &url), ("ClientIDList.member.1", "builds")]);
-    let principal = format!("arn:aws:iam::000000000000:oidc-provider/{}", provider.address);
-    let trust = json!({"Statement": [
-        {"Effect": "Allow", "Action": "sts:AssumeRoleWithWebIdentity", "Principal": {"Federated": principal}}
-    ]});
+    let name = provider.address;
+    let trust = json!({"Statement": [{
+        "Effect": "Allow",
+        "Action": "sts:AssumeRoleWithWebIdentity",
+        "Principal": {"Federated": format!("arn:aws:iam::000000000000:oidc-provider/{name}")},
+        "Condition": {"StringEquals": {format!("{name}:sub"): "repo:main", format!("{name}:aud"): "builds"}},
+    }]});
     iam(&[
         ("Action", "CreateRole"),
         ("RoleName", "builder"),
