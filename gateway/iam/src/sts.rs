@@ -8,7 +8,7 @@ use super::{
 };
 use holdfast_gateway_common::{Peer, clock::rfc3339_s};
 use holdfast_gateway_identity::{
-    Global, Identities, OWNER_ACCOUNT, Principal, PrincipalKind, Who,
+    Global, Identities, IdentityError, OWNER_ACCOUNT, Principal, PrincipalKind, Who,
     iam::Role,
     session::{self, Holder, Limit, Temporary},
 };
@@ -372,7 +372,12 @@ impl Iam {
             claims: Some((super::actions::provider_name(&provider.url), &claims)),
             global: Global { who: &Who::Anonymous, peer: Some(peer), now_ms },
         };
-        let granted = granted(&self.identities.directory.now(), &asked, &claims.sub, |_, _| true)?;
+        // This request is unsigned, so nothing has yet brought the cached roles and providers up to date.
+        let identities = self.identities.directory.refresh(u64::MAX).await.map_err(IdentityError::from)?;
+        if self.provider(&account, issuer).await?.is_none() {
+            return Err(bad(format!("No OpenIDConnect provider found for {issuer}")));
+        }
+        let granted = granted(&identities, &asked, &claims.sub, |_, _| true)?;
         let actor = format!("oidc:{}:{}", super::actions::provider_name(&provider.url), claims.sub);
         let action = super::audit::describe_as(AuditClass::User, &actor, peer, "sts", params);
         self.audited(action, self.assumed(granted, Some(&claims), now_ms)).await

@@ -133,6 +133,16 @@ fn assume_with_tokens(address: &str, client: &Client) -> Vec<String> {
     let (status, text) = assume(&provider.token(|claims| claims["sub"] = "user:eve".into()));
     assert_eq!((status, between(&text, "Code")), (403, "AccessDenied"));
     let (_, again) = assume(&provider.token(|_| {}));
+
+    // A change counts for the very next request.
+    let nobody = json!({"Statement": [{"Effect": "Allow", "Action": "sts:AssumeRole",
+        "Principal": {"AWS": "arn:aws:iam::000000000000:root"}}]});
+    iam(&[
+        ("Action", "UpdateAssumeRolePolicy"),
+        ("RoleName", "builder"),
+        ("PolicyDocument", &nobody.to_string()),
+    ]);
+    assert_eq!(assume(&provider.token(|_| {})).0, 403);
     vec![token.to_owned(), between(&again, "SecretAccessKey").to_owned()]
 }
 
