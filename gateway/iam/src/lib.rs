@@ -12,7 +12,7 @@ use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use holdfast_gateway_common::{Peer, clock::unix_ms};
 use holdfast_gateway_identity::{
-    AuthenticationError, Authenticator, Global, OWNER_ACCOUNT, PrincipalKind, Who,
+    AuthenticationError, Authenticator, Global, Identities, OWNER_ACCOUNT, PrincipalKind, Who,
     change::{IdentityError, change},
     iam::Provider,
 };
@@ -317,21 +317,21 @@ impl Iam {
         done.await
     }
 
-    /// The provider that an issuer is, of the account or of the system's owner's, and whose it is.
+    /// [`find_provider`] in the cached identities, which are read again if the issuer is unknown.
     async fn provider(&self, account: &str, issuer: &str) -> Result<Option<(String, Provider)>, Refusal> {
-        let find = || {
-            let known = self.identities.directory.now();
-            let of = |owner: &str| {
-                let ours = known.providers.iter().filter(|(of, _)| of == owner);
-                ours.map(|(_, provider)| provider).find(|provider| provider.url == issuer).cloned()
-            };
-            [account, OWNER_ACCOUNT].into_iter().find_map(|owner| Some((owner.to_owned(), of(owner)?)))
-        };
+        let find = || find_provider(&self.identities.directory.now(), account, issuer);
         if find().is_none() {
             self.identities.directory.look_again().await.map_err(IdentityError::from)?;
         }
         Ok(find())
     }
+}
+
+/// The provider with this issuer, and its account: `account`, or else the system's owner.
+fn find_provider(identities: &Identities, account: &str, issuer: &str) -> Option<(String, Provider)> {
+    [account, OWNER_ACCOUNT].into_iter().find_map(|owner| {
+        identities.providers.iter().find(|(of, provider)| of == owner && provider.url == issuer).cloned()
+    })
 }
 
 /// Whether a request is for these interfaces.

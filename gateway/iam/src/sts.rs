@@ -4,6 +4,7 @@ use super::{
     Iam,
     actions::{Params, check_policy, tags_in},
     answer::{Refusal, Xml},
+    find_provider,
     oidc::{Claims, claimed_issuer},
 };
 use holdfast_gateway_common::{Peer, clock::rfc3339_s};
@@ -338,9 +339,8 @@ impl Iam {
             claimed_issuer(token).ok_or_else(|| bad("The token is not a valid JSON Web Token".to_owned()))?;
         let issuer = issuer.trim_end_matches('/');
         let account = role_arn.split(':').nth(4).unwrap_or_default();
-        let found = self.provider(account, issuer).await?;
-        let (account, provider) =
-            found.ok_or_else(|| bad(format!("No OpenIDConnect provider found for {issuer}")))?;
+        let no_provider = || bad(format!("No OpenIDConnect provider found for {issuer}"));
+        let (account, provider) = self.provider(account, issuer).await?.ok_or_else(no_provider)?;
         // What gateways ask without encryption, the system's owner answers for.
         if account != OWNER_ACCOUNT && !provider.url.starts_with("https://") {
             return Err(bad("The identity provider's URL must begin with https://".to_owned()));
@@ -374,8 +374,11 @@ impl Iam {
         };
         // This request is unsigned, so nothing has yet brought the cached roles and providers up to date.
         let identities = self.identities.directory.refresh(u64::MAX).await.map_err(IdentityError::from)?;
-        if self.provider(&account, issuer).await?.is_none() {
-            return Err(bad(format!("No OpenIDConnect provider found for {issuer}")));
+        let (_, newest) = find_provider(&identities, &account, issuer)
+            .filter(|(of, _)| *of == account)
+            .ok_or_else(no_provider)?;
+        if !claims.aud.iter().any(|audience| newest.client_ids.contains(audience)) {
+            return Err(bad("The token's audience is not a client ID of the provider".to_owned()));
         }
         let granted = granted(&identities, &asked, &claims.sub, |_, _| true)?;
         let actor = format!("oidc:{}:{}", super::actions::provider_name(&provider.url), claims.sub);

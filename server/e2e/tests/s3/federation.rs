@@ -135,6 +135,14 @@ fn assume_with_tokens(address: &str, client: &Client) -> Vec<String> {
     let (_, again) = assume(&provider.token(|_| {}));
 
     // A change counts for the very next request.
+    let arn = format!("arn:aws:iam::000000000000:oidc-provider/{name}");
+    let change_client =
+        |action| iam(&[("Action", action), ("OpenIDConnectProviderArn", &arn), ("ClientID", "builds")]);
+    change_client("RemoveClientIDFromOpenIDConnectProvider");
+    let (status, text) = assume(&provider.token(|_| {}));
+    assert_eq!((status, between(&text, "Code")), (400, "InvalidIdentityToken"));
+    change_client("AddClientIDToOpenIDConnectProvider");
+    assert_eq!(assume(&provider.token(|_| {})).0, 200);
     let nobody = json!({"Statement": [{"Effect": "Allow", "Action": "sts:AssumeRole",
         "Principal": {"AWS": "arn:aws:iam::000000000000:root"}}]});
     iam(&[
