@@ -46,41 +46,23 @@ pub enum CreateError {
     Engine(#[from] EngineError),
 }
 
+/// Who sends the command to the metadata service.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Sender {
+    /// With a request ID, a command that is resent after a lost reply succeeds. Without one it fails with
+    /// [`CreateError::Exists`].
+    Gateway(Option<RequestId>),
+    /// A metadata member or the operator identity, which may send only `MakeBucket`.
+    Administrator,
+}
+
 /// Validates and creates a bucket.
 ///
-/// With a `request_id`, a command that is resent after a lost reply succeeds. Without one it fails with
-/// [`CreateError::Exists`].
-///
 /// # Errors
 /// See [`CreateError`].
-pub async fn create_bucket(
-    meta: &Meta,
-    new: NewBucket,
-    request_id: Option<RequestId>,
-) -> Result<(), CreateError> {
+pub async fn create_bucket(meta: &Meta, new: NewBucket, sender: Sender) -> Result<(), CreateError> {
     let (name, chunker) = (new.name.clone(), new.chunker);
-    submit(meta, name, chunker, Request { id: request_id, command: new.into_command()? }).await
-}
-
-/// [`create_bucket`] for a metadata member or the operator identity, which may send only `MakeBucket`.
-///
-/// # Errors
-/// See [`CreateError`].
-pub async fn create_bucket_as_administrator(meta: &Meta, new: NewBucket) -> Result<(), CreateError> {
-    let NewBucket { name, chunker, config } = new;
-    let command = Command::MakeBucket { name: name.clone(), domain: PoolId::FIRST.domain(), chunker, config };
-    if !is_valid_name(&name) {
-        return Err(CreateError::InvalidName);
-    }
-    submit(meta, name, chunker, Request::idempotent(command)).await
-}
-
-async fn submit(
-    meta: &Meta,
-    name: String,
-    chunker: ChunkerProfile,
-    request: Request,
-) -> Result<(), CreateError> {
+    let request = new.into_request(sender)?;
     if !supports_chunker(meta, chunker).await? {
         return Err(CreateError::NeedsUpgrade);
     }
@@ -97,18 +79,23 @@ impl NewBucket {
         Self { name, chunker: ChunkerProfile::V1, config }
     }
 
-    fn into_command(self) -> Result<Command, CreateError> {
+    fn into_request(self, sender: Sender) -> Result<Request, CreateError> {
         let Self { name, chunker, config } = self;
         if !is_valid_name(&name) {
             return Err(CreateError::InvalidName);
         }
         let domain = PoolId::FIRST.domain();
         // Every cluster version accepts `CreateBucket`.
-        Ok(if config == BucketConfig::default() {
+        let command = if sender != Sender::Administrator && config == BucketConfig::default() {
             Command::CreateBucket { name, domain, chunker }
         } else {
             Command::MakeBucket { name, domain, chunker, config }
-        })
+        };
+        let id = match sender {
+            Sender::Gateway(id) => id,
+            Sender::Administrator => None,
+        };
+        Ok(Request { id, command })
     }
 }
 
@@ -135,7 +122,9 @@ mod tests {
     use super::*;
 
     fn command(name: &str, config: BucketConfig) -> Result<Command, CreateError> {
-        NewBucket::new(name.to_owned(), config).into_command()
+        NewBucket::new(name.to_owned(), config)
+            .into_request(Sender::Gateway(None))
+            .map(|request| request.command)
     }
 
     #[test]

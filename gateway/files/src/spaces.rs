@@ -4,7 +4,7 @@ use crate::{Caller, Files, Role, Space, fail};
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
     Action, AuthContext, ErrorKind, Result, buckets,
-    create::{CreateError, NewBucket, create_bucket},
+    create::{CreateError, NewBucket, Sender, create_bucket},
     encryption::BY_SYSTEM,
     lifecycle::{KEPT_MAX, SPACING},
 };
@@ -135,7 +135,7 @@ pub async fn create_first_space(meta: &Meta, user: &str) {
     let stem = stem.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
     for name in [stem.clone(), format!("{stem}-files")] {
         let config = NewSpace::named(name.clone()).config(user.to_owned());
-        if create_bucket(meta, NewBucket::new(name, config), None).await.is_ok() {
+        if create_bucket(meta, NewBucket::new(name, config), Sender::Gateway(None)).await.is_ok() {
             return;
         }
     }
@@ -228,7 +228,9 @@ impl Files {
         }
         let bucket = NewBucket::new(new.name.clone(), new.config(owner));
         let engine = &self.gateway().engine;
-        match create_bucket(engine.meta(), bucket, Some(engine.new_request_id().await?)).await {
+        match create_bucket(engine.meta(), bucket, Sender::Gateway(Some(engine.new_request_id().await?)))
+            .await
+        {
             Err(CreateError::Exists(name)) => {
                 fail(ErrorKind::Exists, format!("a space named {name} already exists: choose another name"))
             }

@@ -147,7 +147,7 @@ pub async fn create_bucket(
     }
     let new = NewBucket { name: name.clone(), chunker: wanted_chunker.unwrap_or(ChunkerProfile::V1), config };
     let request_id = door.engine.new_request_id().await.map_err(error::engine)?;
-    match create::create_bucket(door.engine.meta(), new, Some(request_id)).await {
+    match create::create_bucket(door.engine.meta(), new, create::Sender::Gateway(Some(request_id))).await {
         Ok(()) => Ok(created(&name)),
         Err(CreateError::Exists(_)) => {
             let (view, _) = door.look(&name, None).await?;

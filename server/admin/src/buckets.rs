@@ -241,11 +241,8 @@ impl Admin {
         if new.versioning || new.object_lock {
             config.versioning = Versioning::Enabled;
         }
-        create::create_bucket_as_administrator(
-            &meta,
-            create::NewBucket { name: new.name.clone(), chunker, config },
-        )
-        .await?;
+        let bucket = create::NewBucket { name: new.name.clone(), chunker, config };
+        create::create_bucket(&meta, bucket, create::Sender::Administrator).await?;
         show(&meta, &new.name).await
     }
 

@@ -2,7 +2,7 @@
 
 use crate::{AdminError, Code, submit};
 use holdfast_core::{chunker::ChunkerProfile, text::in_one_line};
-use holdfast_gateway_bucket::create::{NewBucket, create_bucket_as_administrator};
+use holdfast_gateway_bucket::create::{NewBucket, Sender, create_bucket};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{
     administrators,
@@ -110,11 +110,8 @@ impl Step {
             }
             Self::DeleteKey => change::delete_key(meta, name).await?,
             Self::CreateBucket(config, chunker) => {
-                create_bucket_as_administrator(
-                    meta,
-                    NewBucket { name: name.to_owned(), chunker: *chunker, config: config.clone() },
-                )
-                .await?;
+                let bucket = NewBucket { name: name.to_owned(), chunker: *chunker, config: config.clone() };
+                create_bucket(meta, bucket, Sender::Administrator).await?;
             }
             Self::ConfigureBucket(change) => {
                 let bucket = meta.ask(BucketNamed { name: name.to_owned() }).await?;
