@@ -7,7 +7,7 @@ use crate::{
 };
 use futures::future::join_all;
 use holdfast_client_engine::{
-    engine::Keep,
+    engine::{HELD, Keep},
     error::{Result, at, plain},
     question::{Question, QuestionKind},
     system::Names,
@@ -73,13 +73,11 @@ pub struct Shown {
     pub answered: u64,
 }
 
-/// How a daemon that does not send `held` words the problem of such a file.
-const HELD_IN_OLDER_DAEMON: &str = "both sides changed it: \"hf conflicts resolve\"";
-
 impl Shown {
     /// Whether a file was changed on both sides and waits for `hf conflicts resolve`.
     pub fn is_held(&self, path: &str) -> bool {
-        self.held.contains(path) || self.problems.get(path).is_some_and(|why| why == HELD_IN_OLDER_DAEMON)
+        // An older daemon sends only the problem's text.
+        self.held.contains(path) || self.problems.get(path).is_some_and(|why| why == HELD)
     }
 
     /// Whether the folder asks before it syncs with a different space of the same name.

@@ -55,7 +55,7 @@ mod under_way;
 mod vain;
 
 use age::recognize;
-pub use conflicts::Keep;
+pub use conflicts::{HELD, Keep};
 pub use dirty::{Called, Dirty, ITSELF};
 use left::bring_back;
 pub use left::recover_all;
