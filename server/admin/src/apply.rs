@@ -52,11 +52,20 @@ pub struct Applied {
 impl Admin {
     /// Makes the cluster match a state. A conflict changes nothing. If a change fails, the earlier ones stay.
     pub async fn apply(&self, origin: &Origin, request: ApplyRequest) -> Result<Applied, AdminError> {
-        let (meta, state) = (self.metadata(), State::try_from(request.state)?);
-        let plan = plan(&meta, &state, &request.prune).await?;
-        for planned in plan.steps.iter().filter(|planned| planned.step.ends_console_access()) {
-            refuse_lockout(origin, &planned.change.target)?;
-        }
+        let meta = self.metadata();
+        let checked = async {
+            let plan = plan(&meta, &State::try_from(request.state)?, &request.prune).await?;
+            for planned in plan.steps.iter().filter(|planned| planned.step.ends_console_access()) {
+                refuse_lockout(origin, &planned.change.target)?;
+            }
+            Ok(plan)
+        };
+        let plan = match checked.await {
+            Err(error) if !request.dry_run => {
+                return Err(origin.record_refusal(&meta, "state.apply", error).await);
+            }
+            checked => checked?,
+        };
         if !request.dry_run {
             let mut made = String::new();
             let result =

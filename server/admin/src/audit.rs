@@ -27,6 +27,14 @@ impl Origin {
     pub fn action(&self, name: &str) -> Action {
         Action::new(AuditClass::Admin, &self.actor, &self.source, name)
     }
+
+    /// Records that a request was refused before it changed anything, and returns `error`.
+    pub(crate) async fn record_refusal(&self, meta: &Meta, name: &str, error: AdminError) -> AdminError {
+        // The message stays out of the log, because it can quote a part of the request.
+        let refusal = async { Err::<(), _>("refused without changes") };
+        let _refused_either_way = meta.audited(self.action(name), refusal, |text| (*text).to_owned()).await;
+        error
+    }
 }
 
 /// One recorded action.

@@ -68,13 +68,12 @@ impl Admin {
         origin: &Origin,
         request: ImportRequest,
     ) -> Result<Imported, AdminError> {
-        let zip = STANDARD
-            .decode(&request.export)
-            .map_err(|_| AdminError::invalid("`export` must be in Base64"))?;
-        let export = tokio::task::spawn_blocking(move || Export::read(&zip))
-            .await
-            .map_err(|error| AdminError::new(Code::Internal, error.to_string()))?
-            .map_err(AdminError::invalid)?;
+        let export = match read_export(request.export).await {
+            Err(error) if matches!(request.mode, ImportMode::Copy) => {
+                return Err(origin.record_refusal(&self.metadata(), "user.migrate", error).await);
+            }
+            read => read?,
+        };
         let (sender, problems) = mpsc::channel();
         let report = Report::new(move |found| {
             let _receiver_outlives_the_import =
@@ -98,4 +97,12 @@ impl Admin {
         }
         Ok(Imported { identities: report.totals().identities, problems: problems.try_iter().collect() })
     }
+}
+
+async fn read_export(base64: String) -> Result<Export, AdminError> {
+    let zip = STANDARD.decode(base64).map_err(|_| AdminError::invalid("`export` must be in Base64"))?;
+    tokio::task::spawn_blocking(move || Export::read(&zip))
+        .await
+        .map_err(|error| AdminError::new(Code::Internal, error.to_string()))?
+        .map_err(AdminError::invalid)
 }

@@ -88,5 +88,8 @@ async fn an_invalid_or_conflicting_state_changes_nothing() {
         state["policies"] = json!({ "first-change": READ });
         assert_eq!(code(apply(&service, "user:app", json!({ "state": state })).await), expected, "{state}");
     }
-    assert_eq!(service.audit_log().await.len(), entries);
+    let log = service.audit_log().await;
+    let refusals =
+        log.iter().filter(|entry| entry["action"] == "state.apply" && entry["result"] == "failed").count();
+    assert_eq!((refusals, log.len()), (7, entries + 7));
 }
