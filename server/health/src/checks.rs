@@ -193,6 +193,14 @@ impl<'a> Checks<'a> {
         }
         let beat = self.live.beat(id)?;
         let grow = "delete data, or add a disk with `holdfast device add HOST DIR`";
+        // A host reports a size of 0 if it cannot read the size, and the device then takes no data.
+        if beat.nearly_full && beat.total == 0 {
+            return reason(
+                Code::DeviceDown,
+                "does not report its free space",
+                "check the mount and the host's log",
+            );
+        }
         if beat.nearly_full {
             return reason(Code::DeviceFull, "is full and takes no new data", grow);
         }

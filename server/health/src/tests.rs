@@ -83,6 +83,19 @@ fn a_loss_is_judged_by_quorum_reads_and_writes() {
 }
 
 #[test]
+fn a_device_that_cannot_report_its_size_is_not_called_full() {
+    let mut facts = cluster(3, 2, "4+2", FailureDomain::Node);
+    for (total, expected, wrong) in
+        [(1000, Code::DeviceFull, Code::DeviceDown), (0, Code::DeviceDown, Code::DeviceFull)]
+    {
+        let beat = facts.heartbeats.devices[0].beat.as_mut().unwrap();
+        (beat.nearly_full, beat.total, beat.free) = (true, total, 0);
+        let codes = codes(&facts);
+        assert!(codes.contains(&expected) && !codes.contains(&wrong), "{codes:?}");
+    }
+}
+
+#[test]
 fn upgrades_pauses_and_expiring_certificates_warn_but_stay_healthy() {
     let mut facts = cluster(3, 2, "3+3", FailureDomain::Node);
     let certificate =
