@@ -24,10 +24,10 @@ pub async fn connect(url: &str, authority: Option<&str>) -> Result<TlsStream<Tcp
     let address = address.filter(|address| address.contains(':'));
     let address = address.ok_or_else(|| format!("{url} is not https://HOST:PORT"))?;
     let mut roots = RootCertStore::empty();
-    let certificate = pem::parse(pem).map_err(|error| format!("invalid CA certificate: {error}"))?;
-    roots
-        .add(CertificateDer::from(certificate.into_contents()))
-        .map_err(|error| format!("invalid CA certificate: {error}"))?;
+    let certificate = pem::parse(pem).ok().map(|pem| CertificateDer::from(pem.into_contents()));
+    certificate
+        .and_then(|certificate| roots.add(certificate).ok())
+        .ok_or("the file of --ca holds no PEM certificate: use ca.pem in the operator directory")?;
     let config = ClientConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&TLS13])
         .map_err(|error| error.to_string())?

@@ -13,7 +13,7 @@ pub use apply::ApplyArgs;
 pub use audit::AuditCommand;
 pub use health::{HealthCommand, MaintenanceCommand, ObjectCommand, PageArgs};
 pub use migrate::MigrateArgs;
-pub use server::{ServerOptions, command_line, parse, subcommand};
+pub use server::{ServerOptions, command_line, parse, subcommand, with_server_options_last};
 pub use tools::ToolCommand;
 pub use users::{
     ConsoleRole, KeyCommand, KmsCommand, KmsKeyCommand, PolicyCommand, RemoteCommand, UserCommand,

@@ -5,6 +5,7 @@ mod operator;
 mod tools;
 
 use args::{Command, FoundCommand, OperatorArgs, OperatorCommand, ServerOptions, TokenCommand};
+use clap::parser::ValueSource;
 use holdfast_server_admin::client::TargetOptions;
 use holdfast_server_config as config;
 use holdfast_server_config::{Config, host::HostConfig};
@@ -27,12 +28,15 @@ fn main() -> ExitCode {
     let mut files = rustix::process::getrlimit(rustix::process::Resource::Nofile);
     files.current = files.maximum;
     let _as_it_was = rustix::process::setrlimit(rustix::process::Resource::Nofile, files);
-    let matches = args::command_line().get_matches();
+    let matches = args::command_line().get_matches_from(args::with_server_options_last(std::env::args_os()));
     let (args, server) = args::parse(&matches).unwrap_or_else(|error| error.exit());
     logging::init();
     let _traces = matches!(args.command, Command::Dev(_) | Command::Server(_)).then(traces::start);
     let OperatorArgs { operator, json } = args.operator;
     let ServerOptions { data, admin, token, ca } = server;
+    if data.is_some() && matches.value_source("operator") == Some(ValueSource::CommandLine) {
+        eprintln!("holdfast: --operator is ignored, because --data names the server");
+    }
     let target = TargetOptions { data, admin, token, ca, operator: operator.clone() };
     match args.command {
         Command::Dev(dev) => with(Config::from_dev(*dev), async |config| single::run(config, None).await),

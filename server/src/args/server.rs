@@ -2,7 +2,7 @@
 
 use super::{Args, OperatorCommand, UsersCommand};
 use clap::{ArgMatches, Args as _, CommandFactory, FromArgMatches, Subcommand};
-use std::path::PathBuf;
+use std::{ffi::OsString, path::PathBuf};
 
 #[derive(Debug, Default, clap::Args)]
 pub struct ServerOptions {
@@ -45,6 +45,22 @@ pub fn command_line() -> clap::Command {
     add_server_options(Args::command(), &[])
 }
 
+/// Moves server options from before the command to after it, where the parser expects them.
+pub fn with_server_options_last(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
+    let mut rest = arguments.into_iter().peekable();
+    let (mut kept, mut moved) = (Vec::from_iter(rest.next()), Vec::new());
+    while let Some(option) = rest.next_if(|word| word != "--" && word.as_encoded_bytes().starts_with(b"--")) {
+        let text = option.to_string_lossy().into_owned();
+        let is_server_option = |name| ["--data", "--admin", "--token", "--ca"].contains(&name);
+        let value = if text == "--operator" || is_server_option(text.as_str()) { rest.next() } else { None };
+        let name = text.split('=').next().unwrap_or_default();
+        (if is_server_option(name) { &mut moved } else { &mut kept })
+            .extend([option].into_iter().chain(value));
+    }
+    kept.extend(std::iter::from_fn(|| rest.next_if(|word| word != "--")));
+    kept.into_iter().chain(moved).chain(rest).collect()
+}
+
 /// The words of the subcommands, and the arguments of the last one.
 pub fn subcommand(mut matches: &ArgMatches) -> (Vec<&str>, &ArgMatches) {
     let mut words = Vec::new();
@@ -61,4 +77,24 @@ pub fn parse(matches: &ArgMatches) -> Result<(Args, ServerOptions), clap::Error>
     let (words, last) = subcommand(matches);
     let server = calls_server(&words).then(|| ServerOptions::from_arg_matches(last)).transpose()?;
     Ok((Args::from_arg_matches(matches)?, server.unwrap_or_default()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn server_options_may_stand_before_or_after_the_command() {
+        for line in [
+            "holdfast user list --data d",
+            "holdfast --data d user list",
+            "holdfast --data=d --json status",
+            "holdfast --operator o --data d cluster token create --role meta",
+            "holdfast --data d user delete -- -name",
+        ] {
+            let arguments = with_server_options_last(line.split(' ').map(OsString::from));
+            let matches = command_line().try_get_matches_from(arguments).expect(line);
+            assert_eq!(parse(&matches).expect(line).1.data, Some(PathBuf::from("d")), "{line}");
+        }
+    }
 }
