@@ -3,29 +3,32 @@
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help run setup setup-test rocksdb web build programs build-tests dist windows check-cross \
-	test test-all test-rust test-sdk test-web test-deploy quick lint lint-all lint-format lint-rust lint-web lint-scripts deny \
+	test test-all test-rust test-sim test-sdk test-web test-deploy quick lint lint-format lint-rust lint-web lint-scripts deny \
 	sim torment scale chaos fuzz bench bench-web bench-peers bench-scale
 
-# `make test` runs the regular tests in the incremental profile. `make test-all` sets TIER=all: every test, with release builds.
+# `make test` runs the regular tests against debug programs. `make test-all` sets TIER=all: every test, against release programs.
+# Both compile the tests themselves in the incremental profile.
 TIER ?= regular
 ifeq ($(TIER),all)
-TEST_CARGO = $(CARGO)
-PROFILE = --release
 BIN_DIR = target/release
-NEXTEST_TIER = --profile all
+PROGRAMS_TARGET = build
+TEST_TARGETS = --bins --tests --test sdk --bench '*'
+# `make test-sim` runs the simulators with all seeds, which needs optimization.
+NEXTEST_TIER = --profile all $(if $(FILTER),,-E 'not ($(SIMULATORS))')
 FUZZ_SECONDS = 5
 else
-TEST_CARGO = $(DEBUG_CARGO)
 BIN_DIR = target/debug
-FUZZ_SECONDS = 60
-TESTED = $(REGULAR)
+PROGRAMS_TARGET = programs
+TESTED = --exclude holdfast-chaos-tests-peers --exclude holdfast-chaos-tests-scale
+TEST_TARGETS = --bins --tests
 # The regular tests wait much of the time, so more of them run at once than there are cores.
 NEXTEST_TIER = --test-threads $$(($$(nproc) + 2)) $(if $(FILTER),--profile all)
 WEB_TIER = $(if $(FILTER),,--grep-invert @long)
 DEPLOY_TIER = $(if $(FILTER),,-m 'not long')
+FUZZ_SECONDS = 60
 endif
 WITH_PROGRAMS = export HOLDFAST_BIN_DIR="$(abspath $(or $(HOLDFAST_BIN_DIR),$(BIN_DIR)))"
-NEEDS_PROGRAMS = $(if $(HOLDFAST_BIN_DIR),,programs)
+NEEDS_PROGRAMS = $(if $(HOLDFAST_BIN_DIR),,$(PROGRAMS_TARGET))
 
 # RocksDB is built once for a machine and linked by every later build.
 CARGO = ROCKSDB_LIB_DIR="$$(deploy/rocksdb.sh)" && export ROCKSDB_LIB_DIR ROCKSDB_STATIC=1 && cargo
@@ -34,10 +37,11 @@ DEBUG_CARGO = export RUSTC_WORKSPACE_WRAPPER=clippy-driver && $(CARGO)
 # Cargo takes features from the selected packages, and compiles a dependency again when they change. So commands select
 # the whole workspace and name their targets, or add these packages, which together turn on every feature.
 ALL_FEATURES = -p holdfast-server -p holdfast-client-cli -p holdfast-e2e-sdk
-REGULAR = --exclude holdfast-chaos-tests-peers --exclude holdfast-chaos-tests-scale
+SIMULATORS = binary_id(holdfast-chaos-tests-sim::seeds) | binary_id(holdfast-client-sync::model)
+SIMULATOR_TESTS = --workspace --test seeds --test model -E '$(SIMULATORS)'
 PROGRAMS = --bin holdfast --bin hf --bin holdfast-chaos
 RELEASE = $(CARGO) build --release --locked --workspace
-NEXTEST = $(TEST_CARGO) nextest run $(PROFILE) --locked
+NEXTEST = $(DEBUG_CARGO) nextest run --locked
 SOAK = $(CARGO) nextest run --release --locked --profile soak --no-capture
 
 PYTHON_TOOLS = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/holdfast/lint
@@ -68,7 +72,7 @@ web/node_modules/.package-lock.json: web/package-lock.json | setup
 web/dist/index.html.gz: web/node_modules/.package-lock.json $(WEB_SOURCES)
 	@$(NPM) run --silent build -- --logLevel warn
 
-# A release build embeds web/dist. A debug build reads it when it starts.
+# A release build embeds web/dist. A debug build reads it at the first request.
 web: web/dist/index.html.gz
 
 build: setup web ## Build holdfast, hf and holdfast-chaos in target/release
@@ -78,10 +82,10 @@ run: build ## Build and start a whole system in one process
 	@target/release/holdfast dev $(ARGS)
 
 programs: setup-test web
-	@$(TEST_CARGO) build $(PROFILE) --locked --workspace $(PROGRAMS)
+	@$(DEBUG_CARGO) build --locked --workspace $(PROGRAMS)
 
 build-tests: setup-test web
-	@$(TEST_CARGO) build $(PROFILE) --locked --workspace $(TESTED) --bins --tests
+	@$(DEBUG_CARGO) build --locked --workspace $(TESTED) $(TEST_TARGETS)
 
 dist: ## Build tarballs, Debian packages and a container image in target/dist
 	@deploy/dist.sh
@@ -91,21 +95,23 @@ windows: ## Build the installer of hf for Windows in target/dist
 
 # Testing
 
-BUILD_STAGES = setup-test rocksdb web build-tests
-TEST_STAGES = test-rust test-deploy test-web
+BUILD_AND_LINT = setup-test rocksdb+web build-tests+lint-web lint-rust lint-scripts
 
 test: ## Run the linters and the regular tests; SUITE=web and FILTER='test(name)' run only some Rust tests
 	@$(if $(FILTER)$(SUITE),$(MAKE) --no-print-directory test-rust,\
-		deploy/stages.sh $(BUILD_STAGES) lint-rust lint-web lint-scripts $(TEST_STAGES))
+		deploy/stages.sh $(BUILD_AND_LINT) test-rust test-web+test-deploy)
 
-test-all: ## Run the linters and all tests, the long suites too, with release builds
-	@TIER=all deploy/stages.sh $(BUILD_STAGES) lint-all $(TEST_STAGES) test-sdk fuzz check-cross
+test-all: ## Run the linters and all tests, the long suites too, against release builds
+	@TIER=all deploy/stages.sh $(BUILD_AND_LINT) build test-rust test-sim test-sdk test-web test-deploy fuzz check-cross
 
 test-rust: setup-test $(NEEDS_PROGRAMS)
-	@$(NEXTEST) --workspace $(TESTED) $(if $(SUITE),--test $(SUITE),--tests) $(NEXTEST_TIER) $(if $(FILTER),-E '$(FILTER)')
+	@$(WITH_PROGRAMS) && $(NEXTEST) --workspace $(TESTED) $(if $(SUITE),--test $(SUITE),--tests) $(NEXTEST_TIER) $(if $(FILTER),-E '$(FILTER)')
+
+test-sim: setup-test ## Run the simulators with all their seeds
+	@$(CARGO) nextest run --release --locked --profile all $(SIMULATOR_TESTS)
 
 test-sdk: setup-test $(NEEDS_PROGRAMS) ## Run the tests that use the AWS SDK for Rust
-	@$(NEXTEST) --workspace --test sdk --profile all
+	@$(WITH_PROGRAMS) && $(NEXTEST) --workspace --test sdk --profile all
 
 test-web: setup-test web $(NEEDS_PROGRAMS) ## Run the web app's unit and browser tests; FILTER=text selects browser tests
 	@$(if $(FILTER),,$(NPM) run --silent test:unit)
@@ -128,14 +134,9 @@ lint-format: setup-test
 
 # Cargo repeats the warnings of crates that are already built.
 lint-rust: lint-format
-	@mkdir -p target && $(DEBUG_CARGO) build --quiet --locked --workspace $(REGULAR) --bins --tests 2>target/clippy.log; \
+	@mkdir -p target && $(DEBUG_CARGO) build --quiet --locked --workspace $(TESTED) $(TEST_TARGETS) 2>target/clippy.log; \
 		status=$$?; cat target/clippy.log >&2; [ $$status -eq 0 ] && ! grep -q '^warning' target/clippy.log
 	@target/debug/xtask tidy
-
-# Adds the targets that `make test` does not build: the benchmarks and the tests with the AWS SDK.
-lint-all: lint-format lint-web lint-scripts
-	@$(RELEASE) --bin xtask && target/release/xtask tidy
-	@$(CARGO) clippy --locked --workspace --all-targets --test sdk -- -D warnings
 
 lint-web: web/node_modules/.package-lock.json
 	@$(NPM) run --silent lint
@@ -159,8 +160,7 @@ deny: ## Check the licences and sources of dependencies
 sim: setup-test ## Run the simulators longer: make sim SEEDS=1000 START=0 CASES=1000000
 	@export HOLDFAST_SIM_SEEDS=$(or $(SEEDS),1000) HOLDFAST_SIM_START=$(or $(START),0) \
 		HOLDFAST_SYNC_CASES=$(or $(CASES),1000000) && \
-		$(SOAK) $(ALL_FEATURES) -p holdfast-chaos-tests-sim -p holdfast-client-sync --tests \
-		-E 'package(holdfast-chaos-tests-sim) | binary_id(holdfast-client-sync::model)'
+		$(SOAK) $(SIMULATOR_TESTS)
 
 torment: setup-test build ## Kill devices and their server during edits: make torment SEEDS=50 START=1
 	@export HOLDFAST_TORMENT_SEEDS=$(or $(SEEDS),50) HOLDFAST_TORMENT_START=$(or $(START),1) && \
