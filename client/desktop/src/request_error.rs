@@ -18,8 +18,13 @@ pub fn describe(web: &str, error: &reqwest::Error) -> String {
         format!("the server did not answer in time. {CHECK_ADDRESS}, and your network connection")
     } else if has_kind(io::ErrorKind::ConnectionRefused) {
         format!("the connection was refused. {CHECK_ADDRESS}, including the port and http:// or https://")
-    } else {
+    } else if error.is_connect() {
         format!("{}. {CHECK_ADDRESS}", causes(error).last().map(ToString::to_string).unwrap_or_default())
+    } else {
+        tracing::info!(?error, "request failed");
+        format!(
+            "the server sent no valid HTTP response, so the port may be another service's. {CHECK_ADDRESS}"
+        )
     };
     format!("cannot reach {web}: {reason}")
 }

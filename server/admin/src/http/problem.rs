@@ -17,8 +17,13 @@ use utoipa::{
 /// The longest explanation of a malformed request that is passed on.
 const TEXT_MAX: usize = 64 << 10;
 
-/// How axum begins its explanation of a body with wrong fields.
-const AXUM_JSON_ERROR: &str = "Failed to deserialize the JSON body into the target type";
+/// Parts of axum's explanations of a malformed request, and what is shown instead.
+const AXUM_WORDING: [(&str, &str); 4] = [
+    ("Failed to deserialize the JSON body into the target type", "invalid request body"),
+    ("Failed to deserialize query string", "invalid query parameter"),
+    ("Invalid URL: Cannot parse", "invalid path:"),
+    ("to a `u32`", "is not a valid number"),
+];
 
 /// The body of every error response.
 #[derive(Debug, Serialize, ToSchema)]
@@ -77,7 +82,9 @@ pub fn decode(status: StatusCode, body: &[u8]) -> AdminError {
         None if body.is_empty() => AdminError::new(code, status.to_string()),
         None => AdminError::new(
             code,
-            String::from_utf8_lossy(body).replace(AXUM_JSON_ERROR, "invalid request body"),
+            AXUM_WORDING.iter().fold(String::from_utf8_lossy(body).into_owned(), |text, (theirs, ours)| {
+                text.replace(theirs, ours)
+            }),
         ),
     }
 }

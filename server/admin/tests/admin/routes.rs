@@ -52,6 +52,13 @@ async fn errors_have_a_status_and_a_code() {
 }
 
 #[tokio::test]
+async fn a_malformed_path_is_explained_without_type_names() {
+    let (status, problem) =
+        Service::start().await.call(Caller::Socket, "GET /v1/groups/ten", Value::Null).await;
+    assert_eq!((status, problem["error"].as_str()), (400, Some("invalid path: `ten` is not a valid number")));
+}
+
+#[tokio::test]
 async fn every_change_needs_a_token_that_is_not_read_only() {
     let service = Service::start().await;
     let (token, document) = (create_token(&service, true).await, json!(http::description()));
