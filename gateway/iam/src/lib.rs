@@ -12,9 +12,8 @@ use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use holdfast_gateway_common::{Peer, clock::unix_ms};
 use holdfast_gateway_identity::{
-    AuthenticationError, Authenticator, Global, Identities, OWNER_ACCOUNT, PrincipalKind, Who,
+    AuthenticationError, Authenticator, Global, PrincipalKind, Who,
     change::{IdentityError, change},
-    iam::Provider,
 };
 use holdfast_gateway_policy::{Caller, Effect, Request};
 use holdfast_gateway_signon::tokens as oidc;
@@ -316,22 +315,6 @@ impl Iam {
         });
         done.await
     }
-
-    /// [`find_provider`] in the cached identities, which are read again if the issuer is unknown.
-    async fn provider(&self, account: &str, issuer: &str) -> Result<Option<(String, Provider)>, Refusal> {
-        let find = || find_provider(&self.identities.directory.now(), account, issuer);
-        if find().is_none() {
-            self.identities.directory.look_again().await.map_err(IdentityError::from)?;
-        }
-        Ok(find())
-    }
-}
-
-/// The provider with this issuer, and its account: `account`, or else the system's owner.
-fn find_provider(identities: &Identities, account: &str, issuer: &str) -> Option<(String, Provider)> {
-    [account, OWNER_ACCOUNT].into_iter().find_map(|owner| {
-        identities.providers.iter().find(|(of, provider)| of == owner && provider.url == issuer).cloned()
-    })
 }
 
 /// Whether a request is for these interfaces.

@@ -4,13 +4,12 @@ use super::{
     Iam,
     actions::{Params, check_policy, tags_in},
     answer::{Refusal, Xml},
-    find_provider,
     oidc::{Claims, claimed_issuer},
 };
 use holdfast_gateway_common::{Peer, clock::rfc3339_s};
 use holdfast_gateway_identity::{
     Global, Identities, IdentityError, OWNER_ACCOUNT, Principal, PrincipalKind, Who,
-    iam::Role,
+    iam::{Provider, Role},
     session::{self, Holder, Limit, Temporary},
 };
 use holdfast_gateway_policy::{Caller, Effect, Policy, Request};
@@ -196,6 +195,18 @@ fn role_named<'a>(identities: &'a Identities, arn: &'a str) -> Option<(&'a Role,
     enabled.then_some((role, found.canonical.as_str(), account))
 }
 
+/// The provider with this issuer, and its account: `account`, or else the system's owner.
+fn find_provider<'a>(
+    identities: &'a Identities,
+    account: &str,
+    issuer: &str,
+) -> Option<&'a (String, Provider)> {
+    let of = |owner: &str| {
+        identities.providers.iter().find(|(of, provider)| of == owner && provider.url == issuer)
+    };
+    of(account).or_else(|| of(OWNER_ACCOUNT))
+}
+
 fn may_not(who: &str, action: &str, arn: &str) -> Refusal {
     Refusal::denied(format!("User: {who} is not authorized to perform: {action} on resource: {arn}"))
 }
@@ -339,8 +350,11 @@ impl Iam {
             claimed_issuer(token).ok_or_else(|| bad("The token is not a valid JSON Web Token".to_owned()))?;
         let issuer = issuer.trim_end_matches('/');
         let account = role_arn.split(':').nth(4).unwrap_or_default();
-        let no_provider = || bad(format!("No OpenIDConnect provider found for {issuer}"));
-        let (account, provider) = self.provider(account, issuer).await?.ok_or_else(no_provider)?;
+        // This request is unsigned, so nothing has yet brought the cached roles and providers up to date.
+        self.identities.directory.look_again().await.map_err(IdentityError::from)?;
+        let identities = self.identities.directory.now();
+        let (account, provider) = find_provider(&identities, account, issuer)
+            .ok_or_else(|| bad(format!("No OpenIDConnect provider found for {issuer}")))?;
         // What gateways ask without encryption, the system's owner answers for.
         if account != OWNER_ACCOUNT && !provider.url.starts_with("https://") {
             return Err(bad("The identity provider's URL must begin with https://".to_owned()));
@@ -363,7 +377,7 @@ impl Iam {
                 )
             }
         })?;
-        let arn = super::actions::provider_arn(&account, &provider.url);
+        let arn = super::actions::provider_arn(account, &provider.url);
         let asked = Assumption {
             action: "sts:AssumeRoleWithWebIdentity",
             role_arn,
@@ -372,14 +386,6 @@ impl Iam {
             claims: Some((super::actions::provider_name(&provider.url), &claims)),
             global: Global { who: &Who::Anonymous, peer: Some(peer), now_ms },
         };
-        // This request is unsigned, so nothing has yet brought the cached roles and providers up to date.
-        let identities = self.identities.directory.refresh(u64::MAX).await.map_err(IdentityError::from)?;
-        let (_, newest) = find_provider(&identities, &account, issuer)
-            .filter(|(of, _)| *of == account)
-            .ok_or_else(no_provider)?;
-        if !claims.aud.iter().any(|audience| newest.client_ids.contains(audience)) {
-            return Err(bad("The token's audience is not a client ID of the provider".to_owned()));
-        }
         let granted = granted(&identities, &asked, &claims.sub, |_, _| true)?;
         let actor = format!("oidc:{}:{}", super::actions::provider_name(&provider.url), claims.sub);
         let action = super::audit::describe_as(AuditClass::User, &actor, peer, "sts", params);
