@@ -8,21 +8,56 @@ use axum::{
     http::{HeaderMap, HeaderValue, Method, StatusCode, header},
     response::{IntoResponse, Response},
 };
-use std::{borrow::Cow, collections::HashMap, env, fs, io, path::PathBuf, sync::LazyLock};
+use flate2::read::GzDecoder;
+use std::{
+    borrow::Cow,
+    collections::HashMap,
+    env, fs, io,
+    path::PathBuf,
+    sync::{LazyLock, OnceLock},
+};
 
 const EMBEDDED: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/assets.rs"));
 
-/// File contents by URL path.
-type Files = HashMap<String, Cow<'static, [u8]>>;
+/// The files by URL path.
+type Files = HashMap<String, Asset>;
+
+struct Asset {
+    stored: Cow<'static, [u8]>,
+    is_gzipped: bool,
+    /// Filled by the first request that does not accept gzip.
+    decompressed: OnceLock<Option<Vec<u8>>>,
+}
+
+impl Asset {
+    /// The entry of [`Files`] for a file of the build.
+    fn entry(name: &str, stored: Cow<'static, [u8]>) -> (String, Self) {
+        let plain_name = name.strip_suffix(".gz");
+        let asset = Self { stored, is_gzipped: plain_name.is_some(), decompressed: OnceLock::new() };
+        (plain_name.unwrap_or(name).to_owned(), asset)
+    }
+
+    /// The uncompressed content, or `None` if the stored file is damaged.
+    fn plain(&self) -> Option<&[u8]> {
+        if !self.is_gzipped {
+            return Some(&self.stored);
+        }
+        let decompress = || {
+            let mut plain = Vec::new();
+            io::copy(&mut GzDecoder::new(&*self.stored), &mut plain).ok().map(|_| plain)
+        };
+        self.decompressed.get_or_init(decompress).as_deref()
+    }
+}
 
 static FILES: LazyLock<Files> = LazyLock::new(|| match option_env!("HOLDFAST_BUILT_WEB_DIR") {
-    None => EMBEDDED.iter().map(|&(path, bytes)| (path.to_owned(), bytes.into())).collect(),
+    None => EMBEDDED.iter().map(|&(name, bytes)| Asset::entry(name, bytes.into())).collect(),
     Some(built) => read_files(env::var_os("HOLDFAST_WEB_DIR").map_or(built.into(), PathBuf::from)),
 });
 
 /// Reads the app of a debug build.
 fn read_files(directory: PathBuf) -> Files {
-    let read = |(path, file)| Ok((path, fs::read(file)?.into()));
+    let read = |(name, file): (String, PathBuf)| Ok(Asset::entry(&name, fs::read(file)?.into()));
     let files: io::Result<Files> =
         directory::list(&directory).and_then(|files| files.into_iter().map(read).collect());
     files.unwrap_or_else(|error| {
@@ -70,12 +105,16 @@ pub(crate) async fn serve(request: Request) -> Response {
         path if path.contains('.') => return (StatusCode::NOT_FOUND, "Not found.\n").into_response(),
         _ => "/index.html",
     };
-    let Some(plain) = FILES.get(path) else {
+    let Some(asset) = FILES.get(path) else {
         let text = "This binary was built without the web app. Build it with \"make build\".\n";
         return (StatusCode::NOT_IMPLEMENTED, text).into_response();
     };
-    let gzipped = FILES.get(format!("{path}.gz").as_str()).filter(|_| accepts_gzip(request.headers()));
-    let mut response = Response::new(Body::from(&**gzipped.unwrap_or(plain)));
+    let sends_gzip = asset.is_gzipped && accepts_gzip(request.headers());
+    let Some(content) = (if sends_gzip { Some(&*asset.stored) } else { asset.plain() }) else {
+        let text = "A file of the web app is damaged. Install Holdfast again.\n";
+        return (StatusCode::INTERNAL_SERVER_ERROR, text).into_response();
+    };
+    let mut response = Response::new(Body::from(content));
     // The names in /assets/ contain a hash of the content.
     let caching =
         if path.starts_with("/assets/") { "public, max-age=31536000, immutable" } else { "no-cache" };
@@ -85,8 +124,31 @@ pub(crate) async fn serve(request: Request) -> Response {
         (header::VARY, "accept-encoding"),
         (header::CONTENT_SECURITY_POLICY, POLICY),
     ];
-    for (name, value) in headers.into_iter().chain(gzipped.map(|_| (header::CONTENT_ENCODING, "gzip"))) {
+    for (name, value) in headers.into_iter().chain(sends_gzip.then_some((header::CONTENT_ENCODING, "gzip"))) {
         response.headers_mut().insert(name, HeaderValue::from_static(value));
     }
     response
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use flate2::{Compression, read::GzEncoder};
+
+    #[test]
+    fn a_compressed_file_is_listed_once_and_can_be_served_plain() {
+        let directory = tempfile::tempdir().unwrap();
+        let mut gzipped = Vec::new();
+        io::copy(&mut GzEncoder::new(&b"script"[..], Compression::fast()), &mut gzipped).unwrap();
+        for (name, content) in
+            [("a.js", &b"script"[..]), ("a.js.gz", &gzipped), ("b.png", b"image"), ("c.js.gz", b"damaged")]
+        {
+            fs::write(directory.path().join(name), content).unwrap();
+        }
+        assert_eq!(directory::list(directory.path()).unwrap().len(), 3);
+        let files = read_files(directory.path().to_owned());
+        assert_eq!((&*files["/a.js"].stored, files["/a.js"].plain()), (&gzipped[..], Some(&b"script"[..])));
+        assert_eq!(files["/b.png"].plain(), Some(&b"image"[..]));
+        assert_eq!(files["/c.js"].plain(), None);
+    }
 }

@@ -5,13 +5,15 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Every file below `directory` with its URL path, sorted.
+/// Every file below `directory` with its URL path, sorted. Of NAME and NAME.gz, only NAME.gz is listed.
 pub fn list(directory: &Path) -> io::Result<Vec<(String, PathBuf)>> {
     let mut files = Vec::new();
     let mut pending = vec![(String::new(), directory.to_owned())];
     while let Some((url, path)) = pending.pop() {
         if !path.is_dir() {
-            files.push((url, path));
+            if !path.with_added_extension("gz").exists() {
+                files.push((url, path));
+            }
             continue;
         }
         for entry in fs::read_dir(path)? {
