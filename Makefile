@@ -99,7 +99,7 @@ BUILD_AND_LINT = setup-test rocksdb+web build-tests+lint-web lint-rust lint-scri
 
 test: ## Run the linters and the regular tests; SUITE=web and FILTER='test(name)' run only some Rust tests
 	@$(if $(FILTER)$(SUITE),$(MAKE) --no-print-directory test-rust,\
-		deploy/stages.sh $(BUILD_AND_LINT) test-rust test-web+test-deploy)
+		deploy/stages.sh $(BUILD_AND_LINT) test-rust test-deploy test-web)
 
 test-all: ## Run the linters and all tests, the long suites too, against release builds
 	@TIER=all deploy/stages.sh $(BUILD_AND_LINT) build test-rust test-sim test-sdk test-web test-deploy fuzz check-cross
