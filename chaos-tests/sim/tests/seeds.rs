@@ -1,4 +1,4 @@
-//! Runs the simulators, and checks that they are deterministic, reach every rare event and find the planted bugs.
+//! Seeds: each runs twice, sees every rare event across the set, and finds the planted bugs.
 
 use holdfast_chaos_tests_sim::{devices, metadata, objects, placement};
 
@@ -11,14 +11,6 @@ fn is_short_run() -> bool {
 #[track_caller]
 fn assert_coverage(is_reached: bool) {
     assert!(is_reached || is_short_run(), "the seeds did not reach every rare event");
-}
-
-/// A second run of a seed must give the same report. A short run repeats only its first two seeds.
-#[track_caller]
-fn assert_deterministic<R: PartialEq + std::fmt::Debug>(seed: u64, report: &R, run: impl FnOnce() -> R) {
-    if seed < 2 || !is_short_run() {
-        assert_eq!(*report, run(), "seed {seed} is not deterministic");
-    }
 }
 
 fn seeds(default: u64) -> std::ops::Range<u64> {
@@ -34,7 +26,11 @@ fn metadata_members_keep_every_acknowledged_write() {
     for seed in seeds(200) {
         let report = metadata::run(seed, metadata::Planted::Nothing);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
-        assert_deterministic(seed, &report, || metadata::run(seed, metadata::Planted::Nothing));
+        assert_eq!(
+            report,
+            metadata::run(seed, metadata::Planted::Nothing),
+            "seed {seed} is not deterministic"
+        );
         acknowledged += report.acknowledged;
         crashes += report.crashes;
         elections += report.elections;
@@ -53,7 +49,7 @@ fn object_sessions_return_what_was_acknowledged() {
     for seed in seeds(200) {
         let report = objects::run(seed, objects::Planted::Nothing);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
-        assert_deterministic(seed, &report, || objects::run(seed, objects::Planted::Nothing));
+        assert_eq!(report, objects::run(seed, objects::Planted::Nothing), "seed {seed} is not deterministic");
         acknowledged += report.acknowledged;
         reads += report.reads;
         rebuilt += report.rebuilt;
@@ -69,7 +65,8 @@ fn data_stays_readable_while_devices_come_and_go() {
     for seed in seeds(200) {
         let report = placement::run(seed, placement::Planted::Nothing);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
-        assert_deterministic(seed, &report, || placement::run(seed, placement::Planted::Nothing));
+        let again = placement::run(seed, placement::Planted::Nothing);
+        assert_eq!(report, again, "seed {seed} is not deterministic");
         let counts = [
             report.acknowledged,
             report.refused,
@@ -102,7 +99,8 @@ fn devices_come_to_agree_and_nothing_is_lost() {
     for seed in seeds(60) {
         let report = devices::run(seed, devices::Planted::Nothing);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
-        assert_deterministic(seed, &report, || devices::run(seed, devices::Planted::Nothing));
+        let again = devices::run(seed, devices::Planted::Nothing);
+        assert_eq!(report, again, "seed {seed} is not deterministic");
         let counts = [
             report.deeds,
             report.commits,
@@ -133,7 +131,7 @@ fn unselecting_refusals_backups_and_emptied_directories_lose_nothing() {
     for seed in seeds(60).chain([384, 629, 647, 2753]) {
         let report = devices::upheavals::run(seed);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
-        assert_deterministic(seed, &report, || devices::upheavals::run(seed));
+        assert_eq!(report, devices::upheavals::run(seed), "seed {seed} is not deterministic");
         upheavals[seed as usize % devices::upheavals::KINDS] += report.upheavals;
     }
     println!(
@@ -149,7 +147,7 @@ fn devices_that_only_follow_change_nothing_and_directories_keep_their_nodes() {
     for seed in seeds(60).chain([217, 254, 335, 450, 768, 898]) {
         let report = devices::alone::run(seed);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
-        assert_deterministic(seed, &report, || devices::alone::run(seed));
+        assert_eq!(report, devices::alone::run(seed), "seed {seed} is not deterministic");
         (kills, upheavals) = (kills + report.kills, upheavals + report.upheavals);
     }
     println!("{kills} engines killed, {upheavals} changes of selection");
@@ -162,7 +160,7 @@ fn what_is_seen_of_a_file_can_be_explained() {
     for seed in seeds(150) {
         let report = devices::mysteries::run(seed);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
-        assert_deterministic(seed, &report, || devices::mysteries::run(seed));
+        assert_eq!(report, devices::mysteries::run(seed), "seed {seed} is not deterministic");
         kills += report.kills;
     }
     println!("{kills} engines killed");
@@ -173,7 +171,7 @@ fn what_is_seen_of_a_file_can_be_explained() {
 fn names_that_a_disk_does_not_tell_apart_are_not_mixed_up() {
     for seed in seeds(50) {
         let report = devices::letters::run(seed);
-        assert_deterministic(seed, &report, || devices::letters::run(seed));
+        assert_eq!(report, devices::letters::run(seed), "seed {seed} is not deterministic");
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
     }
 }
@@ -182,7 +180,7 @@ fn names_that_a_disk_does_not_tell_apart_are_not_mixed_up() {
 fn slow_saves_keep_a_files_history() {
     for seed in seeds(50) {
         let report = devices::saves::run(seed);
-        assert_deterministic(seed, &report, || devices::saves::run(seed));
+        assert_eq!(report, devices::saves::run(seed), "seed {seed} is not deterministic");
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
     }
 }
@@ -191,7 +189,7 @@ fn slow_saves_keep_a_files_history() {
 fn what_is_done_at_the_worst_moment_keeps_its_history_and_its_secrets() {
     for seed in seeds(396) {
         let report = devices::moments::run(seed);
-        assert_deterministic(seed, &report, || devices::moments::run(seed));
+        assert_eq!(report, devices::moments::run(seed), "seed {seed} is not deterministic");
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
     }
 }
