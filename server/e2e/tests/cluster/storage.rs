@@ -124,8 +124,17 @@ fn objects_that_came_one_by_one_share_packs_later() {
     client.create_bucket("box");
     let (count, size) = (400u64, 40_000);
     (0..count).for_each(|n| client.put(&format!("/box/{n}"), &noise(n, size)));
-    // 400 packs of six shards each become four or five, and what came last is left alone while it is less than a quarter of one.
-    eventually("small packs become full ones", || server.metric("holdfast_device_shards") < 400.0);
+    // The last objects stay in their packs while they fill less than half of one. The number of shards
+    // says little here, because the metadata backup adds packs as time passes.
+    let merged = (count - holdfast_core::limits::PACK_BYTES as u64 / 2 / size as u64) as f64;
+    let stored_once = (count * size as u64) as f64 * 1.5;
+    eventually("small packs are merged and their space is freed", || {
+        server.metric("holdfast_compacted_packs_total") >= merged
+            && server.metric("holdfast_deleted_packs_total") >= merged
+            && server.metric("holdfast_device_live_bytes") < stored_once * 1.5
+    });
+    let written = server.metric("holdfast_pack_plain_bytes_count");
+    assert!(written <= (count + 8) as f64, "{written} packs were written for {count} objects");
     for n in 0..count {
         assert!(client.get(&format!("/box/{n}")) == noise(n, size), "object {n} differs after it was moved");
     }
