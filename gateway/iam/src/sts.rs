@@ -200,11 +200,18 @@ fn find_provider<'a>(
     identities: &'a Identities,
     account: &str,
     issuer: &str,
-) -> Option<&'a (String, Provider)> {
+) -> Result<&'a (String, Provider), Refusal> {
     let of = |owner: &str| {
         identities.providers.iter().find(|(of, provider)| of == owner && provider.url == issuer)
     };
-    of(account).or_else(|| of(OWNER_ACCOUNT))
+    let found = of(account).or_else(|| of(OWNER_ACCOUNT));
+    found.ok_or_else(|| invalid_token(format!("No OpenIDConnect provider found for {issuer}")))
+}
+
+const INVALID_TOKEN: &str = "InvalidIdentityToken";
+
+fn invalid_token(text: impl Into<String>) -> Refusal {
+    Refusal::new(StatusCode::BAD_REQUEST, INVALID_TOKEN, text)
 }
 
 fn may_not(who: &str, action: &str, arn: &str) -> Refusal {
@@ -343,27 +350,19 @@ impl Iam {
         }
     }
 
-    async fn assume_with_token(&self, params: &Params, peer: Peer, now_ms: u64) -> Result<Xml, Refusal> {
-        let bad = |text: String| Refusal::new(StatusCode::BAD_REQUEST, "InvalidIdentityToken", text);
-        let (role_arn, token) = (role_arn(params)?, need(params, "WebIdentityToken")?);
-        let issuer =
-            claimed_issuer(token).ok_or_else(|| bad("The token is not a valid JSON Web Token".to_owned()))?;
-        let issuer = issuer.trim_end_matches('/');
-        let account = role_arn.split(':').nth(4).unwrap_or_default();
-        // This request is unsigned, so nothing has yet brought the cached roles and providers up to date.
-        self.identities.directory.look_again().await.map_err(IdentityError::from)?;
+    /// The claims of a token from a provider that the cached identities know.
+    async fn verify_token(&self, account: &str, issuer: &str, token: &str) -> Result<Claims, Refusal> {
         let identities = self.identities.directory.now();
-        let (account, provider) = find_provider(&identities, account, issuer)
-            .ok_or_else(|| bad(format!("No OpenIDConnect provider found for {issuer}")))?;
+        let (account, provider) = find_provider(&identities, account, issuer)?;
         // What gateways ask without encryption, the system's owner answers for.
         if account != OWNER_ACCOUNT && !provider.url.starts_with("https://") {
-            return Err(bad("The identity provider's URL must begin with https://".to_owned()));
+            return Err(invalid_token("The identity provider's URL must begin with https://"));
         }
         let trusted = account == OWNER_ACCOUNT;
         let audiences: Vec<&String> = provider.client_ids.iter().collect();
         let checked = self.providers.check(&provider.url, &audiences, token, trusted).await;
-        let claims: Claims = checked.map_err(|error| match error {
-            ProviderError::Rejected(text) => bad(text),
+        checked.map_err(|error| match error {
+            ProviderError::Rejected(text) => invalid_token(text),
             ProviderError::Expired => {
                 Refusal::new(StatusCode::BAD_REQUEST, "ExpiredTokenException", "The token has expired")
             }
@@ -376,7 +375,31 @@ impl Iam {
                     "The identity provider's signing keys could not be fetched",
                 )
             }
-        })?;
+        })
+    }
+
+    async fn assume_with_token(&self, params: &Params, peer: Peer, now_ms: u64) -> Result<Xml, Refusal> {
+        let (role_arn, token) = (role_arn(params)?, need(params, "WebIdentityToken")?);
+        let issuer =
+            claimed_issuer(token).ok_or_else(|| invalid_token("The token is not a valid JSON Web Token"))?;
+        let issuer = issuer.trim_end_matches('/');
+        let account = role_arn.split(':').nth(4).unwrap_or_default();
+        // This request is unsigned, so nothing has yet brought the cached roles and providers up to date.
+        // Callers without a valid token share one paced read.
+        let directory = &self.identities.directory;
+        let claims = match self.verify_token(account, issuer, token).await {
+            Err(refusal) if refusal.code == INVALID_TOKEN => {
+                directory.look_again().await.map_err(IdentityError::from)?;
+                self.verify_token(account, issuer, token).await?
+            }
+            verified => verified?,
+        };
+        // Fetching the provider's keys can take seconds, so the decision uses a read that began afterwards.
+        let identities = directory.refresh(u64::MAX).await.map_err(IdentityError::from)?;
+        let (account, provider) = find_provider(&identities, account, issuer)?;
+        if !provider.client_ids.iter().any(|id| claims.aud.contains(id)) {
+            return Err(invalid_token("The token's audience is not a client ID of the identity provider"));
+        }
         let arn = super::actions::provider_arn(account, &provider.url);
         let asked = Assumption {
             action: "sts:AssumeRoleWithWebIdentity",
