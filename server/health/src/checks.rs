@@ -193,15 +193,14 @@ impl<'a> Checks<'a> {
         }
         let beat = self.live.beat(id)?;
         let grow = "delete data, or add a disk with `holdfast device add HOST DIR`";
-        // A host reports a size of 0 if it cannot read the size, and the device then takes no data.
-        if beat.nearly_full && beat.total == 0 {
+        if self.live.has_unknown_size(id) {
             return reason(
                 Code::DeviceDown,
                 "does not report its free space",
                 "check the mount and the host's log",
             );
         }
-        if beat.nearly_full {
+        if self.live.is_full(id) {
             return reason(Code::DeviceFull, "is full and takes no new data", grow);
         }
         let left = beat.free.saturating_sub(beat.reserve);
@@ -219,7 +218,7 @@ impl<'a> Checks<'a> {
         }
         for pool in topology.pools().filter(|pool| !live.takes_writes(pool)) {
             let mine = |id| pool.devices.contains_key(&id);
-            let down = self.describe_all(|id| mine(id) && !live.is_usable(id));
+            let down = self.describe_all(|id| mine(id) && (!live.is_usable(id) || live.has_unknown_size(id)));
             let full = self.describe_all(|id| mine(id) && live.is_usable(id) && live.is_full(id));
             let mut message = format!(
                 "{} refuses writes: no placement group can write {} of its {} shards",

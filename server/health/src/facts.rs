@@ -206,8 +206,18 @@ impl<'a> Liveness<'a> {
         self.usable.contains(&id)
     }
 
-    pub fn is_full(&self, id: DeviceId) -> bool {
+    /// Whether the device takes no new data, because it is full or its size is unknown.
+    pub fn refuses_writes(&self, id: DeviceId) -> bool {
         self.beat(id).is_some_and(|beat| beat.nearly_full)
+    }
+
+    /// A host reports a size of 0 if it cannot read the size, and the device then takes no data.
+    pub fn has_unknown_size(&self, id: DeviceId) -> bool {
+        self.refuses_writes(id) && self.beat(id).is_some_and(|beat| beat.total == 0)
+    }
+
+    pub fn is_full(&self, id: DeviceId) -> bool {
+        self.refuses_writes(id) && !self.has_unknown_size(id)
     }
 
     /// The directory of a device, if its host has reported it.
@@ -252,7 +262,7 @@ impl<'a> Liveness<'a> {
 
     /// Whether some group of the pool has k+1 devices that accept new data.
     pub fn takes_writes(&self, pool: &PoolShown<'_>) -> bool {
-        let accepts = |id: &&DeviceId| self.is_usable(**id) && !self.is_full(**id);
+        let accepts = |id: &&DeviceId| self.is_usable(**id) && !self.refuses_writes(**id);
         let needed = pool.pool.profile.write_quorum();
         pool.groups.iter().any(|(_, pg)| pg.devices.iter().filter(accepts).count() >= needed)
     }

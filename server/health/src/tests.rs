@@ -92,6 +92,8 @@ fn a_device_that_cannot_report_its_size_is_not_called_full() {
         (beat.nearly_full, beat.total, beat.free) = (true, total, 0);
         let codes = codes(&facts);
         assert!(codes.contains(&expected) && !codes.contains(&wrong), "{codes:?}");
+        let device = facts.topology.devices[0].0;
+        assert_eq!(facts.liveness().is_full(device), expected == Code::DeviceFull);
     }
 }
 

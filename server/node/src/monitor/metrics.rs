@@ -98,7 +98,7 @@ fn cluster(page: &mut Page, facts: &Facts) {
     let devices = || topology.devices.iter().filter(|(_, device)| device.duty != Duty::Removed);
     let state = |id, duty| match duty {
         Duty::Out | Duty::Removed => "out",
-        Duty::Serving | Duty::Draining if !live.is_up(id) => "down",
+        Duty::Serving | Duty::Draining if !live.is_up(id) || live.has_unknown_size(id) => "down",
         Duty::Serving | Duty::Draining if live.is_full(id) => "full",
         Duty::Serving | Duty::Draining => "up",
     };
