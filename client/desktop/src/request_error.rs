@@ -20,6 +20,8 @@ pub fn describe(web: &str, error: &reqwest::Error) -> String {
         format!("the connection was refused. {CHECK_ADDRESS}, including the port and http:// or https://")
     } else if error.is_connect() {
         format!("{}. {CHECK_ADDRESS}", causes(error).last().map(ToString::to_string).unwrap_or_default())
+    } else if error.is_body() || error.is_decode() {
+        "the response was cut off. Check your network connection, and try again".to_owned()
     } else {
         tracing::info!(?error, "request failed");
         format!(

@@ -1,6 +1,6 @@
 //! The options that select the server of an operator command.
 
-use super::{Args, OperatorCommand, UsersCommand};
+use super::{Args, OperatorArgs, OperatorCommand, UsersCommand};
 use clap::{ArgMatches, Args as _, CommandFactory, FromArgMatches, Subcommand};
 use std::{ffi::OsString, path::PathBuf};
 
@@ -47,14 +47,20 @@ pub fn command_line() -> clap::Command {
 
 /// Moves server options from before the command to after it, where the parser expects them.
 pub fn with_server_options_last(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
+    let is_flag = |option: &clap::Arg, word: &str| {
+        word.strip_prefix("--").is_some_and(|name| option.get_long() == Some(name))
+    };
+    let server = ServerOptions::augment_args(clap::Command::new("server"));
+    let global = OperatorArgs::augment_args(server.clone());
     let mut rest = arguments.into_iter().peekable();
     let (mut kept, mut moved) = (Vec::from_iter(rest.next()), Vec::new());
     while let Some(option) = rest.next_if(|word| word != "--" && word.as_encoded_bytes().starts_with(b"--")) {
         let text = option.to_string_lossy().into_owned();
-        let is_server_option = |name| ["--data", "--admin", "--token", "--ca"].contains(&name);
-        let value = if text == "--operator" || is_server_option(text.as_str()) { rest.next() } else { None };
+        let has_value =
+            global.get_arguments().any(|known| is_flag(known, &text) && known.get_action().takes_values());
+        let value = if has_value { rest.next() } else { None };
         let name = text.split('=').next().unwrap_or_default();
-        (if is_server_option(name) { &mut moved } else { &mut kept })
+        (if server.get_arguments().any(|known| is_flag(known, name)) { &mut moved } else { &mut kept })
             .extend([option].into_iter().chain(value));
     }
     kept.extend(std::iter::from_fn(|| rest.next_if(|word| word != "--")));
