@@ -25,7 +25,7 @@
 //! 5. Add a row to `docs/formats/cluster-versions.md` and an entry to `CHANGELOG.md`.
 
 /// The newest cluster version that this binary can apply.
-pub const CLUSTER_VERSION: u32 = 22;
+pub const CLUSTER_VERSION: u32 = 23;
 
 /// The version of an empty state: buckets, objects, multipart uploads, packs, leases and garbage collection.
 pub const INITIAL: u32 = 1;
@@ -189,3 +189,12 @@ pub const LARGE_CHUNKS: u32 = 22;
 
 /// Buckets are indexed by owner and by whether they grant access to other accounts, and shares by guest.
 pub const BUCKET_INDEXES: u32 = 22;
+
+/// Shares record their issuer, and gateways enforce the settings for public links.
+pub const SHARE_ISSUERS: u32 = 23;
+
+/// IAM users, groups, roles and policies are records of their own, not parts of their account's record.
+pub const IAM_RECORDS: u32 = 23;
+
+/// Gateways end credentials with their issuer, at a user's cut-off time, and when a provider's confirmation lapses.
+pub const CREDENTIAL_REVOCATION: u32 = 23;
