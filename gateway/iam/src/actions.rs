@@ -8,7 +8,10 @@ mod pages;
 mod providers;
 
 use super::answer::{Refusal, Xml};
-use holdfast_gateway_identity::iam::{Entity, Kind, arn, new_id, record_key};
+use holdfast_gateway_identity::{
+    OWNER_ACCOUNT,
+    iam::{Entity, Kind, arn, new_id, record_key},
+};
 use holdfast_gateway_policy::Policy;
 use hyper::StatusCode;
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,6 +24,9 @@ pub type Params = BTreeMap<String, String>;
 
 /// Entities and policies of one kind that an account may have.
 const OF_A_KIND_MAX: usize = 5000;
+
+/// The same for the root account, which receives the users of an import.
+const ROOT_OF_A_KIND_MAX: usize = 100_000;
 
 /// Bytes of a policy, as in AWS.
 const POLICY_BYTES_MAX: usize = 10_240;
@@ -41,6 +47,10 @@ pub struct Call<'a> {
 type Outcome = Result<Xml, Refusal>;
 
 impl<'a> Call<'a> {
+    fn count_max(&self) -> usize {
+        if self.account == OWNER_ACCOUNT { ROOT_OF_A_KIND_MAX } else { OF_A_KIND_MAX }
+    }
+
     fn maybe(&self, name: &str) -> Option<&'a str> {
         self.params.get(name).map(String::as_str).filter(|value| !value.is_empty())
     }
@@ -177,9 +187,9 @@ fn add<T: serde::Serialize>(
         let kind = first.to_uppercase() + rest;
         return Err(Refusal::exists(format!("{kind} with name {name} already exists.")));
     }
-    let count = records.below(&prefix).count();
-    if count >= OF_A_KIND_MAX {
-        return Err(Refusal::limit(format!("Cannot exceed quota of {OF_A_KIND_MAX} for {kind}.")));
+    let max = call.count_max();
+    if records.iam_count(&prefix) >= max {
+        return Err(Refusal::limit(format!("Cannot exceed quota of {max} for {kind}.")));
     }
     write(records, key, value)
 }
@@ -280,19 +290,19 @@ pub fn about<'a>(call: &Call<'a>, records: &Records) -> (Option<&'a str>, Option
     (call.maybe("PolicyArn").filter(|_| attaches), boundary)
 }
 
-/// Bytes of what one account may have here, and of all accounts together: the rest is for accounts and keys themselves.
+/// Bytes of one account's IAM records. Every gateway keeps them in memory.
 const ACCOUNT_BYTES_MAX: usize = 1 << 20;
-const ACCOUNTS_BYTES_MAX: usize = 6 << 20;
 
+/// The same for the root account: room for [`ROOT_OF_A_KIND_MAX`] users with a policy each.
+const ROOT_BYTES_MAX: usize = 128 << 20;
+
+/// An account that is above its limit can still make changes that add nothing.
+///
 /// # Errors
-/// Where the account, or all of them, would have more than there is room for.
-pub fn check_room(call: &Call<'_>, records: &Records) -> Result<(), Refusal> {
-    let below = |prefix: &str| -> usize {
-        let from = records.below(prefix);
-        from.map(|(key, text)| prefix.len() + key.len() + text.len()).sum()
-    };
-    let own = below(&format!("iam/{}/", call.account));
-    match own <= ACCOUNT_BYTES_MAX && below("iam/") <= ACCOUNTS_BYTES_MAX {
+/// If the account has grown from `bytes_before` to more than its limit.
+pub fn check_room(call: &Call<'_>, records: &Records, bytes_before: usize) -> Result<(), Refusal> {
+    let max = if call.account == OWNER_ACCOUNT { ROOT_BYTES_MAX } else { ACCOUNT_BYTES_MAX };
+    match records.iam_bytes(call.account) <= max.max(bytes_before) {
         true => Ok(()),
         false => Err(Refusal::limit(
             "Cannot exceed the size limit for IAM users, groups, roles and policies. Delete unused ones.",
@@ -321,7 +331,7 @@ pub fn run(call: &Call<'_>, records: &mut Records) -> Outcome {
         "ListAccountAliases" => Ok(Xml::nothing("AccountAliases")),
         "ListVirtualMFADevices" => Ok(Xml::nothing("VirtualMFADevices")),
         "GetAccountSummary" => {
-            let count = |kind: Kind| all::<Entity>(records, &call.key(kind, "")).len();
+            let count = |kind: Kind| records.iam_count(&call.key(kind, ""));
             let mut answer = Xml::default();
             answer.node("SummaryMap", |map| {
                 let mut entry = |name: String, value: usize| {
@@ -331,7 +341,7 @@ pub fn run(call: &Call<'_>, records: &mut Records) -> Outcome {
                 };
                 for kind in Kind::ALL {
                     entry(format!("{}s", kind.title()), count(kind));
-                    entry(format!("{}sQuota", kind.title()), OF_A_KIND_MAX);
+                    entry(format!("{}sQuota", kind.title()), call.count_max());
                 }
                 entry("AccessKeysPerUserQuota".to_owned(), keys::KEYS_MAX);
             });

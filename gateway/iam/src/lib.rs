@@ -309,8 +309,9 @@ impl Iam {
         // Judged and carried out on the same records.
         let done = change(meta, |records| {
             may(records)?;
+            let bytes_before = records.iam_bytes(account);
             let answer = actions::run(&call, records)?;
-            actions::check_room(&call, records)?;
+            actions::check_room(&call, records, bytes_before)?;
             Ok(answer)
         });
         done.await

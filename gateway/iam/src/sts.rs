@@ -249,6 +249,10 @@ fn granted(
         id: role.entity.id.clone(),
         session: session.to_owned(),
         tags: session_tags(asked, &trust, may_not)?,
+        issuers: match asked.global.who {
+            Who::User(principal) => vec![principal.account.clone(), principal.id.clone()],
+            Who::Owner | Who::Anonymous => Vec::new(),
+        },
     };
     Ok(Granted {
         holder,

@@ -4,6 +4,7 @@ use super::{
     IdentityError, Records, User,
     change::{NewUser, change, change_indexed, insert_user, invalid, read, write},
     logins::new_secret,
+    revocation,
 };
 use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
@@ -84,6 +85,9 @@ pub async fn create_first(meta: &Meta, token: &str, new: &NewUser) -> Result<Use
 
 pub(super) fn mark(records: &mut Records, user: &str, role: Option<AdminRole>) {
     let key = format!("{PREFIX}{user}");
+    if role != Some(AdminRole::Administrator) && role_of(records, user) == Some(AdminRole::Administrator) {
+        revocation::remove_issued(records, &revocation::issuer_of(user));
+    }
     match role {
         Some(AdminRole::Administrator) => {
             records.insert(key, String::new());

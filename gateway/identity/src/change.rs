@@ -4,9 +4,10 @@ pub(super) use super::Records;
 use super::{Identities, Key, OWNER, User, cache::Cache};
 use crate::{
     logins::{self, LoginKind},
-    root_key,
+    revocation, root_key,
     targets::{BrokerAddress, BrokerKind, Remote, Webhook},
 };
+use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_policy::check_identity_document;
 use holdfast_meta_raft_machine::{
     ask::AccessKeys,
@@ -99,6 +100,7 @@ pub(super) async fn change_indexed<T, E: From<IdentityError>>(
         let before = cache.at_least(meta, u64::MAX).await.map_err(IdentityError::from)?;
         let mut after = before.records.clone();
         let result = edit(&mut after, &before)?;
+        revocation::keep_sessions_ended(&before, &mut after);
         if commit(meta, &before, after).await? {
             return Ok(result);
         }
@@ -220,8 +222,11 @@ pub async fn change_user(
     change(meta, |records| {
         let key = format!("user/{name}");
         let mut user: User = read(records, &key, "user")?;
-        let password = user.password.clone();
+        let (password, was_disabled) = (user.password.clone(), user.disabled);
         edit(&mut user)?;
+        if user.disabled && !was_disabled {
+            revocation::end_temporary(records, name, &user.account, unix_ms());
+        }
         if user.password != password && user.external.is_some() {
             return invalid("this user signs in through a provider, and has no password here");
         }
@@ -249,6 +254,9 @@ pub async fn delete_user(meta: &Meta, name: &str) -> Result<(), IdentityError> {
     change_indexed(meta, |records, before| {
         records.remove(&format!("user/{name}")).ok_or(IdentityError::Unknown("user"))?;
         records.insert(format!("gone/{name}"), String::new());
+        if let Some(known) = before.users.get(name) {
+            revocation::end_temporary(records, name, &known.user.account, unix_ms());
+        }
         for kind in ["administrator", "code", "invitation", "totp"] {
             records.remove(&format!("{kind}/{name}"));
         }
@@ -310,6 +318,7 @@ pub async fn create_key(
     meta: &Meta,
     user: &str,
     given: Option<Pair>,
+    issuer: &str,
     created_ms: u64,
 ) -> Result<Pair, IdentityError> {
     given.as_ref().map_or(Ok(()), Pair::check)?;
@@ -328,11 +337,30 @@ pub async fn create_key(
         if records.contains_key(&key) {
             return Err(IdentityError::Exists("access key"));
         }
-        let record = Key { user: user.to_owned(), secret: pair.secret.clone(), created_ms, disabled: false };
+        let record = Key {
+            user: user.to_owned(),
+            secret: pair.secret.clone(),
+            created_ms,
+            disabled: false,
+            issuer: Some(issuer.to_owned()),
+        };
         write(records, key, &record)
     })
     .await?;
     Ok(pair)
+}
+
+/// Disables or enables the access key of a user or an IAM user.
+///
+/// # Errors
+/// See [`create_user`].
+pub async fn set_key_disabled(meta: &Meta, access: &str, disabled: bool) -> Result<Key, IdentityError> {
+    change(meta, |records| {
+        let name = format!("key/{access}");
+        let key = Key { disabled, ..read(records, &name, "access key")? };
+        write(records, name, &key).map(|()| key)
+    })
+    .await
 }
 
 /// Removes a user's access key, or a root key that was replaced.

@@ -36,7 +36,10 @@ const CODE_LENGTH: usize = 10;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Code {
     hash: String,
-    until_ms: u64,
+    pub until_ms: u64,
+    /// The administrator or token that created it for the user, named as in the audit log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub issuer: Option<String>,
 }
 
 /// A device as the metadata keeps it.
@@ -99,14 +102,30 @@ fn plain(code: &str) -> String {
 /// # Errors
 /// As [`pair`].
 pub async fn make_code(meta: &Meta, user: &str, now_ms: u64) -> Result<String, IdentityError> {
+    issue_code(meta, user, None, now_ms).await
+}
+
+/// [`make_code`] for an administrator. The code ends when `issuer` loses the role.
+///
+/// # Errors
+/// As [`pair`].
+pub async fn issue_code(
+    meta: &Meta,
+    user: &str,
+    issuer: Option<&str>,
+    now_ms: u64,
+) -> Result<String, IdentityError> {
     let code = random_text(CODE_LETTERS, CODE_LENGTH);
     let plain = code.clone();
     let hashed = tokio::task::spawn_blocking(move || hash(&plain)).await;
     let hash = hashed.map_err(|error| IdentityError::Invalid(error.to_string()))??;
     let until_ms = now_ms + u64::from(CODE_SECONDS) * 1000;
-    let kept = Code { hash, until_ms };
+    let kept = Code { hash, until_ms, issuer: issuer.map(str::to_owned) };
     change(meta, |records| {
         let _user: User = read(records, &format!("user/{user}"), "user")?;
+        if let Some(issuer) = issuer {
+            crate::revocation::check_issuer(records, issuer)?;
+        }
         // Each change is one that all gateways read.
         let before =
             records.get(&format!("code/{user}")).and_then(|text| serde_json::from_str::<Code>(text).ok());
@@ -188,7 +207,8 @@ mod tests {
     #[test]
     fn a_code_is_good_for_a_while_however_it_is_typed() {
         let user = User::default();
-        let code = Code { hash: hash("ABCDE23456").expect("it is long enough"), until_ms: 1000 };
+        let code =
+            Code { hash: hash("ABCDE23456").expect("it is long enough"), until_ms: 1000, issuer: None };
         let good = |given: &str, now_ms| verify_code(Some(&user), Some(&code), given, now_ms);
         assert!(good("ABCDE-23456", 999) && good("abcde 23456", 0));
         assert!(!good("ABCDE-23456", 1000), "it is late");

@@ -2,13 +2,14 @@
 
 use super::{
     change::{ID_LETTERS, random_text},
-    principal::{OWNER_ACCOUNT, Principal, PrincipalKind, Read, read_policy},
+    principal::{Principal, PrincipalKind, Read, read_policy},
+    records::{Map, Records, entries},
 };
 use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
-    sync::Arc,
+    sync::{Arc, LazyLock},
 };
 
 /// What has policies in an account.
@@ -80,6 +81,9 @@ pub struct Entity {
     /// The ARN of a managed policy beyond which nothing is allowed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub boundary: Option<String>,
+    /// A user whose keys and sessions do not work. The IAM API cannot change this.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub disabled: bool,
 }
 
 /// A policy that several entities share.
@@ -210,109 +214,179 @@ impl Role {
     }
 }
 
-/// What is in one account.
-#[derive(Default)]
-pub struct Account {
-    pub canonical: String,
-    pub users: BTreeMap<String, Arc<Principal>>,
-    pub roles: BTreeMap<String, Role>,
+/// A group with its parsed policies.
+pub(crate) struct Group {
+    pub entity: Entity,
+    policies: Vec<Read>,
 }
 
-/// The identity providers of all accounts. What cannot be read is nobody's.
-pub fn providers(records: &[(String, String)]) -> Vec<(String, Provider)> {
-    let of = |(key, text): &(String, String)| {
-        let (account, _, _) = parts(key).filter(|(_, kind, _)| *kind == "oidc-provider")?;
-        Some((account.to_owned(), serde_json::from_str(text).ok()?))
-    };
-    records.iter().filter_map(of).collect()
+/// The index of one account's IAM records. A copy shares its memory, and a change updates only what it affects.
+#[derive(Clone, Default)]
+pub struct Account {
+    pub canonical: String,
+    pub number: String,
+    /// The policies of the account's owner. Nobody in the account may do more.
+    owner_policies: Vec<Read>,
+    /// Managed policies by ARN, with the built-in ones.
+    pub(crate) managed: Map<Read>,
+    /// Enabled users, by name in lower case.
+    users: Map<Arc<Principal>>,
+    /// By name in lower case.
+    groups: Map<Group>,
+    /// `USER/GROUP`, with the group's name in lower case.
+    memberships: Map<()>,
+    pub roles: Map<Role>,
+}
+
+/// The identity providers of an account. A damaged record is left out.
+pub(crate) fn providers(records: &Records, account: &str) -> Vec<(String, Provider)> {
+    let found = records.below(&format!("iam/{account}/oidc-provider/"));
+    found.filter_map(|(_, text)| Some((account.to_owned(), serde_json::from_str(text).ok()?))).collect()
 }
 
 /// A record of an account: `iam/ACCOUNT/KIND/NAME`.
-fn parts(key: &str) -> Option<(&str, &str, &str)> {
+pub(crate) fn parts(key: &str) -> Option<(&str, &str, &str)> {
     let mut parts = key.strip_prefix("iam/")?.splitn(3, '/');
     Some((parts.next()?, parts.next()?, parts.next()?))
 }
 
-/// The managed policies of all accounts, by their ARNs.
-pub fn managed(records: &[(String, String)]) -> BTreeMap<String, Read> {
-    let own = records.iter().filter_map(|(key, text)| {
-        let (account, _, _) = parts(key).filter(|(_, kind, _)| *kind == "policy")?;
-        let policy: Managed = serde_json::from_str(text).ok()?;
-        Some((arn(account, "policy", &policy.path, &policy.name), read_policy(policy.document())))
-    });
-    built_in().map(|(arn, document)| (arn, read_policy(document))).chain(own).collect()
-}
+/// The built-in policies by ARN. They are parsed once.
+pub(crate) static BUILT_IN_POLICIES: LazyLock<Map<Read>> =
+    LazyLock::new(|| built_in().map(|(arn, document)| (arn, read_policy(document))).collect());
 
-/// Reads what is in accounts; `owners` are the accounts themselves, by their digits: what their policies do not allow, nobody in
-/// them may do. What cannot be read is left out, and said.
-pub fn read(
-    records: &[(String, String)],
-    owners: &BTreeMap<String, Arc<Principal>>,
-    managed: &BTreeMap<String, Read>,
-) -> BTreeMap<String, Account> {
-    let mut entities: BTreeMap<(&str, String), Vec<Entity>> = BTreeMap::new();
-    for (key, text) in records {
-        let Some((account, kind, name)) = parts(key) else { continue };
-        if Kind::ALL.iter().any(|known| known.to_string() == kind) {
-            match serde_json::from_str(text) {
-                Ok(entity) => entities.entry((account, kind.to_owned())).or_default().push(entity),
-                Err(error) => tracing::error!(account, name, %error, "cannot parse IAM record"),
-            }
-        }
-    }
-    let policies_of = |entity: &Entity| -> Vec<Read> {
-        let own = entity.policies.values().map(|text| read_policy(text));
-        let attached = entity.attached.iter().map(|arn| managed.get(arn).cloned().flatten());
-        own.chain(attached).collect()
-    };
-    let limits_of = |entity: &Entity, owner: Option<&Arc<Principal>>| -> Vec<Vec<Read>> {
-        let boundary = entity.boundary.iter().map(|arn| vec![managed.get(arn).cloned().flatten()]);
-        let of_account = owner.map(|owner| owner.policies.clone()).filter(|policies| !policies.is_empty());
-        boundary.chain(of_account).collect()
-    };
-    let mut accounts: BTreeMap<String, Account> = BTreeMap::new();
-    for ((account, kind), found) in &entities {
-        let owner = owners.get(*account);
-        let canonical = match owner {
-            Some(owner) => owner.canonical.as_str(),
-            None if *account == OWNER_ACCOUNT => "",
-            None => continue,
+impl Account {
+    /// Reads all records of an account. `owner` is `None` for the root account.
+    pub(crate) fn read(records: &Records, number: &str, owner: Option<&Principal>) -> Self {
+        let mut account = Self {
+            canonical: owner.map(|owner| owner.canonical.clone()).unwrap_or_default(),
+            number: number.to_owned(),
+            owner_policies: owner.map(|owner| owner.policies.clone()).unwrap_or_default(),
+            managed: BUILT_IN_POLICIES.clone(),
+            ..Self::default()
         };
-        let groups =
-            entities.get(&(*account, Kind::Group.to_string())).map(Vec::as_slice).unwrap_or_default();
-        let into = accounts.entry((*account).to_owned()).or_default();
-        canonical.clone_into(&mut into.canonical);
-        for entity in found {
-            let own_arn = arn(account, kind, &entity.path, &entity.name);
-            if *kind == Kind::User.to_string() {
-                let shared = groups.iter().filter(|group| group.members.contains(&entity.name));
-                let principal = Principal {
-                    kind: PrincipalKind::User,
-                    name: entity.name.clone(),
-                    canonical: canonical.to_owned(),
-                    account: (*account).to_owned(),
-                    arn: own_arn,
-                    role: None,
-                    id: entity.id.clone(),
-                    tags: entity.tags.clone(),
-                    session_ms: None,
-                    policies: policies_of(entity).into_iter().chain(shared.flat_map(policies_of)).collect(),
-                    limits: limits_of(entity, owner),
-                    groups: BTreeSet::new(),
-                };
-                into.users.insert(entity.name.clone(), Arc::new(principal));
-            } else if *kind == Kind::Role.to_string() {
-                let role = Role {
-                    arn: own_arn,
-                    policies: policies_of(entity),
-                    limits: limits_of(entity, owner),
-                    entity: entity.clone(),
-                };
-                into.roles.insert(entity.name.clone(), role);
+        for (_, text) in records.below(&record_key(number, "policy", "")) {
+            if let Ok(policy) = serde_json::from_str::<Managed>(text) {
+                let own_arn = arn(number, "policy", &policy.path, &policy.name);
+                account.managed.insert_mut(own_arn, read_policy(policy.document()));
             }
         }
+        for (name, _) in records.below(&record_key(number, Kind::Group, "")) {
+            account.index_group(records, name);
+        }
+        for (name, _) in records.below(&record_key(number, Kind::User, "")) {
+            account.index_user(records, name);
+        }
+        account.index_roles(records);
+        account
     }
-    accounts
+
+    /// Follows the change of a user, a group or a role. A changed managed policy needs [`Self::read`].
+    pub(crate) fn update(&mut self, records: &Records, kind: &str, name: &str) {
+        match kind {
+            "user" => self.index_user(records, name),
+            "group" => {
+                for user in self.index_group(records, name) {
+                    self.index_user(records, &user.to_ascii_lowercase());
+                }
+            }
+            "role" => self.index_roles(records),
+            _ => {}
+        }
+    }
+
+    /// An enabled user.
+    pub(crate) fn user(&self, name: &str) -> Option<&Arc<Principal>> {
+        self.users.get(&name.to_ascii_lowercase()).filter(|user| user.name == name)
+    }
+
+    pub(crate) fn groups_of<'a>(&'a self, user: &str) -> impl Iterator<Item = &'a Group> + use<'a> {
+        entries(&self.memberships, &format!("{user}/"), None).filter_map(|(group, ())| self.groups.get(group))
+    }
+
+    fn entity(&self, records: &Records, kind: Kind, name: &str) -> Option<Entity> {
+        let text = records.get(&record_key(&self.number, kind, name))?;
+        serde_json::from_str::<Entity>(text)
+            .inspect_err(
+                |error| tracing::error!(account = %self.number, name, %error, "cannot parse IAM record"),
+            )
+            .ok()
+    }
+
+    fn policies_of(&self, entity: &Entity) -> Vec<Read> {
+        let own = entity.policies.values().map(|text| read_policy(text));
+        own.chain(entity.attached.iter().map(|arn| self.managed.get(arn).cloned().flatten())).collect()
+    }
+
+    fn limits_of(&self, entity: &Entity) -> Vec<Vec<Read>> {
+        let boundary = entity.boundary.iter().map(|arn| vec![self.managed.get(arn).cloned().flatten()]);
+        boundary.chain((!self.owner_policies.is_empty()).then(|| self.owner_policies.clone())).collect()
+    }
+
+    fn index_user(&mut self, records: &Records, name: &str) {
+        let Some(entity) = self.entity(records, Kind::User, name).filter(|user| !user.disabled) else {
+            self.users.remove_mut(name);
+            return;
+        };
+        let mut policies = self.policies_of(&entity);
+        policies.extend(self.groups_of(&entity.name).flat_map(|group| group.policies.iter().cloned()));
+        let principal = Principal {
+            kind: PrincipalKind::User,
+            canonical: self.canonical.clone(),
+            account: self.number.clone(),
+            arn: arn(&self.number, Kind::User, &entity.path, &entity.name),
+            role: None,
+            session_ms: None,
+            policies,
+            limits: self.limits_of(&entity),
+            groups: BTreeSet::new(),
+            name: entity.name,
+            id: entity.id,
+            tags: entity.tags,
+        };
+        self.users.insert_mut(name.to_owned(), Arc::new(principal));
+    }
+
+    /// Returns the users whose permissions have changed.
+    fn index_group(&mut self, records: &Records, name: &str) -> Vec<String> {
+        let old = self.groups.get(name).map(|group| group.entity.clone());
+        let new = self.entity(records, Kind::Group, name);
+        let [before, after] =
+            [&old, &new].map(|group| group.as_ref().map(|group| group.members.clone()).unwrap_or_default());
+        for user in before.difference(&after) {
+            self.memberships.remove_mut(&format!("{user}/{name}"));
+        }
+        for user in after.difference(&before) {
+            self.memberships.insert_mut(format!("{user}/{name}"), ());
+        }
+        let has_same_policies = old
+            .as_ref()
+            .zip(new.as_ref())
+            .is_some_and(|(old, new)| old.policies == new.policies && old.attached == new.attached);
+        self.groups.remove_mut(name);
+        if let Some(entity) = new {
+            let policies = self.policies_of(&entity);
+            self.groups.insert_mut(name.to_owned(), Group { entity, policies });
+        }
+        match has_same_policies {
+            true => before.symmetric_difference(&after).cloned().collect(),
+            false => before.union(&after).cloned().collect(),
+        }
+    }
+
+    fn index_roles(&mut self, records: &Records) {
+        let mut roles = Map::default();
+        for (name, _) in records.below(&record_key(&self.number, Kind::Role, "")) {
+            let Some(entity) = self.entity(records, Kind::Role, name) else { continue };
+            let role = Role {
+                arn: arn(&self.number, Kind::Role, &entity.path, &entity.name),
+                policies: self.policies_of(&entity),
+                limits: self.limits_of(&entity),
+                entity,
+            };
+            roles.insert_mut(role.entity.name.clone(), role);
+        }
+        self.roles = roles;
+    }
 }
 
 #[cfg(test)]
@@ -343,6 +417,50 @@ mod tests {
         }
     }
 
+    /// The records have the form that every release wrote.
+    #[test]
+    fn a_change_updates_only_the_users_that_it_affects() {
+        use serde_json::json;
+        let record = |kind: &str, name: &str, mut fields: serde_json::Value| {
+            for (field, value) in
+                [("name", json!(name)), ("path", json!("/")), ("id", json!(name)), ("created_ms", json!(0))]
+            {
+                fields[field] = value;
+            }
+            (record_key(crate::OWNER_ACCOUNT, kind, name), Some(fields.to_string()))
+        };
+        let group = |policy: &str, members: &[&str]| {
+            record(
+                "group",
+                "Staff",
+                json!({ "attached": [format!("arn:aws:iam::aws:policy/{policy}")], "members": members }),
+            )
+        };
+        let user = |identities: &crate::Identities, name: &str| {
+            identities.principal(&format!("{}:{name}", crate::OWNER_ACCOUNT))
+        };
+        let mut identities = crate::Identities::default();
+        identities.apply(vec![record("user", "Bob", json!({})), record("user", "other", json!({}))]);
+        let other = user(&identities, "other").expect("it exists");
+        for (change, expected) in [
+            (record("user", "new", json!({})), Some(None)),
+            (group("AmazonS3FullAccess", &["Bob"]), Some(Some(Effect::Allow))),
+            (group("AmazonS3FullAccess", &["new"]), Some(None)),
+            (group("AmazonS3FullAccess", &["Bob", "new"]), Some(Some(Effect::Allow))),
+            (record("user", "Bob", json!({ "disabled": true })), None),
+            (record("user", "Bob", json!({})), Some(Some(Effect::Allow))),
+            (group("AmazonS3ReadOnlyAccess", &["Bob", "new"]), Some(None)),
+        ] {
+            identities.apply(vec![change.clone()]);
+            assert_eq!(
+                user(&identities, "Bob").map(|bob| bob.effect(&Asked("s3:PutObject"))),
+                expected,
+                "{change:?}"
+            );
+            assert!(Arc::ptr_eq(&other, &user(&identities, "other").expect("it exists")), "{change:?}");
+        }
+    }
+
     #[test]
     fn nobody_in_an_account_may_do_what_the_account_may_not() {
         let allow = |action: &str| {
@@ -352,11 +470,12 @@ mod tests {
         let eve = serde_json::json!({
             "name": "eve", "path": "/", "id": "AIDAEVE", "created_ms": 0, "policies": { "all": allow("*") }
         });
-        let records = [(format!("iam/{account}/user/eve"), eve.to_string())];
+        let mut records = Records::default();
+        records.insert(format!("iam/{account}/user/eve"), eve.to_string());
         let effects = |policies: Vec<Read>| {
-            let owner = Arc::new(Principal::account("alice", account, policies));
-            let accounts = read(&records, &BTreeMap::from([(account.to_owned(), owner)]), &BTreeMap::new());
-            let eve = &accounts[account].users["eve"];
+            let index =
+                Account::read(&records, account, Some(&Principal::account("alice", account, policies)));
+            let eve = index.user("eve").expect("she exists");
             ["s3:GetObject", "s3:DeleteObject"].map(|action| eve.effect(&Asked(action)))
         };
         assert_eq!(effects(Vec::new()), [Some(Effect::Allow); 2]);

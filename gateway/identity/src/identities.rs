@@ -9,15 +9,13 @@ use crate::{
     logins::{Login, LoginKind},
     read_policy,
     records::{Map, entries},
+    revocation::{PASSWORD_SESSIONS, is_cut_off},
     root_key::{self, RootKey},
     sign_on::{self, SignOn},
     totp,
 };
 use serde::{Deserialize, de::DeserializeOwned};
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::{collections::BTreeSet, sync::Arc};
 
 #[derive(Clone, Default)]
 pub struct Identities {
@@ -29,8 +27,6 @@ pub struct Identities {
     by_account: Map<String>,
     by_email: Map<String>,
     pub(crate) keys: Map<Key>,
-    /// `HOLDER/ACCESS_KEY`.
-    keys_by_holder: Map<()>,
     /// Devices by their ids, with their users.
     pub devices: Map<(String, Device)>,
     /// Browser sessions and app passwords, by id.
@@ -42,10 +38,8 @@ pub struct Identities {
     shared_policies: Map<Read>,
     /// Identity providers for STS, with the accounts that trust them.
     pub providers: Arc<Vec<(String, iam::Provider)>>,
-    /// Managed policies, by their ARNs.
-    managed: Arc<BTreeMap<String, Read>>,
     /// IAM users and roles, by account number.
-    pub accounts: Arc<BTreeMap<String, iam::Account>>,
+    pub accounts: Map<iam::Account>,
     /// Keys that objects are encrypted with.
     pub kms: Map<Arc<KmsKey>>,
     /// The ids of the latest starts of sync listeners. A device that knows an id which is missing here has seen state
@@ -79,21 +73,15 @@ impl Identities {
             }
         }
         let mut outdated_users = BTreeSet::new();
-        // The managed policies of AWS exist without a record.
-        let mut is_iam_outdated = self.managed.is_empty();
-        for name in self.records.take_touched() {
-            is_iam_outdated |= name.starts_with("iam/");
-            self.index(&name, &mut outdated_users);
+        let touched = self.records.take_touched();
+        for name in &touched {
+            self.index(name, &mut outdated_users);
         }
+        let mut outdated_accounts = BTreeSet::new();
         for name in outdated_users {
-            let accounts = self.index_user(&name);
-            is_iam_outdated |= accounts
-                .iter()
-                .any(|account| self.records.below(&format!("iam/{account}/")).next().is_some());
+            outdated_accounts.extend(self.index_user(&name));
         }
-        if is_iam_outdated {
-            self.index_iam();
-        }
+        self.index_iam(&touched, outdated_accounts);
     }
 
     fn parsed<T: DeserializeOwned>(&self, name: &str) -> Option<T> {
@@ -120,11 +108,6 @@ impl Identities {
             }
             "key" => {
                 let key = self.parsed::<Key>(name);
-                for (key, value) in [(self.keys.get(rest), None), (key.as_ref(), Some(()))] {
-                    key.iter().for_each(|key| {
-                        set(&mut self.keys_by_holder, &format!("{}/{rest}", key.user), value)
-                    });
-                }
                 set(&mut self.keys, rest, key);
             }
             "device" => {
@@ -180,24 +163,38 @@ impl Identities {
         accounts
     }
 
-    fn index_iam(&mut self) {
-        let records: Vec<_> =
-            self.records.below("iam/").map(|(rest, text)| (format!("iam/{rest}"), text.clone())).collect();
-        let accounts: BTreeSet<&str> =
-            records.iter().filter_map(|(name, _)| name.split('/').nth(1)).collect();
-        let owner = |account: &str| {
-            Some((account.to_owned(), self.users.get(self.by_account.get(account)?)?.principal.clone()))
-        };
-        let (owners, managed) = (accounts.into_iter().filter_map(owner).collect(), iam::managed(&records));
-        self.accounts = Arc::new(iam::read(&records, &owners, &managed));
-        self.managed = Arc::new(managed);
-        self.providers = Arc::new(iam::providers(&records));
+    /// Follows the changed IAM records. The accounts in `outdated` are read again as a whole.
+    fn index_iam(&mut self, touched: &BTreeSet<String>, mut outdated: BTreeSet<String>) {
+        let changed: Vec<_> = touched.iter().filter_map(|name| iam::parts(name)).collect();
+        for &(number, kind, _) in &changed {
+            if kind == "policy" || !self.accounts.contains_key(number) {
+                outdated.insert(number.to_owned());
+            }
+        }
+        for (number, kind, name) in changed {
+            if kind == "oidc-provider" {
+                let others = self.providers.iter().filter(|(account, _)| account != number).cloned();
+                self.providers = Arc::new(others.chain(iam::providers(&self.records, number)).collect());
+            } else if !outdated.contains(number)
+                && let Some(mut account) = self.accounts.get(number).cloned()
+            {
+                account.update(&self.records, kind, name);
+                self.accounts.insert_mut(number.to_owned(), account);
+            }
+        }
+        for number in outdated {
+            let owner = self.by_account.get(&number).and_then(|name| self.users.get(name));
+            let exists = (owner.is_some() || number == OWNER_ACCOUNT) && self.records.iam_bytes(&number) > 0;
+            let owner = owner.map(|known| &*known.principal);
+            let account = exists.then(|| iam::Account::read(&self.records, &number, owner));
+            set(&mut self.accounts, &number, account);
+        }
     }
 
     /// A managed policy that an account has; `None` where there is none of that name.
     pub fn managed(&self, account: &str, arn: &str) -> Option<Read> {
-        let owner = arn.strip_prefix("arn:aws:iam::")?.split(':').next()?;
-        self.managed.get(arn).filter(|_| [account, "aws"].contains(&owner)).cloned()
+        let own = self.accounts.get(account).and_then(|account| account.managed.get(arn));
+        own.or_else(|| iam::BUILT_IN_POLICIES.get(arn)).cloned()
     }
 
     /// A principal by the name that keys have of it: an account's, or `ACCOUNT:NAME` of a user in one.
@@ -210,7 +207,7 @@ impl Identities {
                 .map(|known| known.principal.clone());
         };
         let account = self.accounts.get(account).filter(|account| self.is_enabled(&account.canonical))?;
-        account.users.get(name).cloned()
+        account.user(name).cloned()
     }
 
     /// Users in the order of their names.
@@ -265,12 +262,15 @@ impl Identities {
     /// The name of a user's sync device, browser session or app password, if it is still valid.
     pub fn device_name(&self, user: &str, id: &str, now_ms: u64) -> Option<&str> {
         let device = self.devices.get(id).filter(|(owner, _)| owner == user).map(|(_, device)| &*device.name);
-        let lacks_totp =
-            || self.sign_on.require_totp && self.needs_second_factor(user) && !self.has_totp(user);
+        let lacks_totp = |login: &Login| {
+            (self.sign_on.require_totp || is_cut_off(&self.records, PASSWORD_SESSIONS, login.created_ms))
+                && self.users.get(user).is_some_and(|known| known.user.external.is_none())
+                && !self.has_totp(user)
+        };
         let is_valid = |login: &&Login| {
             login.user == user
                 && login.is_valid(now_ms)
-                && !(login.kind == LoginKind::Browser && lacks_totp())
+                && !(login.kind == LoginKind::Browser && lacks_totp(login))
         };
         device.or_else(|| self.logins.get(id).filter(is_valid).map(|login| &*login.name))
     }
@@ -298,11 +298,23 @@ impl Identities {
 
     /// The access keys of a user, oldest first.
     pub fn keys_of(&self, user: &str) -> Vec<(&str, &Key)> {
-        let own = entries(&self.keys_by_holder, &format!("{user}/"), None);
-        let mut keys: Vec<_> =
-            own.filter_map(|(access, ())| Some((access, self.keys.get(access)?))).collect();
+        let own = self.records.access_keys_of(user);
+        let mut keys: Vec<_> = own.filter_map(|access| Some((access, self.keys.get(access)?))).collect();
         keys.sort_unstable_by_key(|(access, key)| (key.created_ms, *access));
         keys
+    }
+
+    /// The access keys of the IAM users in a user's account, or in the root account for `holdfast`.
+    pub fn iam_keys_of(&self, owner: &str) -> Vec<(&str, &Key)> {
+        let keys =
+            self.account_number(owner).into_iter().flat_map(|account| self.records.iam_access_keys(account));
+        keys.filter_map(|access| Some((access, self.keys.get(access)?))).collect()
+    }
+
+    /// The access keys that `issuer` created.
+    pub fn keys_issued_by(&self, issuer: &str) -> Vec<(&str, &Key)> {
+        let issued = self.keys.iter().filter(|(_, key)| key.issuer.as_deref() == Some(issuer));
+        issued.map(|(access, key)| (access.as_str(), key)).collect()
     }
 
     /// Whether a canonical id is anybody's.

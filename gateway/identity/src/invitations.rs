@@ -4,6 +4,7 @@ use crate::{
     IdentityError, Records, User,
     change::{change, invalid, read, write},
     logins::{new_secret, replace_password},
+    revocation::{check_issuer, may_issue},
 };
 use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
@@ -11,29 +12,52 @@ use serde::{Deserialize, Serialize};
 pub const LIFETIME_MS: u64 = 7 * 24 * 60 * 60 * 1000;
 
 #[derive(Serialize, Deserialize)]
-struct Invitation {
+pub struct Invitation {
     hash: String,
-    until_ms: u64,
+    pub until_ms: u64,
+    /// Who created it, named as in the audit log. Older links have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub issuer: Option<String>,
+}
+
+impl Invitation {
+    fn is_valid(&self, records: &Records, now_ms: u64) -> bool {
+        now_ms < self.until_ms && self.issuer.as_deref().is_none_or(|issuer| may_issue(records, issuer))
+    }
+}
+
+/// The valid links, with the users whose passwords they set.
+pub fn pending(records: &Records, now_ms: u64) -> impl Iterator<Item = (&str, Invitation)> {
+    records.below("invitation/").filter_map(move |(user, text)| {
+        let invitation: Invitation = serde_json::from_str(text).ok()?;
+        invitation.is_valid(records, now_ms).then_some((user, invitation))
+    })
 }
 
 pub(crate) fn key_of(user: &str) -> String {
     format!("invitation/{user}")
 }
 
-/// Returns the token, `USER.SECRET`.
+/// Returns the token, `USER.SECRET`. It works until `until_ms`, or until `issuer` is no longer an administrator.
 ///
 /// # Errors
 /// If the user does not exist, is disabled, or signs in through a provider.
-pub async fn create(meta: &Meta, name: &str, now_ms: u64) -> Result<String, IdentityError> {
+pub async fn create(meta: &Meta, name: &str, issuer: &str, until_ms: u64) -> Result<String, IdentityError> {
     let token = format!("{name}.{}", new_secret());
-    let invitation =
-        Invitation { hash: blake3::hash(token.as_bytes()).to_string(), until_ms: now_ms + LIFETIME_MS };
+    let invitation = Invitation {
+        hash: blake3::hash(token.as_bytes()).to_string(),
+        until_ms,
+        issuer: Some(issuer.to_owned()),
+    };
     change(meta, |records| match read(records, &format!("user/{name}"), "user")? {
         User { external: Some(_), .. } => {
             invalid("this user signs in through a provider, and has no password here")
         }
         User { disabled: true, .. } => invalid("this user is disabled: enable the user first"),
-        _ => write(records, key_of(name), &invitation),
+        _ => {
+            check_issuer(records, issuer)?;
+            write(records, key_of(name), &invitation)
+        }
     })
     .await?;
     Ok(token)
@@ -43,7 +67,7 @@ pub async fn create(meta: &Meta, name: &str, now_ms: u64) -> Result<String, Iden
 pub fn user_of<'a>(records: &Records, token: &'a str, now_ms: u64) -> Option<&'a str> {
     let (user, _) = token.rsplit_once('.')?;
     let invitation: Invitation = records.parse(&key_of(user))?;
-    (now_ms < invitation.until_ms && invitation.hash == blake3::hash(token.as_bytes()).to_string())
+    (invitation.is_valid(records, now_ms) && invitation.hash == blake3::hash(token.as_bytes()).to_string())
         .then_some(user)
 }
 

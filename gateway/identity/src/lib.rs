@@ -20,9 +20,11 @@ mod authenticator;
 mod cache;
 pub mod change;
 pub mod devices;
+pub mod download_keys;
 mod global;
 pub mod groups;
 pub mod iam;
+pub mod iam_admin;
 mod identities;
 pub mod invitations;
 pub mod keyring;
@@ -30,6 +32,7 @@ pub mod kms;
 pub mod logins;
 mod principal;
 mod records;
+pub mod revocation;
 pub mod root_key;
 pub mod session;
 pub mod sign_on;
@@ -91,6 +94,9 @@ pub struct Key {
     pub created_ms: u64,
     #[serde(default)]
     pub disabled: bool,
+    /// Who created it, named as in the audit log. Older keys have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub issuer: Option<String>,
 }
 
 /// A user that is an account, with its policies read.
@@ -159,15 +165,22 @@ impl Directory {
         Ok(())
     }
 
+    /// The secret of a root key, or of a key that signs the console's download links.
+    fn owner_secret(&self, access: &str) -> Option<SecretKey> {
+        self.root_secret(access).or_else(|| {
+            download_keys::secret_of(&self.cache.known.load().records, access).map(SecretKey::from)
+        })
+    }
+
     /// The secret of a key that is good.
     ///
     /// # Errors
     /// Where the metadata does not answer.
     pub async fn secret_of(&self, access: &str) -> Result<Option<SecretKey>, MetaError> {
-        if self.root_secret(access).is_none() && who_has(&self.cache.known.load(), access).is_none() {
+        if self.owner_secret(access).is_none() && who_has(&self.cache.known.load(), access).is_none() {
             self.look_again().await?;
         }
-        if let Some(secret) = self.root_secret(access) {
+        if let Some(secret) = self.owner_secret(access) {
             return Ok(Some(secret));
         }
         let known = self.cache.known.load();
@@ -177,7 +190,7 @@ impl Directory {
 
     /// Whose a key is that has just been checked; `None` where it is no longer good, or another now.
     pub fn holder(&self, access: &str, secret: &SecretKey) -> Option<Who> {
-        if let Some(root) = self.root_secret(access) {
+        if let Some(root) = self.owner_secret(access) {
             return bool::from(root.ct_eq(secret)).then_some(Who::Owner);
         }
         let known = self.cache.known.load();

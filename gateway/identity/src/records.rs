@@ -27,6 +27,23 @@ pub struct Records {
     /// The names that were written or removed.
     touched: BTreeSet<String>,
     bytes: usize,
+    /// `HOLDER/ACCESS_KEY` for each access key.
+    key_holders: Map<()>,
+    /// The number and the bytes of the IAM records, by `iam/ACCOUNT/KIND/`.
+    iam_usage: Map<(usize, usize)>,
+}
+
+/// The entry of a record in [`Records::key_holders`].
+fn holder_entry(name: &str, text: &str) -> Option<String> {
+    let access = name.strip_prefix("key/")?;
+    let key: crate::Key = serde_json::from_str(text).ok()?;
+    Some(format!("{}/{access}", key.user))
+}
+
+/// `iam/ACCOUNT/KIND/` of an IAM record's name.
+fn iam_prefix(name: &str) -> Option<&str> {
+    name.strip_prefix("iam/")?;
+    name.match_indices('/').nth(2).map(|(at, _)| &name[..=at])
 }
 
 impl Records {
@@ -60,6 +77,27 @@ impl Records {
         self.parse(&format!("key/{access}"))
     }
 
+    /// The access keys of a user, or of the IAM user `ACCOUNT:NAME`.
+    pub fn access_keys_of<'a>(&'a self, holder: &str) -> impl Iterator<Item = &'a str> + use<'a> {
+        entries(&self.key_holders, &format!("{holder}/"), None).map(|(access, ())| access)
+    }
+
+    /// The access keys of all IAM users in an account.
+    pub fn iam_access_keys<'a>(&'a self, account: &str) -> impl Iterator<Item = &'a str> + use<'a> {
+        entries(&self.key_holders, &format!("{account}:"), None)
+            .filter_map(|(rest, ())| Some(rest.split_once('/')?.1))
+    }
+
+    /// The number of records below `iam/ACCOUNT/KIND/`.
+    pub fn iam_count(&self, prefix: &str) -> usize {
+        self.iam_usage.get(prefix).map_or(0, |(count, _)| *count)
+    }
+
+    /// The bytes of an account's IAM records.
+    pub fn iam_bytes(&self, account: &str) -> usize {
+        entries(&self.iam_usage, &format!("iam/{account}/"), None).map(|(_, (_, bytes))| *bytes).sum()
+    }
+
     /// A JSON record; `None` if it is missing or damaged.
     pub fn parse<T: serde::de::DeserializeOwned>(&self, name: &str) -> Option<T> {
         serde_json::from_str(self.get(name)?).ok()
@@ -82,6 +120,13 @@ impl Records {
     pub fn insert(&mut self, name: String, text: String) {
         self.remove(&name);
         self.bytes += name.len() + text.len();
+        if let Some(entry) = holder_entry(&name, &text) {
+            self.key_holders.insert_mut(entry, ());
+        }
+        if let Some(prefix) = iam_prefix(&name) {
+            let (count, bytes) = self.iam_usage.get(prefix).copied().unwrap_or_default();
+            self.iam_usage.insert_mut(prefix.to_owned(), (count + 1, bytes + name.len() + text.len()));
+        }
         self.touched.insert(name.clone());
         self.map.insert_mut(name, text);
     }
@@ -90,6 +135,14 @@ impl Records {
         let text = self.map.get(name)?.clone();
         self.map.remove_mut(name);
         self.bytes -= name.len() + text.len();
+        if let Some(entry) = holder_entry(name, &text) {
+            self.key_holders.remove_mut(&entry);
+        }
+        if let Some(prefix) = iam_prefix(name)
+            && let Some((count, bytes)) = self.iam_usage.get(prefix).copied()
+        {
+            self.iam_usage.insert_mut(prefix.to_owned(), (count - 1, bytes - name.len() - text.len()));
+        }
         self.touched.insert(name.to_owned());
         Some(text)
     }

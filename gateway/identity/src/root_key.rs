@@ -97,6 +97,10 @@ pub async fn rotate(meta: &Meta, overlap_ms: u64) -> Result<RootKey, IdentityErr
         // Without an overlap the old keys are removed, so that no gateway's clock matters.
         keys.retain(|key| key.is_valid(now_ms));
         keys.push(new.clone());
+        // Download links have the root key's permissions, so a rotation after a leak ends them too.
+        if overlap_ms == 0 {
+            records.remove_below(crate::download_keys::PREFIX);
+        }
         write(records, RECORD.to_owned(), &keys)
     })
     .await?;

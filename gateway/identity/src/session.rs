@@ -6,6 +6,7 @@ use crate::{
     change::{ID_LETTERS, random_text},
     keyring::{Keyring, KeyringError, SESSION_KEY},
     read_policy,
+    revocation::is_cut_off,
 };
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
 use bytes::Bytes;
@@ -31,6 +32,9 @@ pub enum Holder {
         session: String,
         #[serde(default)]
         tags: BTreeMap<String, String>,
+        /// The account number and the id of whoever assumed the role. Their cut-offs end the session too.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        issuers: Vec<String>,
     },
     /// The system's owner, by the root key with this id, which a rotation made.
     RootKey(String),
@@ -148,6 +152,7 @@ pub async fn resolve(
     }
     let (session_ms, identities) = (Some(token.began_ms), &*directory.now());
     let limit = |account: &str| token.limit.read(identities, account);
+    let has_ended = |id: &str| is_cut_off(&identities.records, id, token.began_ms);
     match token.holder {
         Holder::Owner | Holder::RootKey(_) if limit(OWNER_ACCOUNT).is_some() => Err(BadToken::Invalid),
         // A root session ends with the key that asked for it.
@@ -156,11 +161,17 @@ pub async fn resolve(
         Holder::Principal { name, id } => {
             let found = identities.principal(&name).filter(|principal| principal.id == id);
             let principal = found.ok_or(BadToken::Invalid)?;
+            if has_ended(&principal.account) || has_ended(&id) {
+                return Err(BadToken::Invalid);
+            }
             let mut principal = (*principal).clone();
             principal.limits.extend(limit(&principal.account));
             Ok(Who::User(Arc::new(Principal { session_ms, ..principal })))
         }
-        Holder::Role { account, role, id, session, tags } => {
+        Holder::Role { account, role, id, session, tags, issuers } => {
+            if has_ended(&account) || issuers.iter().any(|issuer| has_ended(issuer)) {
+                return Err(BadToken::Invalid);
+            }
             let found = identities.accounts.get(&account).ok_or(BadToken::Invalid)?;
             let role = found.roles.get(&role).filter(|role| role.entity.id == id).ok_or(BadToken::Invalid)?;
             if account != OWNER_ACCOUNT && !identities.is_enabled(&found.canonical) {

@@ -12,6 +12,11 @@ use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{IdentityError, OWNER_ACCOUNT, change::change, current, root_key};
 use holdfast_meta_raft_machine::ask::AccessKeys;
 use holdfast_meta_raft_server::Meta;
+use std::pin::Pin;
+
+/// Runs before each commit of an import, and fails if the caller may no longer make it.
+pub type Authorize =
+    dyn Fn() -> Pin<Box<dyn Future<Output = Result<(), IdentityError>> + Send>> + Send + Sync;
 
 /// Bytes of the records that one commit writes. A change of identities has 256 KiB at most.
 const BATCH_BYTES: usize = 128 << 10;
@@ -32,6 +37,7 @@ pub async fn import(
     mode: Mode,
     mirror: bool,
     report: &Report,
+    authorize: &Authorize,
 ) -> Result<(), IdentityError> {
     let identities = current(meta).await?;
     let mut root_keys: Vec<String> =
@@ -77,6 +83,7 @@ pub async fn import(
             bytes <= BATCH_BYTES
         };
         let (batch, later) = rest.split_at(rest.iter().take_while(fits).count().max(1));
+        authorize().await?;
         change(meta, |records| {
             for (key, text) in batch {
                 if records.get(key) != stored.get(key) && records.get(key) != text.as_ref() {

@@ -123,6 +123,7 @@ fn create(call: &Call<'_>, kind: Kind, records: &mut Records) -> Outcome {
         description: call.maybe("Description").unwrap_or_default().to_owned(),
         session_max_s: session_s(call)?.unwrap_or(SESSION_S),
         boundary: boundary.map(str::to_owned),
+        disabled: false,
     };
     add(records, call, kind, name, &made)?;
     Ok(one(call, kind, &made))
@@ -134,7 +135,7 @@ fn holder(call: &Call<'_>, name: &str) -> String {
 }
 
 fn has_keys(records: &Records, holder: &str) -> bool {
-    all::<Key>(records, "key/").iter().any(|key| key.user == holder)
+    records.access_keys_of(holder).next().is_some()
 }
 
 fn groups_of(call: &Call<'_>, records: &Records, user: &str) -> Vec<Entity> {
@@ -198,7 +199,8 @@ fn rename(call: &Call<'_>, kind: Kind, records: &mut Records, mut known: Entity)
             group.members.insert(new.to_owned());
             write(records, call.key(Kind::Group, &group.name), &group)?;
         }
-        let keys: Vec<String> = records.below("key/").map(|(access, _)| format!("key/{access}")).collect();
+        let keys: Vec<String> =
+            records.access_keys_of(&holder(call, &old)).map(|access| format!("key/{access}")).collect();
         for path in keys {
             let Some(mut key) = super::read::<Key>(records, &path)? else { continue };
             if key.user == holder(call, &old) {

@@ -3,7 +3,7 @@
 use super::{Call, Outcome, Records, entity, read, write};
 use crate::answer::{Refusal, Xml};
 use holdfast_gateway_common::clock::rfc3339_s;
-use holdfast_gateway_identity::{Key, change::Pair, iam::Kind};
+use holdfast_gateway_identity::{Key, change::Pair, iam::Kind, revocation::issuer_of};
 
 /// Access keys of one user, as in AWS.
 pub const KEYS_MAX: usize = 2;
@@ -23,12 +23,8 @@ fn whose(call: &Call<'_>, records: &Records) -> Result<(String, String), Refusal
 }
 
 fn keys_of(records: &Records, holder: &str) -> Vec<(String, Key)> {
-    let keys = records.below("key/");
-    let read = |(key, text): (&str, &String)| {
-        let found: Key = serde_json::from_str(text).ok()?;
-        (found.user == holder).then(|| (key.to_owned(), found))
-    };
-    keys.filter_map(read).collect()
+    let keys = records.access_keys_of(holder);
+    keys.filter_map(|access| Some((access.to_owned(), records.access_key(access)?))).collect()
 }
 
 fn status(key: &Key) -> &'static str {
@@ -42,7 +38,8 @@ fn create(call: &Call<'_>, records: &mut Records) -> Outcome {
     }
     let Pair { access, secret } = Pair::random();
     holdfast_meta_raft_server::audit_log::add_detail("access_key", &access);
-    let key = Key { user: holder, secret: secret.clone(), created_ms: call.now_ms, disabled: false };
+    let issuer = call.holder.map(|by| if by.contains(':') { format!("iam:{by}") } else { issuer_of(by) });
+    let key = Key { user: holder, secret: secret.clone(), created_ms: call.now_ms, disabled: false, issuer };
     write(records, format!("key/{access}"), &key)?;
     let mut answer = Xml::default();
     answer.node("AccessKey", |xml| {

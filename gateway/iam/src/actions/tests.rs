@@ -117,9 +117,22 @@ fn an_account_does_not_fill_what_all_share() {
         let params: Params = fields.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
         let call = call("CreatePolicy", &params, None);
         run(&call, &mut records).expect("it is made");
-        check_room(&call, &records).is_err()
+        check_room(&call, &records, 0).is_err()
     });
     assert!(full.is_some_and(|number| number > 50));
+
+    let (none, full_bytes) = (Params::new(), records.iam_bytes(ACCOUNT));
+    let own = call("DeleteUser", &none, None);
+    done(&mut records, "DeleteUser", &[("UserName", "me")]).expect("it is deleted");
+    assert!(records.iam_bytes(ACCOUNT) < full_bytes);
+    assert!(check_room(&own, &records, full_bytes).is_ok(), "a full account can shrink");
+    for number in 1..8 {
+        records.insert(format!("iam/{number}/policy/large"), "x".repeat(ACCOUNT_BYTES_MAX));
+    }
+    records.insert(format!("iam/{OWNER_ACCOUNT}/policy/large"), "x".repeat(2 * ACCOUNT_BYTES_MAX));
+    for account in [OWNER_ACCOUNT, "999999999999"] {
+        assert!(check_room(&Call { account, ..own }, &records, 0).is_ok(), "{account}");
+    }
 }
 
 proptest! {

@@ -186,6 +186,8 @@ impl<'a> Planner<'a> {
         let old = self.stored::<Entity>(&record_key(self.context.account, kind, name));
         let id = old.as_ref().map_or_else(|| new_id(kind.id_prefix()), |old| old.id.clone());
         let created_ms = old.as_ref().map_or(self.context.now_ms, |old| old.created_ms);
+        // A user who was disabled in Holdfast stays disabled.
+        let disabled = old.as_ref().is_some_and(|old| old.disabled);
         let (carried, lost): (Vec<&str>, Vec<&str>) =
             self.attached(mapping).into_iter().partition(|name| self.policies.contains_key(name));
         // Inline policies and a boundary that were added in Holdfast stay, because they may restrict the user.
@@ -213,12 +215,19 @@ impl<'a> Planner<'a> {
             description: String::new(),
             session_max_s: 0,
             boundary,
+            disabled,
         }
     }
 
     fn key(&self, user: &str, secret: &str, is_enabled: bool) -> Key {
         let user = format!("{}:{user}", self.context.account);
-        Key { user, secret: secret.to_owned(), created_ms: self.context.now_ms, disabled: !is_enabled }
+        Key {
+            user,
+            secret: secret.to_owned(),
+            created_ms: self.context.now_ms,
+            disabled: !is_enabled,
+            issuer: None,
+        }
     }
 
     /// A MinIO user's name is also its access key.

@@ -1,0 +1,208 @@
+//! Ends credentials: all of one user, or those that an administrator issued.
+//!
+//! Stored credentials are removed. STS sessions are not stored, so the record `cutoff/ID` ends those that began up to
+//! its time. `ID` is an account number or the id of an IAM user. A presigned URL ends with the key or session that signed it.
+
+use crate::{
+    Identities, IdentityError, Records, User,
+    administrators::{self, AdminRole},
+    change::{change, read},
+    download_keys, invitations,
+    sign_on::{self, SignOn},
+};
+use holdfast_gateway_common::clock::unix_ms;
+use holdfast_meta_raft_machine::cluster_version::CREDENTIAL_REVOCATION;
+use holdfast_meta_raft_server::Meta;
+use serde::Deserialize;
+
+/// Records of one kind that one commit removes, so that it stays below the size limit of a change.
+pub(crate) const REMOVED_AT_ONCE: usize = 1000;
+
+/// The cut-off for browser sessions of local users without two-step verification.
+pub(crate) const PASSWORD_SESSIONS: &str = "password-sessions";
+
+/// Whether a session that began at `began_ms` was ended by the cut-off of `id`. A damaged record ends all.
+pub(crate) fn is_cut_off(records: &Records, id: &str, began_ms: u64) -> bool {
+    records.get(&format!("cutoff/{id}")).is_some_and(|text| began_ms <= text.parse().unwrap_or(u64::MAX))
+}
+
+/// Ends the sessions of `id` that began up to `now_ms`. A cut-off never moves back.
+pub(crate) fn cut_off(records: &mut Records, id: &str, now_ms: u64) {
+    let name = format!("cutoff/{id}");
+    let time_ms = records.parse::<u64>(&name).map_or(now_ms, |earlier| earlier.max(now_ms));
+    records.insert(name, time_ms.to_string());
+}
+
+/// Fails while a host runs that would ignore a record of cluster version `version`.
+pub(crate) async fn require_version(meta: &Meta, version: u32) -> Result<(), IdentityError> {
+    match meta.has_version(version).await? {
+        true => Ok(()),
+        false => {
+            Err(IdentityError::Busy("the cluster is being upgraded: try again after all hosts are upgraded"))
+        }
+    }
+}
+
+/// Ends all credentials of a user: browser sessions, devices, app passwords, access keys, the keys of the account's IAM
+/// users, STS sessions, pending codes and links, and what the user issued as an administrator. The password stays.
+///
+/// # Errors
+/// If the user does not exist, or a host is not upgraded yet.
+pub async fn sign_out_everywhere(meta: &Meta, user: &str) -> Result<(), IdentityError> {
+    require_version(meta, CREDENTIAL_REVOCATION).await?;
+    while !change(meta, |records| end_credentials(records, user, unix_ms())).await? {}
+    Ok(())
+}
+
+/// One commit of [`sign_out_everywhere`]. Returns false if the account has more keys than one commit can remove.
+///
+/// # Errors
+/// If the user does not exist.
+pub fn end_credentials(records: &mut Records, user: &str, now_ms: u64) -> Result<bool, IdentityError> {
+    let User { account, .. } = read(records, &format!("user/{user}"), "user")?;
+    records.remove_below(&format!("device/{user}/"));
+    records.remove_below(&format!("login/{user}/"));
+    records.remove(&invitations::key_of(user));
+    end_temporary(records, user, &account, now_ms);
+    let keys = records.access_keys_of(user).chain(records.iam_access_keys(&account));
+    let keys: Vec<String> = keys.take(REMOVED_AT_ONCE).map(|access| format!("key/{access}")).collect();
+    for name in &keys {
+        records.remove(name);
+    }
+    Ok(keys.len() < REMOVED_AT_ONCE)
+}
+
+/// Ends what must not return when a disabled user is enabled: STS sessions, the pairing code, and what the user issued.
+pub(crate) fn end_temporary(records: &mut Records, user: &str, account: &str, now_ms: u64) {
+    cut_off(records, account, now_ms);
+    records.remove(&format!("code/{user}"));
+    remove_issued(records, &issuer_of(user));
+}
+
+/// A user as the issuer of a credential. Issuers are named as actors are in the audit log.
+pub fn issuer_of(user: &str) -> String {
+    format!("user:{user}")
+}
+
+/// Whether `issuer` may issue credentials for others. A user must be an enabled administrator.
+pub fn may_issue(records: &Records, issuer: &str) -> bool {
+    issuer.strip_prefix("user:").is_none_or(|name| {
+        administrators::role_of(records, name) == Some(AdminRole::Administrator)
+            && records.parse::<User>(&format!("user/{name}")).is_some_and(|user| !user.disabled)
+    })
+}
+
+pub(crate) fn check_issuer(records: &Records, issuer: &str) -> Result<(), IdentityError> {
+    match may_issue(records, issuer) {
+        true => Ok(()),
+        false => Err(IdentityError::Invalid("only an enabled administrator can do this".to_owned())),
+    }
+}
+
+#[derive(Deserialize)]
+struct Issued {
+    issuer: Option<String>,
+}
+
+/// Removes the unused password links, the pairing codes and the download links of an issuer. Access keys that were made
+/// for other users belong to those users, and stay.
+pub(crate) fn remove_issued(records: &mut Records, issuer: &str) {
+    for prefix in [download_keys::PREFIX, "code/", "invitation/"] {
+        let is_issued = |text: &str| {
+            serde_json::from_str::<Issued>(text).is_ok_and(|record| record.issuer.as_deref() == Some(issuer))
+        };
+        let issued = records.below(prefix).filter(|(_, text)| is_issued(text)).take(REMOVED_AT_ONCE);
+        for name in issued.map(|(rest, _)| format!("{prefix}{rest}")).collect::<Vec<_>>() {
+            records.remove(&name);
+        }
+    }
+}
+
+/// Ends the password links, pairing codes and download links of an issuer, such as `token:NAME`.
+///
+/// # Errors
+/// If the metadata service does not answer.
+pub async fn end_issued(meta: &Meta, issuer: &str) -> Result<(), IdentityError> {
+    change(meta, |records| {
+        remove_issued(records, issuer);
+        Ok(())
+    })
+    .await
+}
+
+/// If a change lifts `require_totp`, keeps the sessions that the setting ended from returning.
+pub(crate) fn keep_sessions_ended(before: &Identities, after: &mut Records) {
+    if before.sign_on.require_totp
+        && before.records.get(sign_on::RECORD) != after.get(sign_on::RECORD)
+        && !after.parse::<SignOn>(sign_on::RECORD).is_some_and(|settings| settings.require_totp)
+    {
+        cut_off(after, PASSWORD_SESSIONS, unix_ms());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::{Value, json};
+
+    fn user(name: &str, account: &str) -> Value {
+        json!({"name": name, "account": account, "display_name": "", "created_ms": 0})
+    }
+
+    fn key(holder: &str) -> Value {
+        json!({"user": holder, "secret": "s", "created_ms": 0, "issuer": "user:ann"})
+    }
+
+    #[test]
+    fn signing_out_ends_the_credentials_of_one_user() {
+        let table = [
+            ("user/ann", user("ann", "1"), true),
+            ("device/ann/D", json!({}), false),
+            ("device/anna/E", json!({}), true),
+            ("login/ann/L", json!({}), false),
+            ("code/ann", json!({}), false),
+            ("invitation/ann", json!({}), false),
+            ("key/OWN", key("ann"), false),
+            ("key/IAM", key("1:backup"), false),
+            ("key/OTHER", key("anna"), true),
+            ("key/OTHER-IAM", key("12:backup"), true),
+            ("invitation/bob", json!({"issuer": "user:ann"}), false),
+            ("invitation/eve", json!({"issuer": "user:anna"}), true),
+            ("code/bob", json!({"issuer": "user:ann"}), false),
+            ("download-key/HF0A", json!({"issuer": "user:ann"}), false),
+        ];
+        let mut records = Records::default();
+        for (name, record, _) in &table {
+            records.insert((*name).to_owned(), record.to_string());
+        }
+        assert!(end_credentials(&mut records, "ann", 50).expect("the user exists"));
+        for (name, _, stays) in table {
+            assert_eq!(records.contains_key(name), stays, "{name}");
+        }
+        cut_off(&mut records, "1", 10);
+        let sessions = [("1", 50), ("1", 51), ("12", 0)];
+        assert_eq!(sessions.map(|(id, began_ms)| is_cut_off(&records, id, began_ms)), [true, false, false]);
+    }
+
+    #[test]
+    fn lifting_require_totp_does_not_revive_sessions() {
+        let login = |id: &str, created_ms: u64| {
+            let login = json!({"id": id, "user": "ann", "kind": "browser", "name": id, "secret_hash": "", "created_ms": created_ms});
+            (format!("login/ann/{id}"), Some(login.to_string()))
+        };
+        let (now_ms, mut identities) = (unix_ms(), Identities::default());
+        let settings = json!(SignOn { require_totp: true, ..SignOn::default() });
+        identities.apply(vec![
+            ("user/ann".to_owned(), Some(user("ann", "1").to_string())),
+            (sign_on::RECORD.to_owned(), Some(settings.to_string())),
+            login("old", now_ms - 1000),
+        ]);
+        let mut after = identities.records.clone();
+        after.remove(sign_on::RECORD);
+        keep_sessions_ended(&identities, &mut after);
+        identities.records = after;
+        identities.apply(vec![login("new", now_ms + 600_000)]);
+        assert!(!identities.sign_on.require_totp);
+        assert_eq!(["old", "new"].map(|id| identities.device_name("ann", id, now_ms)), [None, Some("new")]);
+    }
+}
