@@ -7,7 +7,9 @@ use holdfast_gateway_identity::{
     Identities, IdentityError, User,
     change::{self, Pair},
     devices,
+    iam_admin::{self, IamEntry, IamKind},
     logins::{self, LoginKind},
+    revocation,
 };
 use holdfast_meta_raft_server::audit_log::Action;
 use std::sync::Arc;
@@ -36,6 +38,8 @@ pub struct AccessKeyInfo {
     pub access_key: String,
     pub created_ms: u64,
     pub disabled: bool,
+    /// The IAM user in the account that has the key.
+    pub iam_user: Option<String>,
 }
 
 /// A user's sync devices, browser sessions and app passwords, newest first.
@@ -46,8 +50,10 @@ pub fn credentials_of(identities: &Identities, user: &str) -> Vec<Credential> {
         name: device.name.clone(),
         created_ms: device.paired_ms,
     });
-    let logins =
-        identities.logins_of(user).filter(|login| login.is_valid(unix_ms())).map(|login| Credential {
+    let logins = identities
+        .logins_of(user)
+        .filter(|login| identities.device_name(user, &login.id, unix_ms()).is_some())
+        .map(|login| Credential {
             id: login.id.clone(),
             kind: match login.kind {
                 LoginKind::Browser => CredentialKind::Browser,
@@ -185,11 +191,14 @@ impl Files {
     /// See [`list_credentials`](Self::list_credentials).
     pub async fn list_access_keys(&self, caller: &Caller) -> Result<Vec<AccessKeyInfo>> {
         let (identities, user) = self.account(caller).await?;
-        let keys = identities.keys_of(&user.name).into_iter().map(|(access, key)| AccessKeyInfo {
-            access_key: access.to_owned(),
-            created_ms: key.created_ms,
-            disabled: key.disabled,
-        });
+        let keys = identities.keys_of(&user.name).into_iter().chain(identities.iam_keys_of(&user.name)).map(
+            |(access, key)| AccessKeyInfo {
+                access_key: access.to_owned(),
+                created_ms: key.created_ms,
+                disabled: key.disabled,
+                iam_user: key.user.split_once(':').map(|(_, name)| name.to_owned()),
+            },
+        );
         Ok(keys.collect())
     }
 
@@ -198,11 +207,47 @@ impl Files {
     /// # Errors
     /// If the caller has too many.
     pub async fn create_access_key(&self, caller: &Caller) -> Result<Pair> {
-        if self.list_access_keys(caller).await?.len() >= KEYS_MAX {
+        if self.list_access_keys(caller).await?.iter().filter(|key| key.iam_user.is_none()).count()
+            >= KEYS_MAX
+        {
             return fail(ErrorKind::Invalid, format!("you can have at most {KEYS_MAX} S3 keys: delete one"));
         }
-        let create = change::create_key(self.gateway().meta(), &caller.user, None, unix_ms());
+        let issuer = revocation::issuer_of(&caller.user);
+        let create = change::create_key(self.gateway().meta(), &caller.user, None, &issuer, unix_ms());
         self.audited(caller, "key.create", &[], create).await
+    }
+
+    /// The IAM users, groups, roles or policies in the caller's account.
+    ///
+    /// # Errors
+    /// See [`list_credentials`](Self::list_credentials).
+    pub async fn list_iam(&self, caller: &Caller, kind: IamKind) -> Result<Vec<IamEntry>> {
+        let (identities, user) = self.account(caller).await?;
+        Ok(identities.iam_entries(kind, Some(user.name.as_str()), None, usize::MAX, |_| true))
+    }
+
+    /// Disables an IAM user in the caller's account, or enables it.
+    ///
+    /// # Errors
+    /// If the account has no such IAM user.
+    pub async fn set_iam_user_disabled(&self, caller: &Caller, name: &str, disabled: bool) -> Result<()> {
+        let (identities, user) = self.account(caller).await?;
+        if identities.iam_users_named(&format!("{}:{name}", user.name)).is_empty() {
+            return fail(ErrorKind::NotFound, "you have no such IAM user");
+        }
+        let set = iam_admin::set_disabled(self.gateway().meta(), &user.account, name, disabled);
+        let action = if disabled { "iam_user.disable" } else { "iam_user.enable" };
+        self.audited(caller, action, &[("target", name)], set).await
+    }
+
+    /// Ends all of the caller's credentials except the password, including the current session.
+    ///
+    /// # Errors
+    /// If a host is not upgraded yet.
+    pub async fn sign_out_everywhere(&self, caller: &Caller) -> Result<()> {
+        self.account(caller).await?;
+        let end = revocation::sign_out_everywhere(self.gateway().meta(), &caller.user);
+        self.audited(caller, "user.sign-out", &[("target", caller.user.as_str())], end).await
     }
 
     /// # Errors

@@ -17,7 +17,7 @@ use utoipa::ToSchema;
 /// Names that a message about an ambiguous name lists.
 const NAMES_SHOWN: usize = 10;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum IamKind {
     Users,

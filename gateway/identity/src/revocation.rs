@@ -191,7 +191,7 @@ mod tests {
             (format!("login/ann/{id}"), Some(login.to_string()))
         };
         let (now_ms, mut identities) = (unix_ms(), Identities::default());
-        let settings = json!(SignOn { require_totp: true, ..SignOn::default() });
+        let settings = json!({"require_totp": true});
         identities.apply(vec![
             ("user/ann".to_owned(), Some(user("ann", "1").to_string())),
             (sign_on::RECORD.to_owned(), Some(settings.to_string())),

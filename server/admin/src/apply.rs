@@ -69,7 +69,8 @@ impl Admin {
         if !request.dry_run {
             let mut made = String::new();
             let result =
-                carry_out(&meta, origin, &plan.steps, |change| made += &format!("\n  {change}")).await;
+                carry_out(&meta, Some(self), origin, &plan.steps, |change| made += &format!("\n  {change}"))
+                    .await;
             result.map_err(|error| AdminError::new(error.code(), format!("{error}{made}")))?;
         }
         Ok(Applied {
@@ -79,16 +80,23 @@ impl Admin {
     }
 }
 
-/// Makes the changes in order, and calls `done` after each.
+/// Makes the changes in order, and calls `done` after each. It stops when the caller of `admin` is revoked.
 async fn carry_out(
     meta: &Meta,
+    admin: Option<&Admin>,
     origin: &Origin,
     steps: &[Planned],
     mut done: impl FnMut(&Change),
 ) -> Result<(), AdminError> {
     for (made, Planned { change, step }) in steps.iter().enumerate() {
         let action = origin.action(&change.action).with("target", &change.target).with("apply", change);
-        let result = meta.audited(action, step.make(meta, &change.target), |error| error.to_string()).await;
+        let make = async {
+            if let Some(admin) = admin {
+                admin.check_caller().await?;
+            }
+            step.make(meta, &change.target, &origin.actor).await
+        };
+        let result = meta.audited(action, make, |error| error.to_string()).await;
         if let Err(error) = result.unwrap_or_else(|error| Err(error.into())) {
             let text = format!("{change}: {error}. Changes made before this one: {made} of {}", steps.len());
             return Err(AdminError::new(error.code(), text));
@@ -114,7 +122,7 @@ pub async fn at_start(meta: &Meta, file: &StateFile, host: &str, is_leader: bool
             planned = plan(meta, state, &[]).await?;
         }
         planned.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
-        carry_out(meta, &origin, &planned.steps, |change| tracing::info!("applied: {change}")).await
+        carry_out(meta, None, &origin, &planned.steps, |change| tracing::info!("applied: {change}")).await
     };
     for tried in 1..=TRIES_AT_START {
         match attempt().await {

@@ -3,6 +3,7 @@
 //! It has an authentication of its own: bearer tokens, which "holdfast admin create" makes. Of a token the cluster keeps
 //! the hash. It is served over TLS with the host's certificate of the cluster's authority.
 
+mod access;
 mod audit;
 mod audit_export;
 mod buckets;
@@ -28,9 +29,10 @@ mod users;
 
 pub use problem::Problem;
 
-use crate::{Admin, AdminError, Code, audit::Origin};
+use crate::{Admin, AdminError, Code, audit::Origin, tokens::CallerCredential};
 use axum::{
     Extension, Json, Router,
+    body::{Body, to_bytes},
     extract::{Request, State},
     http::header,
     middleware::{self, Next},
@@ -107,6 +109,24 @@ async fn in_time(request: Request, next: Next) -> Response {
     tokio::time::timeout(PATIENCE, next.run(request)).await.unwrap_or_else(|_| late())
 }
 
+/// Reads a request's whole body, so that the caller can be authorized after it has arrived.
+async fn read_body(request: Request) -> Result<Request, AdminError> {
+    let (head, body) = request.into_parts();
+    let is_bulk = recording::SELF_RECORDING.contains(&head.uri.path());
+    let limit = if is_bulk { bulk::BODY_MAX } else { recording::BODY_MAX };
+    match tokio::time::timeout(BODY_TIMEOUT, to_bytes(body, limit)).await {
+        Ok(Ok(body)) => Ok(Request::from_parts(head, Body::from(body))),
+        Ok(Err(_)) => Err(AdminError::new(
+            Code::TooLarge,
+            format!("the request body is incomplete or larger than {} MiB", limit >> 20),
+        )),
+        Err(_) => Err(AdminError::invalid(format!(
+            "the request body did not arrive within {} seconds: send the request again",
+            BODY_TIMEOUT.as_secs()
+        ))),
+    }
+}
+
 /// Checks the token or the session, and records every request except reads in the audit log.
 async fn authenticate(
     State(admin): State<Admin>,
@@ -148,7 +168,25 @@ async fn authenticate(
             .into_response();
     }
     request.extensions_mut().insert(origin.clone());
-    // The time limit must end a long `apply`, because the token is checked only here.
+    let credential = match request.extensions().get::<SignedIn>() {
+        Some(signed_in) => CallerCredential::Administrator(signed_in.user.clone()),
+        None => CallerCredential::Token(
+            given.as_deref().and_then(|text| text.strip_prefix("Bearer ")).unwrap_or_default().to_owned(),
+        ),
+    };
+    // A gateway authorizes the console's requests after it has read their bodies.
+    if let CallerCredential::Token(secret) = &credential
+        && !request.method().is_safe()
+    {
+        request = match read_body(request).await {
+            Ok(request) => request,
+            Err(error) => return error.into_response(),
+        };
+        if let Err(revoked) = admin.authenticate(Some(secret.as_str())).await {
+            return revoked.into_response();
+        }
+    }
+    request.extensions_mut().insert(credential);
     if !recording::is_recorded(&request) {
         return next.run(request).await;
     }
@@ -170,6 +208,9 @@ const LIFE: Duration = Duration::from_secs(60);
 
 /// How long a request may take.
 pub(super) const PATIENCE: Duration = Duration::from_secs(30);
+
+/// How long a client may take to send a request's body. It is shorter than [`PATIENCE`], so that the error names the cause.
+const BODY_TIMEOUT: Duration = Duration::from_secs(25);
 
 /// How long a client may take over a request's head.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -212,6 +253,7 @@ pub async fn serve(listener: TcpListener, tls: Tls, router: Router) -> io::Resul
 /// The routes that every listener serves.
 fn routes() -> OpenApiRouter<Admin> {
     OpenApiRouter::with_openapi(Description::openapi())
+        .merge(access::routes())
         .merge(audit::routes())
         .merge(audit_export::routes())
         .merge(buckets::routes())

@@ -2,6 +2,7 @@
 
 use crate::{Admin, AdminError, Code, audit::Origin};
 use base64::{Engine, engine::general_purpose::STANDARD};
+use holdfast_gateway_identity::IdentityError;
 use holdfast_gateway_migrate::{
     Mode, Report,
     iam::{self, Export, Keys},
@@ -88,7 +89,16 @@ impl Admin {
             self.metadata(),
             Keys { source: &request.source_access_key, target: &request.target_access_key },
         );
-        let import = iam::import(&meta, &export, &keys, mode, request.mirror, &report);
+        let admin = self.clone();
+        let authorize: Box<iam::Authorize> = Box::new(move || {
+            let admin = admin.clone();
+            Box::pin(async move {
+                let stopped =
+                    |error: AdminError| IdentityError::Invalid(format!("the import was stopped: {error}"));
+                admin.check_caller().await.map_err(stopped)
+            })
+        });
+        let import = iam::import(&meta, &export, &keys, mode, request.mirror, &report, &*authorize);
         match mode {
             Mode::Copy => {
                 meta.audited(origin.action("user.migrate"), import, |error| error.to_string()).await??

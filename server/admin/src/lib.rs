@@ -3,6 +3,7 @@
 //! The service makes every decision and fails with an [`AdminError`]. [`http`] authenticates, records requests in the audit log
 //! and translates. [`client`] reaches those routes through the admin socket, over HTTPS or with the operator identity.
 
+pub mod access;
 pub mod apply;
 pub mod audit;
 pub mod audit_export;
@@ -59,6 +60,8 @@ pub struct Admin {
     s3: Arc<OnceLock<LocalS3>>,
     /// The caller has the operator identity or a member's data directory, and not only a token or a console role.
     has_local_access: bool,
+    /// The credential that a long change checks again before each step.
+    caller: Option<tokens::CallerCredential>,
 }
 
 impl Admin {
@@ -76,6 +79,7 @@ impl Admin {
             member: None,
             s3: Arc::default(),
             has_local_access: false,
+            caller: None,
         })
     }
 
@@ -83,6 +87,12 @@ impl Admin {
     #[must_use]
     pub fn on_member(self, member: MetaHandle, s3: Arc<OnceLock<LocalS3>>) -> Self {
         Self { member: Some(member), s3, ..self }
+    }
+
+    /// Makes `apply` and imports stop when `caller` is revoked.
+    #[must_use]
+    pub fn acting_for(self, caller: Option<tokens::CallerCredential>) -> Self {
+        Self { caller, ..self }
     }
 
     fn with_local_access(self) -> Self {

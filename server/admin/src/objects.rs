@@ -2,11 +2,13 @@
 
 use crate::{
     Admin, AdminError,
+    audit::Origin,
     buckets::{find, root_key},
 };
 use holdfast_core::ids::VersionId;
 use holdfast_gateway_bucket::{buckets::region_of, versions};
 use holdfast_gateway_common::{clock::unix_ms, s3_client::Signer};
+use holdfast_gateway_identity::download_keys;
 use holdfast_meta_raft_machine::{
     ask::{Listing, VersionListing},
     list::{Item, ListRequest, VersionItem},
@@ -130,8 +132,13 @@ impl Admin {
         Ok(ObjectPage { objects, next })
     }
 
-    /// Makes a link that downloads an object. The root key signs it, so only rotating that key ends it early.
-    pub async fn presign_object(&self, name: String, order: PresignOrder) -> Result<Presigned, AdminError> {
+    /// Makes a link that downloads an object. It ends early when its issuer is no longer an administrator.
+    pub async fn presign_object(
+        &self,
+        origin: &Origin,
+        name: String,
+        order: PresignOrder,
+    ) -> Result<Presigned, AdminError> {
         let meta = self.metadata();
         if !(1..=LIFETIME_SECONDS_MAX).contains(&order.seconds) || order.key.is_empty() {
             return Err(AdminError::invalid(
@@ -143,8 +150,13 @@ impl Admin {
         let endpoint = endpoint.ok_or_else(|| {
             AdminError::invalid("the endpoint must be the S3 address, such as https://s3.example.org")
         })?;
-        let (region, [access, secret]) =
-            (region_of(&find(&meta, &name).await?.config), root_key(&meta).await?);
+        let region = region_of(&find(&meta, &name).await?.config);
+        let now_ms = unix_ms();
+        let expires_ms = self.within_lifetime_of(&origin.actor, now_ms + order.seconds * 1000).await?;
+        let [access, secret] = match download_keys::for_link(&meta, &origin.actor, expires_ms).await? {
+            Some(pair) => [pair.access, pair.secret],
+            None => root_key(&meta).await?,
+        };
         let signer = Signer::new(endpoint, &region, &access, &secret);
         let mut query = vec![("response-content-disposition", "attachment")];
         query.extend(order.version_id.as_deref().map(|id| ("versionId", id)));
@@ -152,8 +164,8 @@ impl Admin {
             AdminError::invalid("a link cannot be created for a key with . or .. between slashes")
         })?;
         let url = signer
-            .presign(&url, Duration::from_secs(order.seconds))
+            .presign(&url, Duration::from_secs((expires_ms.saturating_sub(now_ms) / 1000).max(1)))
             .map_err(|error| AdminError::invalid(error.to_string()))?;
-        Ok(Presigned { url, expires_ms: unix_ms() + order.seconds * 1000 })
+        Ok(Presigned { url, expires_ms })
     }
 }

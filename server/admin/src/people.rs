@@ -96,14 +96,11 @@ impl Admin {
     }
 
     /// Makes a link with which the user sets a password, once. It replaces an earlier link.
-    pub async fn invite_user(&self, name: String) -> Result<InvitationShown, AdminError> {
+    pub async fn invite_user(&self, origin: &Origin, name: String) -> Result<InvitationShown, AdminError> {
         let meta = self.metadata();
-        let now_ms = unix_ms();
-        let token = invitations::create(&meta, &name, now_ms).await?;
-        Ok(InvitationShown {
-            path: format!("/invitation#{token}"),
-            expires_ms: now_ms + invitations::LIFETIME_MS,
-        })
+        let expires_ms = self.within_lifetime_of(&origin.actor, unix_ms() + invitations::LIFETIME_MS).await?;
+        let token = invitations::create(&meta, &name, &origin.actor, expires_ms).await?;
+        Ok(InvitationShown { path: format!("/invitation#{token}"), expires_ms })
     }
 
     /// Turns a user's two-step verification off, as after the loss of a phone.

@@ -1,6 +1,7 @@
 //! Admin tokens and the recovery key. Changing them needs the operator identity or the admin socket.
 
 use crate::{Admin, AdminError, Code, error::fail, submit};
+use holdfast_gateway_identity::{current, revocation};
 use holdfast_meta_raft_machine::{
     ask::{AdminTokenOf, AdminTokens, HeaderNow},
     command::Command,
@@ -44,6 +45,15 @@ pub struct NewKeyring {
     pub wrapped: String,
 }
 
+/// How a caller of the admin API was authenticated.
+#[derive(Clone)]
+pub enum CallerCredential {
+    /// The secret of an admin token.
+    Token(String),
+    /// The name of an administrator in the console.
+    Administrator(String),
+}
+
 fn token_id(hash: &[u8; 32]) -> String {
     hex::encode(&hash[..8])
 }
@@ -61,6 +71,31 @@ impl Admin {
         let found = member.ask(AdminTokenOf { hash }).await?;
         let now = member.ask(HeaderNow {}).await?.map_or(0, |header| header.clock_ms);
         found.filter(|token| token.expires_ms > now).ok_or_else(refused)
+    }
+
+    /// Fails if the caller's token or role has been revoked.
+    pub(crate) async fn check_caller(&self) -> Result<(), AdminError> {
+        match &self.caller {
+            None => Ok(()),
+            Some(CallerCredential::Token(secret)) => self.authenticate(Some(secret.as_str())).await.map(drop),
+            Some(CallerCredential::Administrator(user)) => {
+                let identities = current(&self.metadata()).await?;
+                match revocation::may_issue(&identities.records, &revocation::issuer_of(user)) {
+                    true => Ok(()),
+                    false => fail(Code::Forbidden, "you are no longer an administrator"),
+                }
+            }
+        }
+    }
+
+    /// `until_ms`, or the expiry of the admin token that `issuer` names if that is earlier.
+    pub(crate) async fn within_lifetime_of(&self, issuer: &str, until_ms: u64) -> Result<u64, AdminError> {
+        let Some(name) = issuer.strip_prefix("token:") else { return Ok(until_ms) };
+        let named = self.stored_tokens().await?.into_iter().filter(|(_, token)| token.name == name);
+        match named.map(|(_, token)| token.expires_ms).max() {
+            Some(expires_ms) => Ok(expires_ms.min(until_ms)),
+            None => fail(Code::Unauthenticated, "the admin token has been revoked"),
+        }
     }
 
     pub(crate) async fn create_admin_token(
@@ -98,7 +133,8 @@ impl Admin {
     }
 
     pub(crate) async fn revoke_admin_token(&self, id: &str) -> Result<String, AdminError> {
-        let Some((hash, _)) = self.stored_tokens().await?.into_iter().find(|(hash, _)| token_id(hash) == id)
+        let Some((hash, token)) =
+            self.stored_tokens().await?.into_iter().find(|(hash, _)| token_id(hash) == id)
         else {
             return fail(
                 Code::NotFound,
@@ -106,6 +142,7 @@ impl Admin {
             );
         };
         submit(&self.metadata(), Command::DropAdminToken { hash }).await?;
+        revocation::end_issued(&self.metadata(), &format!("token:{}", token.name)).await?;
         Ok(format!("the admin token {id} was revoked"))
     }
 

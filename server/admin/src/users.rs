@@ -1,12 +1,13 @@
 //! Users, access keys and policies.
 
-use crate::{Admin, AdminError, audit::Origin, people::refuse_lockout, submit};
+use crate::{Admin, AdminError, access::ambiguity_warnings, audit::Origin, people::refuse_lockout, submit};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{
-    Identities, OWNER, User,
+    Identities, Key, OWNER, User,
     administrators::{self, AdminRole},
     change::{self, IdentityError, NewUser, Pair},
     current, devices,
+    iam_admin::IamEntry,
     root_key::{self, RootKey},
 };
 use holdfast_meta_raft_machine::{
@@ -52,6 +53,9 @@ pub struct UserShown {
     pub has_password: bool,
     /// The user has two-step verification.
     pub totp: bool,
+    /// Only in the response to a change.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 impl UserShown {
@@ -74,6 +78,7 @@ impl UserShown {
             issuer: user.external.map(|external| external.issuer),
             has_password: user.password.is_some(),
             totp: identities.has_totp(&user.name),
+            warnings: Vec::new(),
             arn: format!("arn:aws:iam::{}:root", user.account),
             id: user.name.clone(),
             policies: user.policies.into_keys().collect(),
@@ -114,7 +119,7 @@ pub struct UserOrder {
 }
 
 /// What of a user is changed.
-#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct UserChange {
     /// None of its keys opens anything.
     pub disabled: Option<bool>,
@@ -152,9 +157,47 @@ pub struct KeyShown {
     pub root: bool,
     /// When a replaced root key stops working, as RFC 3339.
     pub expires: Option<String>,
+    /// The IAM user that has the key, in the account of `user`.
+    #[serde(default)]
+    pub iam_user: Option<String>,
+    #[serde(default)]
+    pub disabled: bool,
+    /// Who created it, named as in the audit log. Older and imported keys have none.
+    #[serde(default)]
+    pub issuer: Option<String>,
+}
+
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct KeyChange {
+    pub disabled: bool,
 }
 
 impl KeyShown {
+    pub(crate) fn of(identities: &Identities, access: &str, key: &Key) -> Self {
+        let (user, iam_user) = match key.user.split_once(':') {
+            Some((number, name)) => {
+                let owner = identities
+                    .accounts
+                    .get(number)
+                    .map_or(number, |account| holdfast_gateway_identity::shown(&account.canonical));
+                (owner, Some(name.to_owned()))
+            }
+            None => (key.user.as_str(), None),
+        };
+        Self {
+            user: user.to_owned(),
+            access_key: access.to_owned(),
+            secret_key: None,
+            created_ms: key.created_ms,
+            root: false,
+            expires: None,
+            iam_user,
+            disabled: key.disabled,
+            issuer: key.issuer.clone(),
+        }
+    }
+
     fn of_root(key: &RootKey) -> Self {
         let time = |ms| humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(ms)).to_string();
         Self {
@@ -164,6 +207,9 @@ impl KeyShown {
             created_ms: key.created_ms,
             root: true,
             expires: key.expires_ms.map(time),
+            iam_user: None,
+            disabled: false,
+            issuer: None,
         }
     }
 }
@@ -263,7 +309,7 @@ pub struct CodeShown {
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct KeyFilter {
-    /// Only this user's.
+    /// Only the keys of this user and of the account's IAM users, or of the IAM user `NAME` or `OWNER:NAME`.
     pub user: Option<String>,
 }
 
@@ -313,6 +359,16 @@ impl Admin {
         wanted: UserChange,
     ) -> Result<UserShown, AdminError> {
         let meta = self.metadata();
+        let identities = current(&meta).await?;
+        let rest = UserChange { disabled: None, ..wanted.clone() };
+        if let Some(disabled) = wanted.disabled
+            && rest.is_of_quota()
+            && rest.quota.is_none()
+            && !rest.no_quota
+            && !identities.users.contains_key(&name)
+        {
+            return self.set_iam_user_disabled(&name, disabled).await;
+        }
         if wanted.disabled == Some(true)
             || wanted.no_role
             || wanted.role == Some(AdminRole::ReadOnly)
@@ -354,13 +410,15 @@ impl Admin {
                 user = change::attach_policy(&meta, &name, policy, attach).await?;
             }
         }
-        Ok(UserShown::of(&meta, user).await?)
+        let warnings =
+            if wanted.disabled.is_some() { ambiguity_warnings(&identities, &name) } else { Vec::new() };
+        Ok(UserShown { warnings, ..UserShown::of(&meta, user).await? })
     }
 
     /// Makes a code by which one device of a user's can be paired.
-    pub async fn make_code(&self, name: String) -> Result<CodeShown, AdminError> {
+    pub async fn make_code(&self, origin: &Origin, name: String) -> Result<CodeShown, AdminError> {
         let meta = self.metadata();
-        let code = devices::make_code(&meta, &name, unix_ms()).await?;
+        let code = devices::issue_code(&meta, &name, Some(origin.actor.as_str()), unix_ms()).await?;
         Ok(CodeShown { code, seconds: devices::CODE_SECONDS })
     }
 
@@ -376,27 +434,35 @@ impl Admin {
     pub async fn keys(&self, of: KeyFilter) -> Result<Vec<KeyShown>, AdminError> {
         let meta = self.metadata();
         let identities = current(&meta).await?;
-        let wanted = |name: &&String| of.user.as_ref().is_none_or(|user| user == *name);
-        let shown = |name: &String| {
-            let user = name.clone();
-            let show = move |(access, created_ms): (&str, u64)| KeyShown {
-                user: user.clone(),
-                access_key: access.to_owned(),
-                secret_key: None,
-                created_ms,
-                root: false,
-                expires: None,
-            };
-            let keys = identities.keys_of(name);
-            keys.iter().map(|(access, key)| (*access, key.created_ms)).map(show).collect::<Vec<_>>()
-        };
         let root = root_key::list(&meta).await?;
-        let root = root.iter().map(KeyShown::of_root).filter(|key| wanted(&&key.user));
-        let own: Vec<KeyShown> = match &of.user {
-            Some(user) => shown(user),
-            None => identities.users.keys().flat_map(shown).collect(),
+        let has_root = of.user.as_deref().is_none_or(|user| user == OWNER);
+        let root = root.iter().filter(|_| has_root).map(KeyShown::of_root);
+        let of_account = |user: &str| [identities.keys_of(user), identities.iam_keys_of(user)].concat();
+        let keys: Vec<(&str, &Key)> = match of.user.as_deref() {
+            None => identities.users.keys().map(String::as_str).chain([OWNER]).flat_map(of_account).collect(),
+            Some(user) if identities.is_user(user) => of_account(user),
+            Some(name) => {
+                let holder = |user: IamEntry| {
+                    Some(format!("{}:{}", identities.account_number(&user.owner)?, user.name))
+                };
+                let holders = identities.iam_users_named(name).into_iter().filter_map(holder);
+                holders.flat_map(|holder| identities.keys_of(&holder)).collect()
+            }
         };
-        Ok(own.into_iter().chain(root).collect())
+        Ok(keys.into_iter().map(|(access, key)| KeyShown::of(&identities, access, key)).chain(root).collect())
+    }
+
+    /// Disables or enables the access key of a user or an IAM user.
+    pub async fn change_key(&self, access: String, wanted: KeyChange) -> Result<KeyShown, AdminError> {
+        let meta = self.metadata();
+        if root_key::list(&meta).await?.iter().any(|key| key.access == access) {
+            return Err(AdminError::invalid(
+                "a root key cannot be disabled: replace it with \"holdfast key rotate-root\"",
+            ));
+        }
+        let key = change::set_key_disabled(&meta, &access, wanted.disabled).await?;
+        let identities = current(&meta).await?;
+        Ok(KeyShown::of(&identities, &access, &key))
     }
 
     /// Replaces the root key, and returns the new one with its secret.
@@ -407,7 +473,7 @@ impl Admin {
     }
 
     /// Makes an access key.
-    pub async fn create_key(&self, order: KeyOrder) -> Result<KeyShown, AdminError> {
+    pub async fn create_key(&self, origin: &Origin, order: KeyOrder) -> Result<KeyShown, AdminError> {
         let meta = self.metadata();
         let given = match (order.access_key, order.secret_key) {
             (Some(access), Some(secret)) => Some(Pair { access, secret }),
@@ -418,9 +484,19 @@ impl Admin {
             }
         };
         let created_ms = unix_ms();
-        let pair = change::create_key(&meta, &order.user, given, created_ms).await?;
+        let pair = change::create_key(&meta, &order.user, given, &origin.actor, created_ms).await?;
         let (access_key, secret_key) = (pair.access, Some(pair.secret));
-        Ok(KeyShown { user: order.user, access_key, secret_key, created_ms, root: false, expires: None })
+        Ok(KeyShown {
+            user: order.user,
+            access_key,
+            secret_key,
+            created_ms,
+            root: false,
+            expires: None,
+            iam_user: None,
+            disabled: false,
+            issuer: Some(origin.actor.clone()),
+        })
     }
 
     /// Removes an access key.

@@ -122,7 +122,20 @@ impl SingleHost {
         // Other gateways read the founding key only when they start, so they would keep accepting the old one.
         let is_alone = meta.topology().await?.hosts.iter().filter(|(_, host)| !host.revoked).count() == 1;
         if is_alone && meta.ask(AccessKeys {}).await? != [key.clone()] {
+            let was_in_use = root_key::list(meta).await?.iter().all(|key| key.created_ms == 0);
             submit(meta, Command::ReplaceFoundingKey { key }).await?;
+            match (was_in_use, &self.config.keys) {
+                (true, Some(_)) => tracing::warn!(
+                    access_key = %self.keys.access_key,
+                    "the root key was replaced by the configured one, and the previous root key no longer works"
+                ),
+                (true, None) => tracing::warn!(
+                    access_key = %self.keys.access_key,
+                    "the root key was replaced by the one in {}, because none is configured. The previous root key no longer works: to keep it, configure it again and restart",
+                    self.config.data.join(credentials::FILE).display()
+                ),
+                (false, _) => {}
+            }
         }
         let valid = root_key::list(meta).await?;
         if !valid.iter().any(|key| key.access == self.keys.access_key && key.secret == self.keys.secret_key) {

@@ -80,16 +80,30 @@ pub enum UserCommand {
         /// User name
         name: String,
     },
-    /// List users with their usage and quota
-    List,
+    /// List users with their usage and quota, and IAM users
+    List {
+        /// List only IAM users; with --json, they are listed only with this option
+        #[arg(long)]
+        iam: bool,
+    },
+    /// Show everything that gives a user access, and the credentials that the user gave to others
+    Access {
+        /// User name
+        name: String,
+    },
+    /// End a user's sessions, devices, app passwords, access keys, STS sessions and unused links; the password stays
+    SignOut {
+        /// User name, or an IAM user as NAME or OWNER:NAME
+        name: String,
+    },
     /// Disable a user: all requests of the user are denied
     Disable {
-        /// User name
+        /// User name, or an IAM user as NAME or OWNER:NAME
         name: String,
     },
     /// Enable a disabled user
     Enable {
-        /// User name
+        /// User name, or an IAM user as NAME or OWNER:NAME
         name: String,
     },
     /// Delete a user with all keys and logins; the buckets stay, and the name cannot be reused
@@ -134,6 +148,16 @@ pub enum KeyCommand {
         #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = holdfast_server_config::values::duration_flag)]
         overlap: std::time::Duration,
     },
+    /// Disable an access key of a user or an IAM user
+    Disable {
+        /// Access key ID
+        access_key: String,
+    },
+    /// Enable a disabled access key
+    Enable {
+        /// Access key ID
+        access_key: String,
+    },
     /// Delete an access key, or end the overlap of a replaced root key
     Delete {
         /// Access key ID
@@ -153,8 +177,12 @@ pub enum PolicyCommand {
         #[arg(long)]
         user: Option<String>,
     },
-    /// List shared policies
-    List,
+    /// List shared policies and managed IAM policies
+    List {
+        /// List only managed IAM policies; with --json, they are listed only with this option
+        #[arg(long)]
+        iam: bool,
+    },
     /// Delete a policy; a shared policy must be detached from all users first
     Delete {
         /// Policy name

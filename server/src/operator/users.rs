@@ -11,7 +11,7 @@ use holdfast_server_admin::{
     events::WebhookOrder,
     kms::{KmsKeyChange, KmsKeyOrder},
     remotes::RemoteOrder,
-    users::{KeyOrder, RootKeyRotation, UserChange, UserOrder},
+    users::{KeyChange, KeyOrder, RootKeyRotation, UserChange, UserOrder},
 };
 use holdfast_server_node::system::{SystemError, io_at, refuse};
 use hyper::Method;
@@ -21,6 +21,11 @@ use std::path::Path;
 /// What a command's answer looks like to people.
 const USER_COLUMNS: [&str; 10] =
     ["name", "account", "display_name", "email", "disabled", "policies", "attached", "used", "quota", "role"];
+
+const KEY_COLUMNS: [&str; 8] =
+    ["user", "access_key", "created_ms", "root", "expires", "iam_user", "disabled", "issuer"];
+
+const IAM_USER_COLUMNS: [&str; 5] = ["id", "disabled", "groups", "attached", "access_keys"];
 
 /// Carries out a command about users.
 ///
@@ -52,6 +57,67 @@ fn show(json: bool, columns: &[&str], answer: Value) {
         (false, Value::Array(rows)) => show_rows(columns, &rows),
         (false, Value::Null) => say("done"),
         (false, one) => show_rows(columns, &[one]),
+    }
+}
+
+/// Prints a further table, unless it is empty.
+fn show_section(title: &str, columns: &[&str], rows: &Value) {
+    if let Some(rows) = rows.as_array().filter(|rows| !rows.is_empty()) {
+        say(format!("\n{title}:"));
+        show_rows(columns, rows);
+    }
+}
+
+fn print_warnings(answer: &Value) {
+    for warning in answer["warnings"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+        eprintln!("warning: {warning}");
+    }
+}
+
+/// Lists `users` or `policies`, followed by those of IAM. JSON has only one of the two lists.
+async fn list_with_iam(
+    client: &AdminClient,
+    kind: &str,
+    [columns, iam_columns]: [&[&str]; 2],
+    json: bool,
+    only_iam: bool,
+) -> Result<(), SystemError> {
+    let iam_path = format!("/v1/iam/{kind}");
+    if only_iam {
+        show(json, iam_columns, client.send(Method::GET, &iam_path, &()).await?);
+        return Ok(());
+    }
+    show(json, columns, client.send(Method::GET, &format!("/v1/{kind}"), &()).await?);
+    if !json {
+        // A server of an older release does not have this route.
+        match client.send::<Value>(Method::GET, &iam_path, &()).await {
+            Ok(rows) => show_section(&format!("IAM {kind}"), iam_columns, &rows),
+            Err(error) => eprintln!("warning: cannot list IAM {kind}: {error}"),
+        }
+    }
+    Ok(())
+}
+
+fn show_access(access: &Value) {
+    let pending = ["kind", "user", "issuer", "expires_ms"];
+    show(
+        false,
+        &["name", "disabled", "role", "groups", "has_password", "totp", "issuer"],
+        access["user"].clone(),
+    );
+    show_section(
+        "Devices, sessions and app passwords",
+        &["id", "kind", "name", "created_ms"],
+        &access["credentials"],
+    );
+    show_section("Access keys", &KEY_COLUMNS, &access["keys"]);
+    show_section("IAM users", &IAM_USER_COLUMNS, &access["iam_users"]);
+    show_section("IAM roles", &["id", "attached"], &access["iam_roles"]);
+    show_section("Unused links and codes", &pending, &access["pending"]);
+    show_section("Links and codes issued to others", &pending, &access["issued"]);
+    show_section("Access keys issued to others", &KEY_COLUMNS, &access["issued_keys"]);
+    if access["download_links_expire_ms"].is_u64() {
+        say("\nDownload links that this user created in the console are still valid.");
     }
 }
 
@@ -95,7 +161,26 @@ async fn user(client: &AdminClient, json: bool, command: UserCommand) -> Result<
             show(json, &["code", "seconds"], client.send(Method::POST, &path, &()).await?);
             return Ok(());
         }
-        UserCommand::List => client.send(Method::GET, "/v1/users", &()).await?,
+        UserCommand::List { iam } => {
+            return list_with_iam(client, "users", [&USER_COLUMNS[..], &IAM_USER_COLUMNS[..]], json, iam)
+                .await;
+        }
+        UserCommand::Access { name } => {
+            let access: Value =
+                client.send(Method::GET, &format!("/v1/users/{}/access", encoded(&name)), &()).await?;
+            if !json {
+                show_access(&access);
+                return Ok(());
+            }
+            access
+        }
+        UserCommand::SignOut { name } => {
+            let answer: Value =
+                client.send(Method::POST, &format!("/v1/users/{}/sign-out", encoded(&name)), &()).await?;
+            print_warnings(&answer);
+            show(json, &[], if json { answer } else { Value::Null });
+            return Ok(());
+        }
         UserCommand::Delete { name } => {
             client.send(Method::DELETE, &format!("/v1/users/{}", encoded(&name)), &()).await?
         }
@@ -106,6 +191,7 @@ async fn user(client: &AdminClient, json: bool, command: UserCommand) -> Result<
             change(&name, UserChange { disabled: Some(false), ..UserChange::default() }).await?
         }
     };
+    print_warnings(&answer);
     show(json, &USER_COLUMNS, answer);
     Ok(())
 }
@@ -123,13 +209,31 @@ async fn key(client: &AdminClient, json: bool, command: KeyCommand) -> Result<()
             let rotation = RootKeyRotation { overlap_seconds: overlap.as_secs() };
             client.send(Method::POST, "/v1/root-key/rotate", &rotation).await?
         }
+        KeyCommand::Disable { access_key } => {
+            client
+                .send(
+                    Method::PATCH,
+                    &format!("/v1/keys/{}", encoded(&access_key)),
+                    &KeyChange { disabled: true },
+                )
+                .await?
+        }
+        KeyCommand::Enable { access_key } => {
+            client
+                .send(
+                    Method::PATCH,
+                    &format!("/v1/keys/{}", encoded(&access_key)),
+                    &KeyChange { disabled: false },
+                )
+                .await?
+        }
         KeyCommand::Delete { access_key } => {
             client.send(Method::DELETE, &format!("/v1/keys/{}", encoded(&access_key)), &()).await?
         }
     };
     let columns: &[&str] = match answer["secret_key"].is_string() {
         true => &["user", "access_key", "secret_key"],
-        false => &["user", "access_key", "created_ms", "root", "expires"],
+        false => &KEY_COLUMNS,
     };
     show(json, columns, answer);
     Ok(())
@@ -157,7 +261,10 @@ async fn policy(client: &AdminClient, json: bool, command: PolicyCommand) -> Res
                 UserChange { put_policy: Some((name, read_policy(&file)?)), ..UserChange::default() };
             client.send(Method::PATCH, &format!("/v1/users/{}", encoded(&user)), &change).await?
         }
-        PolicyCommand::List => client.send(Method::GET, "/v1/policies", &()).await?,
+        PolicyCommand::List { iam } => {
+            let columns: [&[&str]; 2] = [&["name", "document"], &["id", "arn"]];
+            return list_with_iam(client, "policies", columns, json, iam).await;
+        }
         PolicyCommand::Delete { name, user: None } => {
             client.send(Method::DELETE, &format!("/v1/policies/{}", encoded(&name)), &()).await?
         }

@@ -9,7 +9,7 @@ use axum::{
     extract::State,
     http::{HeaderMap, StatusCode, Uri, header, uri::Authority},
 };
-use holdfast_gateway_files as files;
+use holdfast_gateway_files::{self as files, IamEntry, IamKind};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -24,6 +24,9 @@ pub(super) fn routes() -> OpenApiRouter<App> {
         .routes(routes!(create_pairing_code))
         .routes(routes!(list_keys, create_key))
         .routes(routes!(delete_key))
+        .routes(routes!(list_iam))
+        .routes(routes!(change_iam_user))
+        .routes(routes!(sign_out_everywhere))
 }
 
 pub(super) fn public_routes() -> OpenApiRouter<App> {
@@ -196,6 +199,9 @@ struct AccessKey {
     access_key: String,
     created_ms: u64,
     disabled: bool,
+    /// The IAM user in this account that has the key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    iam_user: Option<String>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -208,10 +214,11 @@ struct NewAccessKey {
 /// List S3 keys
 #[utoipa::path(get, path = "/account/keys", responses((status = 200, body = [AccessKey])))]
 async fn list_keys(user: User) -> ApiResult<Json<Vec<AccessKey>>> {
-    let convert = |files::AccessKeyInfo { access_key, created_ms, disabled }| AccessKey {
+    let convert = |files::AccessKeyInfo { access_key, created_ms, disabled, iam_user }| AccessKey {
         access_key,
         created_ms,
         disabled,
+        iam_user,
     };
     Ok(Json(user.files.list_access_keys(&user.caller).await?.into_iter().map(convert).collect()))
 }
@@ -228,5 +235,37 @@ async fn create_key(user: User) -> ApiResult<Json<NewAccessKey>> {
     responses((status = 204)))]
 async fn delete_key(user: User, Path(access_key): Path<String>) -> ApiResult<StatusCode> {
     user.files.delete_access_key(&user.caller, &access_key).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// List the account's IAM users, groups, roles or policies
+#[utoipa::path(get, path = "/account/iam/{kind}",
+    params(("kind" = String, Path, description = "`users`, `groups`, `roles` or `policies`")),
+    responses((status = 200, body = [IamEntry])))]
+async fn list_iam(user: User, Path(kind): Path<IamKind>) -> ApiResult<Json<Vec<IamEntry>>> {
+    Ok(Json(user.files.list_iam(&user.caller, kind).await?))
+}
+
+#[derive(Deserialize, ToSchema)]
+struct IamUserChange {
+    disabled: bool,
+}
+
+/// Disable or enable an IAM user
+#[utoipa::path(put, path = "/account/iam-users/{name}", params(("name" = String, Path)), request_body = IamUserChange,
+    responses((status = 204)))]
+async fn change_iam_user(
+    user: User,
+    Path(name): Path<String>,
+    Json(change): Json<IamUserChange>,
+) -> ApiResult<StatusCode> {
+    user.files.set_iam_user_disabled(&user.caller, &name, change.disabled).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// End all sessions, devices, app passwords, S3 keys and STS sessions, including this session
+#[utoipa::path(post, path = "/account/sign-out-everywhere", responses((status = 204)))]
+async fn sign_out_everywhere(user: User) -> ApiResult<StatusCode> {
+    user.files.sign_out_everywhere(&user.caller).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -7,16 +7,20 @@ use super::{
 use crate::app::{AdminCall, App};
 use axum::{
     Extension,
-    body::to_bytes,
+    body::{Body, Bytes, HttpBody, to_bytes},
     extract::{Request, State},
     http::{Method, StatusCode, header},
     response::{IntoResponse, Response},
 };
 use holdfast_gateway_common::Peer;
 use holdfast_gateway_files::AdminRole;
+use std::time::Duration;
 
 /// As for the admin API's own listener.
 const BODY_MAX: usize = 2 << 20;
+
+/// How long a browser may take to send a request's body.
+const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The only route that answers while the metadata service does not.
 const HEALTH: &str = "/v1/health";
@@ -33,9 +37,32 @@ pub(super) async fn forward(
         .path_and_query()
         .and_then(|path| path.as_str().strip_prefix("/api/admin"))
         .unwrap_or_default();
+    let is_health = head.method == Method::GET && path == HEALTH;
+    // The first check keeps strangers from sending bodies. The role may end while a body arrives.
+    let mut caller = authorize(&app, secret, peer, is_health).await?;
+    let mut content = Bytes::new();
+    if !body.is_end_stream() {
+        content = read_body(body).await?;
+        caller = authorize(&app, secret, peer, is_health).await?;
+    }
+    let (user, role) = caller;
+    let call = AdminCall {
+        method: head.method,
+        path: path.to_owned(),
+        body: content,
+        user,
+        client: peer.address,
+        read_only: role == AdminRole::ReadOnly,
+    };
+    let (status, body) = (app.admin)(call).await;
+    Ok((status, [(header::CONTENT_TYPE, "application/json")], body).into_response())
+}
+
+/// The name and the current role of a session's user.
+async fn authorize(app: &App, secret: &str, peer: Peer, is_health: bool) -> ApiResult<(String, AdminRole)> {
     let is_up = app.files.is_metadata_up().await;
     let person = app.files.last_known_person(secret, peer);
-    if !is_up && (person.is_none() || head.method != Method::GET || path != HEALTH) {
+    if !is_up && (person.is_none() || !is_health) {
         return Err(ApiError::new(
             StatusCode::SERVICE_UNAVAILABLE,
             "busy",
@@ -44,21 +71,21 @@ pub(super) async fn forward(
     }
     let person = person.ok_or_else(|| ApiError::unauthenticated("your session has ended: sign in again"))?;
     let role = person.role.ok_or_else(|| ApiError::denied("only administrators can use the console"))?;
-    let too_large = |_| {
-        ApiError::new(
+    Ok((person.name, role))
+}
+
+async fn read_body(body: Body) -> ApiResult<Bytes> {
+    match tokio::time::timeout(BODY_TIMEOUT, to_bytes(body, BODY_MAX)).await {
+        Ok(Ok(content)) => Ok(content),
+        Ok(Err(_)) => Err(ApiError::new(
             StatusCode::PAYLOAD_TOO_LARGE,
             "too_large",
             "the request is incomplete or larger than 2 MiB",
-        )
-    };
-    let call = AdminCall {
-        method: head.method,
-        path: path.to_owned(),
-        body: to_bytes(body, BODY_MAX).await.map_err(too_large)?,
-        user: person.name,
-        client: peer.address,
-        read_only: role == AdminRole::ReadOnly,
-    };
-    let (status, body) = (app.admin)(call).await;
-    Ok((status, [(header::CONTENT_TYPE, "application/json")], body).into_response())
+        )),
+        Err(_) => Err(ApiError::new(
+            StatusCode::REQUEST_TIMEOUT,
+            "timeout",
+            "the request body did not arrive within 30 seconds: send the request again",
+        )),
+    }
 }

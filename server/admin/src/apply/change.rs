@@ -75,7 +75,7 @@ impl Step {
         )
     }
 
-    pub(super) async fn make(&self, meta: &Meta, name: &str) -> Result<(), AdminError> {
+    pub(super) async fn make(&self, meta: &Meta, name: &str, issuer: &str) -> Result<(), AdminError> {
         match self {
             Self::PutPolicy(document) => change::put_policy(meta, name, document).await?,
             Self::DeletePolicy => change::delete_policy(meta, name).await?,
@@ -106,7 +106,7 @@ impl Step {
                     change::delete_key(meta, name).await?;
                 }
                 let pair = Pair { access: name.to_owned(), secret: secret.clone() };
-                change::create_key(meta, user, Some(pair), unix_ms()).await?;
+                change::create_key(meta, user, Some(pair), issuer, unix_ms()).await?;
             }
             Self::DeleteKey => change::delete_key(meta, name).await?,
             Self::CreateBucket(config, chunker) => {

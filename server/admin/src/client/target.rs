@@ -25,7 +25,7 @@ pub struct TargetOptions {
 pub enum Fallback {
     /// With its operator identity, which can also explain why the server does not answer.
     Identity,
-    /// Through its socket, unless a token or a CA certificate suggests that another server is meant.
+    /// Through its socket, unless `--token` or a CA certificate suggests that another server is meant.
     Socket,
 }
 
@@ -68,7 +68,7 @@ impl Target {
                 Fallback::Identity if has_operator(data) && !operator.exists() => {
                     return Ok(Self::Operator(identity_dir(data)));
                 }
-                Fallback::Socket if token.is_none() && ca.is_none() => {
+                Fallback::Socket if token.as_deref().is_none_or(is_exported) && ca.is_none() => {
                     return Ok(Self::Socket(data.to_owned()));
                 }
                 Fallback::Identity | Fallback::Socket => {}
@@ -79,6 +79,11 @@ impl Target {
         }
         Err(no_identity(&operator))
     }
+}
+
+/// Whether a token comes from the environment. Such a token is set for all commands, so it suggests no other server.
+fn is_exported(token: &str) -> bool {
+    std::env::var("HOLDFAST_ADMIN_TOKEN").is_ok_and(|exported| exported == token)
 }
 
 /// Whether `dir` is the data directory of a single host, or of a member that joined with a cluster secret.

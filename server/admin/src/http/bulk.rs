@@ -6,6 +6,7 @@ use crate::{
     apply::{Applied, ApplyRequest},
     audit::Origin,
     import::{ImportRequest, Imported},
+    tokens::CallerCredential,
 };
 use axum::{
     Extension, Json,
@@ -13,7 +14,7 @@ use axum::{
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-const BODY_MAX: usize = 64 << 20;
+pub(super) const BODY_MAX: usize = 64 << 20;
 
 pub fn routes() -> OpenApiRouter<Admin> {
     OpenApiRouter::new()
@@ -28,9 +29,10 @@ pub fn routes() -> OpenApiRouter<Admin> {
 async fn apply(
     State(admin): State<Admin>,
     Extension(origin): Extension<Origin>,
+    caller: Option<Extension<CallerCredential>>,
     Json(request): Json<ApplyRequest>,
 ) -> Answer<Applied> {
-    admin.apply(&origin, request).await.map(Json)
+    admin.acting_for(caller.map(|caller| caller.0)).apply(&origin, request).await.map(Json)
 }
 
 /// Imports users, groups, policies and access keys from a MinIO IAM export.
@@ -39,7 +41,8 @@ async fn apply(
 async fn import_users(
     State(admin): State<Admin>,
     Extension(origin): Extension<Origin>,
+    caller: Option<Extension<CallerCredential>>,
     Json(request): Json<ImportRequest>,
 ) -> Answer<Imported> {
-    admin.import_users(&origin, request).await.map(Json)
+    admin.acting_for(caller.map(|caller| caller.0)).import_users(&origin, request).await.map(Json)
 }

@@ -3,10 +3,11 @@
 use super::{Answer, Problem};
 use crate::{
     Admin,
+    audit::Origin,
     objects::{ObjectPage, ObjectQuery, PresignOrder, Presigned},
 };
 use axum::{
-    Json,
+    Extension, Json,
     extract::{Path, State},
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -26,13 +27,14 @@ async fn list_objects(
     admin.list_objects(name, query).await.map(Json)
 }
 
-/// Makes a link that downloads an object. The root key signs it, so only rotating that key ends it early.
+/// Makes a link that downloads an object. It ends early when its issuer is no longer an administrator.
 #[utoipa::path(post, path = "/v1/buckets/{bucket}/presign", params(("bucket" = String, Path)), request_body = PresignOrder,
     responses((status = 200, body = Presigned), (status = 400, body = Problem)))]
 async fn presign_object(
     State(admin): State<Admin>,
     Path(name): Path<String>,
+    Extension(origin): Extension<Origin>,
     Json(order): Json<PresignOrder>,
 ) -> Answer<Presigned> {
-    admin.presign_object(name, order).await.map(Json)
+    admin.presign_object(&origin, name, order).await.map(Json)
 }

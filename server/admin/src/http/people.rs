@@ -62,8 +62,12 @@ async fn revoke_credential(
 /// Makes a link with which the user sets a password, once. It replaces an earlier link.
 #[utoipa::path(post, path = "/v1/users/{user}/invite", params(("user" = String, Path)),
     responses((status = 200, body = InvitationShown), (status = 404, body = Problem)))]
-async fn invite_user(State(admin): State<Admin>, Path(name): Path<String>) -> Answer<InvitationShown> {
-    admin.invite_user(name).await.map(Json)
+async fn invite_user(
+    State(admin): State<Admin>,
+    Extension(origin): Extension<Origin>,
+    Path(name): Path<String>,
+) -> Answer<InvitationShown> {
+    admin.invite_user(&origin, name).await.map(Json)
 }
 
 /// Turns a user's two-step verification off, as after the loss of a phone.

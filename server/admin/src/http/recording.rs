@@ -14,7 +14,7 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 
 /// The largest request body, as for axum's `Json`.
-const BODY_MAX: usize = 2 << 20;
+pub(super) const BODY_MAX: usize = 2 << 20;
 
 /// The text fields whose values are recorded. Of any other text field, only the name is: it may be a secret.
 const PUBLIC_FIELDS: &[&str] = &[
@@ -50,7 +50,7 @@ const PUBLIC_FIELDS: &[&str] = &[
 const HIDDEN: &str = "(hidden)";
 
 /// The service makes the entries of these routes: one for each change, and none for a dry run.
-const SELF_RECORDING: [&str; 2] = ["/v1/apply", "/v1/imports"];
+pub(super) const SELF_RECORDING: [&str; 2] = ["/v1/apply", "/v1/imports"];
 
 /// The layer that records every request except reads.
 pub async fn layer(State(meta): State<Meta>, request: Request, next: Next) -> Response {

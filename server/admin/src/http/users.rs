@@ -5,8 +5,8 @@ use crate::{
     Admin,
     audit::Origin,
     users::{
-        CodeShown, KeyFilter, KeyOrder, KeyShown, PolicyShown, RootKeyRotation, Search, UserChange,
-        UserOrder, UserShown,
+        CodeShown, KeyChange, KeyFilter, KeyOrder, KeyShown, PolicyShown, RootKeyRotation, Search,
+        UserChange, UserOrder, UserShown,
     },
 };
 use axum::{
@@ -21,7 +21,7 @@ pub fn routes() -> OpenApiRouter<Admin> {
         .routes(routes!(change_user, delete_user))
         .routes(routes!(make_code))
         .routes(routes!(keys, create_key))
-        .routes(routes!(delete_key))
+        .routes(routes!(change_key, delete_key))
         .routes(routes!(rotate_root_key))
         .routes(routes!(policies, put_policy))
         .routes(routes!(delete_policy))
@@ -40,7 +40,7 @@ async fn create_user(State(admin): State<Admin>, Json(order): Json<UserOrder>) -
     admin.create_user(order).await.map(Json)
 }
 
-/// Changes a user.
+/// Changes a user. An IAM user, named `NAME` or `OWNER:NAME`, can be disabled and enabled.
 #[utoipa::path(patch, path = "/v1/users/{user}", params(("user" = String, Path)), request_body = UserChange,
     responses((status = 200, body = UserShown), (status = 404, body = Problem)))]
 async fn change_user(
@@ -55,8 +55,12 @@ async fn change_user(
 /// Makes a code by which one device of a user's can be paired.
 #[utoipa::path(post, path = "/v1/users/{user}/code", params(("user" = String, Path)),
     responses((status = 200, body = CodeShown), (status = 404, body = Problem)))]
-async fn make_code(State(admin): State<Admin>, Path(name): Path<String>) -> Answer<CodeShown> {
-    admin.make_code(name).await.map(Json)
+async fn make_code(
+    State(admin): State<Admin>,
+    Extension(origin): Extension<Origin>,
+    Path(name): Path<String>,
+) -> Answer<CodeShown> {
+    admin.make_code(&origin, name).await.map(Json)
 }
 
 /// Removes a user with its keys.
@@ -89,8 +93,23 @@ async fn rotate_root_key(
 /// Makes an access key.
 #[utoipa::path(post, path = "/v1/keys", request_body = KeyOrder,
     responses((status = 200, body = KeyShown), (status = 404, body = Problem)))]
-async fn create_key(State(admin): State<Admin>, Json(order): Json<KeyOrder>) -> Answer<KeyShown> {
-    admin.create_key(order).await.map(Json)
+async fn create_key(
+    State(admin): State<Admin>,
+    Extension(origin): Extension<Origin>,
+    Json(order): Json<KeyOrder>,
+) -> Answer<KeyShown> {
+    admin.create_key(&origin, order).await.map(Json)
+}
+
+/// Disables or enables an access key.
+#[utoipa::path(patch, path = "/v1/keys/{access_key}", params(("access_key" = String, Path)), request_body = KeyChange,
+    responses((status = 200, body = KeyShown), (status = 404, body = Problem)))]
+async fn change_key(
+    State(admin): State<Admin>,
+    Path(access): Path<String>,
+    Json(wanted): Json<KeyChange>,
+) -> Answer<KeyShown> {
+    admin.change_key(access, wanted).await.map(Json)
 }
 
 /// Removes an access key.

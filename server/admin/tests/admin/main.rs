@@ -1,5 +1,6 @@
 //! The admin service and its routes, without a server process.
 
+mod access;
 mod apply;
 mod buckets;
 mod routes;

@@ -21,7 +21,7 @@ use crate::{
 };
 use holdfast_core::{buffer::BufferPool, ids::HostId, roles::Role, simd, size::MIB};
 use holdfast_gateway_bucket::Gateway;
-use holdfast_gateway_identity::Credentials;
+use holdfast_gateway_identity::{Credentials, root_key};
 use holdfast_gateway_pipeline::{DeviceSlots, Engine, EngineConfig, GatewayMetrics, ReadCacheConfig};
 use holdfast_gateway_server::{LocalS3, serve_metrics};
 use holdfast_kv::durable::DirLock;
@@ -481,6 +481,16 @@ impl Host {
 
     /// The service layer, with the key pair of the cluster's owner.
     async fn gateway(&self, engine: &Engine) -> Result<Gateway, SystemError> {
+        if let Some((access, secret)) =
+            self.config.formation.as_ref().and_then(|formation| formation.root_key.as_ref())
+        {
+            let valid = root_key::list(engine.meta()).await?;
+            if !valid.iter().any(|key| key.access == *access && key.secret == *secret) {
+                tracing::error!(
+                    "the configured root key (access_key and secret_key) is ignored, because it applies only when the cluster is created. The cluster's root key has not changed: replace it with \"holdfast key rotate-root\", then remove these settings"
+                );
+            }
+        }
         let keys = self.remote.ask(AccessKeys {}).await?;
         let key = keys.into_iter().next();
         let key =
