@@ -21,6 +21,7 @@ mod names;
 mod namespace;
 mod people;
 mod placement;
+mod share_issuers;
 mod tree;
 pub(crate) use tree::{components, leaf, split};
 mod uploads;
@@ -339,10 +340,13 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             }
             Command::ChangeTree { bucket, owner, changes } => self.change_tree(bucket, &owner, changes),
             Command::SetQuota { owner, bytes } => self.set_quota(&owner, bytes),
-            Command::Share { bucket, path, user, writes } => self.share(bucket, path, &user, writes),
+            Command::Share { bucket, path, user, writes } => self.share(bucket, path, &user, writes, None),
+            Command::ChangeShares { bucket, change } => self.change_shares(bucket, change),
             Command::MakeLink { bucket, id, link } => self.make_link(bucket, keys::link(bucket, &id), &link),
             Command::MakeUploadLink { bucket, id, link } => self.make_upload_link(bucket, &id, &link),
-            Command::ShareFile { bucket, path, user, writes } => self.share_file(bucket, path, user, writes),
+            Command::ShareFile { bucket, path, user, writes } => {
+                self.share_file(bucket, path, user, writes, None)
+            }
             Command::ImportMarker { bucket, key, owner, import } => {
                 self.import_marker(bucket, &key, owner, &import)
             }

@@ -20,9 +20,10 @@ use crate::{
     queues::{self, Queue},
     records::{
         AccessKey, Account, AdminToken, Archive, AuditState, Authority, Bucket, BucketConfig, BucketUsage,
-        ChecksumAlgorithm, Chunk, ClassPool, Device, Extra, FileShare, Header, Host, JournalLine,
-        JournalRecord, Keyring, Layout, Link, Maintenance, Pack, Part, Pg, PgBefore3, PlainChunks, Pool,
-        STORAGE_CLASS, Segment, Settings, Shares, Token, Tombstone, Upload, Version, VersionName,
+        ChecksumAlgorithm, Chunk, ClassPool, Device, Extra, FileShare, Header, Host, IssuedFileShare,
+        IssuedShares, JournalLine, JournalRecord, Keyring, Layout, Link, Maintenance, Pack, Part, Pg,
+        PgBefore3, PlainChunks, Pool, STORAGE_CLASS, Segment, Settings, Shares, Token, Tombstone, Upload,
+        Version, VersionName,
     },
     renames::{self, RenamesPage},
     search::{self, SearchPage},
@@ -589,6 +590,25 @@ questions! {
         let found = question.ids.iter().filter_map(|id| buckets::by_id(view, *id).transpose());
         found.map(|found| found.map(|(bucket, config)| (bucket.id, (bucket.name, config.owner)))).collect()
     };
+    /// [`SharesFor`] with issuers.
+    true IssuedSharesFor { bucket: BucketId, user: String } => IssuedShares:
+        |question, view| people::shares_for(view, question.bucket, &question.user).map(IssuedShares::from);
+    /// [`SharesOf`] with issuers.
+    false IssuedSharesOf { bucket: Option<BucketId>, user: Option<String> } => Vec<(BucketId, String, IssuedShares)>: |question, view| {
+        let found = people::shares(view, question.bucket, question.user.as_deref())?;
+        Ok(found.into_iter().map(|(bucket, user, shares)| (bucket, user, IssuedShares::from(shares))).collect())
+    };
+    /// [`FileShareOf`] with the issuer.
+    true IssuedFileShareOf { bucket: BucketId, number: u64 } => Option<IssuedFileShare>:
+        |question, view| Ok(people::file_share(view, question.bucket, question.number)?.map(IssuedFileShare::from));
+    /// [`FileSharesOf`] with issuers.
+    false IssuedFileSharesOf { bucket: Option<BucketId>, user: Option<String> } => Vec<(BucketId, u64, IssuedFileShare)>: |question, view| {
+        let found = people::file_shares(view, question.bucket, question.user.as_deref())?;
+        Ok(found.into_iter().map(|(bucket, number, share)| (bucket, number, IssuedFileShare::from(share))).collect())
+    };
+    /// See [`people::list_shares`].
+    false ShareListing { filter: people::ShareFilter } => Vec<people::ListedShare>:
+        |question, view| people::list_shares(view, &question.filter);
 }
 
 #[cfg(test)]

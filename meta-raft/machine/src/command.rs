@@ -25,6 +25,9 @@ use serde::{Deserialize, Serialize};
 
 mod audited;
 mod kinds;
+mod shares;
+
+pub use shares::ShareChange;
 mod outcome;
 mod pool;
 mod tree;
@@ -669,5 +672,10 @@ pub enum Command {
         key: Vec<u8>,
         owner: String,
         import: String,
+    },
+    /// Changes shares together with their issuers.
+    ChangeShares {
+        bucket: BucketId,
+        change: ShareChange,
     },
 }

@@ -211,3 +211,59 @@ pub fn file_shares<V: View + ?Sized>(
     }
     Ok(found)
 }
+
+/// Selects shares for [`list_shares`]. A field of `None` matches every share.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ShareFilter {
+    pub bucket: Option<BucketId>,
+    pub guest: Option<String>,
+    pub issuer: Option<String>,
+    /// The [`ListedShare::position`] after which the page begins.
+    pub after: Vec<u8>,
+    pub limit: u32,
+}
+
+/// The share of a directory or of a file.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ListedShare {
+    pub position: Vec<u8>,
+    pub bucket: String,
+    pub owner: String,
+    pub path: Vec<u8>,
+    pub guest: String,
+    pub writes: bool,
+    /// The bucket's owner, if the share records no issuer.
+    pub issuer: String,
+}
+
+/// One page of shares, by bucket, guest and path.
+///
+/// # Errors
+/// If the state cannot be read.
+pub fn list_shares<V: View + ?Sized>(view: &V, filter: &ShareFilter) -> Result<Vec<ListedShare>, KvError> {
+    let mut by_bucket = BTreeMap::<BucketId, Vec<_>>::new();
+    for (id, guest, Shares(found)) in shares(view, filter.bucket, filter.guest.as_deref())? {
+        let found = found.into_iter().map(|share| (guest.clone(), share.path, share.writes, share.issuer));
+        by_bucket.entry(id).or_default().extend(found);
+    }
+    for (id, _, share) in file_shares(view, filter.bucket, filter.guest.as_deref())? {
+        by_bucket.entry(id).or_default().push((share.user, share.path, share.writes, share.issuer));
+    }
+    let mut page = Vec::new();
+    for (id, mut found) in by_bucket {
+        let Some((bucket, config)) = buckets::by_id(view, id)? else { continue };
+        found.sort();
+        for (guest, path, writes, issuer) in found {
+            if page.len() >= filter.limit as usize {
+                return Ok(page);
+            }
+            let position = [id.0.to_be_bytes().as_slice(), guest.as_bytes(), &[0], &path].concat();
+            let issuer = issuer.unwrap_or_else(|| config.owner.clone());
+            if position > filter.after && filter.issuer.as_ref().is_none_or(|wanted| *wanted == issuer) {
+                let (bucket, owner) = (bucket.name.clone(), config.owner.clone());
+                page.push(ListedShare { position, bucket, owner, path, guest, writes, issuer });
+            }
+        }
+    }
+    Ok(page)
+}

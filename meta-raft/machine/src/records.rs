@@ -72,7 +72,7 @@ pub use cluster::{
 
 pub use import::{IMPORT, IMPORTED, Import};
 pub use layout::{Layout, Retired};
-pub use people::{Account, FileShare, Link, Share, Shares};
+pub use people::{Account, FileShare, IssuedFileShare, IssuedShares, Link, Share, Shares};
 pub use settings::{AdminToken, Job, Maintenance, Settings};
 pub use versions::{
     ACL, AUTHOR, BucketConfig, CONTENT, ENCRYPTION, ENDED_IN, EXPIRED, Extra, INITIATOR, LockMode, MADE,

@@ -172,11 +172,13 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::SwapExpiring { .. }
         | Command::StartUpload { .. } => gateway,
         Command::ChangeIdentities { .. }
+        | Command::ChangeShares { .. }
+        | Command::RemoveLink { .. }
         | Command::SetQuota { .. }
         | Command::MakeBucket { .. }
         | Command::ConfigureBucket { .. } => gateway || operator || meta,
         // Members serve the admin API.
-        Command::RemoveBucket { .. } | Command::RemoveLink { .. } => gateway || meta,
+        Command::RemoveBucket { .. } => gateway || meta,
         Command::Audited(audited) => {
             let inner = |command: Option<Command>| command.is_none_or(|command| permitted(&command, caller));
             (gateway || operator || meta) && audited.command().is_ok_and(inner)

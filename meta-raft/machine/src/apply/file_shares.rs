@@ -20,6 +20,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         path: Vec<u8>,
         user: String,
         writes: Option<bool>,
+        issuer: Option<String>,
     ) -> Step<Outcome> {
         self.usage(bucket)?;
         if user.is_empty() || path.is_empty() || path.ends_with(b"/") {
@@ -31,7 +32,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         match (known, writes) {
             (Some((_, number, _)), None) => self.kv.delete(keys::file_share(bucket, number)),
             (Some((_, number, share)), Some(writes)) => {
-                self.write(keys::file_share(bucket, number), &FileShare { writes, ..share });
+                self.write(keys::file_share(bucket, number), &FileShare { writes, issuer, ..share });
             }
             (None, None) => return Err(Rejection::NoSuchKey.into()),
             (None, Some(writes)) => {
@@ -41,7 +42,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 }
                 let number = self.header.next_version;
                 self.header.next_version += 1;
-                let share = FileShare { path, user, writes, since: current.version };
+                let share = FileShare { path, user, writes, since: current.version, issuer };
                 self.write(keys::file_share(bucket, number), &share);
             }
         }

@@ -102,6 +102,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         path: Vec<u8>,
         user: &str,
         writes: Option<bool>,
+        issuer: Option<String>,
     ) -> Step<Outcome> {
         self.usage(bucket)?;
         if user.is_empty() || !(path.is_empty() || path.ends_with(b"/")) {
@@ -122,7 +123,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 if shares.len() >= SHARES_MAX || is_new && with == SHARED_WITH_MAX {
                     return Err(Rejection::TooLarge.into());
                 }
-                shares.push(Share { path, writes });
+                shares.push(Share { path, writes, issuer });
             }
             // Whoever thinks that it ends something must know that it does not.
             None if shares.len() == before => return Err(Rejection::NoSuchKey.into()),

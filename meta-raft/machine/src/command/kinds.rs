@@ -133,6 +133,7 @@ impl Command {
             Self::ChangePool { .. } => cluster_version::POOL_CHANGES,
             Self::SwapExpiring { .. } => cluster_version::EXPIRING_RECORDS,
             Self::MakeUploadLink { .. } => cluster_version::UPLOAD_LINKS,
+            Self::ChangeShares { .. } => cluster_version::SHARE_ISSUERS,
             Self::ShareFile { .. } => cluster_version::FILE_SHARES,
             Self::SetMaintenance { .. } => cluster_version::MAINTENANCE_MODE,
             Self::KeepSegments { .. } => cluster_version::STAGED_SEGMENTS,

@@ -20,12 +20,57 @@ pub struct Share {
     pub path: Vec<u8>,
     /// Whether what is in it may be changed, too.
     pub writes: bool,
+    /// Who gave the share; `None` for the bucket's owner. Only [`IssuedShares`] serializes it.
+    #[serde(skip)]
+    pub issuer: Option<String>,
 }
 
 /// What of a bucket is shared with one user.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Shares(pub Vec<Share>);
-record!(Shares, "shares");
+
+/// [`Shares`] with their issuers, as they are stored and sent from cluster version 23 on.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct IssuedShares(Vec<(Option<String>, Share)>);
+
+impl From<Shares> for IssuedShares {
+    fn from(Shares(shares): Shares) -> Self {
+        Self(shares.into_iter().map(|mut share| (share.issuer.take(), share)).collect())
+    }
+}
+
+impl From<IssuedShares> for Shares {
+    fn from(IssuedShares(shares): IssuedShares) -> Self {
+        Self(shares.into_iter().map(|(issuer, share)| Share { issuer, ..share }).collect())
+    }
+}
+
+/// The stored form of a share record. A record without issuers stays `V1`, which every release reads.
+#[derive(Serialize, Deserialize)]
+enum Stored<Plain, Issued> {
+    V1(Plain),
+    V2(Issued),
+}
+
+impl Record for Shares {
+    const WHAT: &'static str = "shares";
+
+    fn to_bytes(&self) -> Vec<u8> {
+        let has_issuer = self.0.iter().any(|share| share.issuer.is_some());
+        codec::encode(&if has_issuer {
+            Stored::V2(IssuedShares::from(self.clone()))
+        } else {
+            Stored::V1(self)
+        })
+    }
+
+    fn from_bytes(bytes: &[u8]) -> Result<Self, KvError> {
+        Ok(match codec::decode::<Stored<Self, IssuedShares>>(Self::WHAT, bytes)? {
+            Stored::V1(shares) => shares,
+            Stored::V2(issued) => issued.into(),
+        })
+    }
+}
 
 /// A single file that is shared with a user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,8 +81,46 @@ pub struct FileShare {
     pub writes: bool,
     /// The file's version when it was shared. The user sees no earlier one.
     pub since: VersionId,
+    /// Who gave the share; `None` for the bucket's owner. Only [`IssuedFileShare`] serializes it.
+    #[serde(skip)]
+    pub issuer: Option<String>,
 }
-record!(FileShare, "a file share");
+
+/// A [`FileShare`] with its issuer, as it is stored and sent from cluster version 23 on.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct IssuedFileShare(Option<String>, FileShare);
+
+impl From<FileShare> for IssuedFileShare {
+    fn from(mut share: FileShare) -> Self {
+        Self(share.issuer.take(), share)
+    }
+}
+
+impl From<IssuedFileShare> for FileShare {
+    fn from(IssuedFileShare(issuer, share): IssuedFileShare) -> Self {
+        Self { issuer, ..share }
+    }
+}
+
+impl Record for FileShare {
+    const WHAT: &'static str = "a file share";
+
+    fn to_bytes(&self) -> Vec<u8> {
+        let has_issuer = self.issuer.is_some();
+        codec::encode(&if has_issuer {
+            Stored::V2(IssuedFileShare::from(self.clone()))
+        } else {
+            Stored::V1(self)
+        })
+    }
+
+    fn from_bytes(bytes: &[u8]) -> Result<Self, KvError> {
+        Ok(match codec::decode::<Stored<Self, IssuedFileShare>>(Self::WHAT, bytes)? {
+            Stored::V1(share) => share,
+            Stored::V2(issued) => issued.into(),
+        })
+    }
+}
 
 /// A link by which whoever has it reads a file, or what is in a directory.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -55,3 +138,19 @@ pub struct Link {
     pub downloads: Option<u64>,
 }
 record!(Link, "a link");
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shares_without_an_issuer_keep_their_released_bytes() {
+        let shares = |issuer| Shares(vec![Share { path: b"d/".to_vec(), writes: true, issuer }]);
+        let (plain, issued) = (shares(None), shares(Some("ann".to_owned())));
+        assert_eq!(plain.to_bytes(), [0, 1, 2, b'd', b'/', 1]);
+        assert_eq!(codec::encode(&issued), codec::encode(&plain), "older questions keep their answers");
+        for record in [plain, issued] {
+            assert_eq!(Shares::from_bytes(&record.to_bytes()).expect("it is read"), record);
+        }
+    }
+}

@@ -1,0 +1,30 @@
+//! Changes of a bucket's shares.
+
+use serde::{Deserialize, Serialize};
+
+/// A `path` that is empty or ends in `/` names a directory's share, and any other a file's.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ShareChange {
+    /// Creates a share, or changes its role and its issuer.
+    Issue {
+        path: Vec<u8>,
+        guest: String,
+        writes: bool,
+        issuer: String,
+    },
+    /// Changes the issuer of a share that exists.
+    Adopt {
+        path: Vec<u8>,
+        guest: String,
+        issuer: String,
+    },
+    Remove {
+        path: Vec<u8>,
+        guest: String,
+    },
+    /// Prepares a change of owner: removes the shares with `owner`, and records `issuer` in those that `owner` gave.
+    HandOver {
+        owner: String,
+        issuer: String,
+    },
+}
