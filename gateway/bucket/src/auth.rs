@@ -143,9 +143,14 @@ impl AuthContext {
 
     /// Whether a policy explicitly denies `action` on `key`.
     pub fn is_denied(&self, action: Action, key: &str) -> bool {
+        self.is_denied_on(action, Some(key), None)
+    }
+
+    /// Whether a policy explicitly denies `action` on the bucket, or on `key` and its existing version.
+    pub fn is_denied_on(&self, action: Action, key: Option<&str>, object: Option<&Extra>) -> bool {
         let Some(bucket) = &self.bucket else { return true };
-        let resource = bucket.resource(Some(key));
-        let request = PolicyRequest::new(self, action, &resource, None);
+        let resource = bucket.resource(key);
+        let request = PolicyRequest::new(self, action, &resource, object);
         [own_policies(&request), says(&request, bucket)].contains(&Some(Effect::Deny))
     }
 

@@ -1,0 +1,42 @@
+//! When shares and public links are in force. Gateways and the admin API use the same rules.
+
+use crate::BucketView;
+use holdfast_gateway_identity::{Identities, link_policy::LinkPolicy};
+use holdfast_meta_raft_machine::records::Link;
+
+/// The bucket's document with the link policy that administrators set.
+pub const ADMIN_LINK_POLICY: &str = "link-policy";
+
+/// The bucket's document with the link policy that its owner sets. It is separate, so that it can only add restrictions.
+pub const OWNER_LINK_POLICY: &str = "owner-link-policy";
+
+/// Whether `issuer` can give access to the buckets of `owner` now: it is that owner or a member of that team, and is
+/// enabled. The shares and links of any other issuer are suspended.
+pub fn may_issue(identities: &Identities, owner: &str, issuer: &str) -> bool {
+    let acts_for_owner = || {
+        identities
+            .principal(issuer)
+            .is_some_and(|user| user.canonical == owner || user.groups.contains(owner))
+    };
+    identities.is_enabled(owner) && (issuer == owner || acts_for_owner())
+}
+
+/// One of the bucket's own link policies.
+pub fn stored_link_policy(bucket: &BucketView, document: &str) -> LinkPolicy {
+    LinkPolicy::parse(bucket.config.documents.get(document))
+}
+
+/// What the cluster, the administrators and the owner all allow for the links of a bucket.
+pub fn link_policy(identities: &Identities, bucket: &BucketView) -> LinkPolicy {
+    LinkPolicy::of_cluster(&identities.records)
+        .and(stored_link_policy(bucket, ADMIN_LINK_POLICY))
+        .and(stored_link_policy(bucket, OWNER_LINK_POLICY))
+}
+
+/// Whether a link is in force at `at_ms`. Each file is still authorized as the link's creator.
+pub fn link_is_active(identities: &Identities, bucket: &BucketView, link: &Link, at_ms: u64) -> bool {
+    let policy = link_policy(identities, bucket);
+    may_issue(identities, &bucket.config.owner, &link.creator)
+        && policy.allows(link)
+        && policy.expiry_ms(link).is_none_or(|until| at_ms < until)
+}
