@@ -68,6 +68,18 @@ pub fn ingesting(length: Option<u64>) -> impl FnOnce(EngineError) -> S3Error {
     }
 }
 
+/// The error of a body whose sender or receiver lost access during the transfer.
+#[derive(Debug)]
+pub struct Revoked(pub S3Error);
+
+impl std::fmt::Display for Revoked {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(formatter, "access ended during the transfer: {}", self.0.code().as_str())
+    }
+}
+
+impl std::error::Error for Revoked {}
+
 /// A body is not the one that `x-amz-content-sha256` says.
 pub fn wrong_sha256() -> S3Error {
     let message = "The provided 'x-amz-content-sha256' header does not match what was computed.";
@@ -198,7 +210,10 @@ pub fn engine(error: EngineError) -> S3Error {
         EngineError::Body(source) => match source.downcast::<EngineError>() {
             // The body of a copy comes from here.
             Ok(ours) => engine(*ours),
-            Err(source) => body(&*source),
+            Err(source) => match source.downcast::<Revoked>() {
+                Ok(revoked) => revoked.0,
+                Err(source) => body(&*source),
+            },
         },
         EngineError::Full => {
             tracing::warn!("write refused: the devices are full");

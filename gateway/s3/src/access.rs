@@ -4,12 +4,14 @@
 mod actions;
 mod changes;
 mod facts;
+mod recheck;
 mod sender;
 mod signature;
 
 pub use actions::Target;
 pub use facts::Named;
 pub use holdfast_gateway_s3_wire::Query;
+pub use recheck::Transfer;
 pub use sender::Guard;
 
 use super::{
@@ -38,7 +40,10 @@ use hyper::{
     HeaderMap,
     header::{HeaderName, HeaderValue},
 };
-use s3s::{S3Error, S3ErrorCode, S3Request, S3Result, access::S3AccessContext, path::S3Path, s3_error};
+use s3s::{
+    S3Error, S3ErrorCode, S3Request, S3Result, access::S3AccessContext, auth::Credentials, path::S3Path,
+    s3_error,
+};
 use std::{ops::Deref, sync::Arc};
 
 /// A request, and all that it is judged by.
@@ -50,6 +55,8 @@ pub struct Scene {
     /// It is about a page of a website.
     visit: bool,
     facts: Arc<Facts>,
+    /// What the request was signed with, to authorize a long transfer again.
+    credentials: Option<Arc<Credentials>>,
 }
 
 impl Deref for Scene {
@@ -86,7 +93,7 @@ impl Scene {
         facts: Arc<Facts>,
     ) -> Self {
         let auth = AuthContext::new(who, bucket, facts.peer, facts.now_ms, facts.clone());
-        Self { auth, object, prefetched: None, visit, facts }
+        Self { auth, object, prefetched: None, visit, facts, credentials: None }
     }
 
     /// The bucket.
@@ -129,12 +136,17 @@ impl Scene {
     /// The same caller at the same bucket, of whom other facts are judged.
     fn with(&self, facts: Facts) -> Self {
         let (who, bucket) = (self.who.clone(), self.auth.bucket().cloned());
-        Self::new(who, bucket, LookedUp::NotAsked, self.visit, Arc::new(facts))
+        let credentials = self.credentials.clone();
+        Self { credentials, ..Self::new(who, bucket, LookedUp::NotAsked, self.visit, Arc::new(facts)) }
     }
 
     /// The same caller's view of another object.
     pub fn about(&self, bucket: Arc<BucketView>, object: LookedUp) -> Self {
-        Self::new(self.who.clone(), Some(bucket), object, self.visit, self.facts.clone())
+        let credentials = self.credentials.clone();
+        Self {
+            credentials,
+            ..Self::new(self.who.clone(), Some(bucket), object, self.visit, self.facts.clone())
+        }
     }
 
     /// The same request, of an object that it names elsewhere than in its head.
@@ -279,7 +291,8 @@ impl S3Door {
         let rule = rule_of(operation).ok_or_else(error::denied)?;
         let (bucket, object) = self.look(bucket, None).await?;
         let who = self.sender(request.credentials.as_ref(), &facts.headers).await?;
-        let scene = Scene::new(who, bucket, object, false, Arc::new(facts));
+        let credentials = request.credentials.clone().map(Arc::new);
+        let scene = Scene { credentials, ..Scene::new(who, bucket, object, false, Arc::new(facts)) };
         scene.bucket()?;
         scene.check(rule, None, false)?;
         if !request.method.is_safe() {
@@ -355,6 +368,7 @@ impl S3Door {
             None => context.credentials(),
         };
         let who = self.sender(credentials, &facts.headers).await?;
+        let credentials = credentials.cloned().map(Arc::new);
         if rule.target == Target::Service || rule.target == Target::NewBucket {
             if matches!(who, Who::Anonymous) {
                 return Err(error::denied());
@@ -371,7 +385,8 @@ impl S3Door {
             facts.upload = self.encryption_of_upload(&who, bucket, key, id).await?;
         }
         let visit = context.extensions_mut().get::<Visited>().is_some();
-        let scene = Scene { prefetched, ..Scene::new(who, bucket, object, visit, Arc::new(facts)) };
+        let scene =
+            Scene { prefetched, credentials, ..Scene::new(who, bucket, object, visit, Arc::new(facts)) };
         if let Some(bucket) = scene.auth.bucket() {
             self.check_owner(context.headers(), "x-amz-expected-bucket-owner", bucket)?;
         }

@@ -2,7 +2,7 @@
 
 use super::{
     S3Door,
-    access::{Named, Scene, scene},
+    access::{Named, Scene, Transfer, scene},
     attributes::{attribute_fields, attributes, checksum_type, etag, parse_algorithm, second, set_checksum},
     conditions::{ReadConditions, check_demand, write_condition},
     digest::{Expected, Verified},
@@ -103,6 +103,13 @@ impl Source {
         let may = of_source.may_tag(read, &self.key, Some(&object.extra), tags)
             && scene.may_tag(Action::PutObjectTagging, target, None, tags);
         if may { Ok(()) } else { Err(error::denied()) }
+    }
+
+    /// Authorizes both ends of a slow copy again. Nothing of a copy is visible before its commit.
+    async fn recheck(&self, door: &S3Door, scene: &Scene, target: &str) -> S3Result<()> {
+        let read = Transfer::Read { names_version: self.name.is_some() };
+        door.recheck_before_commit(&self.scene, &self.key, read).await?;
+        door.recheck_before_commit(scene, target, Transfer::Write).await
     }
 
     fn shown_version(&self, object: &Object) -> Option<String> {
@@ -230,12 +237,14 @@ pub async fn copy_object(
         };
         let done = if stays && Encryption::same_domain(opening.as_ref(), encryption.as_ref()) {
             let Some(content) = content_of(door, &source.bucket.bucket, version).await? else { continue };
+            source.recheck(door, &scene, &input.key).await?;
             door.engine.run(copy.put(condition, new(content))).await
         } else {
             let (from, bucket) = (opening.map(|opening| opening.seal), source.bucket.bucket.id);
             let to = encryption.as_ref().map(|encryption| &encryption.seal);
             match door.engine.rewritten(bucket, version, from, to, pool, target.bucket.chunker).await {
                 Ok(ingested) => {
+                    source.recheck(door, &scene, &input.key).await?;
                     copy.record_content(&ingested);
                     door.engine.commit(ingested, |content| copy.put(condition, new(content))).await
                 }
@@ -379,6 +388,7 @@ pub async fn upload_part_copy(
     };
     let ingested = door.engine.ingest(incoming, false).await.map_err(error::engine)?;
     let Verified { md5, kept: checksum, .. } = expected.verify(digest).await?;
+    source.recheck(door, &scene, &input.key).await?;
     put_part(
         door,
         bucket,

@@ -2,7 +2,7 @@
 
 use super::{
     S3Door,
-    access::{Scene, scene},
+    access::{Scene, Transfer, scene},
     amended::trailing,
     attributes::{
         algorithm_name, attribute_fields, attributes, checksum_type, etag, parse_etag, second, set_checksum,
@@ -171,6 +171,7 @@ pub async fn upload_part(
     let is_kept = is_told || keeps_checksums(&upload, &extra);
     let body = input.body.take().unwrap_or_else(empty_body);
     let length = declared_length(input.content_length, &body)?;
+    let body = door.while_allowed(&scene, &input.key, Transfer::Write, body, |revoked| revoked.into());
     let mut digest = expected.digest(&door.engine, length);
     let incoming = Incoming {
         body,
@@ -186,6 +187,7 @@ pub async fn upload_part(
     door.engine.metrics().body_bytes_in.inc_by(ingested.bytes);
     let Verified { md5, shown, kept } = expected.verify(digest).await?;
     let kept = Some(kept).filter(|_| is_kept);
+    door.recheck_before_commit(&scene, &input.key, Transfer::Write).await?;
     put_part(door, bucket, input.key.as_bytes(), id, input.part_number, ingested, md5, kept).await?;
     let mut output = UploadPartOutput { e_tag: Some(ETag::Strong(hex::encode(md5))), ..Default::default() };
     set_encryption!(output, &encryption);
@@ -447,6 +449,7 @@ pub async fn complete_multipart_upload(
     if UploadId::from_hex(&input.upload_id).is_none() {
         return Err(error::rejection(&Rejection::NoSuchUpload));
     }
+    door.recheck_before_commit(&scene, &input.key, Transfer::Write).await?;
     let named = named_parts(&input)?;
     let condition = write_condition(input.if_match.as_ref(), input.if_none_match.as_ref())?;
     let demanded = Precondition { condition, ..Precondition::default() };

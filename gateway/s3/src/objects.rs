@@ -2,7 +2,7 @@
 
 use super::{
     S3Door,
-    access::{Query, Scene, scene},
+    access::{Query, Scene, Transfer, scene},
     amended::trailing,
     attributes::{
         attribute_fields, attributes, checksum_type, etag, metadata, second, set_checksum, timestamp,
@@ -80,6 +80,7 @@ pub async fn put_object(
     let length = declared_length(input.content_length, &body)?;
     let allowed = scene.posted().map_or(0..=PUT_BYTES_MAX, |posted| posted.bytes.clone());
 
+    let body = door.while_allowed(&scene, &input.key, Transfer::Write, body, |revoked| revoked.into());
     let mut digest = expected.digest(&door.engine, length);
     let incoming = Incoming {
         body,
@@ -98,6 +99,7 @@ pub async fn put_object(
     if let Some(turn) = replication::turn(door, bucket, &input.key, &headers, version.extra()).await? {
         condition = turn;
     }
+    door.recheck_before_commit(&scene, &input.key, Transfer::Write).await?;
     version.record_content(&ingested);
     let (etag_of, bytes) = (Etag::Md5(md5), ingested.bytes);
     let command = |content| {
@@ -412,7 +414,14 @@ pub async fn get_object(
             Content::Segments(_) if length <= SMALL_BODY as u64 => {
                 StreamingBlob::from(s3s::Body::from(copied(content, length).await?))
             }
-            Content::Segments(_) => StreamingBlob::new(Sized { inner: Box::pin(content), left: length }),
+            Content::Segments(_) => {
+                let transfer = Transfer::Read { names_version: name.is_some() };
+                let content =
+                    door.while_allowed(&scene, &input.key, transfer, Box::pin(content), |revoked| {
+                        EngineError::Body(revoked.into())
+                    });
+                StreamingBlob::new(Sized { inner: Box::pin(content), left: length })
+            }
         });
         let mut response = S3Response::new(output);
         if let Some(expires) = expires(object, input.response_expires.as_ref(), &request.uri) {

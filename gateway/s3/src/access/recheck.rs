@@ -1,0 +1,86 @@
+//! Authorizes a long download, upload or copy again, so that a revoked key, a disabled user or a new policy ends it.
+
+use super::{Scene, actions::rule_of};
+use crate::{S3Door, error};
+use bytes::Bytes;
+use futures::{FutureExt, Stream};
+use holdfast_gateway_bucket::recheck::{Authorization, Guarded, Recheck};
+use holdfast_gateway_common::clock::unix_ms;
+use holdfast_gateway_identity::Who;
+use s3s::{S3ErrorCode, S3Result};
+use std::sync::Arc;
+
+/// A write that is older than this is authorized again before its commit. Faster ones need no further metadata read.
+const COMMIT_RECHECK_MS: u64 = 1000;
+
+/// What a request does with a key.
+#[derive(Clone, Copy)]
+pub enum Transfer {
+    Read { names_version: bool },
+    Write,
+}
+
+impl S3Door {
+    async fn reauthorize(&self, scene: &Scene, key: &str, transfer: Transfer) -> S3Result<()> {
+        let before = scene.bucket()?;
+        let (bucket, _) = self.look(&before.bucket.name, None).await?;
+        let bucket =
+            bucket.filter(|bucket| bucket.bucket.id == before.bucket.id).ok_or_else(error::no_such_bucket)?;
+        let who = match self.sender(scene.credentials.as_deref(), &scene.facts.headers).await {
+            // As in S3, a transfer may outlast the session that began it.
+            Err(failed) if *failed.code() == S3ErrorCode::ExpiredToken && self.is_enabled(&scene.who) => {
+                scene.who.clone()
+            }
+            who => who?,
+        };
+        let (operation, names_version) = match transfer {
+            Transfer::Read { names_version } => ("GetObject", names_version),
+            Transfer::Write => ("PutObject", false),
+        };
+        let now = Scene::new(who, Some(bucket), scene.object.clone(), scene.visit, scene.facts.clone());
+        now.check(rule_of(operation).ok_or_else(error::denied)?, Some(key), names_version)
+    }
+
+    fn is_enabled(&self, who: &Who) -> bool {
+        who.canonical().is_some_and(|account| self.identities.directory.now().is_enabled(account))
+    }
+
+    /// Authorizes a slow request again before its write commits.
+    ///
+    /// # Errors
+    /// If the caller has lost access.
+    pub async fn recheck_before_commit(&self, scene: &Scene, key: &str, transfer: Transfer) -> S3Result<()> {
+        if unix_ms().saturating_sub(scene.facts.now_ms) < COMMIT_RECHECK_MS {
+            return Ok(());
+        }
+        Box::pin(self.reauthorize(scene, key, transfer)).await
+    }
+
+    /// A body that breaks off with `revoked` when the caller loses access. An outage of the metadata service does not end it.
+    pub fn while_allowed<S, E>(
+        &self,
+        scene: &Arc<Scene>,
+        key: &str,
+        transfer: Transfer,
+        body: S,
+        revoked: fn(error::Revoked) -> E,
+    ) -> Guarded<S, E, impl Fn() -> Authorization<E> + Send + Sync + Unpin + use<S, E>>
+    where
+        S: Stream<Item = Result<Bytes, E>> + Unpin,
+        E: Send + 'static,
+    {
+        let request = Arc::new((self.clone(), scene.clone(), key.to_owned()));
+        Recheck::default().guard(body, move || {
+            let request = request.clone();
+            async move {
+                match request.0.reauthorize(&request.1, &request.2, transfer).await {
+                    Err(failed) if !failed.status_code().is_some_and(|status| status.is_server_error()) => {
+                        Err(revoked(error::Revoked(failed)))
+                    }
+                    Ok(()) | Err(_) => Ok(()),
+                }
+            }
+            .boxed()
+        })
+    }
+}
