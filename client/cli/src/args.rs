@@ -232,6 +232,12 @@ pub enum Command {
         /// User who loses access
         user: String,
     },
+    /// Decline a space or folder that another user has shared with you
+    Decline {
+        /// Shared space or folder, from "hf spaces"
+        #[arg(value_name = "SPACE[/FOLDER]")]
+        place: String,
+    },
     /// List the shares of a space
     Shares {
         /// Name of the space. Defaults to all of your own

@@ -138,6 +138,7 @@ async fn run(home: &Home, command: Command) -> Result<ExitCode> {
         Command::Trash { space, json, .. } => history::trash(&remote()?, &space, json).await,
         Command::Share { place, user, role } => spaces::share(&remote()?, &place, &user, &role).await,
         Command::Unshare { place, user } => spaces::share(&remote()?, &place, &user, "").await,
+        Command::Decline { place } => spaces::decline(&remote()?, &place).await,
         Command::Shares { space, json } => spaces::shares(&remote()?, space.as_deref(), json).await,
         Command::Link(command) => links::run(&remote()?, command).await,
         Command::Conflicts { command, json } => conflicts::run(home, command, json).await,

@@ -83,6 +83,15 @@ pub async fn share(remote: &Remote<'_>, text: &str, user: &str, role: &str) -> R
     Ok(())
 }
 
+/// Removes the user's own share. An empty user and role mean that in the protocol.
+pub async fn decline(remote: &Remote<'_>, text: &str) -> Result<()> {
+    let place = remote.any(text).await?;
+    let declined = remote.api.share(&place.space, &place.path, "", "").await;
+    declined.map_err(advise(&place.to_string(), "See \"hf spaces\""))?;
+    confirm!("{place} is no longer shared with you");
+    Ok(())
+}
+
 pub async fn shares(remote: &Remote<'_>, space: Option<&str>, json: bool) -> Result<()> {
     let mut listing = Listing::new(json, format!("{:<8} {:<20} PATH", "ROLE", "USER"));
     for space in remote.given_or_own(space).await? {

@@ -1,6 +1,6 @@
 //! The activity feed of a space.
 
-use crate::{Author, Space};
+use crate::{Author, Operation, Space};
 use holdfast_gateway_bucket::Result;
 pub use holdfast_meta_raft_machine::activity::EventKind;
 use holdfast_meta_raft_machine::ask::RecentEvents;
@@ -40,12 +40,13 @@ impl Space {
     /// Recent changes, newest first.
     ///
     /// # Errors
-    /// If the metadata service does not answer.
+    /// If a policy denies listing versions.
     pub async fn activity(&self, before: Option<u64>) -> Result<ActivityPage> {
         let mut events = Vec::new();
         if self.is_file() {
             return Ok(ActivityPage { events, before: None });
         }
+        self.require(Operation::ListHistory, None)?;
         self.files.require_cluster_version(ACTIVITY_SINCE).await?;
         // A directory's feed ends where it got its name, and older events can be about a private directory. So that no
         // `before` leads past that point, every page of it is read from the newest event on.

@@ -1,7 +1,7 @@
 //! The files and folders for a download of several at once.
 
 use crate::{
-    OpenFile, Space, fail,
+    OpenFile, Operation, Space, fail,
     paths::{Node, join, not_found, with_slash},
     walk::{Step, Walk},
 };
@@ -9,7 +9,7 @@ use futures::{
     StreamExt,
     stream::{self, BoxStream},
 };
-use holdfast_gateway_bucket::{ErrorKind, Result, encryption::Encryption};
+use holdfast_gateway_bucket::{ErrorKind, Result, encryption::Encryption, recheck::Recheck};
 use std::collections::{BTreeSet, VecDeque};
 
 /// Files and folders in one archive. Its writer keeps an index of them in memory.
@@ -34,6 +34,10 @@ struct Selection {
     steps: VecDeque<Step>,
     /// The length of the key of the archive's root.
     root_len: usize,
+    /// Keeps `space` current, so that the next file is not authorized by an old policy.
+    recheck: Recheck,
+    /// The size of the file that was opened last.
+    sent: u64,
 }
 
 impl Selection {
@@ -63,6 +67,9 @@ impl Selection {
     }
 
     async fn next_item(&mut self) -> Result<Option<ArchiveItem>> {
+        if self.recheck.is_due(std::mem::take(&mut self.sent)) {
+            self.space = self.space.reopen_in_place().await?;
+        }
         while let Some(step) = self.next_step().await? {
             match step {
                 Step::Leave(..) => {}
@@ -74,7 +81,9 @@ impl Selection {
                 }
                 Step::File(key, of) => {
                     let (version, extra) = self.space.readable_version(&key, of).await?;
-                    let file = Some(self.space.open_version(version, &extra).await?);
+                    self.sent = version.bytes;
+                    let path = self.space.to_path(key.clone());
+                    let file = Some(self.space.open_version(Operation::Read, path, version, extra).await?);
                     return Ok(Some(ArchiveItem { path: key[self.root_len..].to_vec(), file }));
                 }
             }
@@ -138,6 +147,8 @@ impl Space {
             walk: None,
             steps: VecDeque::new(),
             root_len,
+            recheck: Recheck::default(),
+            sent: 0,
         };
         selection().check().await?;
         let items = stream::try_unfold(selection(), |mut selection| async move {

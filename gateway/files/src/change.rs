@@ -1,9 +1,9 @@
 //! Changes to the tree of a space: new files, moves, deletions and properties. A batch applies whole or not at all.
 
-use crate::{Properties, Space, fail};
+use crate::{Operation, Properties, Space, fail};
 use holdfast_core::ids::{NodeId, VersionId};
 use holdfast_gateway_bucket::{
-    Action, ErrorKind, Result,
+    ErrorKind, Result,
     encryption::Encryption,
     write::{NewVersion, Writer},
 };
@@ -96,7 +96,7 @@ impl Space {
     pub async fn authorize_change(&self, change: Change) -> Result<TreeChange> {
         Ok(match change {
             Change::MakeDirectory { path } => {
-                TreeChange::MakeDirectory { path: self.key_for(Action::PutObject, &path)? }
+                TreeChange::MakeDirectory { path: self.key_for(Operation::Write, &path)? }
             }
             Change::Move { node, from, to } => {
                 let (from, to) = (self.checked_key(&from)?, self.checked_key(&to)?);
@@ -104,19 +104,19 @@ impl Space {
                 TreeChange::Move { node, from, to }
             }
             Change::SetProperties { path, on, properties } => {
-                self.marked((self.key_for(Action::PutObject, &path)?, on), properties).await?
+                self.marked((self.key_for(Operation::Write, &path)?, on), properties).await?
             }
             Change::SetFileTime { path, on, mtime_ns } => {
-                self.touched((self.key_for(Action::PutObject, &path)?, on), mtime_ns).await?
+                self.touched((self.key_for(Operation::Write, &path)?, on), mtime_ns).await?
             }
             Change::SetDirectoryTime { node, path, mtime_ns } => {
                 refuse_root(&path)?;
-                let path = self.key_for(Action::PutObject, &path)?;
+                let path = self.key_for(Operation::Write, &path)?;
                 self.refuse_before(Command::DIRECTORY_TIMES_SINCE).await?;
                 TreeChange::TouchDirectory { node, path, mtime_ns }
             }
             Change::RemoveFile { path, on } => {
-                TreeChange::RemoveFile { path: self.key_for(Action::DeleteObject, &path)?, on }
+                TreeChange::RemoveFile { path: self.key_for(Operation::Delete, &path)?, on }
             }
             Change::RemoveDirectory { node, path } => {
                 refuse_root(&path)?;
@@ -133,7 +133,7 @@ impl Space {
     /// If the caller may not write the file.
     pub async fn authorize_file(&self, file: NewFile<'_>) -> Result<TreeChange> {
         let NewFile { path, replaces, object, properties, encryption, mut extra } = file;
-        let key = self.key_for(Action::PutObject, path)?;
+        let key = self.key_for(Operation::Write, path)?;
         extra.documents.extend(properties.to_document().map(|text| (FILE.to_owned(), text)));
         self.new_version(&key, replaces, object, encryption, extra).await
     }
@@ -192,9 +192,9 @@ impl Space {
     }
 
     /// The key of `path`, if the caller may perform `action` on it.
-    fn key_for(&self, action: Action, path: &[u8]) -> Result<Vec<u8>> {
+    fn key_for(&self, operation: Operation, path: &[u8]) -> Result<Vec<u8>> {
         let key = self.checked_key(path)?;
-        self.require(action, Some(&key))?;
+        self.require(operation, Some(&key))?;
         Ok(key)
     }
 
@@ -202,11 +202,11 @@ impl Space {
     /// is, or might be, in it.
     pub(crate) async fn may_move(&self, from: &[u8], to: &[u8]) -> Result<()> {
         self.require_detach(from)?;
-        self.require(Action::PutObject, Some(to))?;
+        self.require(Operation::Write, Some(to))?;
         // It is read by another name, then.
-        self.require(Action::GetObject, Some(from))?;
-        if self.is_allowed(Action::GetObjectVersion, Some(to)) {
-            self.require(Action::GetObjectVersion, Some(from))?;
+        self.require(Operation::Read, Some(from))?;
+        if self.is_allowed(Operation::ReadVersion, Some(to)) {
+            self.require(Operation::ReadVersion, Some(from))?;
         }
         if !from.ends_with(b"/") {
             return match self.version(&self.to_path(from.to_vec()), None).await {

@@ -1,8 +1,8 @@
 //! Reads and writes the bytes of files.
 
-use crate::{Space, VersionRef, fail};
+use crate::{Operation, Space, VersionRef, fail};
 use bytes::Bytes;
-use holdfast_gateway_bucket::{Action, ErrorKind, GatewayError, Result, encryption::Encryption};
+use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, encryption::Encryption};
 use holdfast_gateway_common::seal::Seal;
 use holdfast_meta_raft_machine::{
     ask::{InlineBytes, LookedUp, VersionsOf},
@@ -21,7 +21,7 @@ impl Space {
     /// If it does not exist, or the caller may not read it.
     pub async fn version(&self, path: &[u8], of: Option<VersionRef>) -> Result<(Version, Extra)> {
         let path = &self.to_key(path);
-        self.require(Action::GetObject, Some(path))?;
+        self.require(Operation::Read, Some(path))?;
         let name = &self.bucket.bucket.name;
         let (_, newest) = self.gateway().lookup(name, Some((path.clone(), None))).await?;
         let LookedUp::Found(newest) = newest else { return Err(no_such_file()) };
@@ -30,7 +30,7 @@ impl Space {
             if newest.extra.marker {
                 return Err(no_such_file());
             }
-            self.require_on_object(Action::GetObject, path, &newest.extra)?;
+            self.require_on_object(Operation::Read, path, &newest.extra)?;
             return Ok((newest.version, newest.extra));
         };
         // A path is what the caller may read: versions of other files are not found by it.
@@ -44,7 +44,7 @@ impl Space {
         if self.predates_file_share(id) || self.is_hidden(path, &extra).await? {
             return Err(no_such_file());
         }
-        self.require_on_object(Action::GetObjectVersion, path, &extra)?;
+        self.require_on_object(Operation::ReadVersion, path, &extra)?;
         Ok((version, extra))
     }
 

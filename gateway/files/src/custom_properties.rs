@@ -1,7 +1,7 @@
 //! Properties that WebDAV clients attach to files. They are one document of the file's version, and later versions inherit it.
 
-use crate::{Space, VersionRef, fail, paths::explain};
-use holdfast_gateway_bucket::{Action, ErrorKind, Result};
+use crate::{Operation, Space, VersionRef, fail, paths::explain};
+use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_meta_raft_machine::{ask::VersionsOf, command::TreeChange, records::Extra};
 use std::collections::BTreeMap;
 
@@ -36,7 +36,7 @@ impl Space {
         let readable = files.iter().zip(found).map(|((path, _), found)| {
             let Some((_, extra)) = found else { return CustomProperties::new() };
             let is_readable = extra.documents.contains_key(CUSTOM_PROPERTIES)
-                && self.is_allowed_on_object(Action::GetObject, Some(&self.to_key(path)), Some(&extra));
+                && self.is_allowed_on_object(Operation::Read, Some(&self.to_key(path)), Some(&extra));
             if is_readable { parse(&extra) } else { CustomProperties::new() }
         });
         Ok(readable.collect())
@@ -52,7 +52,7 @@ impl Space {
         changes: Vec<(String, Option<String>)>,
     ) -> Result<()> {
         let key = self.entry_key(path)?;
-        self.require(Action::PutObject, Some(&key))?;
+        self.require(Operation::Write, Some(&key))?;
         let (version, extra) = self.version(path, None).await?;
         let mut properties = parse(&extra);
         for (name, value) in changes {

@@ -1,13 +1,13 @@
 //! Deletes files and whole folders, and brings them back from the trash.
 
 use crate::{
-    EventKind, Space,
+    EventKind, Operation, Space,
     activity::ACTIVITY_SINCE,
     fail,
     paths::{ATTEMPTS, Node, explain, kept_changing, lost_race, quoted, with_slash},
     walk::{Step, Walk},
 };
-use holdfast_gateway_bucket::{Action, ErrorKind, Result};
+use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_machine::{
     command::TreeChange,
@@ -61,7 +61,7 @@ impl Space {
         let key = self.entry_key(path)?;
         self.require_unambiguous(path).await?;
         match self.node_at(path).await? {
-            None => self.require(Action::DeleteObject, Some(&key)),
+            None => self.require(Operation::Delete, Some(&key)),
             Some(Node::File(file)) => {
                 self.remove_steps(vec![Step::File(key, (file.version.node, file.version.id))], deleted).await
             }
@@ -83,7 +83,7 @@ impl Space {
             match step {
                 Step::Enter(_) => {}
                 Step::File(path, on) => {
-                    self.require(Action::DeleteObject, Some(&path))?;
+                    self.require(Operation::Delete, Some(&path))?;
                     changes.push(TreeChange::RemoveFile { path, on });
                 }
                 Step::Leave(path, node) => {

@@ -7,8 +7,8 @@ use crate::{ChangePage, Entry, EntryChange, Files, Listing, Space, fail, paths::
 use holdfast_core::ids::{BucketId, NodeId, VersionId};
 use holdfast_gateway_bucket::{Action, ErrorKind, Result};
 use holdfast_meta_raft_machine::{
-    ask::{FileShareOf, FileSharesOf, JournalHeads, LookedUp},
-    cluster_version::FILE_SHARES,
+    ask::{FileShareOf, FileSharesOf, IssuedFileShareOf, IssuedFileSharesOf, JournalHeads, LookedUp},
+    cluster_version::{FILE_SHARES, SHARE_ISSUERS},
     records::FileShare,
 };
 
@@ -53,7 +53,12 @@ impl Files {
         if self.gateway().is_before(FILE_SHARES).await? {
             return Ok(Vec::new());
         }
-        Ok(self.gateway().meta().ask(FileSharesOf { bucket, user: user.map(str::to_owned) }).await?)
+        let (meta, user) = (self.gateway().meta(), user.map(str::to_owned));
+        if self.gateway().is_before(SHARE_ISSUERS).await? {
+            return Ok(meta.ask(FileSharesOf { bucket, user }).await?);
+        }
+        let found = meta.ask(IssuedFileSharesOf { bucket, user }).await?;
+        Ok(found.into_iter().map(|(bucket, number, share)| (bucket, number, share.into())).collect())
     }
 
     /// The share with this number, if it is the user's and its file is not deleted.
@@ -67,7 +72,11 @@ impl Files {
             return Ok(None);
         }
         let subjects = self.gateway().identities.directory.now().subjects_of(user);
-        let share = self.gateway().meta().ask(FileShareOf { bucket, number }).await?;
+        let share = if self.gateway().is_before(SHARE_ISSUERS).await? {
+            self.gateway().meta().ask(FileShareOf { bucket, number }).await?
+        } else {
+            self.gateway().meta().ask(IssuedFileShareOf { bucket, number }).await?.map(FileShare::from)
+        };
         let Some(share) = share.filter(|share| subjects.contains(&share.user)) else { return Ok(None) };
         Ok(self.shared_file_size(name, &share).await?.map(|_| share))
     }

@@ -3,9 +3,9 @@
 //! To its owner a move into a share is a rename. To the guests it is a copy: the file comes without its past, and a directory
 //! without its trash. No move has to be looked at for that, as each version says where it ended.
 
-use crate::Space;
+use crate::{Operation, Space};
 use holdfast_core::ids::NodeId;
-use holdfast_gateway_bucket::{Action, Result};
+use holdfast_gateway_bucket::Result;
 use holdfast_meta_raft_machine::{
     ask::{DocumentsOf, VersionListing},
     list::{ListRequest, VersionItem, VersionShown},
@@ -23,9 +23,8 @@ impl Shared {
     fn hides(&self, space: &Space, key: &[u8], object: &Extra, ended_in: Option<&String>) -> bool {
         let mut directories = ended_in.into_iter().flat_map(|numbers| numbers.split(' '));
         let is_shared = |number: &str| number.parse().is_ok_and(|node| self.0.contains(&NodeId(node)));
-        let key = String::from_utf8_lossy(key);
         !directories.any(is_shared)
-            && !space.auth.is_allowed_on_file(Action::GetObjectVersion, Some(&key), Some(object), false)
+            && !Operation::ReadVersion.is_allowed(&space.auth, Some(key), Some(object), false)
     }
 }
 

@@ -1,9 +1,12 @@
 //! Public links: a space's owner creates, lists and removes them.
 
-use crate::{Space, fail};
+use crate::{Operation, Space, fail};
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
 use holdfast_core::limits::KEY_BYTES_MAX;
-use holdfast_gateway_bucket::{Action, ErrorKind, Result};
+use holdfast_gateway_bucket::{
+    ErrorKind, Result,
+    grants::{link_is_active, link_policy},
+};
 use holdfast_gateway_common::{LINK_PREFIX, clock::unix_ms};
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
@@ -61,6 +64,9 @@ pub struct LinkInfo {
     /// Downloads that are left.
     pub downloads: Option<u64>,
     pub has_password: bool,
+    pub creator: String,
+    /// False if the link policy has ended the link, or its creator can no longer share the space.
+    pub active: bool,
 }
 
 /// The id under which the link with this secret is stored.
@@ -97,10 +103,7 @@ impl Space {
             LinkKind::Download => self.to_key(&path),
             LinkKind::Upload => self.upload_link_key(&path, downloads).await?,
         };
-        self.require(
-            if kind == LinkKind::Upload { Action::PutObject } else { Action::GetObject },
-            Some(&key),
-        )?;
+        self.require(if kind == LinkKind::Upload { Operation::Write } else { Operation::Read }, Some(&key))?;
         if key.len() > KEY_BYTES_MAX {
             return fail(
                 ErrorKind::Malformed,
@@ -113,6 +116,7 @@ impl Space {
         if until_ms.is_some_and(|until| until <= unix_ms()) {
             return fail(ErrorKind::Invalid, "the link's expiry time must be in the future");
         }
+        let (created_ms, until_ms) = self.apply_link_policy(password.as_deref(), until_ms)?;
         let password = match password {
             Some(password) => Some(self.files.hash_password(password).await?),
             None => None,
@@ -120,7 +124,7 @@ impl Space {
         let secret: [u8; 16] = rand::random();
         let (id, bucket, creator) = (link_id(&secret), self.bucket.bucket.id, self.caller.user.clone());
         add_detail("link", name_of(&id));
-        let link = Link { path: key, creator, created_ms: unix_ms(), password, until_ms, downloads };
+        let link = Link { path: key, creator, created_ms, password, until_ms, downloads };
         let create = |link: Link| {
             self.change_link(match kind {
                 LinkKind::Download => Command::MakeLink { bucket, id, link: Box::new(link) },
@@ -180,14 +184,18 @@ impl Space {
     pub async fn list_links(&self) -> Result<Vec<LinkInfo>> {
         self.require_owner()?;
         let links = self.stored_links().await?;
+        let identities = self.gateway().identities.directory.now();
+        let policy = link_policy(&identities, &self.bucket);
         let is_listed = |link: &Link| {
-            link.path.starts_with(&self.base) && link.until_ms.is_none_or(|until| unix_ms() < until)
+            link.path.starts_with(&self.base) && policy.expiry_ms(link).is_none_or(|until| unix_ms() < until)
         };
         let info = |(kind, id, link): (LinkKind, [u8; 32], Link)| LinkInfo {
             name: name_of(&id),
+            active: link_is_active(&identities, &self.bucket, &link, unix_ms()),
+            until_ms: policy.expiry_ms(&link),
             path: self.to_path(link.path),
+            creator: link.creator,
             kind,
-            until_ms: link.until_ms,
             downloads: link.downloads,
             has_password: link.password.is_some(),
         };

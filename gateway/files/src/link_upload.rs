@@ -1,6 +1,6 @@
 //! Receives a file through an upload link. The sender replaces nothing, and learns nothing about the folder.
 
-use crate::{LinkKind, LinkVisit, OnConflict, Placement, WriteOptions, fail};
+use crate::{LinkKind, LinkVisit, OnConflict, Operation, Placement, WriteOptions, fail};
 use bytes::Bytes;
 use futures::Stream;
 use holdfast_gateway_bucket::{ErrorKind, Result};
@@ -35,12 +35,18 @@ impl LinkVisit {
         S: Stream<Item = Result<Bytes, BoxError>> + Send + Unpin,
     {
         let space = self.space(LinkKind::Upload).await?;
-        let name = stored_name(name)?;
+        let (sent, name) = (space.to_key(name.as_bytes()), stored_name(name)?);
+        // A denied name is refused, and not stored under another.
+        space.require(Operation::Write, Some(&sent))?;
         let placement = Placement { on_conflict: OnConflict::KeepBoth, ..Placement::default() };
         let mut path = name.clone();
-        if space.destination(name.as_bytes(), placement, false).await.is_err() {
-            // All numbered names may be taken. Any other error repeats itself below.
-            path = format!("{:08x} {name}", rand::random::<u32>());
+        match space.destination(name.as_bytes(), placement, false).await {
+            // All numbered names are taken.
+            Err(error) if error.kind() == ErrorKind::Exists => {
+                path = format!("{:08x} {name}", rand::random::<u32>())
+            }
+            Err(error) => return Err(error),
+            Ok(_) => {}
         }
         let options = WriteOptions { length, mtime_ns: None, placement };
         space.write_file(path.as_bytes(), options, &mut body).await.map(drop)

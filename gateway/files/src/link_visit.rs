@@ -1,22 +1,33 @@
 //! What the holder of a public link can do. A link has the permissions of the user who created it.
 
-use crate::{ArchiveItem, Caller, Files, LinkKind, Space, fail, link::link_id};
-use futures::stream::BoxStream;
+use crate::{
+    ArchiveItem, Caller, Files, LinkKind, OpenFile, Operation, Space, fail, link::link_id, read::Reauthorize,
+};
+use futures::{FutureExt, stream::BoxStream};
 use holdfast_core::ids::BucketId;
-use holdfast_gateway_bucket::{Action, AuthContext, BucketView, ErrorKind, Result, encryption::Encryption};
-use holdfast_gateway_common::{Peer, seal::Seal};
+use holdfast_gateway_bucket::{
+    AuthContext, BucketView, ErrorKind, Result,
+    encryption::Encryption,
+    grants::{link_is_active, link_policy},
+    recheck::Recheck,
+};
+use holdfast_gateway_common::Peer;
 use holdfast_gateway_identity::Who;
 use holdfast_meta_raft_machine::{
     ask::{LinkOf, Listing, LookedUp, Object, UploadLinkOf},
     cluster_version::UPLOAD_LINKS,
     command::Command,
     list::{ListRequest, Page},
-    records::Link,
+    records::{Extra, Link},
 };
 use std::sync::Arc;
 
+const ENDED: &str = "the link was removed or has ended";
+
 /// A valid link. The front end must check [`Link::password`] before it reads anything through it.
+#[derive(Clone)]
 pub struct LinkVisit {
+    /// Its expiry time obeys the link policy.
     pub link: Link,
     pub id: [u8; 32],
     pub kind: LinkKind,
@@ -24,6 +35,8 @@ pub struct LinkVisit {
     files: Files,
     auth: AuthContext,
     peer: Peer,
+    /// When the request began. What began before a link expired may finish.
+    at_ms: u64,
 }
 
 /// The link through which a [`Space`] is used.
@@ -32,15 +45,16 @@ pub(crate) struct LinkAccess {
     id: [u8; 32],
     /// The key of the link's directory.
     directory: Vec<u8>,
+    at_ms: u64,
 }
 
 impl LinkAccess {
-    /// Fails if the link was removed or its directory has moved. What began before a link expired may finish.
+    /// Fails if the link is no longer in force or its directory has moved. What began before a link expired may finish.
     pub(crate) async fn check(&self, space: &Space) -> Result<()> {
-        match space.files.stored_link(space.bucket.bucket.id, self.id).await? {
+        match space.files.active_link(&space.bucket, self.id, self.at_ms).await? {
             Some((_, link)) if link.path == self.directory => Ok(()),
             Some(_) => fail(ErrorKind::Conflict, "the folder was just moved: try again"),
-            None => fail(ErrorKind::NotFound, "the link was removed"),
+            None => fail(ErrorKind::NotFound, ENDED),
         }
     }
 }
@@ -51,6 +65,8 @@ impl Space {
         Self {
             base: link.directory.clone(),
             auth: self.auth.on_device("Upload link"),
+            // What others have shared with the creator is not the creator's to publish.
+            shares: Vec::new(),
             link: Some(link),
             ..self
         }
@@ -69,7 +85,24 @@ impl Files {
         Ok(gateway.meta().ask(UploadLinkOf { bucket, id }).await?.map(|link| (LinkKind::Upload, link)))
     }
 
-    /// The link with this secret, unless it had expired at `at_ms` or its creator is disabled.
+    /// A link that is in force at `at_ms`. Every link route and every recheck goes through this.
+    async fn active_link(
+        &self,
+        bucket: &BucketView,
+        id: [u8; 32],
+        at_ms: u64,
+    ) -> Result<Option<(LinkKind, Link)>> {
+        let Some((kind, link)) = self.stored_link(bucket.bucket.id, id).await? else { return Ok(None) };
+        let identities = self.gateway().identities.directory.now();
+        if !link_is_active(&identities, bucket, &link, at_ms) {
+            return Ok(None);
+        }
+        let until_ms = link_policy(&identities, bucket).expiry_ms(&link);
+        Ok(Some((kind, Link { until_ms, ..link })))
+    }
+
+    /// The link with this secret, unless it had expired at `at_ms`, the link policy forbids it, or its creator can no longer
+    /// share the space.
     ///
     /// # Errors
     /// If the metadata service does not answer.
@@ -80,19 +113,18 @@ impl Files {
         peer: Peer,
         at_ms: u64,
     ) -> Result<Option<LinkVisit>> {
+        self.visit(bucket, link_id(secret), peer, at_ms).await
+    }
+
+    async fn visit(&self, bucket: &str, id: [u8; 32], peer: Peer, at_ms: u64) -> Result<Option<LinkVisit>> {
         let gateway = self.gateway();
         let (Some(bucket), _) = gateway.lookup(bucket, None).await? else { return Ok(None) };
-        let id = link_id(secret);
-        let link = self.stored_link(bucket.bucket.id, id).await?;
-        let Some((kind, link)) = link.filter(|(_, link)| link.until_ms.is_none_or(|until| at_ms < until))
-        else {
-            return Ok(None);
-        };
+        let Some((kind, link)) = self.active_link(&bucket, id, at_ms).await? else { return Ok(None) };
         let Some(creator) = gateway.identities.directory.now().principal(&link.creator) else {
             return Ok(None);
         };
         let auth = AuthContext::for_peer(Who::User(creator), Some(bucket.clone()), peer);
-        Ok(Some(LinkVisit { link, id, kind, bucket, files: self.clone(), auth, peer }))
+        Ok(Some(LinkVisit { link, id, kind, bucket, files: self.clone(), auth, peer, at_ms }))
     }
 }
 
@@ -111,7 +143,9 @@ impl LinkVisit {
         }
         let creator = Caller { user: self.link.creator.clone(), device: None, peer: self.peer };
         let space = self.files.open(&creator, &self.bucket.bucket.name).await?;
-        Ok(space.through_link(LinkAccess { id: self.id, directory: self.link.path.clone() }))
+        let link = LinkAccess { id: self.id, directory: self.link.path.clone(), at_ms: self.at_ms };
+        link.check(&space).await?;
+        Ok(space.through_link(link))
     }
 
     /// Everything in the directory at `path`, which has no slash at its end. Count it as a download before sending it.
@@ -141,32 +175,61 @@ impl LinkVisit {
             return Ok(None);
         }
         let key = self.to_key(path);
-        let text = String::from_utf8_lossy(&key).into_owned();
-        let (_, found) = self.files.gateway().lookup(&self.bucket.bucket.name, Some((key, None))).await?;
+        let (_, found) =
+            self.files.gateway().lookup(&self.bucket.bucket.name, Some((key.clone(), None))).await?;
         let LookedUp::Found(object) = found else { return Ok(None) };
-        let is_allowed =
-            self.auth.is_allowed_on_file(Action::GetObject, Some(&text), Some(&object.extra), false);
+        let is_allowed = Operation::Read.is_allowed(&self.auth, Some(&key), Some(&object.extra), false);
         Ok(Some(object).filter(|object| is_allowed && !object.extra.marker))
     }
 
-    /// The key that decrypts a file, if the file is encrypted.
+    /// Opens what [`file`](Self::file) found at `path`. Its download ends with the link, or with its creator's access.
     ///
     /// # Errors
-    /// If the link's creator may not use the key, or only a client has it.
-    pub async fn cipher_of(&self, file: &Object) -> Result<Option<Seal>> {
-        let opened = Encryption::opened(self.files.gateway(), Some(&self.auth), None, &file.extra).await?;
-        Ok(opened.map(|opened| opened.seal))
+    /// If the link's creator may not use the file's encryption key, or only a client has it.
+    pub async fn open_file(&self, path: &[u8], file: Object) -> Result<OpenFile> {
+        let gateway = self.files.gateway();
+        let opened = Encryption::opened(gateway, Some(&self.auth), None, &file.extra).await?;
+        let state = Arc::new((self.clone(), path.to_vec(), file.extra.clone()));
+        let reauthorize: Reauthorize = Arc::new(move || {
+            let state = state.clone();
+            async move { state.0.reauthorize(&state.1, &state.2).await }.boxed()
+        });
+        let (bucket, seal) = (self.bucket.bucket.id, opened.map(|opened| opened.seal));
+        Ok(OpenFile::authorized(
+            gateway,
+            bucket,
+            file.version,
+            &file.extra,
+            seal,
+            Recheck::default(),
+            reauthorize,
+        ))
     }
 
-    /// Up to `max` entries of the directory at `path`, after the name `after`. `None` if the creator may not read it.
+    /// Authorizes a running download again. A short outage of the metadata service does not end it.
+    async fn reauthorize(&self, path: &[u8], object: &Extra) -> Result<()> {
+        let may_read = |visit: &Self| {
+            Operation::Read.is_allowed(&visit.auth, Some(&visit.to_key(path)), Some(object), false)
+        };
+        match self.files.visit(&self.bucket.bucket.name, self.id, self.peer, self.at_ms).await {
+            Ok(Some(visit)) if may_read(&visit) => Ok(()),
+            Ok(_) => fail(ErrorKind::NotFound, ENDED),
+            Err(error) if error.kind() == ErrorKind::Busy => Ok(()),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Up to `max` entries of the directory at `path`, after the name `after`. `None` if the creator may not list or read it.
     ///
     /// # Errors
     /// If the metadata service does not answer.
     pub async fn list(&self, path: &[u8], after: &[u8], max: usize) -> Result<Option<Page>> {
         let prefix = self.to_key(path);
-        let text = String::from_utf8_lossy(&prefix);
         let is_listable = self.kind == LinkKind::Download && self.is_directory();
-        if !is_listable || !self.auth.is_allowed_on_file(Action::GetObject, Some(&text), None, false) {
+        if !is_listable
+            || !Operation::List.is_allowed(&self.auth, None, None, false)
+            || !Operation::Read.is_allowed(&self.auth, Some(&prefix), None, false)
+        {
             return Ok(None);
         }
         let after = if after.is_empty() { Vec::new() } else { [&prefix, after].concat() };

@@ -3,8 +3,8 @@
 //! A lock is on a key of the bucket, so it also holds for users who reach the file through a share.
 //! Locks are advisory: S3, sync and the web app do not check them.
 
-use crate::{Space, fail, paths::Node};
-use holdfast_gateway_bucket::{Action, ErrorKind, GatewayError, Result};
+use crate::{Operation, Space, fail, paths::Node};
+use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_machine::{cluster_version::EXPIRING_RECORDS, expiring::VALUE_BYTES_MAX};
 use serde::{Deserialize, Serialize};
@@ -201,7 +201,7 @@ impl Space {
             Some(Node::Folder(_)) => self.lock_prefix(path).into_bytes(),
             Some(Node::File(_)) | None => self.entry_key(path)?,
         };
-        self.require(Action::PutObject, Some(&key))
+        self.require(Operation::Write, Some(&key))
     }
 
     fn own_lock(&self, locks: &[Lock], path: &[u8], token: &str) -> Option<usize> {

@@ -2,9 +2,9 @@
 //!
 //! A path here has no slash at either end, also for a folder. The empty path is the root of the space.
 
-use crate::{Entry, FileInfo, Properties, Space, VersionRef, fail};
+use crate::{Entry, FileInfo, Operation, Properties, Space, VersionRef, fail};
 use holdfast_core::ids::NodeId;
-use holdfast_gateway_bucket::{Action, ErrorKind, GatewayError, Result};
+use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result};
 use holdfast_meta_raft_machine::{
     ask::{LookedUp, Object},
     command::{Changed, Guarded, Outcome, Rejection, TreeChange, Within},
@@ -291,7 +291,7 @@ impl Space {
         let mut candidate = path.to_vec();
         for number in 2..=COPIES_MAX {
             let key = self.entry_key(&candidate)?;
-            self.require(Action::PutObject, Some(&if is_folder { with_slash(&key) } else { key.clone() }))?;
+            self.require(Operation::Write, Some(&if is_folder { with_slash(&key) } else { key.clone() }))?;
             let existing = self.node_at(&candidate).await?;
             let is_expected = |expected| matches!(&existing, Some(Node::File(file)) if (file.version.node, file.version.id) == expected);
             if !placement.expected.is_none_or(is_expected) {

@@ -1,20 +1,23 @@
 //! Streams the plain bytes of a file.
 
-use crate::{Properties, Space, no_such_file, paths::Node};
+use crate::{Operation, Properties, Space, no_such_file, paths::Node};
 use bytes::Bytes;
 use futures::{
-    StreamExt, TryStreamExt,
+    FutureExt, StreamExt, TryStreamExt,
     stream::{self, BoxStream},
 };
 use holdfast_core::ids::{BucketId, VersionId};
-use holdfast_gateway_bucket::{ErrorKind, Gateway, GatewayError, Result};
+use holdfast_gateway_bucket::{
+    ErrorKind, Gateway, GatewayError, Result,
+    recheck::{Authorization, Recheck},
+};
 use holdfast_gateway_common::seal::Seal;
 use holdfast_gateway_pipeline::Engine;
 use holdfast_meta_raft_machine::records::{Extra, FILE, Version};
-use std::ops::Range;
+use std::{ops::Range, sync::Arc};
 
-/// A download checks again after this many bytes that the caller still has access.
-const RECHECK_BYTES: usize = 16 << 20;
+/// Authorizes a running download again.
+pub(crate) type Reauthorize = Arc<dyn Fn() -> Authorization<GatewayError> + Send + Sync>;
 
 pub type ByteStream = BoxStream<'static, Result<Bytes>>;
 
@@ -25,21 +28,23 @@ pub struct OpenFile {
     engine: Engine,
     bucket: BucketId,
     seal: Option<Seal>,
-    /// The space whose loss ends a download.
-    space: Option<Space>,
+    recheck: Recheck,
+    reauthorize: Reauthorize,
 }
 
 impl OpenFile {
-    /// A version that was authorized without a [`Space`], with its decryption key.
-    pub fn authorized(
+    /// An authorized version, with its decryption key.
+    pub(crate) fn authorized(
         gateway: &Gateway,
         bucket: BucketId,
         version: Version,
         extra: &Extra,
         seal: Option<Seal>,
+        recheck: Recheck,
+        reauthorize: Reauthorize,
     ) -> Self {
         let properties = Properties::parse(extra.documents.get(FILE).map(String::as_str));
-        Self { version, properties, engine: gateway.engine.clone(), bucket, seal, space: None }
+        Self { version, properties, engine: gateway.engine.clone(), bucket, seal, recheck, reauthorize }
     }
 
     /// The modification time that the file's writer gave, or else when the server stored it.
@@ -58,23 +63,8 @@ impl OpenFile {
         }
         let content = self.engine.content(self.bucket, &self.version, range.start..end, self.seal.clone());
         let content = content.await?.map_err(GatewayError::from).boxed();
-        let Some(space) = self.space.clone() else { return Ok(content) };
-        let checked = stream::try_unfold((content, space, 0), |(mut content, space, mut sent)| async move {
-            if sent >= RECHECK_BYTES {
-                sent = 0;
-                match space.reopen().await {
-                    // A short outage of the metadata service need not break the download.
-                    Err(error) if error.kind() != ErrorKind::Busy => return Err(error),
-                    Ok(_) | Err(_) => {}
-                }
-            }
-            let piece = content.try_next().await?;
-            Ok(piece.map(|piece| {
-                let sent = sent + piece.len();
-                (piece, (content, space, sent))
-            }))
-        });
-        Ok(checked.boxed())
+        let reauthorize = self.reauthorize.clone();
+        Ok(self.recheck.guard(content, move || reauthorize()).boxed())
     }
 }
 
@@ -90,7 +80,13 @@ impl Space {
             None => None,
         };
         match self.version(path, wanted).await {
-            Ok((version, extra)) => self.open_version(version, &extra).await,
+            Ok((found, extra)) => {
+                // A caller who may not read earlier versions has named the current one.
+                let is_earlier = version.is_some()
+                    && self.is_allowed_on_object(Operation::ReadVersion, Some(&key), Some(&extra));
+                let operation = if is_earlier { Operation::ReadVersion } else { Operation::Read };
+                self.open_version(operation, path.to_vec(), found, extra).await
+            }
             Err(error) if error.kind() == ErrorKind::NotFound => match self.node_at(path).await? {
                 Some(Node::Folder(_)) => {
                     Err(GatewayError::new(ErrorKind::Invalid, "this is a folder, not a file"))
@@ -101,11 +97,23 @@ impl Space {
         }
     }
 
-    /// Opens a version that the caller is authorized to read.
-    pub(crate) async fn open_version(&self, version: Version, extra: &Extra) -> Result<OpenFile> {
-        let seal = self.read_key(extra).await?;
-        let file = OpenFile::authorized(self.gateway(), self.bucket.bucket.id, version, extra, seal);
-        Ok(OpenFile { space: Some(self.clone()), ..file })
+    /// Opens a version of the file at `path` on which the caller is authorized to perform `operation`.
+    pub(crate) async fn open_version(
+        &self,
+        operation: Operation,
+        path: Vec<u8>,
+        version: Version,
+        extra: Extra,
+    ) -> Result<OpenFile> {
+        let seal = self.read_key(&extra).await?;
+        let download = Arc::new((self.clone(), path, extra));
+        let state = download.clone();
+        let reauthorize: Reauthorize = Arc::new(move || {
+            let state = state.clone();
+            async move { state.0.reauthorize(operation, &state.1, Some(&state.2)).await }.boxed()
+        });
+        let (bucket, recheck) = (self.bucket.bucket.id, self.recheck.clone());
+        Ok(OpenFile::authorized(self.gateway(), bucket, version, &download.2, seal, recheck, reauthorize))
     }
 
     /// The key that decrypts a version, if it is encrypted.

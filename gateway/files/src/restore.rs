@@ -1,9 +1,9 @@
 //! Restores one version of a file, or all files of a directory as they were at a point in time.
 
-use crate::{Space, content::no_such_file, fail};
+use crate::{Operation, Space, content::no_such_file, fail};
 use holdfast_core::ids::VersionId;
 use holdfast_gateway_bucket::{
-    Action, ErrorKind, GatewayError, Result,
+    ErrorKind, GatewayError, Result,
     lifecycle::{
         VERSION_NAME,
         aside::{MARK, numbered},
@@ -180,13 +180,13 @@ impl Space {
     /// The change by which a path has a version's bytes again. Those that were written before the space encrypted are read and
     /// sealed for that, where it may take `long`; or else it is [`UNSEALED`].
     async fn again(&self, path: Vec<u8>, newest: &Object, id: VersionId, long: bool) -> Result<TreeChange> {
-        self.require(Action::GetObject, Some(&path))?;
-        self.require(Action::PutObject, Some(&path))?;
+        self.require(Operation::Read, Some(&path))?;
+        self.require(Operation::Write, Some(&path))?;
         let wanted = vec![(newest.version.node, id)];
         let question = VersionsOf { bucket: self.bucket.bucket.id, wanted };
         let found = self.meta().ask(question).await?.into_iter().next().flatten();
         let (version, mut extra) = found.ok_or_else(no_such_file)?;
-        self.require_on_object(Action::GetObjectVersion, &path, &extra)?;
+        self.require_on_object(Operation::ReadVersion, &path, &extra)?;
         // What was told of a copy elsewhere is not so of this one, nor what it was called, nor where it ended.
         extra.documents.retain(|name, _| {
             !name.starts_with("replica") && ![VERSION_NAME, ENDED_IN].contains(&name.as_str())
@@ -365,6 +365,7 @@ impl Space {
         let prefix = [directory, MARK].concat();
         let (mut after, mut marker, mut found) = (Vec::new(), None, None::<(u64, Vec<u8>)>);
         loop {
+            self.require(Operation::ListHistory, None)?;
             let (shown, more) = self.seen(&prefix, after, marker).await?;
             for deleted in
                 shown.iter().filter(|shown| shown.latest && shown.marker && shown.modified_ms > at_ms)
@@ -387,6 +388,7 @@ impl Space {
     /// What the next keys have, and had at a moment: those whose whole history was seen.
     async fn next_keys(&self, prefix: &[u8], walk: &mut Walk, at_ms: u64) -> Result<Vec<Then>> {
         let marker = walk.marker.or((!walk.after.is_empty()).then_some(VersionName::BEHIND_ALL));
+        self.require(Operation::ListHistory, None)?;
         let (shown, truncated) = self.seen(prefix, walk.after.clone(), marker).await?;
         let mut done = Vec::new();
         for version in shown {
@@ -429,7 +431,7 @@ impl Space {
             }
             None if newest.marker => Ok(None),
             None => {
-                self.require(Action::DeleteObject, Some(&path))?;
+                self.require(Operation::Delete, Some(&path))?;
                 let newest = self.newest(&path).await?;
                 let on = (newest.version.node, newest.version.id);
                 let change = TreeChange::RemoveFile { path: path.clone(), on };

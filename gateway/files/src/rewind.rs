@@ -4,9 +4,9 @@
 
 mod scope;
 
-use crate::{RestoreReport, Space, fail};
+use crate::{Operation, RestoreReport, Space, fail};
 use holdfast_core::{ids::NodeId, limits::JOURNAL_RECORDS_MAX, seats::Seat};
-use holdfast_gateway_bucket::{Action, ErrorKind, Result};
+use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_meta_raft_machine::{
     ask::RenamesSince,
     command::{Command, Rejection, TreeChange},
@@ -100,6 +100,7 @@ impl Space {
     pub async fn restore_names(self, path: &[u8], at_ms: u64) -> Result<NameRestore> {
         let mut key = self.restore_root(path, at_ms)?;
         self.require_write_access()?;
+        self.require(Operation::ListHistory, None)?;
         if !key.is_empty() {
             key.push(b'/');
         }
@@ -128,7 +129,7 @@ impl Space {
                 Ok(is_gone)
             }
             Rename::Removed(path) => {
-                self.require(Action::PutObject, Some(&path))?;
+                self.require(Operation::Write, Some(&path))?;
                 self.try_change(TreeChange::MakeDirectory { path }).await
             }
             Rename::Moved { node, from, to } => {

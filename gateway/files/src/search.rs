@@ -1,6 +1,6 @@
 //! Searches a space by name.
 
-use crate::{Entry, Space, fail, listing::entry};
+use crate::{Entry, Operation, Space, fail, listing::entry};
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_meta_raft_machine::ask::NamesMatching;
 use std::{
@@ -42,6 +42,7 @@ impl Space {
         if self.is_file() {
             return Ok(SearchResults { found: Vec::new(), after: None });
         }
+        self.require(Operation::List, None)?;
         self.files.require_cluster_version(SEARCH_SINCE).await?;
         let (started, mut found, mut after) = (Instant::now(), Vec::new(), self.to_key(after));
         loop {

@@ -1,7 +1,8 @@
 //! Directories and files that users share with each other.
 
 use crate::{
-    Files, Space, SpaceInfo, fail,
+    Files, Space, fail,
+    issuer::is_active,
     paths::{Node, not_found},
 };
 use holdfast_core::{
@@ -12,9 +13,8 @@ use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, settings::Ownersh
 use holdfast_gateway_identity::{groups, shown};
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
-    ask::SharesOf,
-    cluster_version::FILE_SHARES,
-    command::{Command, Rejection},
+    cluster_version::{FILE_SHARES, SHARE_ISSUERS},
+    command::{Command, Rejection, ShareChange},
     records::{Share, Shares},
 };
 
@@ -52,6 +52,10 @@ pub struct ShareInfo {
     pub path: Vec<u8>,
     pub user: String,
     pub role: Role,
+    /// Who gave the share: a user, or `group:NAME` for a team.
+    pub issuer: String,
+    /// The issuer has left, or is disabled or deleted. The share gives nothing until it is adopted.
+    pub suspended: bool,
 }
 
 impl ShareInfo {
@@ -84,15 +88,12 @@ impl Space {
     /// [`share`](Self::share) for the directory or the file at `path`, which has no slash at its end.
     ///
     /// # Errors
-    /// As [`share`](Self::share), and if the user is the caller.
+    /// As [`share`](Self::share).
     pub async fn share_entry(&self, path: &[u8], user: &str, role: Role) -> Result<()> {
         let mut details = audit_details(path, user);
         details.push(("role", role.name().to_owned()));
         let work = async {
             self.check_grant(user, role)?;
-            if user == self.caller.user {
-                return fail(ErrorKind::Invalid, "you cannot share with yourself: name another user");
-            }
             match self.node_at(path).await? {
                 Some(Node::File(_)) => self.grant_file(path, user, role).await,
                 None if !path.is_empty() => Err(not_found(path)),
@@ -118,6 +119,9 @@ impl Space {
                 "you already have access to this space through your group: name another user",
             );
         }
+        if user == self.caller.user {
+            return fail(ErrorKind::Invalid, "you cannot share with yourself: name another user");
+        }
         if self.bucket.ownership != Ownership::BucketOwnerEnforced {
             // Files that guests write would belong to them, and the owner could not read them.
             let text = "this space cannot be shared, because files in it belong to their uploader: set the \
@@ -136,9 +140,78 @@ impl Space {
         self.set_file_share(key, user, Some(role == Role::Editor)).await
     }
 
+    /// The command that gives a share in the caller's name, or with `writes` of `None` removes it.
+    async fn share_command(&self, path: Vec<u8>, user: &str, writes: Option<bool>) -> Result<Command> {
+        let (bucket, user) = (self.bucket.bucket.id, user.to_owned());
+        let has_issuers = !self.gateway().is_before(SHARE_ISSUERS).await?;
+        Ok(match writes {
+            Some(writes) if has_issuers => {
+                let change =
+                    ShareChange::Issue { path, guest: user, writes, issuer: self.caller.user.clone() };
+                Command::ChangeShares { bucket, change }
+            }
+            _ if path.is_empty() || path.ends_with(b"/") => Command::Share { bucket, path, user, writes },
+            _ => Command::ShareFile { bucket, path, user, writes },
+        })
+    }
+
+    /// Makes the caller the issuer of a share, which ends its suspension.
+    ///
+    /// # Errors
+    /// If the caller is neither the owner nor a member of the owning team, or there is no such share.
+    pub async fn adopt_share(&self, path: &[u8], user: &str) -> Result<()> {
+        let work = async {
+            self.check_grant(user, Role::Viewer)?;
+            self.files.require_cluster_version(SHARE_ISSUERS).await?;
+            // A file and a directory can have the same name.
+            let mut is_found = false;
+            for path in [self.share_key(path, user)?, self.to_key(path)] {
+                let change =
+                    ShareChange::Adopt { path, guest: user.to_owned(), issuer: self.caller.user.clone() };
+                match self
+                    .gateway()
+                    .engine
+                    .run(Command::ChangeShares { bucket: self.bucket.bucket.id, change })
+                    .await
+                {
+                    Ok(_) => is_found = true,
+                    Err(EngineError::Rejected(Rejection::NoSuchKey)) => {}
+                    Err(error) => return Err(GatewayError::from(error)),
+                }
+            }
+            if is_found {
+                Ok(())
+            } else {
+                fail(ErrorKind::NotFound, "this file or folder is not shared with that user")
+            }
+        };
+        self.audited("share.adopt", audit_details(path, user), work).await
+    }
+
+    /// Removes the caller's own share of the directory at `path`, or of the file that this space is.
+    ///
+    /// # Errors
+    /// If that is not shared with the caller by name.
+    pub async fn decline_share(&self, path: &[u8]) -> Result<()> {
+        let user = self.caller.user.as_str();
+        let work = async {
+            let removed = match &self.file {
+                Some(share) => self.set_file_share(share.path.clone(), user, None).await,
+                None => self.set_share(self.share_key(path, user)?, user, None).await,
+            };
+            match removed {
+                Err(error) if error.kind() == ErrorKind::NotFound => fail(
+                    ErrorKind::NotFound,
+                    "this is not shared with you by name: only the owner can remove a share with a group",
+                ),
+                removed => removed,
+            }
+        };
+        self.audited("share.decline", audit_details(path, user), work).await
+    }
+
     async fn set_file_share(&self, path: Vec<u8>, user: &str, writes: Option<bool>) -> Result<()> {
-        let command =
-            Command::ShareFile { bucket: self.bucket.bucket.id, path, user: user.to_owned(), writes };
+        let command = self.share_command(path, user, writes).await?;
         match self.gateway().engine.run(command).await {
             Err(EngineError::Rejected(Rejection::NoSuchKey)) => {
                 fail(ErrorKind::NotFound, "the file was just moved or deleted")
@@ -160,11 +233,14 @@ impl Space {
         self.set_share(key, user, Some(role == Role::Editor)).await
     }
 
-    /// Stops sharing a directory or a file with a user.
+    /// Stops sharing a directory or a file with a user. Guests who name themselves decline their share.
     ///
     /// # Errors
     /// If the caller is not the owner, or there is no such share.
     pub async fn unshare(&self, path: &[u8], user: &str) -> Result<()> {
+        if user == self.caller.user && self.require_owner().is_err() {
+            return self.decline_share(path).await;
+        }
         let work = async {
             self.require_owner()?;
             let (directory, file) = (self.share_key(path, user)?, self.to_key(path));
@@ -186,14 +262,20 @@ impl Space {
     /// If the caller is not the owner.
     pub async fn list_shares(&self) -> Result<Vec<ShareInfo>> {
         self.require_owner()?;
-        let found = self.meta().ask(SharesOf { bucket: Some(self.bucket.bucket.id), user: None }).await?;
+        let found = self.files.folder_shares(Some(self.bucket.bucket.id), None).await?;
         let all = found
             .into_iter()
             .flat_map(|(_, user, Shares(shares))| shares.into_iter().map(move |share| (user.clone(), share)));
         let files = self.files.file_shares(Some(self.bucket.bucket.id), None).await?.into_iter();
-        let files = files.map(|(_, _, file)| (file.user, Share { path: file.path, writes: file.writes }));
+        let files = files.map(|(_, _, file)| {
+            (file.user, Share { path: file.path, writes: file.writes, issuer: file.issuer })
+        });
         let inside = all.chain(files).filter(|(_, share)| share.path.starts_with(&self.base));
+        let (identities, owner) =
+            (self.gateway().identities.directory.now(), self.bucket.config.owner.as_str());
         let info = |(user, share): (String, Share)| ShareInfo {
+            issuer: shown(share.issuer.as_deref().unwrap_or(owner)).to_owned(),
+            suspended: !is_active(&identities, owner, share.issuer.as_deref()),
             path: self.to_path(share.path),
             user,
             role: Role::of_guest(share.writes),
@@ -214,9 +296,14 @@ impl Space {
 
     /// A viewer's share would have no effect below a directory that the same user may edit.
     async fn check_no_editor_above(&self, key: &[u8], user: &str) -> Result<()> {
-        let query = SharesOf { bucket: Some(self.bucket.bucket.id), user: Some(user.to_owned()) };
-        let given = self.meta().ask(query).await?;
-        let is_above = |share: &Share| share.writes && share.path != key && key.starts_with(&share.path);
+        let given = self.files.folder_shares(Some(self.bucket.bucket.id), Some(user.to_owned())).await?;
+        let identities = self.gateway().identities.directory.now();
+        let is_above = |share: &Share| {
+            share.writes
+                && share.path != key
+                && key.starts_with(&share.path)
+                && is_active(&identities, &self.bucket.config.owner, share.issuer.as_deref())
+        };
         let Some(above) = given.into_iter().flat_map(|(_, _, Shares(shares))| shares).find(is_above) else {
             return Ok(());
         };
@@ -231,8 +318,7 @@ impl Space {
     }
 
     async fn set_share(&self, key: Vec<u8>, user: &str, writes: Option<bool>) -> Result<()> {
-        let command =
-            Command::Share { bucket: self.bucket.bucket.id, path: key, user: user.to_owned(), writes };
+        let command = self.share_command(key, user, writes).await?;
         match self.gateway().engine.run(command).await {
             Err(EngineError::Rejected(Rejection::NoSuchKey)) => {
                 let or = if writes.is_some() { "" } else { ", or is not shared with that user" };
@@ -282,44 +368,5 @@ impl Files {
             }
         }
         Ok(None)
-    }
-
-    /// The directories that are shared with a user, as spaces.
-    pub(crate) async fn shared_with(&self, user: &str) -> Result<Vec<SpaceInfo>> {
-        let (identities, mut found) = (self.gateway().identities.directory.now(), Vec::new());
-        let subjects = identities.subjects_of(user);
-        for subject in &subjects {
-            found.extend(
-                self.gateway().meta().ask(SharesOf { bucket: None, user: Some(subject.clone()) }).await?,
-            );
-        }
-        let names = self.bucket_owners(found.iter().map(|(bucket, ..)| *bucket).collect()).await?;
-        let mut spaces: Vec<SpaceInfo> = Vec::new();
-        for (bucket, subject, Shares(shares)) in found {
-            let Some((name, owner)) = names.get(&bucket) else { continue };
-            if !identities.is_enabled(owner) || (subject != user && subjects.contains(owner)) {
-                continue;
-            }
-            for share in shares {
-                let name = format!("{name}/{}", String::from_utf8_lossy(&share.path));
-                let name = name.trim_end_matches('/').to_owned();
-                let id = if share.path.is_empty() {
-                    Some(bucket.0)
-                } else {
-                    self.directory_node(bucket, &share.path).await?.map(|node| node.0)
-                };
-                let Some(id) = id else { continue };
-                if spaces.len() == SHOWN_MAX {
-                    return Ok(spaces);
-                }
-                let (owner, role) = (shown(owner).to_owned(), Role::of_guest(share.writes));
-                match spaces.iter_mut().find(|space| space.name == name) {
-                    Some(space) if share.writes => space.role = role,
-                    Some(_) => {}
-                    None => spaces.push(SpaceInfo { name, id, owner, role, bytes: 0, files: 0 }),
-                }
-            }
-        }
-        Ok(spaces)
     }
 }

@@ -1,8 +1,9 @@
 //! A caller's handle on a space, and the permission checks that all operations use.
 
 use crate::{
-    Caller, Files, fail,
+    Caller, Files, Operation, fail,
     file_share::{self, NO_DIRECTORY, file_name},
+    issuer::Issuers,
     link_visit::LinkAccess,
     share::parse_pinned,
 };
@@ -10,9 +11,11 @@ use holdfast_core::{
     ids::{BucketId, NodeId},
     limits::KEY_BYTES_MAX,
 };
-use holdfast_gateway_bucket::{Action, AuthContext, BucketView, ErrorKind, Gateway, GatewayError, Result};
+use holdfast_gateway_bucket::{
+    Action, AuthContext, BucketView, ErrorKind, Gateway, GatewayError, Result, recheck::Recheck,
+};
 use holdfast_meta_raft_machine::{
-    ask::{NamesAfter, SharesFor},
+    ask::NamesAfter,
     records::{Extra, FileShare, Share},
 };
 use holdfast_meta_raft_server::{Meta, audit_log::Action as AuditAction};
@@ -37,8 +40,11 @@ pub struct Space {
     pub(crate) auth: AuthContext,
     /// The key of the space's root directory; empty for a whole bucket.
     pub(crate) base: Vec<u8>,
-    /// The directories of the bucket that are shared with the caller.
+    /// The directories of the bucket that are shared with the caller, without suspended shares.
     pub(crate) shares: Vec<Share>,
+    pub(crate) issuers: Issuers,
+    /// Counts what all downloads through this handle have sent since their last authorization.
+    pub(crate) recheck: Recheck,
     /// Set if the space is a single shared file.
     pub(crate) file: Option<FileShare>,
     /// Set if the holder of a link acts in the caller's name.
@@ -78,16 +84,20 @@ impl Files {
             AuthContext::for_files(who, bucket.clone(), caller.peer).on_device(device.unwrap_or_default());
         // Shares stop while their owner is disabled, and when the owner is deleted.
         let has_shares = auth.is_cross_account() && identities.is_enabled(&bucket.config.owner);
-        let (mut shares, mut file) = (Vec::new(), None);
+        let (mut shares, mut file, mut issuers) = (Vec::<Share>::new(), None, Issuers::default());
         if let Some((name, number)) = shared_file {
             let share = self.file_share((bucket.bucket.id, name), number, &caller.user).await?;
-            file = Some(share.filter(|_| has_shares).ok_or_else(missing)?);
+            let share = share.filter(|share| {
+                has_shares && issuers.admit(&identities, &bucket, caller.peer, &share.issuer)
+            });
+            file = Some(share.ok_or_else(missing)?);
         } else if has_shares {
-            let of = |user| self.gateway().meta().ask(SharesFor { bucket: bucket.bucket.id, user });
+            let of = |user| self.shares_for(bucket.bucket.id, user);
             let found =
                 futures::future::try_join_all(identities.subjects_of(&caller.user).into_iter().map(of))
                     .await?;
             shares = found.into_iter().flat_map(|shares| shares.0).collect();
+            shares.retain(|share| issuers.admit(&identities, &bucket, caller.peer, &share.issuer));
         }
         let base = match directory {
             _ if file.is_some() => NO_DIRECTORY.to_vec(),
@@ -105,10 +115,12 @@ impl Files {
             auth,
             base,
             shares,
+            issuers,
+            recheck: Recheck::default(),
             file,
             link: None,
         };
-        if space.is_allowed(Action::ListBucket, None) { Ok(space) } else { Err(missing()) }
+        if space.is_allowed(Operation::List, None) { Ok(space) } else { Err(missing()) }
     }
 
     /// The node of the directory with this key, if it exists.
@@ -131,6 +143,27 @@ impl Space {
                 Ok(space.through_link(link.clone()))
             }
             None => Ok(space),
+        }
+    }
+
+    /// Authorizes a running transfer of the file at `path` again. A short outage of the metadata service does not end it.
+    pub(crate) async fn reauthorize(
+        &self,
+        operation: Operation,
+        path: &[u8],
+        object: Option<&Extra>,
+    ) -> Result<()> {
+        let space = match self.reopen().await {
+            Err(error) if error.kind() == ErrorKind::Busy => return Ok(()),
+            reopened => reopened?,
+        };
+        // A shared file may have been renamed.
+        let key = space.file.as_ref().map_or_else(|| space.to_key(path), |share| share.path.clone());
+        let is_same_bucket = space.bucket.bucket.id == self.bucket.bucket.id;
+        if is_same_bucket && space.is_allowed_on_object(operation, Some(&key), object) {
+            Ok(())
+        } else {
+            space.deny()
         }
     }
 
@@ -196,14 +229,14 @@ impl Space {
         }
     }
 
-    pub(crate) fn is_allowed(&self, action: Action, key: Option<&[u8]>) -> bool {
-        self.is_allowed_on_object(action, key, None)
+    pub(crate) fn is_allowed(&self, operation: Operation, key: Option<&[u8]>) -> bool {
+        self.is_allowed_on_object(operation, key, None)
     }
 
     /// Policies can test an existing version's tags, and it can belong to another account.
     pub(crate) fn is_allowed_on_object(
         &self,
-        action: Action,
+        operation: Operation,
         key: Option<&[u8]>,
         object: Option<&Extra>,
     ) -> bool {
@@ -211,24 +244,37 @@ impl Space {
         if self.file.as_ref().zip(key).is_some_and(|(share, key)| key != share.path) {
             return false;
         }
-        let text = key.map(String::from_utf8_lossy);
-        self.auth.is_allowed_on_file(action, text.as_deref(), object, self.is_shared(action, key))
+        operation.is_allowed(&self.auth, key, object, self.is_shared(operation, key, key, object))
     }
 
-    /// Whether a share lets the caller perform `action` on `key`, or on the space's root.
-    fn is_shared(&self, action: Action, key: Option<&[u8]>) -> bool {
+    /// Whether a share that covers `place`, or the space's root, lets the caller perform `operation` on `key`. Its issuer
+    /// must be allowed to do the same.
+    fn is_shared(
+        &self,
+        operation: Operation,
+        place: Option<&[u8]>,
+        key: Option<&[u8]>,
+        object: Option<&Extra>,
+    ) -> bool {
+        let (action, _) = operation.actions();
         if let Some(share) = &self.file {
-            return file_share::covers(share, action, key);
+            return file_share::covers(share, action, place)
+                && self.issuers.allows(&share.issuer, operation, key, object);
         }
-        let key = key.unwrap_or(&self.base);
-        let covers = |share: &Share| action.reads_files() || action.writes_files() && share.writes;
-        self.shares.iter().any(|share| key.starts_with(&share.path) && covers(share))
+        let place = place.unwrap_or(&self.base);
+        self.shares.iter().any(|share| {
+            place.starts_with(&share.path)
+                && (action.reads_files() || action.writes_files() && share.writes)
+                && self.issuers.allows(&share.issuer, operation, key, object)
+        })
     }
 
     /// Whether permissions can differ between two keys that begin with `prefix`.
     pub(crate) fn policies_vary_under(&self, prefix: &[u8]) -> bool {
-        let actions = [Action::GetObject, Action::GetObjectVersion, Action::PutObject, Action::DeleteObject];
-        self.auth.varies_under(actions, &String::from_utf8_lossy(prefix))
+        let operations = [Operation::Read, Operation::ReadVersion, Operation::Write, Operation::Delete];
+        let (actions, prefix) =
+            (operations.map(|operation| operation.actions().0), String::from_utf8_lossy(prefix));
+        self.issuers.contexts().chain([&self.auth]).any(|auth| auth.varies_under(actions, &prefix))
     }
 
     /// Fails with `Denied`. Team members have no role to ask for, so they get different advice.
@@ -237,13 +283,13 @@ impl Space {
     }
 
     /// # Errors
-    /// `Denied` unless the caller may perform `action` on `key`, or on the bucket.
-    pub fn require(&self, action: Action, key: Option<&[u8]>) -> Result<()> {
-        if self.is_allowed(action, key) { Ok(()) } else { self.deny() }
+    /// `Denied` unless the caller may perform `operation` on `key`, or on the bucket.
+    pub fn require(&self, operation: Operation, key: Option<&[u8]>) -> Result<()> {
+        if self.is_allowed(operation, key) { Ok(()) } else { self.deny() }
     }
 
-    pub(crate) fn require_on_object(&self, action: Action, key: &[u8], object: &Extra) -> Result<()> {
-        if self.is_allowed_on_object(action, Some(key), Some(object)) {
+    pub(crate) fn require_on_object(&self, operation: Operation, key: &[u8], object: &Extra) -> Result<()> {
+        if self.is_allowed_on_object(operation, Some(key), Some(object)) {
             Ok(())
         } else {
             fail(ErrorKind::Denied, "you do not have permission to read this file")
@@ -252,11 +298,11 @@ impl Space {
 
     /// Moving or removing a directory changes its parent, so a share of the directory alone is not enough.
     pub(crate) fn require_detach(&self, key: &[u8]) -> Result<()> {
-        let action = Action::DeleteObject;
-        let shared = self.is_shared(action, Some(key.strip_suffix(b"/").unwrap_or(key)));
-        if self.auth.is_allowed_on_file(action, Some(&String::from_utf8_lossy(key)), None, shared) {
+        let (operation, name) = (Operation::Delete, key.strip_suffix(b"/").unwrap_or(key));
+        let shared = self.is_shared(operation, Some(name), Some(key), None);
+        if operation.is_allowed(&self.auth, Some(key), None, shared) {
             Ok(())
-        } else if !shared && self.is_shared(action, Some(key)) {
+        } else if !shared && self.is_shared(operation, Some(key), Some(key), None) {
             fail(ErrorKind::Denied, "only the owner can move, rename or delete the shared folder itself")
         } else {
             self.deny()
@@ -268,7 +314,7 @@ impl Space {
     pub fn require_write_access(&self) -> Result<()> {
         let inside = self.shares.iter().map(|share| &share.path).filter(|key| key.starts_with(&self.base));
         let is_writable =
-            |key: &Vec<u8>| self.is_allowed(Action::PutObject, Some(&[key.as_slice(), b"*"].concat()));
+            |key: &Vec<u8>| self.is_allowed(Operation::Write, Some(&[key.as_slice(), b"*"].concat()));
         if inside.chain([&self.base]).any(is_writable) { Ok(()) } else { self.deny() }
     }
 

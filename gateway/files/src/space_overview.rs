@@ -3,7 +3,9 @@
 use crate::{
     Caller, Files, Role, SpaceInfo,
     file_share::{file_name, space_name},
+    issuer::is_active,
     share::SHOWN_MAX,
+    share_listing::fair_selection,
 };
 use holdfast_gateway_bucket::Result;
 use holdfast_gateway_identity::shown;
@@ -50,11 +52,15 @@ impl Files {
             shares.extend(self.file_shares(None, Some(&subject)).await?);
         }
         let buckets = self.bucket_owners(shares.iter().map(|(bucket, ..)| *bucket).collect()).await?;
-        for (bucket, number, share) in shares.into_iter().take(SHOWN_MAX) {
+        let (identities, mut active) = (self.gateway().identities.directory.now(), Vec::new());
+        for (bucket, number, share) in shares {
             let Some((bucket, owner)) = buckets.get(&bucket) else { continue };
-            if !self.gateway().identities.directory.now().is_enabled(owner) || *owner == caller.user {
-                continue;
+            if is_active(&identities, owner, share.issuer.as_deref()) && *owner != caller.user {
+                let issuer = share.issuer.clone().unwrap_or_else(|| owner.clone());
+                active.push((issuer, (bucket, owner, number, share)));
             }
+        }
+        for (bucket, owner, number, share) in fair_selection(active, SHOWN_MAX) {
             let Some(bytes) = self.shared_file_size(bucket, &share).await? else { continue };
             spaces.push(SpaceOverview {
                 id: space_name(bucket, number),

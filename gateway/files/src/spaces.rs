@@ -1,6 +1,6 @@
 //! Lists, creates and removes the spaces of a user.
 
-use crate::{Caller, Files, Role, Space, fail};
+use crate::{Caller, Files, Operation, Role, Space, fail};
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
     Action, AuthContext, ErrorKind, Result, buckets,
@@ -154,12 +154,12 @@ impl Files {
             let (id, name, owner) = (bucket.id, bucket.name.clone(), shown(&config.owner).to_owned());
             let view = Arc::new(self.gateway().view(bucket, config));
             let auth = AuthContext::for_files(who.clone(), view, caller.peer);
-            if buckets::is_hidden(&name) || !auth.is_allowed_on_file(Action::ListBucket, None, None, false) {
+            if buckets::is_hidden(&name) || !Operation::List.is_allowed(&auth, None, None, false) {
                 continue;
             }
             let usage = meta.ask(UsageOf { bucket: id }).await?.unwrap_or_default();
             let role = if auth.is_cross_account() && !auth.is_team_member() {
-                Role::of_guest(auth.is_allowed_on_file(Action::PutObject, Some("*"), None, false))
+                Role::of_guest(Operation::Write.is_allowed(&auth, Some(b"*"), None, false))
             } else {
                 Role::Owner
             };
@@ -251,7 +251,7 @@ impl Space {
                 "this is a folder inside a space, so it cannot be deleted as a space",
             );
         }
-        if !self.is_allowed(Action::DeleteBucket, None) {
+        if !self.is_allowed(Operation::DeleteSpace, None) {
             let message = if self.auth.is_team_member() {
                 "only an administrator can delete a team space"
             } else {

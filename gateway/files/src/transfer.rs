@@ -4,7 +4,7 @@
 //! key or the pool differs. A move between buckets copies and then deletes, a page of files at a time.
 
 use crate::{
-    Deleted, OnConflict, Placed, Placement, Space,
+    Deleted, OnConflict, Operation, Placed, Placement, Space,
     custom_properties::CUSTOM_PROPERTIES,
     delete::BATCH,
     fail,
@@ -15,7 +15,7 @@ use holdfast_core::{
     ids::{NodeId, PoolId},
     limits::{KEY_BYTES_MAX, OBJECT_BYTES_MAX},
 };
-use holdfast_gateway_bucket::{Action, ErrorKind, Result};
+use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_meta_raft_machine::{
     ask::{LookedUp, Object},
     command::{Guarded, NewContent, NewObject, Rejection, TreeChange, Within},
@@ -72,7 +72,7 @@ impl Space {
         key: &[u8],
         replaced: Option<&Object>,
     ) -> Result<(TreeChange, bool)> {
-        self.require(Action::PutObject, Some(key))?;
+        self.require(Operation::Write, Some(key))?;
         let engine = &self.gateway().engine;
         let old_seal = source.read_key(&described).await?;
         let encryption = self.encryption_over(replaced).await?;
@@ -81,7 +81,7 @@ impl Space {
         extra
             .documents
             .retain(|name, _| [FILE, PLAIN_CHUNK, CONTENT, CUSTOM_PROPERTIES].contains(&name.as_str()));
-        if self.is_allowed(Action::PutObjectTagging, Some(key)) {
+        if self.is_allowed(Operation::WriteTags, Some(key)) {
             extra.tags = described.tags;
         }
         let rewrite = old_seal.as_ref() != new_seal || !engine.is_in(&version.content, PoolId::FIRST).await?;
@@ -154,11 +154,11 @@ impl Transfer<'_> {
         let (from, to) = (with_slash(key), with_slash(&self.target.entry_key(self.to)?));
         let source_key = match node {
             Node::File(file) => {
-                self.source.require_on_object(Action::GetObject, key, &file.extra)?;
+                self.source.require_on_object(Operation::Read, key, &file.extra)?;
                 key
             }
             Node::Folder(_) => {
-                self.source.require(Action::GetObject, Some(&from))?;
+                self.source.require(Operation::Read, Some(&from))?;
                 &from
             }
         };
@@ -233,7 +233,8 @@ impl Transfer<'_> {
     }
 
     async fn copy_file(&self, key: &[u8], file: &Object, destination: &Destination) -> Result<()> {
-        let (original, replaced) = ((file.version.clone(), file.extra.clone()), destination.replaced_file()?);
+        let original = self.source.for_copy(key, (file.version.clone(), file.extra.clone()));
+        let replaced = destination.replaced_file()?;
         let (put, _) = self.target.copy_of(self.source, original, &destination.key, replaced).await?;
         let mut changes = vec![self.placement.guard(put)];
         let on = (file.version.node, file.version.id);
@@ -267,11 +268,11 @@ impl Transfer<'_> {
                 let (change, rewritten) = match step {
                     Step::Leave(..) => continue,
                     Step::Enter(key) => {
-                        target.require(Action::PutObject, Some(&new_key(key)))?;
+                        target.require(Operation::Write, Some(&new_key(key)))?;
                         (TreeChange::MakeDirectory { path: new_key(key) }, false)
                     }
                     Step::File(key, of) => {
-                        let original = source.readable_version(key, *of).await?;
+                        let original = source.for_copy(key, source.readable_version(key, *of).await?);
                         target.copy_of(&source, original, &new_key(key), None).await?
                     }
                 };

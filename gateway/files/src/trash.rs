@@ -1,7 +1,7 @@
 //! What was deleted from a space, and giving its room back.
 
-use crate::{Space, fail};
-use holdfast_gateway_bucket::{Action, ErrorKind, Result};
+use crate::{Operation, Space, fail};
+use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_meta_raft_machine::{
     ask::HeaderNow,
     command::{Command, Demand, Precondition, Rejection, Request},
@@ -41,8 +41,9 @@ impl Space {
     /// One page of the deleted files.
     ///
     /// # Errors
-    /// If the metadata service does not answer.
+    /// If a policy denies listing versions.
     pub async fn list_trash(&self, after: Vec<u8>) -> Result<TrashPage> {
+        self.require(Operation::ListHistory, None)?;
         // Behind all versions of the key that the page before ended with.
         let marker = (!after.is_empty()).then_some(VersionName::BEHIND_ALL);
         let (shown, truncated) = self.seen(&self.base, after, marker).await?;
@@ -59,7 +60,7 @@ impl Space {
     /// # Errors
     /// If the caller may not delete versions.
     pub async fn empty_trash(&self, mut after: Vec<u8>) -> Result<EmptyTrashReport> {
-        self.require(Action::DeleteObjectVersion, Some(&self.base))?;
+        self.require(Operation::Purge, Some(&self.base))?;
         let known = self.meta().ask(HeaderNow {}).await?.map_or(0, |header| header.cluster_version);
         let knows_markers = known >= Demand::DELETED_SINCE;
         let mut marker = (!after.is_empty()).then_some(VersionName::BEHIND_ALL);
@@ -86,7 +87,7 @@ impl Space {
                     removals.push(last_marker(marker));
                 }
                 if version.marker {
-                    if !self.is_allowed(Action::DeleteObjectVersion, Some(&version.key)) {
+                    if !self.is_allowed(Operation::Purge, Some(&version.key)) {
                         fail(ErrorKind::Denied, "only the owner of the space can delete files permanently")?;
                     }
                     open = Some(version);

@@ -1,8 +1,8 @@
 //! What was deleted gives way to what gets its name, and is called `NAME (deleted N)` from then on. Policies go by names: nobody
 //! may take something out of their reach by that.
 
-use crate::{Space, fail};
-use holdfast_gateway_bucket::{Action, ErrorKind, Result, lifecycle::aside::MARK};
+use crate::{Operation, Space, fail};
+use holdfast_gateway_bucket::{ErrorKind, Result, lifecycle::aside::MARK};
 use holdfast_meta_raft_machine::{
     command::{Rejection, TreeChange},
     list::VersionShown,
@@ -92,8 +92,9 @@ fn is_at(key: &[u8], bare: &[u8]) -> bool {
 fn opens(space: &Space, bare: &[u8], shown: &VersionShown) -> bool {
     let then = [bare, MARK, b"0)", shown.key.strip_prefix(bare).unwrap_or_default()].concat();
     let object = Extra { owner: shown.owner.clone(), tags: shown.tags.clone(), ..Extra::default() };
-    let may = |action: Action, key: &[u8]| space.is_allowed_on_object(action, Some(key), Some(&object));
-    [Action::GetObject, Action::GetObjectVersion]
+    let may =
+        |operation: Operation, key: &[u8]| space.is_allowed_on_object(operation, Some(key), Some(&object));
+    [Operation::Read, Operation::ReadVersion]
         .into_iter()
-        .any(|action| !may(action, &shown.key) && may(action, &then))
+        .any(|operation| !may(operation, &shown.key) && may(operation, &then))
 }

@@ -5,7 +5,7 @@
 //! The lifecycle worker aborts those that are abandoned.
 
 use crate::{
-    Caller, Files, OnConflict, Placed, Placement, Space, fail,
+    Caller, Files, OnConflict, Operation, Placed, Placement, Space, fail,
     paths::{explain, first_change, lost_race},
     write::StoredFile,
 };
@@ -14,7 +14,7 @@ use bytes::Bytes;
 use futures::Stream;
 use holdfast_core::{ids::UploadId, limits::PARTS_MAX};
 use holdfast_gateway_bucket::{
-    Action, ErrorKind, GatewayError, Result, encryption::Encryption, lifecycle::RESUMABLE_UPLOAD,
+    ErrorKind, GatewayError, Result, encryption::Encryption, lifecycle::RESUMABLE_UPLOAD,
 };
 use holdfast_gateway_pipeline::{digest::BodyDigest, engine::new_upload_id, upload::BoxError};
 use holdfast_meta_raft_machine::{
@@ -118,7 +118,7 @@ impl Files {
         let (_, extra) = space.meta().ask(query).await?.ok_or_else(missing)?;
         let plan = extra.documents.get(RESUMABLE_UPLOAD).and_then(|text| serde_json::from_str(text).ok());
         let plan = plan.filter(|plan: &Plan| plan.user == caller.user).ok_or_else(missing)?;
-        space.require(Action::PutObject, Some(&key))?;
+        space.require(Operation::Write, Some(&key))?;
         let encryption = Encryption::opened(self.gateway(), Some(&space.auth), None, &extra).await?;
         Ok(Upload { space, path, key, id, plan, encryption })
     }
@@ -179,8 +179,10 @@ impl Upload {
             return fail(ErrorKind::Invalid, format!("piece {number} must have {bytes} bytes"));
         }
         let (space, mut digest) = (&self.space, BodyDigest::none());
+        let mut body = space.while_writable(&self.path, &mut body);
         let stored = space.store(&mut body, Some(bytes), bytes, self.encryption.as_ref(), &mut digest, false);
         let ingested = Box::pin(stored).await?;
+        space.reauthorize(Operation::Write, &self.path, None).await?;
         // The ETag of a file in parts is no MD5 of its bytes, so nothing needs the MD5 of a piece.
         let md5 = rand::random();
         let command = |content| Command::PutPart {

@@ -1,9 +1,9 @@
 //! The version history of a file, and named versions.
 
-use crate::{Author, Space, content::no_such_file, fail};
+use crate::{Author, Operation, Space, content::no_such_file, fail};
 use holdfast_core::ids::{NodeId, VersionId};
 use holdfast_gateway_bucket::{
-    Action, ErrorKind, Result,
+    ErrorKind, Result,
     lifecycle::{
         KEPT_MAX, VERSION_NAME, lifecycle_of,
         rules::{Keeping, surplus},
@@ -60,7 +60,8 @@ impl Space {
     /// If no file ever had that path, or the caller may not read it.
     pub async fn list_versions(&self, path: &[u8]) -> Result<Vec<VersionInfo>> {
         let key = self.to_key(path);
-        self.require(Action::GetObject, Some(&key))?;
+        self.require(Operation::Read, Some(&key))?;
+        self.require(Operation::ListHistory, None)?;
         let (mut mine, mut after, mut marker) = (Vec::new(), Vec::new(), None);
         while mine.len() < KEPT_MAX {
             let (shown, more) = self.seen(&key, after, marker).await?;
@@ -109,7 +110,7 @@ impl Space {
     /// If the version does not exist, or the caller may not write the file.
     pub async fn name_version(&self, path: &[u8], version: VersionId, name: &str) -> Result<()> {
         let path = self.to_key(path);
-        self.require(Action::PutObject, Some(&path))?;
+        self.require(Operation::Write, Some(&path))?;
         if name.len() > NAME_MAX || name.chars().any(char::is_control) {
             fail(
                 ErrorKind::Invalid,

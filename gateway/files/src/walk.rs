@@ -1,11 +1,11 @@
 //! Walks through everything in a folder, one page at a time.
 
 use crate::{
-    Space, VersionRef,
+    Operation, Space, VersionRef,
     paths::{kept_changing, with_slash},
 };
 use holdfast_core::ids::NodeId;
-use holdfast_gateway_bucket::{Action, Result};
+use holdfast_gateway_bucket::Result;
 use holdfast_meta_raft_machine::{
     ask::{NamesAfter, VersionsOf},
     records::{Extra, Version},
@@ -75,8 +75,16 @@ impl Space {
     pub(crate) async fn readable_version(&self, key: &[u8], of: VersionRef) -> Result<(Version, Extra)> {
         let found = self.meta().ask(VersionsOf { bucket: self.bucket.bucket.id, wanted: vec![of] }).await?;
         let (version, extra) = found.into_iter().next().flatten().ok_or_else(kept_changing)?;
-        self.require_on_object(Action::GetObject, key, &extra)?;
+        self.require_on_object(Operation::Read, key, &extra)?;
         Ok((version, extra))
+    }
+
+    /// The version of `key` as a copy gets it: without its tags, unless the caller may read them.
+    pub(crate) fn for_copy(&self, key: &[u8], (version, mut extra): (Version, Extra)) -> (Version, Extra) {
+        if !self.is_allowed_on_object(Operation::ReadTags, Some(key), Some(&extra)) {
+            extra.tags.clear();
+        }
+        (version, extra)
     }
 
     /// [`reopen`](Self::reopen) for an operation that holds keys, which must keep their meaning.

@@ -1,18 +1,19 @@
 //! Writes a whole file from a byte stream. The file appears in one commit after its bytes are durable, or not at all.
 
 use crate::{
-    Entry, FileInfo, Placed, Placement, Properties, Space,
+    Entry, FileInfo, Operation, Placed, Placement, Properties, Space,
     custom_properties::CUSTOM_PROPERTIES,
     fail,
     paths::{ATTEMPTS, Destination, explain, first_change, kept_changing, lost_race, quota_exceeded, split},
     read::customer_key,
 };
 use bytes::Bytes;
-use futures::Stream;
+use futures::{FutureExt, Stream};
 use holdfast_core::{ids::PoolId, limits::OBJECT_BYTES_MAX};
 use holdfast_gateway_bucket::{
     ErrorKind, GatewayError, Result,
     encryption::Encryption,
+    recheck::Recheck,
     write::{NewVersion, PreparedVersion, Writer},
 };
 use holdfast_gateway_common::clock::unix_ms;
@@ -26,13 +27,7 @@ use holdfast_meta_raft_machine::{
     command::{Changed, Command, NewContent, NewObject},
     records::{Attributes, ENCRYPTION, Etag, Extra, FILE, Versioning},
 };
-use std::{
-    sync::OnceLock,
-    time::{Duration, Instant},
-};
-
-/// A write that took longer than this is authorized again before its commit.
-const REAUTHORIZE_AFTER: Duration = Duration::from_secs(1);
+use std::sync::OnceLock;
 
 #[derive(Debug, Clone, Copy, Default)]
 pub struct WriteOptions {
@@ -103,27 +98,23 @@ impl Space {
 
     async fn write_stream(&self, path: &[u8], options: WriteOptions, body: Body<'_>) -> Result<Placed> {
         let WriteOptions { length, mtime_ns, placement } = options;
-        let (started, engine) = (Instant::now(), &self.gateway().engine);
+        let engine = &self.gateway().engine;
         let destination = self.destination(path, placement, false).await?;
         let replaced = destination.replaced_file()?;
         let room = self.room_for(length.unwrap_or(0), replaced).await?;
         let encryption = self.encryption_over(replaced).await?;
 
         let mut digest = BodyDigest::new(&engine.shared.md5, length, [None, None]);
-        let stored = self.store(body, length, room, encryption.as_ref(), &mut digest, true);
+        let mut body = self.while_writable(&destination.path, body);
+        let stored = self.store(&mut body, length, room, encryption.as_ref(), &mut digest, true);
         let ingested = stored.await?;
         let (md5, _) = digest.finish().await.ok_or(EngineError::ShuttingDown)?;
         let mut extra = Extra::default();
         ingested.name_plain(&mut extra);
         let file = StoredFile { bytes: ingested.bytes, etag: Etag::Md5(md5), mtime_ns, encryption, extra };
 
-        let (space, destination) = if started.elapsed() < REAUTHORIZE_AFTER {
-            (self.clone(), destination)
-        } else {
-            let space = self.reopen().await?;
-            let destination = space.destination(path, placement, false).await?;
-            (space, destination)
-        };
+        let space = self.reopen().await?;
+        let destination = space.destination(path, placement, false).await?;
         let pending = space.prepare_file(&file, destination, placement).await?;
         // The first attempt also registers the content, which further attempts then refer to.
         let registered = OnceLock::<NewContent>::new();
@@ -136,6 +127,16 @@ impl Space {
             }
             (Err(error), _) => Err(explain(error)),
         }
+    }
+
+    /// A body that breaks off when the caller may no longer write `path`.
+    pub(crate) fn while_writable<'a>(&self, path: &[u8], body: Body<'a>) -> BoxedBody<'a> {
+        let (space, path) = (self.clone(), path.to_vec());
+        Box::new(Recheck::default().guard(body, move || {
+            let (space, path) = (space.clone(), path.clone());
+            async move { space.reauthorize(Operation::Write, &path, None).await.map_err(BoxError::from) }
+                .boxed()
+        }))
     }
 
     /// Makes a body of exactly `length` bytes durable, or one of unknown length up to `room`.
@@ -159,9 +160,11 @@ impl Space {
         let incomplete = "the upload was cut off, and nothing of it was saved: send it again";
         match self.gateway().engine.ingest(incoming, may_inline).await {
             Ok(ingested) if length.is_none_or(|length| length == ingested.bytes) => Ok(ingested),
-            Ok(_) | Err(EngineError::Body(_) | EngineError::Stalled) => {
-                fail(ErrorKind::Malformed, incomplete)
-            }
+            Err(EngineError::Body(source)) => match source.downcast::<GatewayError>() {
+                Ok(revoked) => Err(*revoked),
+                Err(_) => fail(ErrorKind::Malformed, incomplete),
+            },
+            Ok(_) | Err(EngineError::Stalled) => fail(ErrorKind::Malformed, incomplete),
             Err(EngineError::TooLarge) if length.is_some() => {
                 fail(ErrorKind::Malformed, format!("the upload has more than the expected {limit} bytes"))
             }
@@ -263,6 +266,8 @@ impl Space {
 }
 
 pub(crate) type Body<'a> = &'a mut (dyn Stream<Item = Result<Bytes, BoxError>> + Send + Unpin);
+
+pub(crate) type BoxedBody<'a> = Box<dyn Stream<Item = Result<Bytes, BoxError>> + Send + Unpin + 'a>;
 
 fn too_large() -> GatewayError {
     GatewayError::new(ErrorKind::Invalid, "a file must not be larger than 5 TiB")

@@ -13,8 +13,8 @@ use holdfast_core::{
     limits::SEGMENT_CHUNKS_MAX,
     manifest::content_of,
 };
-use holdfast_gateway_bucket::{Action, encryption::Encryption};
-use holdfast_gateway_files::{Change, NewFile, Properties};
+use holdfast_gateway_bucket::encryption::Encryption;
+use holdfast_gateway_files::{Change, NewFile, Operation, Properties};
 use holdfast_gateway_pipeline::{engine::new_segment_id, upload::NewSegment};
 use holdfast_meta_raft_machine::{
     command::{Changed, Command, Guarded, NewContent, NewObject, Outcome, Rejection, Request, TreeChange},
@@ -189,7 +189,7 @@ impl Session {
         };
         for (number, change) in asked.changes.iter_mut().enumerate() {
             if let Some(name_change::Change::Put(put)) = &mut change.change {
-                at.require(Action::PutObject, Some(&at.to_key(&put.path)))?;
+                at.require(Operation::Write, Some(&at.to_key(&put.path)))?;
                 let count = self.write_out(&at, &writing, put, number as u32, room).await?;
                 room = room.saturating_sub(count);
             }
@@ -307,7 +307,7 @@ impl Session {
         let on = |of: Option<VersionOf>| of.map(version_ref).ok_or_else(malformed);
         let change = match change.change.ok_or_else(malformed)? {
             name_change::Change::Put(put) => {
-                at.require(Action::PutObject, Some(&at.checked_key(&put.path)?))?;
+                at.require(Operation::Write, Some(&at.checked_key(&put.path)?))?;
                 let (mut extra, before) = (Extra::default(), segments.len());
                 let mut object = match staged {
                     None => self.object(at, writing.shelf, &put.chunks, number, segments)?,

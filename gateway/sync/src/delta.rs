@@ -3,7 +3,7 @@
 
 use super::{
     Answer, At, DEVICE_CHUNKER, Refused, Session,
-    read::{LOOK_AGAIN, show_chunk},
+    read::show_chunk,
     refuse, say,
     shelf::{Shelf, Writing},
     version_ref,
@@ -13,8 +13,9 @@ use fast_rsync::{Signature, SignatureOptions, apply_limited};
 use futures::TryStreamExt;
 use holdfast_client_link::{Stream, failure};
 use holdfast_core::limits::CHUNK_BYTES_MAX;
-use holdfast_gateway_bucket::Action;
+use holdfast_gateway_bucket::recheck::Recheck;
 use holdfast_gateway_common::seal::Seal;
+use holdfast_gateway_files::Operation;
 use holdfast_gateway_pipeline::engine::EngineError;
 use holdfast_meta_raft_machine::records::{Content, Extra, Version};
 use holdfast_proto::sync::{
@@ -41,13 +42,10 @@ impl Session {
         if wanted > version.bytes.saturating_mul(2) {
             refuse(Code::Malformed, "the requested byte ranges add up to more than twice the file's size")?;
         }
-        let mut since = 0;
+        let recheck = Recheck::default();
         for range in asked.ranges {
-            since += range.end.saturating_sub(range.start);
-            if since > LOOK_AGAIN as u64 {
-                // Meanwhile it may have been revoked.
-                since = 0;
-                self.at(&asked.space).await?.require(Action::GetObject, Some(&at.to_key(&asked.path)))?;
+            if recheck.is_due(range.end.saturating_sub(range.start)) {
+                self.at(&asked.space).await?.require(Operation::Read, Some(&at.to_key(&asked.path)))?;
             }
             let piece = self.piece(&at, &version, range, seal.clone()).await?;
             let made = tokio::task::spawn_blocking(move || Signature::calculate(&piece, SIGNATURE));

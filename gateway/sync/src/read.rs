@@ -4,8 +4,8 @@ use super::{Answer, Refused, Session, refuse, say, shelf::Named, version_ref};
 use futures::StreamExt;
 use holdfast_client_link::{Stream, failure};
 use holdfast_core::ids::ChunkId;
-use holdfast_gateway_bucket::Action;
-use holdfast_gateway_files::{FileInfo, Properties, no_such_file};
+use holdfast_gateway_bucket::recheck::Recheck;
+use holdfast_gateway_files::{FileInfo, Operation, Properties, no_such_file};
 use holdfast_gateway_pipeline::engine::{EngineError, MIB};
 use holdfast_meta_raft_machine::records::{Content, ENCRYPTION, Extra, FILE, Version};
 use holdfast_proto::sync::{
@@ -23,9 +23,6 @@ const PIECE: usize = MIB;
 
 /// How long a device may take over a piece until nothing is kept ready for it, where others wait for memory.
 const UNTAKEN_AFTER: Duration = Duration::from_secs(1);
-
-/// Bytes that are sent until it is looked again whether they may be.
-pub(super) const LOOK_AGAIN: usize = 16 * MIB;
 
 impl Session {
     pub(super) async fn read_manifest(&self, stream: &mut Stream, asked: ReadManifest) -> Answer {
@@ -78,7 +75,7 @@ impl Session {
         if wanted.is_none_or(|wanted| wanted > version.bytes.saturating_mul(2)) {
             refuse(Code::Malformed, "the requested byte ranges add up to more than twice the file's size")?;
         }
-        let mut since = 0;
+        let recheck = Recheck::default();
         for range in asked.ranges {
             if range.start >= range.end || range.end > version.bytes {
                 refuse(Code::Malformed, "a requested byte range is outside the file")?;
@@ -95,15 +92,12 @@ impl Session {
                 };
                 let mut piece = reading.next().await.ok_or(EngineError::Gone)??;
                 next += piece.len() as u64;
-                since += piece.len();
-                if since > LOOK_AGAIN {
-                    // Meanwhile it may have been revoked.
-                    since = 0;
-                    let again = self.at(&asked.space).await?;
-                    again.require(Action::GetObject, Some(&again.to_key(&asked.path)))?;
-                }
                 while !piece.is_empty() {
                     let data = piece.split_to(piece.len().min(PIECE));
+                    if recheck.is_due(data.len() as u64) {
+                        let again = self.at(&asked.space).await?;
+                        again.require(Operation::Read, Some(&again.to_key(&asked.path)))?;
+                    }
                     let mut told =
                         std::pin::pin!(say(stream, Reply::Chunk(Chunk { data, ..Chunk::default() })));
                     loop {

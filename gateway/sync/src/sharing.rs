@@ -14,6 +14,7 @@ impl Session {
         match call.role.as_str() {
             "viewer" => at.share(&call.path, &call.user, Role::Viewer).await?,
             "editor" => at.share(&call.path, &call.user, Role::Editor).await?,
+            "" if call.user.is_empty() => at.decline_share(&call.path).await?,
             "" => at.unshare(&call.path, &call.user).await?,
             _ => refuse(Code::Invalid, "the role must be viewer or editor")?,
         }
@@ -22,7 +23,11 @@ impl Session {
 
     pub(super) async fn list_shares(&self, stream: &mut Stream, call: ListShares) -> Answer {
         let shares = self.at(&call.space).await?.list_shares().await?;
-        let encode = |ShareInfo { path, user, role }| Share { path, user, role: role.name().to_owned() };
+        let encode = |ShareInfo { path, user, role, suspended, .. }| Share {
+            path,
+            user,
+            role: if suspended { "suspended" } else { role.name() }.to_owned(),
+        };
         say(stream, Reply::Shares(Shares { shares: shares.into_iter().map(encode).collect() })).await
     }
 
@@ -36,7 +41,7 @@ impl Session {
     pub(super) async fn list_links(&self, stream: &mut Stream, call: ListLinks) -> Answer {
         let mut links = self.at(&call.space).await?.list_links().await?;
         // Clients take every listed link for a download link.
-        links.retain(|link| link.kind == LinkKind::Download);
+        links.retain(|link| link.kind == LinkKind::Download && link.active);
         let encode = |LinkInfo { name, path, until_ms, downloads, has_password, .. }| Link {
             name,
             path,

@@ -15,7 +15,7 @@ use holdfast_core::{
     limits::{OBJECT_BYTES_MAX, SEGMENT_CHUNKS_MAX, SEGMENTS_ASKED_MAX},
     manifest::{ContentHasher, content_of},
 };
-use holdfast_gateway_bucket::Action;
+use holdfast_gateway_files::Operation;
 use holdfast_gateway_pipeline::engine::{EngineError, Shared};
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, SegmentOf},
@@ -246,7 +246,7 @@ impl Session {
     pub(super) async fn read_staged(&self, at: &At, changes: &[NameChange]) -> Result<StagedFiles, Refused> {
         let mut files = StagedFiles::new();
         for (number, put) in puts_of(changes).filter(|(_, put)| !put.segments.is_empty()) {
-            at.require(Action::PutObject, Some(&at.to_key(&put.path)))?;
+            at.require(Operation::Write, Some(&at.to_key(&put.path)))?;
             let Some(_one) = self.door.staged.take(at.who.user.clone()) else {
                 return refuse(
                     Code::Busy,

@@ -1,4 +1,4 @@
-//! Shares with other users, and public links. Only a space's owner can use these routes.
+//! Shares with other users, and public links. Only a space's owner can give and list them.
 
 use super::{
     error::ApiResult,
@@ -18,6 +18,9 @@ pub(super) fn routes() -> OpenApiRouter<App> {
         .routes(routes!(list_shares, share, unshare))
         .routes(routes!(list_links, create_link))
         .routes(routes!(remove_link))
+        .routes(routes!(adopt_share))
+        .routes(routes!(decline_share))
+        .routes(routes!(link_policy, change_link_policy))
 }
 
 #[derive(Clone, Copy, Serialize, Deserialize, ToSchema)]
@@ -54,6 +57,10 @@ struct Share {
     kind: EntryKind,
     user: String,
     role: Role,
+    /// Who gave the share: a user, or `group:NAME` for a team.
+    issuer: String,
+    /// The issuer has left, or is disabled or deleted. The share gives nothing until it is adopted.
+    suspended: bool,
 }
 
 /// List the shares of a space
@@ -64,6 +71,8 @@ async fn list_shares(user: User, Query(at): Query<InSpace>) -> ApiResult<Json<Ve
         path: path_text(share.path),
         user: share.user,
         role: share.role.into(),
+        issuer: share.issuer,
+        suspended: share.suspended,
     };
     Ok(Json(user.open(&at.space).await?.list_shares().await?.into_iter().map(convert).collect()))
 }
@@ -102,6 +111,95 @@ async fn unshare(user: User, Query(share): Query<ShareQuery>) -> ApiResult<Statu
     Ok(StatusCode::NO_CONTENT)
 }
 
+#[derive(Deserialize, ToSchema)]
+struct AdoptShare {
+    space: String,
+    path: String,
+    user: String,
+}
+
+/// Become the issuer of a share, which ends its suspension
+#[utoipa::path(post, path = "/shares/adopt", request_body = AdoptShare, responses((status = 204)))]
+async fn adopt_share(user: User, Json(share): Json<AdoptShare>) -> ApiResult<StatusCode> {
+    user.open(&share.space).await?.adopt_share(share.path.as_bytes(), &share.user).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+#[derive(Deserialize, ToSchema)]
+struct DeclineShare {
+    /// The id of the shared space, folder or file in the list of spaces.
+    space: String,
+}
+
+/// Decline a share that you were given
+#[utoipa::path(post, path = "/shares/decline", request_body = DeclineShare, responses((status = 204)))]
+async fn decline_share(user: User, Json(share): Json<DeclineShare>) -> ApiResult<StatusCode> {
+    user.open(&share.space).await?.decline_share(b"").await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+#[derive(Serialize, ToSchema)]
+struct LinkRules {
+    enabled: bool,
+    require_password: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    max_lifetime_seconds: Option<u64>,
+}
+
+impl From<files::LinkPolicy> for LinkRules {
+    fn from(policy: files::LinkPolicy) -> Self {
+        Self {
+            enabled: !policy.disabled,
+            require_password: policy.require_password,
+            max_lifetime_seconds: policy.max_lifetime_seconds,
+        }
+    }
+}
+
+#[derive(Serialize, ToSchema)]
+struct LinkPolicy {
+    /// What links must obey: both of the others.
+    effective: LinkRules,
+    /// What administrators have set for the cluster and for this space.
+    administrators: LinkRules,
+    owner: LinkRules,
+    /// Whether you may change the owner's rules.
+    may_change: bool,
+}
+
+/// Show what a space allows for public links
+#[utoipa::path(get, path = "/link-policy", params(InSpace), responses((status = 200, body = LinkPolicy)))]
+async fn link_policy(user: User, Query(at): Query<InSpace>) -> ApiResult<Json<LinkPolicy>> {
+    let files::LinkPolicies { effective, administrators, owner, may_change } =
+        user.open(&at.space).await?.link_policies();
+    Ok(Json(LinkPolicy {
+        effective: effective.into(),
+        administrators: administrators.into(),
+        owner: owner.into(),
+        may_change,
+    }))
+}
+
+#[derive(Deserialize, ToSchema)]
+struct LinkRulesChange {
+    space: String,
+    enabled: Option<bool>,
+    require_password: Option<bool>,
+    /// 0 removes the limit.
+    max_lifetime_seconds: Option<u64>,
+}
+
+/// Change the owner's rules for public links
+///
+/// Omitted fields keep their values. Existing links that break the rules end for good.
+#[utoipa::path(put, path = "/link-policy", request_body = LinkRulesChange, responses((status = 204)))]
+async fn change_link_policy(user: User, Json(change): Json<LinkRulesChange>) -> ApiResult<StatusCode> {
+    let LinkRulesChange { space, enabled, require_password, max_lifetime_seconds } = change;
+    let change = files::LinkPolicyChange { enabled, require_password, max_lifetime_seconds };
+    user.open(&space).await?.change_link_policy(change).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
 #[derive(Clone, Copy, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 enum LinkKind {
@@ -119,16 +217,30 @@ struct Link {
     #[serde(skip_serializing_if = "Option::is_none")]
     downloads_left: Option<u64>,
     has_password: bool,
+    creator: String,
+    /// False if the link policy has ended the link, or its creator can no longer share the space.
+    active: bool,
 }
 
 impl From<LinkInfo> for Link {
-    fn from(LinkInfo { name, path, kind, until_ms, downloads, has_password }: LinkInfo) -> Self {
+    fn from(
+        LinkInfo { name, path, kind, until_ms, downloads, has_password, creator, active }: LinkInfo,
+    ) -> Self {
         let kind = match kind {
             files::LinkKind::Download => LinkKind::Download,
             files::LinkKind::Upload => LinkKind::Upload,
         };
         let path = path_text(path);
-        Self { id: name, path, kind, expires_ms: until_ms, downloads_left: downloads, has_password }
+        Self {
+            id: name,
+            path,
+            kind,
+            expires_ms: until_ms,
+            downloads_left: downloads,
+            has_password,
+            creator,
+            active,
+        }
     }
 }
 

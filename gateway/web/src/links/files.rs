@@ -9,12 +9,11 @@ use crate::{
     zip,
 };
 use bytes::Bytes;
-use futures::{Stream, TryStreamExt, stream};
+use futures::{Stream, TryStreamExt};
 use holdfast_core::seats::address_of;
 use holdfast_gateway_bucket::versions::range_applies;
-use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_files::{ErrorKind, GatewayError, OpenFile};
-use holdfast_meta_raft_machine::{ask::Object, command::Rejection, records::Version};
+use holdfast_meta_raft_machine::{command::Rejection, records::Version};
 use http_body_util::StreamBody;
 use hyper::{
     HeaderMap, Method, Response, StatusCode,
@@ -23,9 +22,6 @@ use hyper::{
 };
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use std::{io, ops::Range};
-
-/// A download checks after so many bytes that its link still exists.
-const RECHECK_BYTES: usize = 16 << 20;
 
 /// The requested part of a version, or all of it. `None` if the version has no such part.
 fn requested_range(headers: &HeaderMap, version: &Version) -> Option<Range<u64>> {
@@ -60,11 +56,8 @@ impl Links {
         let Some(object) = visit.found.file(&visit.address.rest).await? else {
             return Ok(Err(html::not_found()));
         };
-        match visit.found.cipher_of(&object).await {
-            Ok(seal) => {
-                let (Object { version, extra, .. }, bucket) = (*object, visit.found.bucket.bucket.id);
-                Ok(Ok(OpenFile::authorized(self.files.gateway(), bucket, version, &extra, seal)))
-            }
+        match visit.found.open_file(&visit.address.rest, *object).await {
+            Ok(file) => Ok(Ok(file)),
             Err(busy) if busy.kind() == ErrorKind::Busy => Err(busy),
             Err(_) => {
                 let text = "It is encrypted with a key that the link's creator may not use.";
@@ -95,7 +88,7 @@ impl Links {
                 return Ok(refusal);
             }
             let content = file.read(range.clone()).await?.map_err(io::Error::other);
-            *response.body_mut() = self.while_valid(visit, content);
+            *response.body_mut() = body_of(content);
         }
         if range != all {
             *response.status_mut() = StatusCode::PARTIAL_CONTENT;
@@ -144,31 +137,12 @@ impl Links {
             let content = zip::stream(items).inspect_ok(move |_| {
                 let _held_by_the_stream = &seat;
             });
-            *response.body_mut() = self.while_valid(visit, content);
+            *response.body_mut() = body_of(content);
         }
         Ok(response)
     }
+}
 
-    /// A body that breaks off if the link is removed or its creator disabled. What began before the link expired may finish.
-    fn while_valid(
-        &self,
-        visit: &Visit,
-        content: impl Stream<Item = io::Result<Bytes>> + Send + 'static,
-    ) -> s3s::Body {
-        let (peer, begun_ms) = (visit.peer, unix_ms());
-        let state = (Box::pin(content), self.clone(), visit.address.clone(), 0);
-        let pieces = stream::try_unfold(state, move |(mut content, links, address, sent)| async move {
-            let Some(piece) = content.try_next().await? else { return Ok(None) };
-            let mut sent = sent + piece.len();
-            if sent >= RECHECK_BYTES {
-                sent = 0;
-                // An outage of the metadata service need not break the download.
-                if matches!(links.find(&address, peer, begun_ms).await, Ok(None)) {
-                    return Err(io::Error::other("the link was removed"));
-                }
-            }
-            Ok(Some((Frame::data(piece), (content, links, address, sent))))
-        });
-        s3s::Body::http_body_unsync(StreamBody::new(pieces))
-    }
+fn body_of(content: impl Stream<Item = io::Result<Bytes>> + Send + 'static) -> s3s::Body {
+    s3s::Body::http_body_unsync(StreamBody::new(content.map_ok(Frame::data)))
 }

@@ -73,7 +73,10 @@ fn a_shared_file_shows_nothing_beside_it() {
     ok(alice.json("POST", "/files/delete", json!({ "space": "docs", "paths": ["private/a.txt.old"] })));
     share(&alice, "private/a.txt", "viewer");
     let shares = ok(alice.get("/shares", &[("space", "docs")]));
-    assert_eq!(shares, json!([{ "path": "private/a.txt", "kind": "file", "user": "bob", "role": "viewer" }]));
+    assert_eq!(
+        shares,
+        json!([{ "path": "private/a.txt", "kind": "file", "user": "bob", "role": "viewer", "issuer": "alice", "suspended": false }])
+    );
     let spaces = ok(bob.get("/spaces", &[]));
     assert_eq!(
         [each(&spaces, "name"), each(&spaces, "kind"), each(&spaces, "owner")].concat(),
