@@ -1,6 +1,6 @@
 //! Buckets of all owners: list, create, delete, hand over, and their settings as S3 documents.
 
-use crate::{Admin, AdminError, Code, people::HandOver, submit, users::Search};
+use crate::{Admin, AdminError, Code, links, people::HandOver, shares, submit, users::Search};
 use holdfast_core::{chunker::ChunkerProfile, ids::BucketId};
 use holdfast_gateway_bucket::{BucketView, buckets, create, policy};
 use holdfast_gateway_files::{NewSpace, OWNERSHIP};
@@ -48,8 +48,10 @@ pub struct BucketShown {
     pub chunk_size: &'static str,
     /// It has a default encryption of its own.
     pub encrypted: bool,
-    /// Its policy or its ACL lets in anybody, and no public access block prevents that.
+    /// It has active public links, or its policy or its ACL lets in anybody and no public access block prevents that.
     pub public: bool,
+    /// Its active public links. The public access block does not apply to them; the link policy does.
+    pub public_links: usize,
     pub lifecycle_rules: usize,
     pub replication_rules: usize,
     pub events: bool,
@@ -66,6 +68,7 @@ async fn show(meta: &Meta, name: &str) -> Result<BucketShown, AdminError> {
     let view = find(meta, name).await?;
     let usage = meta.ask(UsageOf { bucket: view.bucket.id }).await?.unwrap_or_default();
     let account = meta.ask(AccountOf { owner: view.config.owner.clone() }).await?;
+    let public_links = links::count_active(meta, &view).await?;
     Ok(BucketShown {
         name: name.to_owned(),
         owner: shown(&view.config.owner).to_owned(),
@@ -81,7 +84,9 @@ async fn show(meta: &Meta, name: &str) -> Result<BucketShown, AdminError> {
         object_lock: view.config.object_lock,
         chunk_size: view.bucket.chunker.name(),
         encrypted: view.encryption.is_some(),
-        public: (view.policy_is_public() && !view.block.restrict_public_buckets)
+        public_links,
+        public: public_links > 0
+            || (view.policy_is_public() && !view.block.restrict_public_buckets)
             || (view.acl.is_public() && !view.block.ignore_public_acls),
         lifecycle_rules: view.lifecycle.len(),
         replication_rules: view.replication.len(),
@@ -125,6 +130,7 @@ pub(super) async fn check_owner(meta: &Meta, owner: &str) -> Result<(), AdminErr
 
 /// The new owner also gets the objects that other users wrote, so ACLs stop working.
 pub(super) async fn change_owner(meta: &Meta, bucket: BucketId, owner: &str) -> Result<(), AdminError> {
+    shares::prepare_hand_over(meta, bucket, owner).await?;
     let ownership = ConfigChange::Document("ownership".to_owned(), Some(OWNERSHIP.to_owned()));
     for change in [ConfigChange::Owner(owner.to_owned()), ownership] {
         submit(meta, Command::ConfigureBucket { bucket, change }).await?;
@@ -259,7 +265,8 @@ impl Admin {
         submit(&meta, Command::RemoveBucket { bucket }).await
     }
 
-    /// Gives a bucket and its objects to a new owner. Its ACLs stop working. Its policy and its shares stay.
+    /// Gives a bucket and its objects to a new owner. Its ACLs stop working. Its policy stays. So do the old owner's
+    /// shares, but if that user is disabled or deleted, they stay suspended until they are adopted.
     pub async fn hand_bucket_over(&self, name: String, order: HandOver) -> Result<BucketShown, AdminError> {
         let meta = self.metadata();
         check_owner(&meta, &order.to).await?;

@@ -1,13 +1,26 @@
-//! The public links of all users.
+//! The public links of all users, and the policies for them.
 
-use crate::{Admin, AdminError, Code, buckets::find, users::Search};
+use crate::{Admin, AdminError, Code, buckets::find, submit, users::Search};
+use holdfast_core::ids::BucketId;
+use holdfast_gateway_bucket::{
+    BucketView,
+    grants::{ADMIN_LINK_POLICY, link_is_active, link_policy, stored_link_policy},
+};
+use holdfast_gateway_common::clock::unix_ms;
+use holdfast_gateway_identity::{
+    current,
+    link_policy::{LinkPolicy, LinkPolicyChange, change_cluster, require_support},
+};
 use holdfast_meta_raft_machine::{
-    ask::LinksAfter,
+    ask::{LinksAfter, LinksOf, UploadLinksOf},
+    cluster_version::UPLOAD_LINKS,
     command::{Command, Request},
     people::PublicLink,
+    records::Link,
 };
-use serde::Serialize;
-use utoipa::ToSchema;
+use holdfast_meta_raft_server::Meta;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
 
 /// A link without its secret, which is not stored.
 #[derive(Serialize, ToSchema)]
@@ -24,10 +37,12 @@ pub struct LinkShown {
     pub expires_ms: Option<u64>,
     pub has_password: bool,
     pub downloads_left: Option<u64>,
+    /// False if the link has expired, the link policy has ended it, or its creator can no longer share the bucket.
+    pub active: bool,
 }
 
-impl From<PublicLink> for LinkShown {
-    fn from(PublicLink { position, bucket, id, is_upload, link }: PublicLink) -> Self {
+impl LinkShown {
+    fn new(PublicLink { position, bucket, id, is_upload, link }: PublicLink, active: bool) -> Self {
         Self {
             position: hex::encode(position),
             id: hex::encode(id),
@@ -39,31 +54,154 @@ impl From<PublicLink> for LinkShown {
             expires_ms: link.until_ms,
             has_password: link.password.is_some(),
             downloads_left: link.downloads,
+            active,
         }
     }
 }
 
+#[derive(Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct LinkFilter {
+    /// Only the links of this bucket.
+    pub bucket: Option<String>,
+    /// Only the links that this user created.
+    pub creator: Option<String>,
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct LinkPolicyScope {
+    /// Without a bucket, the policy is the cluster's.
+    pub bucket: Option<String>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub struct LinkRules {
+    pub enabled: bool,
+    pub require_password: bool,
+    pub max_lifetime_seconds: Option<u64>,
+}
+
+impl From<LinkPolicy> for LinkRules {
+    fn from(policy: LinkPolicy) -> Self {
+        Self {
+            enabled: !policy.disabled,
+            require_password: policy.require_password,
+            max_lifetime_seconds: policy.max_lifetime_seconds,
+        }
+    }
+}
+
+#[derive(Serialize, ToSchema)]
+pub struct LinkPolicyShown {
+    /// What administrators have set for the cluster, or for the bucket.
+    pub configured: LinkRules,
+    /// What links must obey. For a bucket, the cluster's rules and the owner's apply too.
+    pub effective: LinkRules,
+}
+
+/// Omitted fields keep their values.
+#[derive(Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct LinkRulesChange {
+    pub enabled: Option<bool>,
+    pub require_password: Option<bool>,
+    /// 0 removes the limit.
+    pub max_lifetime_seconds: Option<u64>,
+}
+
+/// The download links and the upload links of a bucket.
+pub(super) async fn links_of(meta: &Meta, bucket: BucketId) -> Result<Vec<([u8; 32], Link)>, AdminError> {
+    let mut links = meta.ask(LinksOf { bucket }).await?;
+    if meta.has_version(UPLOAD_LINKS).await? {
+        links.extend(meta.ask(UploadLinksOf { bucket }).await?);
+    }
+    Ok(links)
+}
+
+/// The links through which a stranger can reach a bucket now.
+pub(super) async fn count_active(meta: &Meta, view: &BucketView) -> Result<usize, AdminError> {
+    let links = links_of(meta, view.bucket.id).await?;
+    if links.is_empty() {
+        return Ok(0);
+    }
+    let identities = current(meta).await?;
+    let is_live =
+        |link: &Link| link.downloads != Some(0) && link_is_active(&identities, view, link, unix_ms());
+    Ok(links.iter().filter(|(_, link)| is_live(link)).count())
+}
+
 impl Admin {
+    /// The link policy of the cluster or of a bucket.
+    pub async fn link_policy(&self, scope: LinkPolicyScope) -> Result<LinkPolicyShown, AdminError> {
+        let meta = self.metadata();
+        let identities = current(&meta).await?;
+        let cluster = LinkPolicy::of_cluster(&identities.records);
+        let (configured, effective) = match &scope.bucket {
+            Some(name) => {
+                let view = find(&meta, name).await?;
+                (stored_link_policy(&view, ADMIN_LINK_POLICY), link_policy(&identities, &view))
+            }
+            None => (cluster, cluster),
+        };
+        Ok(LinkPolicyShown { configured: configured.into(), effective: effective.into() })
+    }
+
+    /// Changes the link policy of the cluster or of a bucket. Existing links that break it end for good.
+    pub async fn change_link_policy(
+        &self,
+        scope: LinkPolicyScope,
+        change: LinkRulesChange,
+    ) -> Result<LinkPolicyShown, AdminError> {
+        let meta = self.metadata();
+        let LinkRulesChange { enabled, require_password, max_lifetime_seconds } = change;
+        let change = LinkPolicyChange { enabled, require_password, max_lifetime_seconds };
+        match &scope.bucket {
+            Some(name) => {
+                require_support(&meta).await?;
+                let view = find(&meta, name).await?;
+                let text = stored_link_policy(&view, ADMIN_LINK_POLICY).changed(change, unix_ms())?;
+                let command = view.set_document(ADMIN_LINK_POLICY, Some(text));
+                submit(&meta, command.map_err(|error| AdminError::invalid(error.to_string()))?).await?;
+            }
+            None => change_cluster(&meta, change, unix_ms()).await?,
+        }
+        self.link_policy(scope).await
+    }
+
     /// Public links, by bucket. The search looks at the bucket, the path and the creator.
-    pub async fn public_links(&self, page: Search) -> Result<Vec<LinkShown>, AdminError> {
+    pub async fn public_links(&self, page: Search, only: LinkFilter) -> Result<Vec<LinkShown>, AdminError> {
         let meta = self.metadata();
         let after = hex::decode(page.after.as_deref().unwrap_or_default());
         let mut after = after.map_err(|_| {
             AdminError::invalid("invalid page token: `after` must be a value from the previous page of links")
         })?;
         let (matches, mut links, mut more) = (page.matcher(), Vec::new(), true);
+        let (identities, mut last_view) = (current(&meta).await?, None::<BucketView>);
         while more && links.len() < page.limit() {
             let found;
             (found, more) = meta.ask(LinksAfter { after }).await?;
             after = found.last().map(|link| link.position.clone()).unwrap_or_default();
-            let shown = found.into_iter().map(LinkShown::from);
-            links.extend(
-                shown.filter(|link| {
-                    [&link.bucket, &link.path, &link.creator].iter().any(|text| matches(text))
-                }),
-            );
+            for found in found {
+                let path = String::from_utf8_lossy(&found.link.path).into_owned();
+                let is_wanted = only.bucket.as_ref().is_none_or(|bucket| *bucket == found.bucket)
+                    && only.creator.as_ref().is_none_or(|creator| *creator == found.link.creator)
+                    && [&found.bucket, &path, &found.link.creator].iter().any(|text| matches(text));
+                if !is_wanted || links.len() == page.limit() {
+                    continue;
+                }
+                if last_view.as_ref().is_none_or(|view| view.bucket.name != found.bucket) {
+                    last_view = match find(&meta, &found.bucket).await {
+                        Err(error) if error.code() == Code::BucketNotFound => None,
+                        view => Some(view?),
+                    };
+                }
+                let active = last_view
+                    .as_ref()
+                    .is_some_and(|view| link_is_active(&identities, view, &found.link, unix_ms()));
+                links.push(LinkShown::new(found, active));
+            }
         }
-        links.truncate(page.limit());
         Ok(links)
     }
 

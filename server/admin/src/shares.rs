@@ -1,0 +1,163 @@
+//! The shares of all users: list, adopt and remove, and what a hand-over does to them.
+
+use crate::{Admin, AdminError, Code, buckets::find, links::links_of, submit};
+use holdfast_core::ids::BucketId;
+use holdfast_gateway_bucket::grants::may_issue;
+use holdfast_gateway_identity::{current, shown};
+use holdfast_meta_raft_machine::{
+    ask::{BucketById, ShareListing},
+    cluster_version::SHARE_ISSUERS,
+    command::{Command, Rejection, Request, ShareChange},
+    people::{ListedShare, ShareFilter},
+};
+use holdfast_meta_raft_server::Meta;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+/// Shares in one page, at most and by default, as in the other lists.
+const PAGE_MAX: u32 = 1000;
+const PAGE_DEFAULT: u32 = 100;
+
+#[derive(Serialize, ToSchema)]
+pub struct ShareShown {
+    /// Pass the last one as `after` to continue.
+    pub position: String,
+    pub bucket: String,
+    /// A folder's ends with a slash. Empty for the whole bucket.
+    pub path: String,
+    /// A user or `group:NAME`.
+    pub guest: String,
+    /// `viewer` or `editor`.
+    pub role: &'static str,
+    /// Who gave the share: a user, or `group:NAME` for a team.
+    pub issuer: String,
+    /// The issuer has left, or is disabled or deleted. The share gives nothing until it is adopted.
+    pub suspended: bool,
+}
+
+#[derive(Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct ShareSearch {
+    /// Only the shares of this bucket.
+    pub bucket: Option<String>,
+    /// Only the shares that this user or `group:NAME` gave.
+    pub issuer: Option<String>,
+    /// Only the shares that name this user or `group:NAME`.
+    pub guest: Option<String>,
+    /// The last position of the previous page.
+    pub after: Option<String>,
+    /// Entries in the page, 1000 at most. A shorter page is the last.
+    pub limit: Option<u32>,
+}
+
+/// A share, as the list shows it.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ShareName {
+    pub bucket: String,
+    /// A folder's ends with a slash. Empty for the whole bucket.
+    pub path: String,
+    pub guest: String,
+}
+
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ShareAdoption {
+    pub bucket: String,
+    /// A folder's ends with a slash. Empty for the whole bucket.
+    pub path: String,
+    pub guest: String,
+    /// The new issuer: a member of the owning team. Without one, the bucket's owner or team itself.
+    pub issuer: Option<String>,
+}
+
+async fn change_share(meta: &Meta, bucket: BucketId, change: ShareChange) -> Result<(), AdminError> {
+    match meta.request(Request::idempotent(Command::ChangeShares { bucket, change })).await?.accepted() {
+        Ok(_) => Ok(()),
+        Err(Rejection::NoSuchKey) => Err(AdminError::new(
+            Code::NotFound,
+            "there is no such share: give the path as the list shows it, with the slash after a folder",
+        )),
+        Err(rejection) => Err(rejection.into()),
+    }
+}
+
+/// Keeps a change of owner from bringing back what has ended. The shares of an enabled owner pass to the new one, those of
+/// any other stay suspended, and shares with the old owner and links without a valid creator are removed.
+pub(super) async fn prepare_hand_over(meta: &Meta, bucket: BucketId, to: &str) -> Result<(), AdminError> {
+    if !meta.has_version(SHARE_ISSUERS).await? {
+        return Ok(());
+    }
+    let (_, config) = meta.ask(BucketById { id: bucket }).await?.ok_or(Rejection::NoSuchBucket)?;
+    let (owner, identities) = (config.owner, current(meta).await?);
+    if owner == to {
+        return Ok(());
+    }
+    for (id, link) in links_of(meta, bucket).await? {
+        if !may_issue(&identities, &owner, &link.creator) {
+            // The only rejection is for a link that is already gone.
+            let _outcome = meta.request(Request::idempotent(Command::RemoveLink { bucket, id })).await?;
+        }
+    }
+    let issuer = if identities.is_enabled(&owner) { to.to_owned() } else { owner.clone() };
+    submit(meta, Command::ChangeShares { bucket, change: ShareChange::HandOver { owner, issuer } }).await
+}
+
+impl Admin {
+    /// Shares of folders and files, by bucket, guest and path.
+    pub async fn list_shares(&self, search: ShareSearch) -> Result<Vec<ShareShown>, AdminError> {
+        let meta = self.metadata();
+        if !meta.has_version(SHARE_ISSUERS).await? {
+            let text = "the cluster is being upgraded: shares can be listed after all hosts are upgraded";
+            return Err(AdminError::new(Code::UpgradeRequired, text));
+        }
+        let ShareSearch { bucket, issuer, guest, after, limit } = search;
+        let after = hex::decode(after.unwrap_or_default()).map_err(|_| {
+            AdminError::invalid(
+                "invalid page token: `after` must be a value from the previous page of shares",
+            )
+        })?;
+        let bucket = match bucket {
+            Some(name) => Some(find(&meta, &name).await?.bucket.id),
+            None => None,
+        };
+        let limit = limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
+        let found =
+            meta.ask(ShareListing { filter: ShareFilter { bucket, guest, issuer, after, limit } }).await?;
+        let identities = current(&meta).await?;
+        let show = |share: ListedShare| ShareShown {
+            position: hex::encode(share.position),
+            bucket: share.bucket,
+            path: String::from_utf8_lossy(&share.path).into_owned(),
+            guest: share.guest,
+            role: if share.writes { "editor" } else { "viewer" },
+            issuer: shown(&share.issuer).to_owned(),
+            suspended: !may_issue(&identities, &share.owner, &share.issuer),
+        };
+        Ok(found.into_iter().map(show).collect())
+    }
+
+    /// Gives a share a new issuer, which ends its suspension.
+    pub async fn adopt_share(&self, share: ShareAdoption) -> Result<(), AdminError> {
+        let meta = self.metadata();
+        let view = find(&meta, &share.bucket).await?;
+        let owner = &view.config.owner;
+        let (issuer, identities) = (share.issuer.unwrap_or_else(|| owner.clone()), current(&meta).await?);
+        if !may_issue(&identities, owner, &issuer) {
+            return Err(AdminError::invalid(format!(
+                "{} cannot share this bucket: name its enabled owner or a member of its team, or hand it over first",
+                shown(&issuer)
+            )));
+        }
+        let change = ShareChange::Adopt { path: share.path.into_bytes(), guest: share.guest, issuer };
+        change_share(&meta, view.bucket.id, change).await
+    }
+
+    /// Removes a share.
+    pub async fn remove_share(&self, share: ShareName) -> Result<(), AdminError> {
+        let meta = self.metadata();
+        let bucket = find(&meta, &share.bucket).await?.bucket.id;
+        change_share(&meta, bucket, ShareChange::Remove { path: share.path.into_bytes(), guest: share.guest })
+            .await
+    }
+}
