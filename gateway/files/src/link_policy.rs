@@ -23,16 +23,19 @@ pub struct LinkPolicies {
 }
 
 impl Space {
-    pub fn link_policies(&self) -> LinkPolicies {
+    /// # Errors
+    /// If the caller may not make links here.
+    pub fn link_policies(&self) -> Result<LinkPolicies> {
+        self.require_owner()?;
         let identities = self.gateway().identities.directory.now();
         let cluster = LinkPolicy::of_cluster(&identities.records);
-        LinkPolicies {
+        Ok(LinkPolicies {
             effective: link_policy(&identities, &self.bucket),
             administrators: cluster.and(stored_link_policy(&self.bucket, ADMIN_LINK_POLICY)),
             owner: stored_link_policy(&self.bucket, OWNER_LINK_POLICY),
             // Team members cannot change the settings of their space.
-            may_change: !self.auth.is_cross_account() && self.require_owner().is_ok(),
-        }
+            may_change: !self.auth.is_cross_account(),
+        })
     }
 
     /// Changes the owner's link policy of the whole bucket. It cannot allow what administrators forbid.
@@ -45,7 +48,7 @@ impl Space {
         details.extend(change.require_password.map(|value| ("require_password", value.to_string())));
         details.extend(change.max_lifetime_seconds.map(|value| ("max_lifetime_seconds", value.to_string())));
         let work = async {
-            let policies = self.link_policies();
+            let policies = self.link_policies()?;
             if !policies.may_change {
                 return fail(
                     ErrorKind::Denied,
@@ -66,7 +69,7 @@ impl Space {
         password: Option<&str>,
         until_ms: Option<u64>,
     ) -> Result<(u64, Option<u64>)> {
-        let policy = self.link_policies().effective;
+        let policy = self.link_policies()?.effective;
         if policy.disabled {
             let text =
                 "public links are turned off for this space: share with a user, or ask an administrator";

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use futures::{FutureExt, Stream};
 use holdfast_gateway_bucket::recheck::{Authorization, Guarded, Recheck};
 use holdfast_gateway_common::clock::unix_ms;
-use holdfast_gateway_identity::Who;
+use holdfast_gateway_identity::{Who, session};
 use s3s::{S3ErrorCode, S3Result};
 use std::sync::Arc;
 
@@ -28,8 +28,8 @@ impl S3Door {
             bucket.filter(|bucket| bucket.bucket.id == before.bucket.id).ok_or_else(error::no_such_bucket)?;
         let who = match self.sender(scene.credentials.as_deref(), &scene.facts.headers).await {
             // As in S3, a transfer may outlast the session that began it.
-            Err(failed) if *failed.code() == S3ErrorCode::ExpiredToken && self.is_enabled(&scene.who) => {
-                scene.who.clone()
+            Err(failed) if *failed.code() == S3ErrorCode::ExpiredToken => {
+                self.session_at_start(scene).await.ok_or(failed)?
             }
             who => who?,
         };
@@ -41,8 +41,13 @@ impl S3Door {
         now.check(rule_of(operation).ok_or_else(error::denied)?, Some(key), names_version)
     }
 
-    fn is_enabled(&self, who: &Who) -> bool {
-        who.canonical().is_some_and(|account| self.identities.directory.now().is_enabled(account))
+    /// The holder of a session that was valid when the request began, unless it has been revoked.
+    async fn session_at_start(&self, scene: &Scene) -> Option<Who> {
+        let (identities, access) = (&self.identities, &scene.credentials.as_ref()?.access_key);
+        let token = scene.facts.headers.get("x-amz-security-token")?.to_str().ok()?;
+        session::resolve(&identities.keyring, &identities.directory, access, token, scene.facts.now_ms)
+            .await
+            .ok()
     }
 
     /// Authorizes a slow request again before its write commits.

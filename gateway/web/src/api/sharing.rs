@@ -171,7 +171,7 @@ struct LinkPolicy {
 #[utoipa::path(get, path = "/link-policy", params(InSpace), responses((status = 200, body = LinkPolicy)))]
 async fn link_policy(user: User, Query(at): Query<InSpace>) -> ApiResult<Json<LinkPolicy>> {
     let files::LinkPolicies { effective, administrators, owner, may_change } =
-        user.open(&at.space).await?.link_policies();
+        user.open(&at.space).await?.link_policies()?;
     Ok(Json(LinkPolicy {
         effective: effective.into(),
         administrators: administrators.into(),

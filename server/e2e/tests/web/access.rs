@@ -99,6 +99,8 @@ fn every_route_refuses_who_has_no_right() {
         let mut all = routes(&document);
         all.sort_by_key(|(method, route)| method == "DELETE" && route == "/session");
         all.retain(|(_, route)| route != "/events" || web.headers != viewer.headers);
+        // A viewer may decline the share, which the other routes still need.
+        all.retain(|(_, route)| route != "/shares/decline" || web.headers != viewer.headers);
         for (method, route) in all {
             let response = samples.call(web, &document, &method, &route);
             assert!(response.status < 500, "{method} {route}: {}", response.text());
