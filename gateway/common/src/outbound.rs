@@ -1,5 +1,7 @@
 //! Requests of the gateway's own, to services that operators and owners of buckets name.
 
+mod self_signed;
+
 use reqwest::{
     Client, ClientBuilder, Url,
     dns::{Addrs, Name, Resolve, Resolving},
@@ -95,11 +97,12 @@ pub fn public_client(patience: Duration) -> Result<Client, reqwest::Error> {
 }
 
 /// TLS for protocols other than HTTP. It trusts the certificates in `ca`, or the host's CAs if that is empty.
+/// A server may present one of the certificates in `ca` as its own.
 ///
 /// # Errors
 /// If `ca` holds no PEM certificate.
 pub async fn tls_config(ca: &str) -> Result<ClientConfig, String> {
-    let certificates = match ca.is_empty() {
+    let certificates: Vec<CertificateDer<'static>> = match ca.is_empty() {
         true => {
             tokio::task::spawn_blocking(rustls_native_certs::load_native_certs)
                 .await
@@ -109,12 +112,17 @@ pub async fn tls_config(ca: &str) -> Result<ClientConfig, String> {
         false => CertificateDer::pem_slice_iter(ca.as_bytes()).flatten().collect(),
     };
     let mut roots = RootCertStore::empty();
-    if roots.add_parsable_certificates(certificates).0 == 0 && !ca.is_empty() {
+    if roots.add_parsable_certificates(certificates.iter().cloned()).0 == 0 && !ca.is_empty() {
         return Err("no PEM certificate was found".to_owned());
     }
-    let builder = ClientConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()));
+    let provider = Arc::new(aws_lc_rs::default_provider());
+    let builder = ClientConfig::builder_with_provider(provider.clone());
     let builder = builder.with_safe_default_protocol_versions().map_err(|error| error.to_string())?;
-    Ok(builder.with_root_certificates(roots).with_no_client_auth())
+    if ca.is_empty() {
+        return Ok(builder.with_root_certificates(roots).with_no_client_auth());
+    }
+    let verifier = self_signed::Verifier::new(roots, certificates, provider)?;
+    Ok(builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier)).with_no_client_auth())
 }
 
 /// Whether a URL is one for [`public_client`]: its resolver is not asked about addresses.
