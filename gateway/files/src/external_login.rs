@@ -1,16 +1,18 @@
-//! Signing in through OpenID Connect or a directory.
+//! Signing in through OpenID Connect or a directory, and requests from the provider through SCIM.
 
 use crate::{Files, LoginError, create_first_space};
 use async_recursion::async_recursion as boxed;
+use holdfast_core::seats::address_of;
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result};
 use holdfast_gateway_common::{Peer, clock::unix_ms};
 use holdfast_gateway_identity::{
     User,
-    sign_on::{self, Barred, Ldap, Oidc, Profile},
+    sign_on::{self, Barred, Ldap, Oidc, Profile, scim_tokens},
 };
-use holdfast_gateway_signon::{ProviderError, code_flow::Attempt, ldap};
+use holdfast_gateway_signon::{ProviderError, code_flow::Attempt, ldap, scim, tokens::explanation};
 use holdfast_meta_raft_machine::records::AuditClass;
 use holdfast_meta_raft_server::audit_log::Action;
+use serde_json::Value;
 
 /// Sign-ins that wait for the directory at once, on one gateway.
 pub(crate) const DIRECTORY_LOGINS_AT_ONCE: usize = 8;
@@ -34,12 +36,55 @@ pub struct Callback<'a> {
     pub attempt: Option<&'a str>,
     pub state: &'a str,
     pub code: Option<&'a str>,
+    /// Why the provider sends no code.
+    pub error: Option<&'a str>,
+    pub error_description: Option<&'a str>,
 }
 
 impl Files {
     /// The name of the OpenID Connect provider, if there is one.
     pub fn sso_label(&self) -> Option<String> {
         self.gateway().identities.directory.now().sign_on.oidc.as_ref().map(|oidc| oidc.label.clone())
+    }
+
+    /// When a user's devices, keys and app passwords lapse, unless the user signs in again before.
+    pub fn credentials_lapse_ms(&self, user: &str) -> Option<u64> {
+        sign_on::status::lapses_at(&self.gateway().identities.directory.now(), user)
+    }
+
+    /// The name of the SCIM token with this secret.
+    ///
+    /// # Errors
+    /// `Unauthenticated` if it is not a valid token.
+    pub async fn authenticate_scim(&self, secret: &str, peer: Peer) -> Result<String> {
+        self.gateway().refresh_identities().await?;
+        let token = scim_tokens::authenticate(&self.gateway().identities.directory.now(), secret);
+        if let Some(name) = token {
+            return Ok(name);
+        }
+        let text = "the SCIM token is unknown or was revoked, or its creator is no longer an administrator";
+        self.audit_failure("", peer, "scim.login", text).await;
+        Err(GatewayError::new(ErrorKind::Unauthenticated, text))
+    }
+
+    /// Authenticates and serves a SCIM request for `target`, a path below the service's root with its query. Returns an
+    /// HTTP status and a JSON body.
+    ///
+    /// # Errors
+    /// See [`Self::authenticate_scim`].
+    #[boxed]
+    pub async fn serve_scim(
+        &self,
+        secret: &str,
+        method: &str,
+        target: &str,
+        body: &[u8],
+        peer: Peer,
+    ) -> Result<(u16, Value)> {
+        let actor = format!("scim:{}", self.authenticate_scim(secret, peer).await?);
+        let service =
+            scim::Service { meta: self.gateway().meta(), actor, source: peer.address.ip().to_canonical() };
+        Ok(service.answer(method, target, body).await)
     }
 
     async fn oidc_settings(&self) -> Result<Oidc, SsoError> {
@@ -54,7 +99,7 @@ impl Files {
     #[boxed]
     pub async fn start_sso(&self, peer: Peer) -> Result<(String, String), SsoError> {
         let attempt = Attempt::random();
-        match attempt.authorization_url(&self.oidc_settings().await?).await {
+        match attempt.authorization_url(&self.oidc_settings().await?, &self.0.providers).await {
             Ok(url) => Ok((url, attempt.secret)),
             Err(error) => Err(self.provider_failed(&error, peer).await),
         }
@@ -73,15 +118,23 @@ impl Files {
     ) -> Result<String, SsoError> {
         let attempt = callback.attempt.map(|secret| Attempt { secret: secret.to_owned() });
         let attempt = attempt.filter(|attempt| attempt.state() == callback.state).ok_or(SsoError::Expired)?;
-        let code = callback.code.ok_or(SsoError::Denied)?;
+        let Some(code) = callback.code else {
+            let cause = explanation(callback.error.unwrap_or("no code"), callback.error_description);
+            let error = ProviderError::Rejected(format!("the provider answered: {cause}"));
+            return Err(self.provider_failed(&error, peer).await);
+        };
+        // Anybody can make up a code, and each one is sent to the provider.
+        let _seat = self.0.logins.take(address_of(peer.address)).ok_or(SsoError::Unavailable)?;
         let profile = match attempt.finish(&self.oidc_settings().await?, &self.0.providers, code).await {
             Ok(profile) => profile,
             Err(error) => return Err(self.provider_failed(&error, peer).await),
         };
         let user = match self.provision(&profile, peer).await.map_err(|_| SsoError::Unavailable)? {
             Ok(user) => user,
-            Err(Barred::Disabled) => return Err(SsoError::Disabled),
+            Err(Barred::Disabled | Barred::Deprovisioned) => return Err(SsoError::Disabled),
             Err(Barred::Unmapped) => return Err(SsoError::Unmapped),
+            Err(Barred::WrongDomain) => return Err(SsoError::Denied),
+            Err(Barred::GroupsUnknown | Barred::NoDomainSet) => return Err(SsoError::Unavailable),
         };
         self.start_session(&user, browser, peer).await.map_err(|_| SsoError::Unavailable)
     }
@@ -94,7 +147,23 @@ impl Files {
         peer: Peer,
     ) -> Result<User, LoginError> {
         let refuse = |kind, text: &str| Err(GatewayError::new(kind, text).into());
-        let profile = match ldap::authenticate(settings, name, password).await {
+        let checked = match ldap::find(settings, name).await {
+            Ok(candidate) => {
+                // Many spellings lead to one entry. Names are counted without their spaces, so none equals this key.
+                let limits =
+                    self.login_limits(&format!("entry {}", candidate.dn()), address_of(peer.address));
+                if let Some(wait) = limits.wait().await? {
+                    return Err(LoginError::TooManyAttempts(wait));
+                }
+                let checked = candidate.authenticate(settings, name, password).await;
+                if matches!(checked, Err(ProviderError::Rejected(_))) {
+                    limits.count_account_failure().await?;
+                }
+                checked
+            }
+            Err(error) => Err(error),
+        };
+        let profile = match checked {
             Ok(profile) => profile,
             Err(ProviderError::Rejected(_) | ProviderError::Expired) => return Err(LoginError::Wrong),
             Err(error @ ProviderError::Unavailable(_)) => {
@@ -107,13 +176,15 @@ impl Files {
         };
         match self.provision(&profile, peer).await? {
             Ok(user) => Ok(user),
-            Err(Barred::Disabled) => {
+            Err(Barred::Disabled | Barred::Deprovisioned) => {
                 refuse(ErrorKind::Denied, "your account is disabled here: ask your administrator")
             }
-            Err(Barred::Unmapped) => refuse(
-                ErrorKind::Denied,
-                "none of your groups has access to this server: ask your administrator",
-            ),
+            Err(Barred::Unmapped | Barred::GroupsUnknown | Barred::WrongDomain | Barred::NoDomainSet) => {
+                refuse(
+                    ErrorKind::Denied,
+                    "none of your groups has access to this server: ask your administrator",
+                )
+            }
         }
     }
 
@@ -134,18 +205,16 @@ impl Files {
             peer.address.ip().to_canonical(),
             "sso.login",
         );
-        let action = action.with("issuer", &external.issuer).with("subject", &external.subject);
+        let action = action.with("issuer", &external.issuer).with("subject", external.readable_subject());
+        let groups =
+            profile.groups.as_ref().map_or_else(|| "(too many)".to_owned(), |groups| groups.join("; "));
+        let action = action.with("groups", groups);
         let provisioned =
             meta.audited(action, sign_on::provision(meta, profile, unix_ms()), ToString::to_string).await??;
         match &provisioned {
             Ok((user, true)) => create_first_space(meta, &user.name).await,
             Ok((_, false)) => {}
-            Err(Barred::Disabled) => {
-                self.audit_failure(&profile.name, peer, "web.login", "the user is disabled").await
-            }
-            Err(Barred::Unmapped) => {
-                self.audit_failure(&profile.name, peer, "web.login", "no mapping matches").await
-            }
+            Err(barred) => self.audit_failure(&profile.name, peer, "web.login", barred.cause()).await,
         }
         Ok(provisioned.map(|(user, _)| user))
     }

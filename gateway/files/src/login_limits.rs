@@ -85,6 +85,11 @@ impl LoginLimits<'_> {
         .map(drop)
     }
 
+    /// Counts a failure that another [`LoginLimits`] counts for the address.
+    pub async fn count_account_failure(&self) -> Result<()> {
+        tokio::try_join!(self.add(&self.pair, PAIR), self.add(&self.account, ACCOUNT)).map(drop)
+    }
+
     async fn add(&self, key: &str, limit: Limit) -> Result<()> {
         for _ in 0..TRIES {
             let old = self.files.get_expiring(key).await?;

@@ -1,17 +1,30 @@
 //! The sign-on settings, and the users that a provider vouches for.
 //!
-//! A user is bound to the provider's issuer and subject. Names and e-mail addresses never link to an existing user.
+//! A user is bound to the provider's issuer and subject. Names and e-mail addresses never link to a user who has signed in.
+
+pub mod directory_check;
+mod names;
+mod provision;
+pub mod scim;
+pub mod scim_tokens;
+pub mod status;
+#[cfg(test)]
+mod tests;
+
+pub use provision::{Barred, provision};
 
 use crate::{
-    Identities, IdentityError, OWNER, Records, User,
-    administrators::{self, AdminRole},
-    change::{NewUser, change_indexed, insert_user, invalid, require_upgrade, write},
-    groups::{self, GROUPS_PER_USER, MAPPED},
+    Identities, IdentityError,
+    administrators::AdminRole,
+    change::{change_indexed, invalid, require_upgrade, write},
+    groups,
+    revocation::require_version,
 };
+use holdfast_meta_raft_machine::cluster_version::CREDENTIAL_REVOCATION;
 use holdfast_meta_raft_server::{Meta, audit_log::add_detail};
 use reqwest::Url;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::time::Duration;
 use utoipa::ToSchema;
 
 pub(crate) const RECORD: &str = "signon/settings";
@@ -21,6 +34,21 @@ pub const LDAP: &str = "ldap";
 
 /// Where a provider sends the browser back to.
 pub const CALLBACK_PATH: &str = "/api/v1/sso/callback";
+
+/// The root of the SCIM service on the web port.
+pub const SCIM_PATH: &str = "/scim/v2";
+
+/// Limits how long a leaver keeps access, and asks everybody else for one sign-in a month.
+const DEFAULT_CREDENTIAL_DAYS: u32 = 30;
+
+/// A check makes up to three searches for each user.
+const DEFAULT_CHECK_MINUTES: u32 = 15;
+
+const GOOGLE: &str = "https://accounts.google.com";
+const ENTRA: [&str; 2] = ["https://login.microsoftonline.com/", "https://sts.windows.net/"];
+
+/// In `allowed_domains`: every account of the provider.
+const ANY_DOMAIN: &str = "*";
 
 #[derive(Clone, Default, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -51,6 +79,15 @@ pub struct Oidc {
     pub username_claim: String,
     /// Default: `groups`. Dots lead into nested claims.
     pub groups_claim: String,
+    /// The claim that identifies a person for good. Default: `oid` for Entra ID, otherwise `sub`.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub subject_claim: String,
+    /// Only accounts of these domains can sign in: Google's `hd` claim, or else the verified e-mail address. `*` allows all.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub allowed_domains: Vec<String>,
+    /// Devices, keys and app passwords lapse this many days after the user's last sign-in. 0: never. Default: 30.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub credential_days: Option<u32>,
 }
 
 #[derive(Clone, Default, Serialize, Deserialize, ToSchema)]
@@ -69,8 +106,11 @@ pub struct Ldap {
     pub user_filter: String,
     /// An attribute that never changes. Default: `entryUUID`.
     pub id_attribute: String,
-    /// Where groups that list the user as `member` are searched. If it is empty, only `memberOf` counts.
+    /// Where groups that list the user as `member`, `uniqueMember` or `memberUid` are searched. If it is empty, only `memberOf` counts.
     pub group_base_dn: String,
+    /// Minutes between checks of all directory users. 0: never. Default: 15.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub check_minutes: Option<u32>,
 }
 
 /// What the members of a provider's group get.
@@ -89,12 +129,27 @@ pub struct External {
     pub subject: String,
 }
 
+impl External {
+    /// The subject as the provider's own tools show it. A directory's IDs are stored in hexadecimal.
+    pub fn readable_subject(&self) -> String {
+        let id = hex::decode(&self.subject).ok().filter(|_| self.issuer == LDAP);
+        id.and_then(|id| names::readable_id(&id)).unwrap_or_else(|| self.subject.clone())
+    }
+}
+
 /// What a provider has said about a person who has just signed in.
 pub struct Profile {
     pub external: External,
+    /// The `sub` claim, if another claim is the subject. Users who were created under it are still found.
+    pub former_subject: Option<String>,
     pub name: String,
+    /// The user name claim, which is compared with SCIM's `userName`.
+    pub login: Option<String>,
+    /// The domain that the provider has verified for the account.
+    pub domain: Option<String>,
     pub display_name: Option<String>,
-    pub groups: Vec<String>,
+    /// `None` if the provider has left the groups out because there are too many.
+    pub groups: Option<Vec<String>>,
 }
 
 impl SignOn {
@@ -105,6 +160,50 @@ impl SignOn {
         self
     }
 
+    /// Whether every Google account in the world would get a user.
+    fn is_open_to_all(&self) -> bool {
+        !self.require_mapping
+            && self.oidc.as_ref().is_some_and(|oidc| oidc.is_google() && oidc.allowed_domains.is_empty())
+    }
+
+    /// Whether a field is set that gateways before [`CREDENTIAL_REVOCATION`] cannot read.
+    fn has_newer_fields(&self) -> bool {
+        let is_newer = |oidc: &Oidc| {
+            !oidc.subject_claim.is_empty()
+                || !oidc.allowed_domains.is_empty()
+                || oidc.credential_days.is_some()
+        };
+        self.oidc.as_ref().is_some_and(is_newer)
+            || self.ldap.as_ref().is_some_and(|ldap| ldap.check_minutes.is_some())
+    }
+
+    /// What an administrator should know before these settings replace `stored`.
+    pub fn warnings(&self, stored: &Self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        if let Some((new, old)) = self.oidc.as_ref().zip(stored.oidc.as_ref()) {
+            if new.issuer != old.issuer {
+                warnings.push("the issuer changes: everybody gets a new, empty user");
+            } else if new.client_id != old.client_id {
+                warnings.push(
+                    "the client ID changes. Some providers, such as Entra ID, then change each person's `sub`: whoever has \
+                     not signed in with a stable subject claim, such as `oid`, gets a new, empty user",
+                );
+            } else if old.identifying_claim() != "sub" && new.identifying_claim() != old.identifying_claim() {
+                warnings
+                    .push("the subject claim changes: whoever also has a new `sub` gets a new, empty user");
+            }
+        }
+        if self
+            .ldap
+            .as_ref()
+            .zip(stored.ldap.as_ref())
+            .is_some_and(|(new, old)| new.id_attribute != old.id_attribute)
+        {
+            warnings.push("the ID attribute changes: every directory user gets a new, empty user");
+        }
+        warnings.into_iter().map(str::to_owned).collect()
+    }
+
     /// Fills in defaults and stored secrets, and checks the result.
     ///
     /// # Errors
@@ -112,6 +211,12 @@ impl SignOn {
     pub fn complete(mut self, stored: &Identities) -> Result<Self, IdentityError> {
         self.oidc.iter_mut().try_for_each(|oidc| oidc.complete(stored.sign_on.oidc.as_ref()))?;
         self.ldap.iter_mut().try_for_each(|ldap| ldap.complete(stored.sign_on.ldap.as_ref()))?;
+        if self.is_open_to_all() {
+            return invalid(
+                "every Google account could sign in: set allowed_domains to your organization's domain, or to * if the \
+                 Google app is internal",
+            );
+        }
         for mapping in &mut self.mappings {
             fill(&mut mapping.external, "");
             if mapping.external.is_empty() {
@@ -138,6 +243,36 @@ pub fn is_private_channel(url: &str) -> bool {
 }
 
 impl Oidc {
+    pub fn scim_url(&self) -> String {
+        format!("{}{SCIM_PATH}", self.web_url)
+    }
+
+    pub fn is_google(&self) -> bool {
+        self.issuer == GOOGLE
+    }
+
+    /// The claim that identifies a person. Entra ID's `sub` differs for each client ID, and its `oid` does not.
+    pub fn identifying_claim(&self) -> &str {
+        match self.subject_claim.as_str() {
+            "" if ENTRA.iter().any(|prefix| self.issuer.starts_with(prefix)) => "oid",
+            "" => "sub",
+            claim => claim,
+        }
+    }
+
+    fn allows_domain(&self, domain: Option<&str>) -> bool {
+        let matches = |allowed: &String| {
+            allowed == ANY_DOMAIN || domain.is_some_and(|domain| domain.eq_ignore_ascii_case(allowed))
+        };
+        self.allowed_domains.is_empty() || self.allowed_domains.iter().any(matches)
+    }
+
+    /// How long a sign-in keeps the user's credentials valid. `None` if they never lapse.
+    fn credential_lifetime_ms(&self) -> Option<u64> {
+        let days = self.credential_days.unwrap_or(DEFAULT_CREDENTIAL_DAYS);
+        (days > 0).then(|| u64::from(days) * 24 * 60 * 60 * 1000)
+    }
+
     fn complete(&mut self, stored: Option<&Self>) -> Result<(), IdentityError> {
         let issuer = self.issuer.trim().trim_end_matches("/.well-known/openid-configuration");
         self.issuer = issuer.trim_end_matches('/').to_owned();
@@ -146,6 +281,15 @@ impl Oidc {
         fill(&mut self.scopes, "openid profile email");
         fill(&mut self.username_claim, "preferred_username");
         fill(&mut self.groups_claim, "groups");
+        fill(&mut self.subject_claim, "");
+        self.allowed_domains.iter_mut().for_each(|domain| fill(domain, ""));
+        if self
+            .allowed_domains
+            .iter()
+            .any(|domain| domain.is_empty() || domain.contains(['@', '/', ' ', ',']))
+        {
+            return invalid("each allowed domain must be one domain name, such as example.org");
+        }
         if self.client_secret.is_none() {
             self.client_secret =
                 stored.filter(|old| old.issuer == self.issuer).and_then(|old| old.client_secret.clone());
@@ -168,6 +312,12 @@ impl Oidc {
 }
 
 impl Ldap {
+    /// The time between checks of the directory. `None` if they are turned off.
+    pub fn check_interval(&self) -> Option<Duration> {
+        let minutes = self.check_minutes.unwrap_or(DEFAULT_CHECK_MINUTES);
+        (minutes > 0).then(|| Duration::from_secs(u64::from(minutes) * 60))
+    }
+
     fn complete(&mut self, stored: Option<&Self>) -> Result<(), IdentityError> {
         for field in
             [&mut self.url, &mut self.ca, &mut self.bind_dn, &mut self.base_dn, &mut self.group_base_dn]
@@ -205,107 +355,23 @@ impl Ldap {
 /// See [`SignOn::complete`].
 pub async fn configure(meta: &Meta, settings: &SignOn) -> Result<SignOn, IdentityError> {
     require_upgrade(meta).await?;
+    if settings.has_newer_fields() {
+        require_version(meta, CREDENTIAL_REVOCATION).await?;
+    }
     settings.oidc.iter().for_each(|oidc| add_detail("oidc", &oidc.issuer));
     settings.ldap.iter().for_each(|ldap| add_detail("ldap", &ldap.url));
     add_detail("mappings", serde_json::json!(settings.mappings));
     change_indexed(meta, |records, before| {
         let settings = settings.clone().complete(before)?;
+        if settings.oidc.as_ref().and_then(Oidc::credential_lifetime_ms).is_none() {
+            // Turning the lapse on again gives everybody the full time.
+            records.remove(status::LAPSE_START);
+        }
+        let warnings = settings.warnings(&before.sign_on);
+        if !warnings.is_empty() {
+            add_detail("warning", warnings.join("; "));
+        }
         write(records, RECORD.to_owned(), &settings).map(|()| settings)
     })
     .await
-}
-
-/// Why a person whom the provider knows is not let in.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Barred {
-    /// The user is disabled or was deleted.
-    Disabled,
-    /// No mapping matches, and one is required.
-    Unmapped,
-}
-
-/// Finds or creates the person's user, and gives it the mapped groups and role. Returns it, and whether it is new.
-///
-/// # Errors
-/// The outer error: the metadata service fails.
-pub async fn provision(
-    meta: &Meta,
-    profile: &Profile,
-    now_ms: u64,
-) -> Result<Result<(User, bool), Barred>, IdentityError> {
-    let External { issuer, subject } = &profile.external;
-    let binding =
-        format!("external/{}", blake3::hash(format!("{}:{issuer}{subject}", issuer.len()).as_bytes()));
-    // Directories ignore case in DNs, and spaces after commas.
-    let canonical =
-        |name: &str| if issuer == LDAP { name.to_lowercase().replace(", ", ",") } else { name.to_owned() };
-    let external: BTreeSet<String> = profile.groups.iter().map(|group| canonical(group)).collect();
-    change_indexed(meta, |records, before| {
-        let settings = &before.sign_on;
-        let matched: Vec<&Mapping> = settings
-            .mappings
-            .iter()
-            .filter(|mapping| external.contains(&canonical(&mapping.external)))
-            .collect();
-        let is_unmapped = settings.require_mapping && matched.is_empty();
-        let (mut user, is_new) = match records.get(&binding).map(|name| before.users.get(name)) {
-            Some(Some(known)) if !known.user.disabled => (known.user.clone(), false),
-            Some(_) => return Ok(Err(Barred::Disabled)),
-            None if is_unmapped => return Ok(Err(Barred::Unmapped)),
-            None => {
-                let new = NewUser {
-                    name: free_name(records, &profile.name),
-                    created_ms: now_ms,
-                    ..NewUser::default()
-                };
-                (insert_user(records, before, &new)?, true)
-            }
-        };
-        user.external = Some(profile.external.clone());
-        if let Some(name) = profile.display_name.as_ref().filter(|name| !name.trim().is_empty()) {
-            user.display_name = name.chars().filter(|letter| !letter.is_control()).take(100).collect();
-        }
-        write(records, format!("user/{}", user.name), &user)?;
-        records.insert(binding.clone(), user.name.clone());
-        set_mapped_groups(records, before, &user.name, &matched);
-        // Without any mapping to a role, administrators assign roles by hand.
-        if settings.mappings.iter().any(|mapping| mapping.role.is_some()) {
-            let role = matched.iter().filter_map(|mapping| mapping.role).max();
-            role.iter().for_each(|role| add_detail("role", format_args!("{role:?}")));
-            administrators::mark(records, &user.name, role);
-        }
-        Ok(if is_unmapped { Err(Barred::Unmapped) } else { Ok((user, is_new)) })
-    })
-    .await
-}
-
-fn set_mapped_groups(records: &mut Records, before: &Identities, user: &str, matched: &[&Mapping]) {
-    for group in before.groups_of(user).filter(|group| groups::is_mapped(&before.records, group, user)) {
-        records.remove(&groups::membership(group, user));
-    }
-    for group in matched.iter().filter_map(|mapping| mapping.group.as_deref()).take(GROUPS_PER_USER) {
-        let membership = groups::membership(group, user);
-        if groups::exists(records, group) && !records.contains_key(&membership) {
-            records.insert(membership, MAPPED.to_owned());
-        }
-    }
-}
-
-/// A valid user name that is close to the wanted one, and that nobody has or had.
-fn free_name(records: &Records, wanted: &str) -> String {
-    let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || ".@_-".contains(letter);
-    let stem: String =
-        wanted.trim().chars().take(56).map(|letter| if is_allowed(letter) { letter } else { '-' }).collect();
-    let stem = if stem.bytes().any(|byte| byte.is_ascii_alphanumeric()) {
-        stem.to_ascii_lowercase()
-    } else {
-        "user".to_owned()
-    };
-    let is_free = |name: &String| {
-        name != OWNER && !["user", "gone"].iter().any(|kind| records.contains_key(&format!("{kind}/{name}")))
-    };
-    std::iter::once(stem.clone())
-        .chain((2..).map(|number| format!("{stem}-{number}")))
-        .find(is_free)
-        .unwrap_or(stem)
 }

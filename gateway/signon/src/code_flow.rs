@@ -2,7 +2,7 @@
 
 use crate::{
     ProviderError,
-    tokens::{Discovery, Providers, client, discover, fetch, send},
+    tokens::{Discovery, Providers, client, fetch, send},
 };
 use async_recursion::async_recursion as boxed;
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
@@ -12,6 +12,7 @@ use reqwest::Url;
 use serde::Deserialize;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
+use std::sync::Arc;
 
 /// One sign-in. The browser keeps its secret in a cookie, so any gateway can finish it.
 pub struct Attempt {
@@ -42,8 +43,12 @@ impl Attempt {
     /// # Errors
     /// If the provider cannot be reached.
     #[boxed]
-    pub async fn authorization_url(&self, settings: &Oidc) -> Result<String, ProviderError> {
-        let endpoint = endpoints(settings).await?.authorization_endpoint;
+    pub async fn authorization_url(
+        &self,
+        settings: &Oidc,
+        providers: &Providers,
+    ) -> Result<String, ProviderError> {
+        let endpoint = endpoints(settings, providers).await?.authorization_endpoint.clone();
         let parameters = [
             ("response_type", "code"),
             ("client_id", &settings.client_id),
@@ -69,7 +74,7 @@ impl Attempt {
         providers: &Providers,
         code: &str,
     ) -> Result<Profile, ProviderError> {
-        let endpoints = endpoints(settings).await?;
+        let endpoints = endpoints(settings, providers).await?;
         let tokens = self.exchange(settings, &endpoints, code).await?;
         let claims: Value =
             providers.check(&settings.issuer, &[&settings.client_id], &tokens.id_token, true).await?;
@@ -81,9 +86,11 @@ impl Attempt {
         };
         let mut more = Value::Null;
         // Many providers put only the subject into the ID token.
-        let is_complete = [&settings.username_claim, &settings.groups_claim]
-            .iter()
-            .all(|name| claim(&claims, name).is_some());
+        let is_complete =
+            [settings.username_claim.as_str(), settings.groups_claim.as_str(), settings.identifying_claim()]
+                .iter()
+                .all(|name| claim(&claims, name).is_some())
+                && (settings.allowed_domains.is_empty() || claims.get("email_verified").is_some());
         if let Some(url) = endpoints.userinfo_endpoint.as_ref().filter(|_| !is_complete) {
             more = send(url, client(true)?.get(url).bearer_auth(&tokens.access_token)).await?;
             if more["sub"] != subject {
@@ -92,19 +99,7 @@ impl Attempt {
                 ));
             }
         }
-        let find = |name: &str| claim(&claims, name).or_else(|| claim(&more, name));
-        let text = |value: &Value| value.as_str().map(str::to_owned);
-        let groups = find(&settings.groups_claim)
-            .map(|value| value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice));
-        Ok(Profile {
-            external: External { issuer: settings.issuer.clone(), subject: subject.to_owned() },
-            name: [&*settings.username_claim, "email"]
-                .into_iter()
-                .find_map(|name| text(find(name)?))
-                .unwrap_or_else(|| subject.to_owned()),
-            display_name: find("name").and_then(text),
-            groups: groups.unwrap_or_default().iter().filter_map(text).collect(),
-        })
+        profile(settings, subject, &claims, &more)
     }
 
     async fn exchange(
@@ -147,11 +142,59 @@ impl Attempt {
 /// With what an administrator must fix.
 #[boxed]
 pub async fn test(settings: &Oidc) -> Result<(), ProviderError> {
-    fetch::<JwkSet>(&endpoints(settings).await?.jwks_uri, true).await.map(drop)
+    fetch::<JwkSet>(&endpoints(settings, &Providers::default()).await?.jwks_uri, true).await.map(drop)
 }
 
-async fn endpoints(settings: &Oidc) -> Result<Discovery, ProviderError> {
-    let found = discover(&settings.issuer, true).await?;
+/// The person whom an ID token's `claims` and the UserInfo response `more` describe.
+fn profile(settings: &Oidc, sub: &str, claims: &Value, more: &Value) -> Result<Profile, ProviderError> {
+    let find = |name: &str| claim(claims, name).or_else(|| claim(more, name));
+    let text =
+        |name: &str| find(name).and_then(Value::as_str).filter(|text| !text.is_empty()).map(str::to_owned);
+    let subject = match text(settings.identifying_claim()) {
+        Some(subject) => subject,
+        None if settings.subject_claim.is_empty() => sub.to_owned(),
+        None => {
+            return Err(ProviderError::Unavailable(format!(
+                "the provider sent no {} claim: correct subject_claim, or add the scope that it needs",
+                settings.subject_claim
+            )));
+        }
+    };
+    let groups: Option<Vec<String>> = match find(&settings.groups_claim) {
+        Some(value) => {
+            let values = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
+            Some(values.iter().filter_map(Value::as_str).map(str::to_owned).collect())
+        }
+        // Entra ID sends one of these markers in place of more than 200 groups.
+        None if claims["_claim_names"].get(&settings.groups_claim).is_some()
+            || (settings.groups_claim == "groups" && claims.get("hasgroups").is_some()) =>
+        {
+            None
+        }
+        None => Some(Vec::new()),
+    };
+    let is_verified = find("email_verified").map(|value| *value == true || *value == "true");
+    let domain = match settings.is_google() {
+        // A private Google account can have a verified address in any domain.
+        true => text("hd"),
+        false => text("email")
+            .filter(|_| is_verified == Some(true))
+            .and_then(|email| email.rsplit_once('@').map(|(_, domain)| domain.to_owned())),
+    };
+    let name = text(&settings.username_claim);
+    Ok(Profile {
+        former_subject: (subject != sub).then(|| sub.to_owned()),
+        external: External { issuer: settings.issuer.clone(), subject },
+        login: name.clone().filter(|_| settings.username_claim != "email" || is_verified != Some(false)),
+        name: name.or_else(|| text("email")).unwrap_or_else(|| sub.to_owned()),
+        domain,
+        display_name: text("name"),
+        groups,
+    })
+}
+
+async fn endpoints(settings: &Oidc, providers: &Providers) -> Result<Arc<Discovery>, ProviderError> {
+    let found = providers.discovery(&settings.issuer).await?;
     let urls = [&found.authorization_endpoint, &found.token_endpoint, &found.jwks_uri];
     let are_private = urls.into_iter().chain(&found.userinfo_endpoint).all(|url| is_private_channel(url));
     match are_private {
@@ -168,4 +211,39 @@ fn redirect_uri(settings: &Oidc) -> String {
 
 fn claim<'a>(claims: &'a Value, name: &str) -> Option<&'a Value> {
     claims.get(name).or_else(|| name.split('.').try_fold(claims, |inner, part| inner.get(part)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    fn read(issuer: &str, claims: &Value) -> Profile {
+        let settings =
+            Oidc { issuer: issuer.to_owned(), groups_claim: "groups".to_owned(), ..Oidc::default() };
+        profile(&settings, "s", claims, &Value::Null).expect("a profile")
+    }
+
+    #[test]
+    fn entra_users_are_identified_by_oid_and_an_overage_is_not_an_empty_list() {
+        let entra = "https://login.microsoftonline.com/tenant/v2.0";
+        let person = read(entra, &json!({"sub": "s", "oid": "o", "_claim_names": {"groups": "src1"}}));
+        assert_eq!((person.external.subject.as_str(), person.former_subject.as_deref()), ("o", Some("s")));
+        assert_eq!(person.groups, None);
+        let person = read("https://id.example.org", &json!({"sub": "s", "oid": "o"}));
+        assert_eq!((person.external.subject.as_str(), person.groups), ("s", Some(Vec::new())));
+    }
+
+    #[test]
+    fn only_a_verified_domain_counts() {
+        let (google, other) = ("https://accounts.google.com", "https://id.example.org");
+        for (issuer, claims, domain) in [
+            (google, json!({"hd": "example.org"}), Some("example.org")),
+            (google, json!({"email": "a@example.org", "email_verified": true}), None),
+            (other, json!({"email": "a@example.org", "email_verified": true}), Some("example.org")),
+            (other, json!({"email": "a@example.org"}), None),
+        ] {
+            assert_eq!(read(issuer, &claims).domain.as_deref(), domain, "{claims}");
+        }
+    }
 }

@@ -1,7 +1,8 @@
-//! Clients of identity providers: OpenID Connect and LDAP.
+//! Clients of identity providers: OpenID Connect and LDAP. Also the SCIM service that providers call.
 
 pub mod code_flow;
 pub mod ldap;
+pub mod scim;
 pub mod tokens;
 
 use thiserror::Error;

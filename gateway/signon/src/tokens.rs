@@ -19,11 +19,18 @@ const REMEMBERED: Duration = Duration::from_secs(10 * 60);
 /// How long they are at least, though a token names one that is not among them: strangers must not have them read all the time.
 const REMEMBERED_AT_LEAST: Duration = Duration::from_secs(10);
 
+/// How long the sign-in provider's endpoints, or a failure to read them, are cached. Anonymous requests do not each
+/// reach the provider, and browsers are soon no longer sent to one that is down.
+const DISCOVERY_CACHED: Duration = Duration::from_secs(5);
+
 /// How long a provider may take to answer.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// The largest answer that is taken from a provider.
 const ANSWER_BYTES_MAX: usize = 64 << 10;
+
+/// Characters of a provider's error text. An audit entry holds no more.
+const EXPLANATION_MAX: usize = 300;
 
 /// Providers whose keys are remembered.
 const PROVIDERS_MAX: NonZeroUsize = NonZeroUsize::new(256).expect("it is not zero");
@@ -95,6 +102,14 @@ pub fn claimed_issuer(token: &str) -> Option<String> {
 pub struct Providers {
     /// By URL, and whether it was trusted.
     known: Mutex<LruCache<(String, bool), Known>>,
+    /// Of the sign-in provider. The lock is held during a fetch.
+    discovery: Arc<tokio::sync::Mutex<Option<CachedDiscovery>>>,
+}
+
+struct CachedDiscovery {
+    issuer: String,
+    until: Instant,
+    result: Result<Arc<Discovery>, ProviderError>,
 }
 
 #[derive(Clone)]
@@ -107,7 +122,7 @@ struct Known {
 
 impl Default for Providers {
     fn default() -> Self {
-        Self { known: Mutex::new(LruCache::new(PROVIDERS_MAX)) }
+        Self { known: Mutex::new(LruCache::new(PROVIDERS_MAX)), discovery: Arc::default() }
     }
 }
 
@@ -150,6 +165,28 @@ impl Providers {
                 wrong(&token_problem(&error))
             }
         })
+    }
+
+    /// What the sign-in provider publishes about itself. One fetch runs at a time.
+    pub(crate) async fn discovery(&self, issuer: &str) -> Result<Arc<Discovery>, ProviderError> {
+        let mut cache = self.discovery.clone().lock_owned().await;
+        if let Some(cached) =
+            cache.as_ref().filter(|cached| cached.issuer == issuer && Instant::now() < cached.until)
+        {
+            return cached.result.clone();
+        }
+        let issuer = issuer.to_owned();
+        // In a task of its own, so that a client cannot cause another fetch by disconnecting.
+        let task = tokio::spawn(async move {
+            let result = discover(&issuer, true).await.map(Arc::new);
+            *cache = Some(CachedDiscovery {
+                issuer,
+                until: Instant::now() + DISCOVERY_CACHED,
+                result: result.clone(),
+            });
+            result
+        });
+        task.await.map_err(|error| ProviderError::Unavailable(error.to_string()))?
     }
 
     async fn keys(
@@ -236,11 +273,55 @@ pub(crate) async fn send<T: DeserializeOwned>(
     }
     if !response.status().is_success() {
         let problem: serde_json::Value = serde_json::from_slice(&bytes).unwrap_or_default();
-        return Err(failed(&format_args!(
-            "{} {}",
-            response.status(),
-            problem["error"].as_str().unwrap_or_default()
-        )));
+        let cause =
+            explanation(problem["error"].as_str().unwrap_or_default(), problem["error_description"].as_str());
+        return Err(failed(&format_args!("{} {cause}", response.status())));
     }
     serde_json::from_slice(&bytes).map_err(|_| failed(&"the response is not valid OpenID Connect JSON"))
+}
+
+/// The `error` and `error_description` of an OAuth error response (RFC 6749, 4.1.2.1 and 5.2), as one short line.
+pub fn explanation(error: &str, description: Option<&str>) -> String {
+    let text = description.map_or_else(|| error.to_owned(), |description| format!("{error}: {description}"));
+    text.chars().take(EXPLANATION_MAX).map(|letter| if letter.is_control() { ' ' } else { letter }).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::{
+        io::{BufRead, BufReader, Write},
+        net::TcpListener,
+        sync::atomic::{AtomicUsize, Ordering},
+    };
+
+    #[tokio::test]
+    async fn concurrent_requests_share_one_discovery_and_its_explanation() {
+        let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+        let issuer = format!("http://{}", listener.local_addr().expect("an address"));
+        let requests = Arc::new(AtomicUsize::new(0));
+        let counted = requests.clone();
+        std::thread::spawn(move || {
+            for stream in listener.incoming().map_while(Result::ok) {
+                BufReader::new(&stream)
+                    .lines()
+                    .map_while(Result::ok)
+                    .take_while(|line| !line.is_empty())
+                    .for_each(drop);
+                counted.fetch_add(1, Ordering::SeqCst);
+                let body = r#"{"error": "invalid_tenant", "error_description": "no such\ntenant"}"#;
+                let head = format!(
+                    "HTTP/1.1 400 Bad Request\r\ncontent-length: {}\r\nconnection: close",
+                    body.len()
+                );
+                write!(&stream, "{head}\r\n\r\n{body}").expect("a response");
+            }
+        });
+        let providers = Providers::default();
+        let (first, second) = tokio::join!(providers.discovery(&issuer), providers.discovery(&issuer));
+        for result in [first, second] {
+            assert!(result.is_err_and(|error| error.to_string().ends_with("invalid_tenant: no such tenant")));
+        }
+        assert_eq!(requests.load(Ordering::SeqCst), 1);
+    }
 }

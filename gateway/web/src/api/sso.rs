@@ -26,6 +26,8 @@ pub(super) struct Returned {
     #[serde(default)]
     state: String,
     code: Option<String>,
+    error: Option<String>,
+    error_description: Option<String>,
 }
 
 /// `Lax`, because the browser comes back from the provider's site.
@@ -63,7 +65,13 @@ pub(super) async fn callback(
     Query(returned): Query<Returned>,
 ) -> Response {
     let attempt = cookies(&headers, COOKIE).next();
-    let callback = Callback { attempt, state: &returned.state, code: returned.code.as_deref() };
+    let callback = Callback {
+        attempt,
+        state: &returned.state,
+        code: returned.code.as_deref(),
+        error: returned.error.as_deref(),
+        error_description: returned.error_description.as_deref(),
+    };
     match app.files.finish_sso(&callback, &browser_name(&headers), peer).await {
         Ok(secret) => {
             let cookies = [session_cookie(Some(&secret), peer), attempt_cookie(None, peer)];

@@ -25,18 +25,26 @@ struct Slapd {
 }
 
 fn certificate() -> (String, String) {
-    let made = rcgen::generate_simple_self_signed(["localhost".to_owned()]).expect("a certificate");
+    self_signed(rcgen::IsCa::NoCa)
+}
+
+fn self_signed(is_ca: rcgen::IsCa) -> (String, String) {
+    let mut parameters = rcgen::CertificateParams::new(["localhost".to_owned()]).expect("a host name");
+    parameters.is_ca = is_ca;
+    let key = rcgen::KeyPair::generate().expect("a key");
+    let made = parameters.self_signed(&key).expect("a certificate");
     let pem = |tag: &str, der: &[u8]| pem::encode(&pem::Pem::new(tag, der));
-    (pem("CERTIFICATE", made.cert.der()), pem("PRIVATE KEY", &made.signing_key.serialize_der()))
+    (pem("CERTIFICATE", made.der()), pem("PRIVATE KEY", &key.serialize_der()))
 }
 
 impl Slapd {
-    /// With the users dana, erin and admin. dana and erin are in the group `designers`.
-    fn start() -> Self {
+    /// With the users dana, erin and admin. dana and erin are in the group `designers`, and erin is in the POSIX group `Sales, North`.
+    fn start((certificate, key): (String, String)) -> Self {
         let dir = tempfile::tempdir().expect("a temporary directory");
-        let (path, (certificate, key)) = (dir.path().display(), certificate());
+        let path = dir.path().display();
         let config = format!(
-            "include /etc/ldap/schema/core.schema\nmoduleload back_mdb\n\
+            "include /etc/ldap/schema/core.schema\ninclude /etc/ldap/schema/cosine.schema\n\
+             include /etc/ldap/schema/nis.schema\nmoduleload back_mdb\n\
              TLSCertificateFile {path}/cert.pem\nTLSCertificateKeyFile {path}/key.pem\nsecurity tls=1\n\
              allow bind_anon_dn\ndatabase mdb\nsuffix {BASE}\ndirectory {path}\n"
         );
@@ -50,6 +58,9 @@ impl Slapd {
         }
         entries += &format!(
             "dn: cn=designers,{BASE}\nobjectClass: groupOfNames\nmember: uid=dana,{BASE}\nmember: uid=erin,{BASE}\n"
+        );
+        entries += &format!(
+            "\ndn: cn=Sales\\, North,{BASE}\nobjectClass: posixGroup\ncn: Sales, North\ngidNumber: 500\nmemberUid: erin\n"
         );
         for (name, text) in
             [("cert.pem", &certificate), ("key.pem", &key), ("slapd.conf", &config), ("entries", &entries)]
@@ -90,7 +101,7 @@ fn settings(url: &str, ca: &str, mappings: Value) -> Value {
 
 #[test]
 fn directory_users_sign_in_and_get_their_groups() {
-    let (world, slapd) = (World::new(), Slapd::start());
+    let (world, slapd) = (World::new(), Slapd::start(certificate()));
     let (admin, alice, stranger) =
         (Web::administrator(&world), Web::alice(&world), Web::stranger(world.web()));
     let sign_in = |user: &str, password: &str| {
@@ -143,4 +154,74 @@ fn directory_users_sign_in_and_get_their_groups() {
     assert!(refused(sign_in("erin", DIRECTORY_PASSWORD), 503).contains("directory"));
     ok(sign_in("admin", PASSWORD));
     assert!(!world.server.as_ref().unwrap().log().contains(DIRECTORY_PASSWORD));
+}
+
+#[test]
+fn a_check_of_the_directory_removes_leavers_and_a_fault_removes_nobody() {
+    // As `openssl req -x509` makes it.
+    let authority = || self_signed(rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained));
+    let (world, slapd) = (World::new(), Slapd::start(authority()));
+    let (admin, stranger) = (Web::administrator(&world), Web::stranger(world.web()));
+    let sign_in = |user: &str, password: &str| {
+        stranger.json("POST", "/session", json!({ "user": user, "password": password }))
+    };
+    let mappings = json!([
+        { "external": format!("cn=designers,{BASE}") },
+        { "external": format!("cn=Sales\\, North,{BASE}"), "role": "read_only" },
+    ]);
+    let mut good = settings(&slapd.ldaps, &slapd.certificate, mappings);
+    good["require_mapping"] = json!(true);
+    good["ldap"]["check_minutes"] = json!(0);
+    let with = |field: &str, value: &str| {
+        let mut changed = good.clone();
+        changed["ldap"][field] = json!(value);
+        changed
+    };
+    let check = |settings: Value| {
+        ok(admin.admin("PUT", "/sign-on", settings));
+        admin.admin("POST", "/sign-on/check", json!({}))
+    };
+    for (settings, cause) in
+        [(with("id_attribute", "objectGUID"), "objectGUID"), (with("ca", &authority().0), "certificate")]
+    {
+        let tested = ok(admin.admin("POST", "/sign-on/test", settings));
+        assert!(tested["ldap_error"].to_string().contains(cause), "{tested}");
+    }
+    ok(admin.admin("PUT", "/sign-on", good.clone()));
+    let [dana, erin] =
+        ["dana", "erin"].map(|user| stranger.with_cookie_of(sign_in(user, DIRECTORY_PASSWORD)));
+    assert_eq!(ok(erin.get("/session", &[]))["user"]["role"], "read_only");
+    erin.put("erin", "kept.txt", b"kept");
+    let program = erin.program("erin");
+    let statuses = || [&dana, &erin, &program].map(|web| web.get("/spaces", &[]).status);
+
+    assert!(
+        refused(check(with("base_dn", &format!("cn=designers,{BASE}"))), 503).contains("nobody was removed")
+    );
+    assert!(refused(check(with("bind_password", "wrong")), 503).contains("nobody was removed"));
+    for wrong in [with("user_filter", "(&(uid={user})(uid=admin))"), with("group_base_dn", "")] {
+        assert_eq!(ok(check(wrong))["held_back"], json!(["dana", "erin"]));
+    }
+    assert_eq!(
+        ok(check(good.clone())),
+        json!({ "checked": 2, "removed": [], "updated": [], "held_back": [] })
+    );
+    assert_eq!(statuses(), [200; 3]);
+
+    let mut demoted = good.clone();
+    demoted["mappings"][1]["external"] = json!(format!("cn=others,{BASE}"));
+    assert_eq!(ok(check(demoted))["updated"], json!(["erin"]));
+    assert_eq!(ok(erin.get("/session", &[]))["user"]["role"], Value::Null);
+    assert_eq!(ok(check(with("user_filter", "(&(uid={user})(!(uid=erin)))")))["removed"], json!(["erin"]));
+    assert_eq!(statuses(), [200, 401, 401]);
+    assert!(ok(admin.admin("GET", "/audit", Value::Null)).to_string().contains("sso.remove"));
+
+    ok(admin.admin("PUT", "/sign-on", good.clone()));
+    assert_eq!(stranger.with_cookie_of(sign_in("erin", DIRECTORY_PASSWORD)).names("erin", ""), ["kept.txt"]);
+    assert_eq!(statuses(), [200, 401, 401], "ended credentials do not come back");
+
+    for _ in 0..10 {
+        refused(sign_in("dana", "wrong"), 401);
+    }
+    refused(sign_in("\u{ff44}ana", DIRECTORY_PASSWORD), 429);
 }

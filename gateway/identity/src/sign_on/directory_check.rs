@@ -1,0 +1,167 @@
+//! Applies what a check of the LDAP directory has found.
+
+use super::{
+    LDAP, RECORD,
+    status::{self, Removal, Status},
+};
+use crate::{Identities, IdentityError, Records, change::change_indexed, revocation::require_version};
+use holdfast_meta_raft_machine::{cluster_version::CREDENTIAL_REVOCATION, records::AuditClass};
+use holdfast_meta_raft_server::{
+    Meta,
+    audit_log::{Action, outside_action},
+};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+/// Names in each list of a report, so that it stays small.
+const NAMES_MAX: usize = 1000;
+
+/// What the directory says about a user.
+#[derive(Clone)]
+pub enum Finding {
+    Gone,
+    Disabled,
+    /// The DNs of the user's groups.
+    Groups(Vec<String>),
+}
+
+/// The result of a check. Each list has at most 1,000 names.
+#[derive(Default, Serialize, ToSchema)]
+pub struct DirectoryCheck {
+    pub checked: usize,
+    /// Users who have lost their credentials.
+    pub removed: Vec<String>,
+    /// Users whose groups or role have changed.
+    pub updated: Vec<String>,
+    /// Users who were left unchanged, because so many losses suggest wrong settings. `force` applies them.
+    pub held_back: Vec<String>,
+}
+
+/// The names and subjects of the directory's users, without those who are removed already.
+pub fn users(identities: &Identities) -> Vec<(String, String)> {
+    let all = identities.users_after(None).filter(|user| status::removal(identities, &user.name).is_none());
+    all.filter_map(|user| {
+        let external = user.external.as_ref().filter(|external| external.issuer == LDAP)?;
+        Some((user.name.clone(), external.subject.clone()))
+    })
+    .collect()
+}
+
+/// The users whose findings look like a fault of the directory: most users have vanished, or most have lost all mapped groups.
+pub(super) fn implausible<'a>(identities: &Identities, findings: &'a [(String, Finding)]) -> Vec<&'a str> {
+    let (mut gone, mut ungrouped, mut grouped) = (Vec::new(), Vec::new(), 0);
+    for (user, finding) in findings {
+        match finding {
+            Finding::Gone => gone.push(user.as_str()),
+            Finding::Disabled => {}
+            Finding::Groups(groups) => {
+                if identities.sign_on.require_mapping
+                    || !Status::of(&identities.records, user).known_groups(identities, user).is_empty()
+                {
+                    grouped += 1;
+                    if status::matching(&identities.sign_on, LDAP, groups.iter().cloned()).is_empty() {
+                        ungrouped.push(user.as_str());
+                    }
+                }
+            }
+        }
+    }
+    let suspects = [(gone, findings.len()), (ungrouped, grouped)].into_iter();
+    suspects
+        .filter(|(users, of)| users.len() > 1 && users.len() * 2 > *of)
+        .flat_map(|(users, _)| users)
+        .collect()
+}
+
+/// Returns whether the user is removed.
+pub(super) fn follow(
+    records: &mut Records,
+    before: &Identities,
+    user: &str,
+    finding: &Finding,
+    now_ms: u64,
+) -> Result<bool, IdentityError> {
+    let reason = match finding {
+        Finding::Gone => Removal::Gone,
+        Finding::Disabled => Removal::Disabled,
+        Finding::Groups(groups) => {
+            let matched = status::matching(&before.sign_on, LDAP, groups.iter().cloned());
+            if !matched.is_empty() || !before.sign_on.require_mapping {
+                status::assign(records, before, user, &matched);
+                if changes_anything(records, before) {
+                    let groups = Some(status::names_of(matched));
+                    Status { groups, ..Status::of(records, user) }.store(records, user)?;
+                }
+                return Ok(false);
+            }
+            Removal::Unmapped
+        }
+    };
+    status::remove(records, before, user, reason, now_ms).map(|()| true)
+}
+
+fn changes_anything(records: &Records, before: &Identities) -> bool {
+    records.clone().take_touched().iter().any(|name| records.get(name) != before.records.get(name))
+}
+
+/// A check that has read the directory.
+pub struct Findings<'a> {
+    /// The identities from before the directory was read, and the time then.
+    pub identities: &'a Identities,
+    pub started_ms: u64,
+    pub users: Vec<(String, Finding)>,
+}
+
+/// Applies the findings, each as an audited change by `actor`. Implausible losses are applied only with `force`.
+///
+/// # Errors
+/// If the metadata service fails, the cluster is being upgraded, or the settings have changed since the check began.
+pub async fn apply(
+    meta: &Meta,
+    findings: &Findings<'_>,
+    force: bool,
+    actor: &str,
+    now_ms: u64,
+) -> Result<DirectoryCheck, IdentityError> {
+    require_version(meta, CREDENTIAL_REVOCATION).await?;
+    let checked = findings.identities;
+    let mut held_back = if force { Vec::new() } else { implausible(checked, &findings.users) };
+    held_back.sort_unstable();
+    let mut report = DirectoryCheck { checked: findings.users.len(), ..DirectoryCheck::default() };
+    for (user, finding) in &findings.users {
+        if held_back.binary_search(&user.as_str()).is_ok() {
+            report.held_back.push(user.clone());
+            continue;
+        }
+        // Most users need no change, and so no request to the metadata.
+        let mut trial = checked.records.clone();
+        let is_removal = outside_action(async { follow(&mut trial, checked, user, finding, now_ms) }).await?;
+        if !changes_anything(&trial, checked) {
+            continue;
+        }
+        let change = change_indexed(meta, |records, before| {
+            if records.get(RECORD) != checked.records.get(RECORD) {
+                return Err(IdentityError::Busy(
+                    "the sign-on settings changed during the check: run it again",
+                ));
+            }
+            // A sign-in since then has read the directory later than this check.
+            let is_current = before.users.contains_key(user.as_str())
+                && Status::of(records, user).signed_in_ms <= findings.started_ms;
+            if is_current {
+                follow(records, before, user, finding, now_ms)?;
+            }
+            Ok(is_current)
+        });
+        let name = if is_removal { "sso.remove" } else { "sso.update" };
+        let action = Action::new(AuditClass::Admin, actor, "directory", name).with("user", user);
+        if meta.audited(action, change, ToString::to_string).await?? {
+            let names = if is_removal { &mut report.removed } else { &mut report.updated };
+            names.push(user.clone());
+        }
+    }
+    for names in [&mut report.removed, &mut report.updated, &mut report.held_back] {
+        names.truncate(NAMES_MAX);
+    }
+    Ok(report)
+}

@@ -1,0 +1,172 @@
+//! Sign-ins, removals and lapses, applied to identities in memory.
+
+use super::{
+    Barred, External, LDAP, Profile, RECORD,
+    directory_check::{Finding, implausible},
+    provision::sign_in,
+    scim::{self, UserFields},
+    status,
+};
+use crate::{Identities, Records};
+use serde_json::{Value, json};
+
+const ISSUER: &str = "https://id.example.org";
+const DAY_MS: u64 = 24 * 60 * 60 * 1000;
+
+fn put(identities: &mut Identities, name: &str, record: &Value) {
+    identities.apply(vec![(name.to_owned(), Some(record.to_string()))]);
+}
+
+fn configured(settings: &Value) -> Identities {
+    let mut identities = Identities::default();
+    put(&mut identities, RECORD, settings);
+    identities
+}
+
+fn staff_only() -> Identities {
+    configured(
+        &json!({"oidc": {"issuer": ISSUER}, "mappings": [{"external": "staff"}], "require_mapping": true}),
+    )
+}
+
+fn commit<T>(identities: &mut Identities, edit: impl FnOnce(&mut Records, &Identities) -> T) -> T {
+    let mut records = identities.records.clone();
+    let result = edit(&mut records, identities);
+    identities.records = records;
+    identities.apply(Vec::new());
+    result
+}
+
+fn person(issuer: &str, subject: &str, name: &str) -> Profile {
+    Profile {
+        external: External { issuer: issuer.to_owned(), subject: subject.to_owned() },
+        former_subject: None,
+        name: name.to_owned(),
+        login: Some(name.to_owned()),
+        domain: None,
+        display_name: None,
+        groups: Some(vec!["staff".to_owned()]),
+    }
+}
+
+fn enter(identities: &mut Identities, profile: &Profile, now_ms: u64) -> Result<String, Barred> {
+    let result = commit(identities, |records, before| sign_in(records, before, profile, now_ms, true));
+    result.expect("no failure").map(|(user, _)| user.name)
+}
+
+fn give_key(identities: &mut Identities, user: &str) {
+    put(identities, &format!("key/{user}"), &json!({"user": user, "secret": "s", "created_ms": 0}));
+}
+
+#[test]
+fn an_unmapped_sign_in_ends_credentials_and_a_group_overage_changes_nothing() {
+    let (mut identities, ann) = (staff_only(), || person(ISSUER, "1", "ann"));
+    enter(&mut identities, &ann(), 1).expect("admitted");
+    give_key(&mut identities, "ann");
+    assert_eq!(enter(&mut identities, &Profile { groups: None, ..ann() }, 2), Err(Barred::GroupsUnknown));
+    assert_eq!((identities.keys_of("ann").len(), status::suspension(&identities, "ann", 2)), (1, None));
+    assert_eq!(
+        enter(&mut identities, &Profile { groups: Some(Vec::new()), ..ann() }, 3),
+        Err(Barred::Unmapped)
+    );
+    assert!(status::suspension(&identities, "ann", 3).is_some());
+    enter(&mut identities, &ann(), 4).expect("admitted again");
+    assert_eq!((identities.keys_of("ann").len(), status::suspension(&identities, "ann", 4)), (0, None));
+}
+
+#[test]
+fn credentials_lapse_from_the_upgrade_on_and_a_sign_in_restores_them() {
+    let (mut identities, ann) = (staff_only(), person(ISSUER, "1", "ann"));
+    commit(&mut identities, |records, before| sign_in(records, before, &ann, 0, false))
+        .expect("no failure")
+        .expect("admitted");
+    give_key(&mut identities, "ann");
+    assert_eq!(status::lapses_at(&identities, "ann"), None);
+    put(&mut identities, status::LAPSE_START, &json!(500 * DAY_MS));
+    let has_lapsed = |day: u64| status::suspension(&identities, "ann", day * DAY_MS).is_some();
+    assert_eq!([529, 530].map(has_lapsed), [false, true]);
+    assert!(identities.principal("ann").is_none(), "those days are long past");
+    enter(&mut identities, &ann, holdfast_gateway_common::clock::unix_ms()).expect("admitted");
+    assert!(identities.principal("ann").is_some());
+    assert_eq!(identities.keys_of("ann").len(), 1);
+}
+
+#[test]
+fn a_stable_subject_claim_keeps_users_when_the_client_id_changes() {
+    let mut identities = staff_only();
+    enter(&mut identities, &person(ISSUER, "sub-1", "ann"), 1).expect("admitted");
+    for sub in ["sub-1", "sub-2"] {
+        let profile = Profile { former_subject: Some(sub.to_owned()), ..person(ISSUER, "oid", "ann") };
+        assert_eq!(enter(&mut identities, &profile, 2).as_deref(), Ok("ann"));
+    }
+}
+
+#[test]
+fn google_accounts_need_an_allowed_domain() {
+    let google = "https://accounts.google.com";
+    for (allowed, domain, expected) in [
+        (json!([]), None, Some(Barred::NoDomainSet)),
+        (json!(["example.org"]), None, Some(Barred::WrongDomain)),
+        (json!(["example.org"]), Some("example.com"), Some(Barred::WrongDomain)),
+        (json!(["example.org"]), Some("Example.org"), None),
+        (json!(["*"]), None, None),
+    ] {
+        let mut identities = configured(&json!({"oidc": {"issuer": google, "allowed_domains": allowed}}));
+        let profile = Profile { domain: domain.map(str::to_owned), ..person(google, "1", "ann") };
+        assert_eq!(enter(&mut identities, &profile, 1).err(), expected, "{allowed} {domain:?}");
+    }
+}
+
+#[test]
+fn scim_users_are_matched_with_sign_ins_and_never_with_another_person() {
+    let mut identities = staff_only();
+    put(
+        &mut identities,
+        "user/root",
+        &json!({"name": "root", "account": "1", "display_name": "", "created_ms": 0}),
+    );
+    enter(&mut identities, &person(ISSUER, "early", "early"), 1).expect("admitted");
+    enter(&mut identities, &person(ISSUER, "leaver", "reused"), 1).expect("admitted");
+    for (user_name, external_id, subject, login, expected) in [
+        ("Ann@example.org", None, "a", "ann@example.org", "ann@example.org"),
+        ("bob", Some("b"), "b", "robert", "bob"),
+        ("root", None, "r", "root", "root-2"),
+        ("early", None, "early", "early", "early"),
+        ("reused", None, "newcomer", "reused", "reused-2"),
+    ] {
+        let external_id = external_id.map(str::to_owned);
+        let fields = UserFields {
+            user_name: user_name.to_owned(),
+            external_id,
+            active: true,
+            ..UserFields::default()
+        };
+        let created = commit(&mut identities, |records, before| scim::insert(records, before, &fields, 2))
+            .expect("a user");
+        assert_eq!(enter(&mut identities, &person(ISSUER, subject, login), 3).as_deref(), Ok(expected));
+        assert_eq!(scim::manager_of(&identities.records, expected).map(|user| user.id), Some(created.id));
+    }
+    assert_eq!(enter(&mut identities, &person(ISSUER, "impostor", "bob"), 4).as_deref(), Ok("bob-2"));
+    assert!(
+        ["root", "bob-2", "reused"].iter().all(|name| scim::manager_of(&identities.records, name).is_none())
+    );
+}
+
+#[test]
+fn a_directory_that_loses_most_users_or_groups_is_not_believed() {
+    let (mut identities, names) = (staff_only(), ["a", "b", "c"]);
+    for name in names {
+        enter(&mut identities, &person(LDAP, name, name), 1).expect("admitted");
+    }
+    let (staff, none) = (|| Finding::Groups(vec!["staff".to_owned()]), || Finding::Groups(Vec::new()));
+    for (found, held_back) in [
+        ([Finding::Gone, staff(), staff()], 0),
+        ([Finding::Gone, Finding::Gone, Finding::Gone], 3),
+        ([none(), staff(), staff()], 0),
+        ([none(), none(), none()], 3),
+        ([Finding::Disabled, Finding::Disabled, Finding::Disabled], 0),
+    ] {
+        let findings: Vec<(String, Finding)> = names.map(str::to_owned).into_iter().zip(found).collect();
+        assert_eq!(implausible(&identities, &findings).len(), held_back);
+    }
+}
