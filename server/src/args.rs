@@ -6,6 +6,7 @@ mod examples;
 mod health;
 mod migrate;
 mod server;
+mod sharing;
 mod tools;
 mod users;
 
@@ -14,6 +15,7 @@ pub use audit::AuditCommand;
 pub use health::{HealthCommand, MaintenanceCommand, ObjectCommand, PageArgs};
 pub use migrate::MigrateArgs;
 pub use server::{ServerOptions, command_line, parse, subcommand, with_server_options_last};
+pub use sharing::{LinkCommand, ShareArgs, ShareCommand};
 pub use tools::ToolCommand;
 pub use users::{
     ConsoleRole, KeyCommand, KmsCommand, KmsKeyCommand, PolicyCommand, RemoteCommand, UserCommand,
@@ -182,6 +184,18 @@ pub enum OperatorCommand {
     /// List and create storage pools
     #[command(subcommand, after_help = examples::POOL)]
     Pool(PoolCommand),
+    /// List, adopt and remove the shares of all users
+    #[command(
+        subcommand,
+        after_help = "Examples:\n  holdfast share list --issuer ann\n  holdfast share adopt drawings bob plans/"
+    )]
+    Share(ShareCommand),
+    /// List and remove public links, and set the rules for them
+    #[command(
+        subcommand,
+        after_help = "Examples:\n  holdfast link list --creator ann\n  holdfast link policy --require-password true --max-lifetime 30d"
+    )]
+    Link(LinkCommand),
     /// Inspect placement groups
     #[command(subcommand)]
     Pg(PgCommand),

@@ -4,6 +4,7 @@ mod apply;
 mod audit;
 mod health;
 pub mod migrate;
+mod sharing;
 mod show;
 pub mod users;
 
@@ -60,6 +61,8 @@ impl Connection {
             OperatorCommand::Pool(command) => self.pool(command).await,
             OperatorCommand::Pg(PgCommand::List) => self.list("/v1/groups", &GROUPS).await,
             OperatorCommand::Pg(PgCommand::Show { group }) => self.group(group).await,
+            OperatorCommand::Share(command) => self.share_command(command).await,
+            OperatorCommand::Link(command) => self.link_command(command).await,
             OperatorCommand::Job(command) => self.job(command).await,
             OperatorCommand::Scrub(ScrubCommand::Start) => self.change(Method::POST, "/v1/scrub", &()).await,
             OperatorCommand::Meta(command) => self.member(command).await,

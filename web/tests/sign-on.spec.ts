@@ -105,6 +105,16 @@ test('single sign-on maps a claim to a group, and an outage locks no administrat
 
     await test.step('the provider is down', async () => {
       provider.stop();
+      // The gateway caches the provider's endpoints for five seconds.
+      await expect
+        .poll(
+          async () => {
+            const response = await stranger.request.get(`${server.url}/api/v1/sso/start`, { maxRedirects: 0 });
+            return response.headers().location;
+          },
+          { timeout: 15_000 },
+        )
+        .toContain('sso_error=unavailable');
       await button(stranger, SSO_BUTTON).click();
       await expect(stranger.getByRole('alert')).toContainText('provider cannot be reached');
       await checkScreen(stranger, 'sso-down');

@@ -59,6 +59,7 @@ pub use delete::Deleted;
 pub use external_login::{Callback, SsoError};
 pub use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, author::Author, properties::Properties};
 pub use holdfast_gateway_identity::administrators::AdminRole;
+pub use holdfast_gateway_identity::iam_admin::{IamEntry, IamKind};
 pub use holdfast_gateway_identity::link_policy::{LinkPolicy, LinkPolicyChange};
 pub use link::{CreatedLink, LinkInfo, LinkKind, NewLink};
 pub use link_policy::LinkPolicies;
@@ -161,7 +162,11 @@ impl Files {
         let is_paired = |device: &String| identities.device_name(&caller.user, device, unix_ms()).is_some();
         match identities.principal(&caller.user).filter(|_| caller.device.as_ref().is_none_or(is_paired)) {
             Some(principal) => Ok(Who::User(principal)),
-            None => fail(ErrorKind::Unauthenticated, "this device was revoked, or its user disabled"),
+            None => fail(
+                ErrorKind::Unauthenticated,
+                holdfast_gateway_identity::sign_on::status::suspension(&identities, &caller.user, unix_ms())
+                    .unwrap_or("this device was revoked, or its user disabled"),
+            ),
         }
     }
 }

@@ -203,7 +203,7 @@ impl Identities {
             return self
                 .users
                 .get(holder)
-                .filter(|known| !known.user.disabled)
+                .filter(|known| !known.user.disabled && !sign_on::status::is_suspended(self, &known.user))
                 .map(|known| known.principal.clone());
         };
         let account = self.accounts.get(account).filter(|account| self.is_enabled(&account.canonical))?;
@@ -286,7 +286,7 @@ impl Identities {
     /// Whether the owner with this canonical id is the system's owner, an enabled user, or a group.
     pub fn is_enabled(&self, canonical: &str) -> bool {
         match self.users.get(canonical) {
-            Some(known) => !known.user.disabled,
+            Some(known) => !known.user.disabled && !sign_on::status::is_suspended(self, &known.user),
             None => canonical.is_empty() || self.is_subject(canonical),
         }
     }

@@ -29,6 +29,7 @@ mod identities;
 pub mod invitations;
 pub mod keyring;
 pub mod kms;
+pub mod link_policy;
 pub mod logins;
 mod principal;
 mod records;

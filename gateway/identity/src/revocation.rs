@@ -107,7 +107,7 @@ struct Issued {
 /// Removes the unused password links, the pairing codes and the download links of an issuer. Access keys that were made
 /// for other users belong to those users, and stay.
 pub(crate) fn remove_issued(records: &mut Records, issuer: &str) {
-    for prefix in [download_keys::PREFIX, "code/", "invitation/"] {
+    for prefix in [download_keys::PREFIX, sign_on::scim_tokens::PREFIX, "code/", "invitation/"] {
         let is_issued = |text: &str| {
             serde_json::from_str::<Issued>(text).is_ok_and(|record| record.issuer.as_deref() == Some(issuer))
         };

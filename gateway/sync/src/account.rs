@@ -176,6 +176,13 @@ impl Session {
         let identities = self.door.gateway().identities.directory.now();
         let known = identities.devices.get(&asked.device);
         let good = known.is_some_and(|(user, device)| *user == asked.user && device.has(&asked.secret));
+        let suspension =
+            holdfast_gateway_identity::sign_on::status::suspension(&identities, &asked.user, unix_ms());
+        if let Some(reason) = suspension.filter(|_| good) {
+            let action = self.login_action(&asked.user, "sync.connect").with("device", &asked.device);
+            self.door.meta().audit_failed_login(action, self.address, reason).await;
+            refuse(Code::NotSignedIn, reason)?;
+        }
         if !good || identities.principal(&asked.user).is_none() {
             let action = self.login_action(&asked.user, "sync.connect").with("device", &asked.device);
             let error = "the device is unknown or revoked, or its user is disabled";

@@ -24,6 +24,7 @@ mod people;
 pub(crate) mod problem;
 mod recording;
 mod remotes;
+mod shares;
 mod sign_on;
 mod users;
 
@@ -266,6 +267,7 @@ fn routes() -> OpenApiRouter<Admin> {
         .merge(history::routes())
         .merge(kms::routes())
         .merge(links::routes())
+        .merge(shares::routes())
         .merge(objects::routes())
         .merge(operations::routes())
         .merge(people::routes())

@@ -27,6 +27,7 @@ pub mod people;
 pub mod pools;
 pub mod recorder;
 pub mod remotes;
+pub mod shares;
 pub mod sign_on;
 pub mod tokens;
 pub mod users;

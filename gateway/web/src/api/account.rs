@@ -43,6 +43,9 @@ struct Account {
     sync_address: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     sync_fingerprint: Option<String>,
+    /// For users of OpenID Connect: devices, keys and app passwords lapse at this time, unless the user signs in again.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    credentials_lapse_ms: Option<u64>,
 }
 
 /// Show the quota, and the addresses for S3 and sync
@@ -67,6 +70,7 @@ async fn get_account(
         s3_url,
         sync_address,
         sync_fingerprint,
+        credentials_lapse_ms: user.files.credentials_lapse_ms(&user.caller.user),
     }))
 }
 

@@ -12,6 +12,7 @@ mod history;
 mod listing;
 mod model;
 mod openapi;
+mod scim;
 mod session;
 mod sharing;
 mod spaces;
@@ -81,5 +82,6 @@ pub(crate) fn router(app: &App) -> Router<App> {
     Router::new()
         .nest(PREFIX, routes)
         .route("/api/admin/{*rest}", console)
+        .route("/scim/v2/{*rest}", any(scim::answer))
         .route("/api/{*rest}", any(unknown))
 }

@@ -4,4 +4,5 @@ mod access;
 mod apply;
 mod buckets;
 mod routes;
+mod shares;
 mod support;

@@ -84,6 +84,7 @@ fn every_route_refuses_who_has_no_right() {
         "/account/credentials/{id} id": credentials[0], "/files path": "plans", "/zip path": "plans",
         "/rewind path": "plans", "/files/folder path": "plans/new", "/uploads path": "plans/new.txt",
         "/files/undelete paths": ["plans/gone.txt"],
+        "/account/iam/{kind} kind": "users", "disabled": true,
         "at_ms": ok(alice.get("/versions", &[("space", "docs"), ("path", "plans/a.png")]))[1]["modified_ms"],
     }));
     let document = ok(alice.get("/openapi.json", &[]));
@@ -98,6 +99,7 @@ fn every_route_refuses_who_has_no_right() {
         // Signing out comes last, and a viewer's event stream would never end.
         let mut all = routes(&document);
         all.sort_by_key(|(method, route)| method == "DELETE" && route == "/session");
+        all.sort_by_key(|(_, route)| route == "/account/sign-out-everywhere");
         all.retain(|(_, route)| route != "/events" || web.headers != viewer.headers);
         // A viewer may decline the share, which the other routes still need.
         all.retain(|(_, route)| route != "/shares/decline" || web.headers != viewer.headers);
@@ -128,6 +130,8 @@ fn every_route_refuses_who_has_no_right() {
         "POST /account/pairing-code",
         "GET /account/keys",
         "POST /account/keys",
+        "GET /account/iam/{kind}",
+        "POST /account/sign-out-everywhere",
         "GET /account/two-step",
         "POST /account/two-step/confirm",
         "GET /groups",

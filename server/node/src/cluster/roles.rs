@@ -120,6 +120,7 @@ pub async fn run(
     let admin_address = admin.as_ref().and_then(|listener| listener.local_addr().ok());
     member::serve_admin_api(&mut running, admin);
     member::complete_formation(&mut running);
+    member::follow_providers(&mut running);
     let assembled = tokio::select! {
         () = &mut stopping => return Ok(()),
         result = host.assemble() => result?,

@@ -100,6 +100,14 @@ pub(super) fn serve_admin_api(running: &mut Running, listener: Option<TcpListene
     }
 }
 
+/// The leader checks the LDAP directory for users who have left.
+pub(super) fn follow_providers(running: &mut Running) {
+    if let Some(node) = &running.node {
+        let meta = holdfast_meta_raft_server::Meta::Remote(running.host.remote.clone());
+        running.duties.spawn(holdfast_server_admin::sign_on::follow_providers(meta, node.handle()).map(Ok));
+    }
+}
+
 /// With a cluster secret, the leader creates the pool once all hosts have joined.
 pub(super) fn complete_formation(running: &mut Running) {
     let host = &running.host;
