@@ -7,6 +7,7 @@ use crate::{
     groups, iam,
     kms::KmsKey,
     logins::{Login, LoginKind},
+    rate_limits::RateLimit,
     read_policy,
     records::{Map, entries},
     revocation::{PASSWORD_SESSIONS, is_cut_off},
@@ -48,6 +49,8 @@ pub struct Identities {
     /// `None` until the root key is first rotated.
     pub(crate) root_keys: Option<Vec<RootKey>>,
     pub sign_on: Arc<SignOn>,
+    /// Limits on requests and bandwidth, by `KIND/NAME`.
+    pub rate_limits: Map<RateLimit>,
 }
 
 #[derive(Deserialize)]
@@ -121,6 +124,10 @@ impl Identities {
             "code" => {
                 let code = self.parsed(name);
                 set(&mut self.codes, rest, code);
+            }
+            "limit" => {
+                let limit = self.parsed(name);
+                set(&mut self.rate_limits, rest, limit);
             }
             "kms" => {
                 let key = self.parsed(name).map(Arc::new);

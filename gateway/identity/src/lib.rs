@@ -32,6 +32,7 @@ pub mod kms;
 pub mod link_policy;
 pub mod logins;
 mod principal;
+pub mod rate_limits;
 mod records;
 pub mod revocation;
 pub mod root_key;

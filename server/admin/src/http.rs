@@ -16,6 +16,7 @@ mod groups;
 mod health;
 mod history;
 mod kms;
+mod limits;
 mod links;
 pub mod local;
 mod objects;
@@ -266,6 +267,7 @@ fn routes() -> OpenApiRouter<Admin> {
         .merge(health::routes())
         .merge(history::routes())
         .merge(kms::routes())
+        .merge(limits::routes())
         .merge(links::routes())
         .merge(shares::routes())
         .merge(objects::routes())

@@ -19,6 +19,7 @@ pub mod hosts;
 pub mod http;
 pub mod import;
 pub mod kms;
+pub mod limits;
 pub mod links;
 pub mod objects;
 mod orders;
