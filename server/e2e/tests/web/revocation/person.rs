@@ -1,0 +1,50 @@
+//! The user to whom an event happens: an administrator with a space, and with a share from a colleague.
+
+use super::{
+    events::Event,
+    site::{FIRST, LIBRARY, Site, text},
+};
+use crate::client::{Web, ok};
+use holdfast_e2e::devices::PASSWORD;
+use serde_json::json;
+
+pub struct Person {
+    pub name: String,
+    /// The space on which credentials are tried. It is the person's own, except for [`Event::RemovedFromTeam`].
+    pub space: String,
+    /// The SCIM resource of a user of the provider.
+    pub scim_path: Option<String>,
+}
+
+impl Person {
+    pub fn new(site: &Site, name: &str, event: Event) -> Self {
+        let mut person = Self { name: name.to_owned(), space: name.to_owned(), scim_path: None };
+        if event == Event::RemovedAtProvider {
+            let user = json!({ "userName": name, "externalId": name, "active": true }).to_string();
+            let id = text(&ok(site.scim.raw("POST", "/scim/v2/Users", user.as_bytes()))["id"]);
+            person.scim_path = Some(format!("/scim/v2/Users/{id}"));
+        } else {
+            site.manage("POST", "/users", json!({ "name": name, "password": PASSWORD, "space": true }));
+        }
+        if event == Event::RemovedFromTeam {
+            person.space = "team-files".to_owned();
+            site.manage("POST", "/user-groups", json!({ "name": "team" }));
+            site.manage("POST", "/user-groups/team/add-member", json!({ "user": name }));
+            site.manage("POST", "/buckets", json!({ "name": person.space, "owner": "group:team" }));
+        }
+        site.manage("PATCH", &format!("/users/{name}"), json!({ "role": "administrator" }));
+        let share = json!({ "space": LIBRARY, "path": "", "user": name, "role": "viewer" });
+        ok(site.colleague.json("PUT", "/shares", share));
+        person
+    }
+
+    /// A new browser session, unless the sign-in is refused.
+    pub fn sign_in(&self, site: &Site) -> Option<Web> {
+        let stranger = Web::stranger(&site.gateways[FIRST].web);
+        if self.scim_path.is_some() {
+            return site.provider.sign_in(&stranger.address, &self.name);
+        }
+        let response = stranger.json("POST", "/session", json!({ "user": self.name, "password": PASSWORD }));
+        response.headers.contains_key("set-cookie").then(|| stranger.with_cookie_of(response))
+    }
+}
