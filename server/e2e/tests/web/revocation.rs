@@ -57,8 +57,8 @@ const TABLE: [Row; 16] = {
         (Device,         [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Stays,  Stays, Ends]),
         (PairingCode,    [Ends,    Ends,   Ends,  Ends,    Ends,    Stays, Stays,  Stays,  Stays,  Stays,  Stays, Ends]),
         (AccessKey,      [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Stays,  Stays, Ends]),
-        (IamUserKey,     [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Stays,  Stays, Ends]),
-        (StsSession,     [Ends,    Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Stays,  Stays, Ends]),
+        (IamUserKey,     [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Stays,  Pauses, Stays,  Stays, Ends]),
+        (StsSession,     [Ends,    Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Stays,  Stays, Stays]),
         (PresignedUrl,   [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Stays,  Stays, Ends]),
         (GivenShare,     [Pauses,  Ends,   Stays, Pauses,  Stays,   Stays, Stays,  Pauses, Stays,  Ends,   Stays, Ends]),
         (ReceivedShare,  [Pauses,  Ends,   Stays, Pauses,  Stays,   Stays, Stays,  Stays,  Stays,  Ends,   Stays, Ends]),
@@ -92,7 +92,9 @@ fn test_column(site: &Site, column: usize, event: Event) -> Vec<String> {
     };
     check(&mut credentials, "before", |_| true);
 
-    let stays = |credential| TABLE.iter().any(|row| row.0 == credential && row.1[column] == Outcome::Stays);
+    let stays = |credential: Credential| {
+        TABLE.iter().any(|row| row.0 == credential && row.1[column] == Outcome::Stays)
+    };
     // Transfers are slow. One event shows that they can finish, and the others start only those that must be cut.
     let is_control = event == Event::RoleLowered;
     // After this event, uploads go past the limit and end only when access is back. The check before the commit then

@@ -27,6 +27,7 @@ pub enum Credential {
     Device,
     PairingCode,
     AccessKey,
+    /// Tried on the person's own space, because IAM users are not members of teams.
     IamUserKey,
     /// From `GetSessionToken`, with the access key.
     StsSession,
@@ -83,6 +84,7 @@ impl<'a> Credentials<'a> {
         let copy = json!({ "space": LIBRARY, "from": "files", "to_space": space, "to": "files" });
         ok(session.json("POST", "/files/copy", copy));
         session.put(space, "inbox/readme", b"text");
+        session.put(name, "private", b"text");
         let share = json!({ "space": space, "path": "", "user": "colleague", "role": "viewer" });
         ok(session.json("PUT", "/shares", share));
         let [link, upload_link] = [("files", "download"), ("inbox", "upload")].map(|(path, kind)| {
@@ -164,7 +166,7 @@ impl<'a> Credentials<'a> {
                 return Ok(true);
             }
             Credential::AccessKey => self.key.get(s3, &file),
-            Credential::IamUserKey => self.iam_key.get(s3, &file),
+            Credential::IamUserKey => self.iam_key.get(s3, &format!("/{}/private", person.name)),
             Credential::StsSession => self.sts_session.get(s3, &file),
             Credential::PresignedUrl => {
                 site.s3_visitor(gateway).raw("GET", &self.presigned_urls[gateway], b"")
