@@ -1,9 +1,9 @@
 //! Changes to the tree of a space: new files, moves, deletions and properties. A batch applies whole or not at all.
 
-use crate::{Operation, Properties, Space, fail};
+use crate::{Operation, PendingEvents, Properties, Space, fail};
 use holdfast_core::ids::{NodeId, VersionId};
 use holdfast_gateway_bucket::{
-    ErrorKind, Result,
+    ErrorKind, GatewayError, Result,
     encryption::Encryption,
     write::{NewVersion, Writer},
 };
@@ -160,8 +160,25 @@ impl Space {
         Command::ChangeTree { bucket: self.bucket.bucket.id, owner: self.auth.writer(), changes }
     }
 
+    /// Runs a command, and logs `events` if it is applied.
+    pub(crate) async fn run_logged(&self, events: PendingEvents, command: Command) -> Result<Outcome> {
+        let outcome = self.gateway().engine.run(command).await.map_err(GatewayError::from);
+        events.settle(&outcome);
+        outcome
+    }
+
     async fn run_batch(&self, command: Command) -> Result<Vec<Changed>> {
-        let Outcome::Changed(changed) = self.gateway().engine.run(command).await? else {
+        self.run_batch_as(self.pending_events(&command), command).await
+    }
+
+    /// [`change_all`](Self::change_all) for changes that restore files or folders.
+    pub(crate) async fn restore_changes(&self, changes: Vec<TreeChange>) -> Result<Vec<Changed>> {
+        let command = self.tree_command(changes.into_iter().map(Guarded::from).collect());
+        self.run_batch_as(self.pending_events(&command).restoring(), command).await
+    }
+
+    async fn run_batch_as(&self, events: PendingEvents, command: Command) -> Result<Vec<Changed>> {
+        let Outcome::Changed(changed) = self.run_logged(events, command).await? else {
             return Err(MetaError::Unreachable("unexpected response to a file change".to_owned()).into());
         };
         Ok(changed)

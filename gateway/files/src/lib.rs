@@ -15,6 +15,8 @@ mod custom_properties;
 mod delete;
 mod expiring;
 mod external_login;
+mod file_events;
+mod file_log;
 mod file_share;
 mod heads;
 mod history;
@@ -57,10 +59,12 @@ pub use content::no_such_file;
 pub use custom_properties::CustomProperties;
 pub use delete::Deleted;
 pub use external_login::{Callback, SsoError};
+pub use file_events::PendingEvents;
 pub use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, author::Author, properties::Properties};
 pub use holdfast_gateway_identity::administrators::AdminRole;
 pub use holdfast_gateway_identity::iam_admin::{IamEntry, IamKind};
 pub use holdfast_gateway_identity::link_policy::{LinkPolicy, LinkPolicyChange};
+pub use holdfast_meta_raft_machine::records::Via;
 pub use link::{CreatedLink, LinkInfo, LinkKind, NewLink};
 pub use link_policy::LinkPolicies;
 pub use link_visit::LinkVisit;
@@ -105,6 +109,8 @@ pub struct Caller {
     /// The id of the sync device, browser session or app password that the user calls with. Revoking it ends the caller's access.
     pub device: Option<String>,
     pub peer: Peer,
+    /// The front end, as the file log names it.
+    pub via: Via,
 }
 
 /// The file service of one gateway. Cheap to clone.
@@ -115,6 +121,7 @@ struct Inner {
     gateway: Gateway,
     public_url: String,
     heads: Arc<Heads>,
+    log: file_log::FileLog,
     password_hashes: Arc<Semaphore>,
     name_restores: Seats<String>,
     /// Login attempts in progress, by client address.
@@ -129,6 +136,7 @@ impl Files {
         Self(Arc::new(Inner {
             heads: Arc::new(Heads::new(gateway.meta().clone())),
             gateway,
+            log: file_log::FileLog::default(),
             public_url,
             password_hashes: Arc::new(Semaphore::new(PASSWORD_HASHES_AT_ONCE)),
             name_restores: Seats::new(NAME_RESTORES_PER_USER),

@@ -74,7 +74,7 @@ pub(crate) fn link_id(secret: &[u8; 16]) -> [u8; 32] {
     *blake3::hash(secret).as_bytes()
 }
 
-fn name_of(id: &[u8; 32]) -> String {
+pub(crate) fn name_of(id: &[u8; 32]) -> String {
     hex::encode(id)[..NAME_DIGITS].to_owned()
 }
 

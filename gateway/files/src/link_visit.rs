@@ -1,7 +1,8 @@
 //! What the holder of a public link can do. A link has the permissions of the user who created it.
 
 use crate::{
-    ArchiveItem, Caller, Files, LinkKind, OpenFile, Operation, Space, fail, link::link_id, read::Reauthorize,
+    ArchiveItem, Caller, Files, LinkKind, OpenFile, Operation, Space, fail, file_events::Recorder,
+    link::link_id, read::Reauthorize,
 };
 use futures::{FutureExt, stream::BoxStream};
 use holdfast_core::ids::BucketId;
@@ -42,7 +43,7 @@ pub struct LinkVisit {
 /// The link through which a [`Space`] is used.
 #[derive(Clone)]
 pub(crate) struct LinkAccess {
-    id: [u8; 32],
+    pub(crate) id: [u8; 32],
     /// The key of the link's directory.
     directory: Vec<u8>,
     at_ms: u64,
@@ -141,7 +142,8 @@ impl LinkVisit {
         if self.kind != kind || !self.is_directory() {
             return fail(ErrorKind::Denied, "this link does not allow that action");
         }
-        let creator = Caller { user: self.link.creator.clone(), device: None, peer: self.peer };
+        let creator =
+            Caller { user: self.link.creator.clone(), device: None, peer: self.peer, via: crate::Via::Link };
         let space = self.files.open(&creator, &self.bucket.bucket.name).await?;
         let link = LinkAccess { id: self.id, directory: self.link.path.clone(), at_ms: self.at_ms };
         link.check(&space).await?;
@@ -194,10 +196,11 @@ impl LinkVisit {
             let state = state.clone();
             async move { state.0.reauthorize(&state.1, &state.2).await }.boxed()
         });
-        let (bucket, seal) = (self.bucket.bucket.id, opened.map(|opened| opened.seal));
+        let seal = opened.map(|opened| opened.seal);
+        let recorder = Recorder::of_link(&self.files, &self.bucket, &self.link.creator, &self.id, self.peer);
         Ok(OpenFile::authorized(
-            gateway,
-            bucket,
+            recorder,
+            self.to_key(path),
             file.version,
             &file.extra,
             seal,

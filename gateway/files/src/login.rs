@@ -168,9 +168,13 @@ impl Files {
     pub(crate) fn cached_login(&self, kind: LoginKind, secret: &str, peer: Peer) -> Option<Caller> {
         let identities = self.gateway().identities.directory.now();
         let login = identities.logins.get(&logins::id_of(secret));
+        let via = match kind {
+            LoginKind::Browser => crate::Via::Web,
+            LoginKind::AppPassword => crate::Via::WebDav,
+        };
         let login = login.filter(|login| login.kind == kind && login.has(secret));
         let caller =
-            login.map(|login| Caller { user: login.user.clone(), device: Some(login.id.clone()), peer });
+            login.map(|login| Caller { user: login.user.clone(), device: Some(login.id.clone()), peer, via });
         caller.filter(|caller| self.cached_identity(caller).is_ok())
     }
 

@@ -230,7 +230,8 @@ impl Space {
 
     /// Applies authorized changes atomically, and returns the result of the first.
     pub(crate) async fn commit_guarded(&self, changes: Vec<Guarded>) -> Result<Changed> {
-        first_change(self.gateway().engine.run(self.batch(changes).await?).await?)
+        let command = self.batch(changes).await?;
+        first_change(self.run_logged(self.pending_events(&command), command).await?)
     }
 
     /// The key of a valid path other than the root.

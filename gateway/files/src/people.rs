@@ -80,7 +80,7 @@ impl Files {
             return fail(ErrorKind::Denied, text);
         }
         let new = self.new_user(new).await?;
-        let caller = Caller { user: new.name.clone(), device: None, peer };
+        let caller = Caller { user: new.name.clone(), device: None, peer, via: crate::Via::Web };
         let create = administrators::create_first(self.gateway().meta(), token, &new);
         let user = self.audited(&caller, "web.setup", &[], create).await?;
         create_first_space(self.gateway().meta(), &user.name).await;
@@ -101,8 +101,10 @@ impl Files {
                 "this link has been used or has expired: ask your administrator for a new one",
             );
         };
-        let (hash, caller) =
-            (self.hash_password(password).await?, Caller { user: user.to_owned(), device: None, peer });
+        let (hash, caller) = (
+            self.hash_password(password).await?,
+            Caller { user: user.to_owned(), device: None, peer, via: crate::Via::Web },
+        );
         let accept = invitations::accept(self.gateway().meta(), token, &hash, unix_ms());
         self.audited(&caller, "web.invitation", &[], accept).await?;
         Ok(caller.user)

@@ -1,19 +1,18 @@
 //! Streams the plain bytes of a file.
 
-use crate::{Operation, Properties, Space, no_such_file, paths::Node};
+use crate::{Operation, Properties, Space, file_events::Recorder, no_such_file, paths::Node};
 use bytes::Bytes;
 use futures::{
     FutureExt, StreamExt, TryStreamExt,
     stream::{self, BoxStream},
 };
-use holdfast_core::ids::{BucketId, VersionId};
+use holdfast_core::ids::VersionId;
 use holdfast_gateway_bucket::{
-    ErrorKind, Gateway, GatewayError, Result,
+    ErrorKind, GatewayError, Result,
     recheck::{Authorization, Recheck},
 };
 use holdfast_gateway_common::seal::Seal;
-use holdfast_gateway_pipeline::Engine;
-use holdfast_meta_raft_machine::records::{Extra, FILE, Version};
+use holdfast_meta_raft_machine::records::{Extra, FILE, FileAction, Version};
 use std::{ops::Range, sync::Arc};
 
 /// Authorizes a running download again.
@@ -25,8 +24,8 @@ pub type ByteStream = BoxStream<'static, Result<Bytes>>;
 pub struct OpenFile {
     pub version: Version,
     pub properties: Properties,
-    engine: Engine,
-    bucket: BucketId,
+    recorder: Recorder,
+    key: Vec<u8>,
     seal: Option<Seal>,
     recheck: Recheck,
     reauthorize: Reauthorize,
@@ -35,8 +34,8 @@ pub struct OpenFile {
 impl OpenFile {
     /// An authorized version, with its decryption key.
     pub(crate) fn authorized(
-        gateway: &Gateway,
-        bucket: BucketId,
+        recorder: Recorder,
+        key: Vec<u8>,
         version: Version,
         extra: &Extra,
         seal: Option<Seal>,
@@ -44,7 +43,7 @@ impl OpenFile {
         reauthorize: Reauthorize,
     ) -> Self {
         let properties = Properties::parse(extra.documents.get(FILE).map(String::as_str));
-        Self { version, properties, engine: gateway.engine.clone(), bucket, seal, recheck, reauthorize }
+        Self { version, properties, recorder, key, seal, recheck, reauthorize }
     }
 
     /// The modification time that the file's writer gave, or else when the server stored it.
@@ -52,16 +51,18 @@ impl OpenFile {
         self.properties.mtime_ns.map_or(self.version.modified_ms as i64, |ns| ns.div_euclid(1_000_000))
     }
 
-    /// The verified bytes of `range`, as far as it is inside the file.
+    /// The verified bytes of `range`, as far as it is inside the file. The read is logged.
     ///
     /// # Errors
     /// If the first bytes cannot be read. Later failures, and the loss of access, end the stream with an error.
     pub async fn read(&self, range: Range<u64>) -> Result<ByteStream> {
+        self.recorder.read(FileAction::Read, &self.key, self.version.id);
         let end = range.end.min(self.version.bytes);
         if range.start >= end {
             return Ok(stream::empty().boxed());
         }
-        let content = self.engine.content(self.bucket, &self.version, range.start..end, self.seal.clone());
+        let (engine, bucket) = (&self.recorder.files.gateway().engine, self.recorder.bucket.bucket.id);
+        let content = engine.content(bucket, &self.version, range.start..end, self.seal.clone());
         let content = content.await?.map_err(GatewayError::from).boxed();
         let reauthorize = self.reauthorize.clone();
         Ok(self.recheck.guard(content, move || reauthorize()).boxed())
@@ -112,8 +113,8 @@ impl Space {
             let state = state.clone();
             async move { state.0.reauthorize(operation, &state.1, Some(&state.2)).await }.boxed()
         });
-        let (bucket, recheck) = (self.bucket.bucket.id, self.recheck.clone());
-        Ok(OpenFile::authorized(self.gateway(), bucket, version, &download.2, seal, recheck, reauthorize))
+        let (key, recheck) = (self.to_key(&download.1), self.recheck.clone());
+        Ok(OpenFile::authorized(self.recorder(), key, version, &download.2, seal, recheck, reauthorize))
     }
 
     /// The key that decrypts a version, if it is encrypted.

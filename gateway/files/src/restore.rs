@@ -18,7 +18,7 @@ use holdfast_meta_raft_machine::{
     ask::{LookedUp, Object, VersionsOf},
     command::{Changed, Command, Demand, NewContent, NewObject, Precondition, TreeChange},
     list::VersionShown,
-    records::{Content, ENCRYPTION, ENDED_IN, Extra, STORAGE_CLASS, VersionName, Versioning},
+    records::{Content, ENCRYPTION, ENDED_IN, Extra, FileAction, STORAGE_CLASS, VersionName, Versioning},
 };
 use holdfast_proto::sync::REPLACED_MARK;
 
@@ -139,7 +139,7 @@ impl Space {
     /// Brings one file back. Where its owner may store no more, the delete marker is taken away instead, if the very version that
     /// is wanted is under it: that takes no more room.
     async fn bring_back(&self, back: &Back) -> Result<Vec<Changed>> {
-        let done = self.change_all(vec![back.change.clone()]).await;
+        let done = self.restore_changes(vec![back.change.clone()]).await;
         if done.as_ref().is_err_and(|error| error.kind() == ErrorKind::Quota)
             && let Some(id) = back.deleted
             && let Some(marker) = self.marker_over(&back.path, id).await?
@@ -153,7 +153,7 @@ impl Space {
                 owner: self.auth.writer(),
                 demand: Demand::None,
             };
-            self.gateway().engine.run(command).await?;
+            self.run_logged(self.pending_event(FileAction::Restore, &back.path), command).await?;
             return Ok(Vec::new());
         }
         done
@@ -307,7 +307,7 @@ impl Space {
     /// Brings files back: together, or one by one where something is in the way of one. The paths of those that stay as they are.
     async fn bring_all_back(&self, some: &[Back]) -> Result<Vec<Vec<u8>>> {
         let all = some.iter().map(|back| back.change.clone()).collect();
-        match self.change_all(all).await {
+        match self.restore_changes(all).await {
             Err(error) if matches!(error.kind(), ErrorKind::Conflict | ErrorKind::Quota) => {}
             done => return done.map(|_| Vec::new()),
         }

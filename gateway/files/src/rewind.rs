@@ -182,7 +182,7 @@ impl Space {
             }
             judged => judged?,
         }
-        match self.change_all(vec![change]).await {
+        match self.restore_changes(vec![change]).await {
             Ok(_) => Ok(true),
             Err(error)
                 if matches!(error.rejection(), Some(Rejection::Overtaken { .. } | Rejection::BadKey)) =>

@@ -19,7 +19,7 @@ use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_meta_raft_machine::{
     ask::{LookedUp, Object},
     command::{Guarded, NewContent, NewObject, Rejection, TreeChange, Within},
-    records::{CONTENT, Content, Extra, FILE, PLAIN_CHUNK, Version},
+    records::{CONTENT, Content, Extra, FILE, FileAction, PLAIN_CHUNK, Version},
 };
 use std::mem::take;
 
@@ -233,6 +233,7 @@ impl Transfer<'_> {
     }
 
     async fn copy_file(&self, key: &[u8], file: &Object, destination: &Destination) -> Result<()> {
+        self.source.recorder().read(FileAction::Copy, key, file.version.id);
         let original = self.source.for_copy(key, (file.version.clone(), file.extra.clone()));
         let replaced = destination.replaced_file()?;
         let (put, _) = self.target.copy_of(self.source, original, &destination.key, replaced).await?;
@@ -273,6 +274,7 @@ impl Transfer<'_> {
                     }
                     Step::File(key, of) => {
                         let original = source.for_copy(key, source.readable_version(key, *of).await?);
+                        source.recorder().read(FileAction::Copy, key, of.1);
                         target.copy_of(&source, original, &new_key(key), None).await?
                     }
                 };

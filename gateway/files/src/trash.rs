@@ -1,12 +1,12 @@
 //! What was deleted from a space, and giving its room back.
 
-use crate::{Operation, Space, fail};
+use crate::{Operation, Space, fail, file_events::event};
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_meta_raft_machine::{
     ask::HeaderNow,
-    command::{Command, Demand, Precondition, Rejection, Request},
+    command::{Command, Demand, Outcome, Precondition, Rejection, Request},
     list::VersionShown,
-    records::VersionName,
+    records::{FileAction, VersionName},
 };
 
 /// Versions that one call removes, at least, where there are so many.
@@ -123,11 +123,23 @@ impl Space {
                 demand,
             })
         };
+        let keys: Vec<Vec<u8>> = removals.iter().map(|(version, _)| version.key.clone()).collect();
+        // One entry for a file, however many versions it has.
+        let purges = |mut keys: Vec<&Vec<u8>>| {
+            keys.dedup();
+            Vec::from_iter(keys.into_iter().map(|key| event(FileAction::Purge, key)))
+        };
         let requests: Vec<Request> = removals.into_iter().map(remove).collect();
         if requests.is_empty() {
             return Ok(());
         }
-        for outcome in self.meta().submit(requests).await? {
+        let unconfirmed = self.recorder().pending(purges(keys.iter().collect()));
+        let outcomes = self.meta().submit(requests).await?;
+        unconfirmed.discard();
+        let removed =
+            keys.iter().zip(&outcomes).filter(|(_, outcome)| !matches!(outcome, Outcome::Rejected(_)));
+        self.recorder().record(purges(removed.map(|(key, _)| key).collect()));
+        for outcome in outcomes {
             match outcome.accepted() {
                 Ok(_) => emptied.removed += 1,
                 // It is locked, or came back meanwhile.

@@ -25,7 +25,7 @@ use holdfast_gateway_pipeline::{
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, Object},
     command::{Changed, Command, NewContent, NewObject},
-    records::{Attributes, ENCRYPTION, Etag, Extra, FILE, Versioning},
+    records::{Attributes, ENCRYPTION, Etag, Extra, FILE, FileAction, Versioning},
 };
 use std::sync::OnceLock;
 
@@ -119,7 +119,9 @@ impl Space {
         // The first attempt also registers the content, which further attempts then refer to.
         let registered = OnceLock::<NewContent>::new();
         let command = |content| pending.command(&space, registered.get_or_init(|| content).clone());
+        let events = space.pending_event(FileAction::Write, &pending.destination.key);
         let outcome = engine.commit(ingested, command).await.map_err(GatewayError::from);
+        events.settle(&outcome);
         match (outcome, registered.get()) {
             (Ok(outcome), _) => Ok(pending.placed(first_change(outcome)?)),
             (Err(error), Some(content)) if lost_race(&error) => {
@@ -185,8 +187,8 @@ impl Space {
         for _ in 0..ATTEMPTS {
             let destination = self.destination(path, placement, false).await?;
             let pending = self.prepare_file(file, destination, placement).await?;
-            let outcome = self.gateway().engine.run(pending.command(self, content.clone())).await;
-            match outcome.map_err(GatewayError::from) {
+            let command = pending.command(self, content.clone());
+            match self.run_logged(self.pending_events(&command), command).await {
                 Err(error) if lost_race(&error) => {}
                 outcome => return Ok(pending.placed(first_change(outcome?)?)),
             }

@@ -2,7 +2,7 @@
 
 pub use holdfast_gateway_s3_wire::xml::{malformed, plain_xml};
 
-use super::{S3Door, access::scene, cors::METHODS, error};
+use super::{S3Door, access::scene, audit::set_document, cors::METHODS, error};
 use holdfast_gateway_bucket::{BucketView, policy, xml::from_xml};
 use holdfast_meta_raft_machine::command::Command;
 use hyper::{StatusCode, header::HeaderName};
@@ -96,7 +96,7 @@ pub async fn put_bucket_policy(
     if bucket.block.block_public_policy && parsed.is_public() {
         return Err(error::denied());
     }
-    set(door, bucket, "policy", Some(text)).await?;
+    set_document(door, &scene, "policy", Some(text)).await?;
     Ok(S3Response::new(PutBucketPolicyOutput::default()))
 }
 
@@ -119,7 +119,7 @@ macro_rules! deletions {
                 let scene = scene(&request)?;
                 let bucket = scene.bucket()?;
                 if bucket.config.documents.contains_key($document) {
-                    set(door, bucket, $document, None).await?;
+                    set_document(door, &scene, $document, None).await?;
                 }
                 Ok(S3Response::new($output::default()))
             }
@@ -226,7 +226,7 @@ pub async fn put_public_access_block(
         return Err(s3_error!(InvalidRequest, "Must specify at least one configuration."));
     }
     let text = to_xml(config)?;
-    set(door, scene.bucket()?, "public-access-block", Some(text)).await?;
+    set_document(door, &scene, "public-access-block", Some(text)).await?;
     Ok(S3Response::new(PutPublicAccessBlockOutput::default()))
 }
 
@@ -272,7 +272,7 @@ pub async fn put_bucket_ownership_controls(
             "Bucket cannot have ACLs set with ObjectOwnership's BucketOwnerEnforced setting",
         ));
     }
-    set(door, bucket, "ownership", Some(text)).await?;
+    set_document(door, &scene, "ownership", Some(text)).await?;
     Ok(S3Response::new(PutBucketOwnershipControlsOutput::default()))
 }
 

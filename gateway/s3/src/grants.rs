@@ -3,7 +3,7 @@
 use super::{
     S3Door,
     access::scene,
-    documents::set,
+    audit::{self, set_document},
     error::{self, Detailed},
     extras::lists_unsupported,
 };
@@ -82,7 +82,7 @@ pub async fn put_bucket_acl(
     let owner = &bucket.config.owner;
     let acl = wanted(door, &request.headers, request.input.access_control_policy, owner, Of::Bucket)?;
     check(bucket, &acl)?;
-    set(door, bucket, ACL, Some(acl.to_text().map_err(crate::error::gateway)?)).await?;
+    set_document(door, &scene, ACL, Some(acl.to_text().map_err(crate::error::gateway)?)).await?;
     Ok(S3Response::new(PutBucketAclOutput::default()))
 }
 
@@ -123,5 +123,10 @@ pub async fn put_object_acl(
         Ok(VersionChange::Document(ACL.to_owned(), Some(acl.to_text().map_err(crate::error::gateway)?)))
     });
     set.await?;
+    let mut action = audit::action(&scene, "PutObjectAcl")?.with("key", &input.key);
+    if let Some(canned) = request.headers.get("x-amz-acl").and_then(|value| value.to_str().ok()) {
+        action = action.with("acl", canned);
+    }
+    door.meta().audit_bulk_action(action).await;
     Ok(S3Response::new(PutObjectAclOutput::default()))
 }

@@ -246,7 +246,7 @@ impl Session {
         let is_gone = |outcome: &Result<Outcome, Rejection>| {
             matches!(outcome, Err(Rejection::SegmentGone | Rejection::ChunkGone(_)))
         };
-        let mut tries = 0;
+        let (events, mut tries) = (at.pending_events(command), 0);
         let outcome = loop {
             let mut requests: Vec<Request> =
                 segments.iter().flat_map(|segment| segment.register(shelf.domain)).collect();
@@ -263,6 +263,11 @@ impl Session {
             tokio::time::sleep(Duration::from_millis(50) * tries).await;
             tries += 1;
         };
+        if outcome.is_ok() {
+            events.confirm();
+        } else {
+            events.discard();
+        }
         if is_gone(&outcome) {
             sent.forget();
         }

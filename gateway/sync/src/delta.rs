@@ -32,7 +32,7 @@ const SIGNATURES_MAX: usize = 1024;
 impl Session {
     pub(super) async fn read_signatures(&self, stream: &mut Stream, asked: ReadSignatures) -> Answer {
         let at = self.at(&asked.space).await?;
-        let (version, extra) = at.version(&asked.path, asked.of.map(version_ref)).await?;
+        let (version, extra) = at.version_to_read(&asked.path, asked.of.map(version_ref)).await?;
         let seal = at.cipher_of(&extra).await?;
         if asked.ranges.len() > SIGNATURES_MAX {
             refuse(Code::Malformed, "the request has too many byte ranges")?;
@@ -81,7 +81,7 @@ impl Session {
 
     /// The bytes of a chunk that was sent as a delta.
     pub(super) async fn patched(&self, at: &At, delta: Bytes, base: Piece) -> Result<Bytes, Refused> {
-        let (version, extra) = at.version(&base.path, base.of.map(version_ref)).await?;
+        let (version, extra) = at.version_to_read(&base.path, base.of.map(version_ref)).await?;
         let seal = at.cipher_of(&extra).await?;
         let old = self.piece(at, &version, base.range.unwrap_or_default(), seal).await?;
         let most = DEVICE_CHUNKER.max();

@@ -27,7 +27,7 @@ const UNTAKEN_AFTER: Duration = Duration::from_secs(1);
 impl Session {
     pub(super) async fn read_manifest(&self, stream: &mut Stream, asked: ReadManifest) -> Answer {
         let at = self.at(&asked.space).await?;
-        let (version, extra) = at.version(&asked.path, asked.of.map(version_ref)).await?;
+        let (version, extra) = at.version_to_read(&asked.path, asked.of.map(version_ref)).await?;
         let mut refs: Vec<ChunkRef> = Vec::new();
         let file = describe_version(&version, &extra);
         let (mut first, mut node) = (Some(file), Some(version.node.0));
@@ -64,7 +64,7 @@ impl Session {
     pub(super) async fn fetch(&self, stream: &mut Stream, asked: Fetch) -> Answer {
         let _one = self.one_of_few()?;
         let at = self.at(&asked.space).await?;
-        let (version, extra) = at.version(&asked.path, asked.of.map(version_ref)).await?;
+        let (version, extra) = at.version_to_read(&asked.path, asked.of.map(version_ref)).await?;
         let seal = at.cipher_of(&extra).await?;
         if asked.ranges.len() > RANGES_MAX {
             refuse(Code::Malformed, "the request has too many byte ranges")?;

@@ -3,7 +3,10 @@
 
 use holdfast_gateway_bucket::{BucketView, auth::requester, logging::Target};
 use holdfast_gateway_identity::Who;
-use holdfast_meta_raft_machine::ask::LookedUp;
+use holdfast_meta_raft_machine::{
+    ask::LookedUp,
+    records::{FileAction, FileBatch, FileEvent, FileOrigin, Via},
+};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use std::{
     collections::BTreeMap,
@@ -198,10 +201,41 @@ fn operation(line: &Line<'_>) -> String {
     format!("{door}.{}.{part}{read}", if line.copies { "COPY" } else { line.method })
 }
 
+fn time_text(time: OffsetDateTime) -> String {
+    let format = parse_borrowed::<2>("[day]/[month repr:short]/[year]:[hour]:[minute]:[second] +0000");
+    format.ok().and_then(|format| time.format(&format).ok()).unwrap_or_default()
+}
+
+/// The line for an entry of the file log. It has the same fields as a request's line.
+fn file_line(owner: &str, origin: &FileOrigin, event: &FileEvent, time: OffsetDateTime) -> String {
+    let key = |key: &[u8]| field(&String::from_utf8_lossy(key), KEY);
+    let verb = match event.action {
+        FileAction::Read => "GET",
+        FileAction::Write => "PUT",
+        FileAction::Copy
+        | FileAction::Move
+        | FileAction::Delete
+        | FileAction::Restore
+        | FileAction::Purge => event.action.name(),
+    };
+    let operation = format!("{}.{verb}.OBJECT", origin.via.name()).to_ascii_uppercase();
+    let owner = if owner.is_empty() { "-" } else { owner };
+    let requester = if origin.via == Via::Link { "-" } else { origin.user.as_str() };
+    let request = event
+        .to
+        .as_ref()
+        .map_or_else(|| "-".to_owned(), |to| format!("MOVE /{}/{} -", origin.bucket, key(to)));
+    let status = if event.confirmed { "200" } else { "-" };
+    let agent = quoted(format!("{} {}", origin.credential, origin.credential_name).trim());
+    let (bucket, time, source, key) = (&origin.bucket, time_text(time), &origin.source, key(&event.key));
+    format!(
+        "{owner} {bucket} [{time}] {source} {requester} - {operation} {key} \"{request}\" {status} - - - - - \"-\" {agent} - - - - - - - - -\n"
+    )
+}
+
 impl Line<'_> {
     fn text(&self, now: OffsetDateTime) -> String {
-        let format = parse_borrowed::<2>("[day]/[month repr:short]/[year]:[hour]:[minute]:[second] +0000");
-        let time = format.ok().and_then(|format| now.format(&format).ok()).unwrap_or_default();
+        let time = time_text(now);
         let dash = |text: Option<&str>| text.filter(|text| !text.is_empty()).unwrap_or("-").to_owned();
         // What is said of a request stands in its own line.
         let of_request =
@@ -264,10 +298,23 @@ impl AccessLog {
 
     pub fn note(&self, target: &Target, line: &Line<'_>) {
         let now = OffsetDateTime::now_utc();
-        let text = line.text(now);
+        self.push(target, now, &line.text(now), line.is_one_of_many);
+    }
+
+    /// Adds entries of the file log, if their bucket has an access log.
+    pub fn note_file_access(&self, bucket: &BucketView, batch: &FileBatch) {
+        let Some(target) = &bucket.logging else { return };
+        for event in &batch.events {
+            let time = OffsetDateTime::from_unix_timestamp((event.time_ms / 1000) as i64)
+                .unwrap_or(OffsetDateTime::UNIX_EPOCH);
+            self.push(target, time, &file_line(&bucket.config.owner, &batch.origin, event, time), true);
+        }
+    }
+
+    fn push(&self, target: &Target, now: OffsetDateTime, text: &str, is_one_of_many: bool) {
         let mut waiting = self.lock();
         // One request may have a thousand of them, and strangers send as many as they like: they leave room for others.
-        let room = if line.is_one_of_many { WAITING_MAX / 2 } else { WAITING_MAX };
+        let room = if is_one_of_many { WAITING_MAX / 2 } else { WAITING_MAX };
         let place = (target.clone(), target.day(now));
         let own = waiting.lines.get(&place).map_or(0, String::len);
         if waiting.bytes + text.len() > room || own + text.len() > WAITING_MAX / 2 {
@@ -275,7 +322,7 @@ impl AccessLog {
             return;
         }
         waiting.bytes += text.len();
-        waiting.lines.entry(place).or_default().push_str(&text);
+        waiting.lines.entry(place).or_default().push_str(text);
     }
 
     /// Removes the lines that wait, by target and day.

@@ -9,6 +9,7 @@ mod chunks;
 mod collect;
 mod ends;
 mod expiring;
+mod file_log;
 mod file_shares;
 mod hosts;
 mod identities;
@@ -195,6 +196,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             Command::SetAuditRetention { max_age_ms, max_entries } => {
                 self.set_audit_retention(max_age_ms, max_entries)
             }
+            Command::FileLog(change) => self.change_file_log(change),
             Command::DeleteBucket { name } => self.delete_bucket(&name),
             Command::RegisterPack(pack) => self.register_pack(pack),
             Command::RegisterSegment { id, domain, chunks } => self.register_segment(id, domain, chunks),

@@ -9,6 +9,7 @@ use crate::{
     buckets::{self, BucketPage},
     changes::{self, BucketChanges, ChangeCursor, TopologyDigest},
     expiring,
+    file_log::{self, FileLogFilter, FileLogPage},
     health::{self, DamageCursor, DamagePage, PackDamage},
     identities::{self, IdentityPage},
     layout::{self, Rewrite},
@@ -20,10 +21,10 @@ use crate::{
     queues::{self, Queue},
     records::{
         AccessKey, Account, AdminToken, Archive, AuditState, Authority, Bucket, BucketConfig, BucketUsage,
-        ChecksumAlgorithm, Chunk, ClassPool, Device, Extra, FileShare, Header, Host, IssuedFileShare,
-        IssuedShares, JournalLine, JournalRecord, Keyring, Layout, Link, Maintenance, Pack, Part, Pg,
-        PgBefore3, PlainChunks, Pool, STORAGE_CLASS, Segment, Settings, Shares, Token, Tombstone, Upload,
-        Version, VersionName,
+        ChecksumAlgorithm, Chunk, ClassPool, Device, Extra, FileLogState, FileShare, Header, Host,
+        IssuedFileShare, IssuedShares, JournalLine, JournalRecord, Keyring, Layout, Link, Maintenance, Pack,
+        Part, Pg, PgBefore3, PlainChunks, Pool, STORAGE_CLASS, Segment, Settings, Shares, Token, Tombstone,
+        Upload, Version, VersionName,
     },
     renames::{self, RenamesPage},
     search::{self, SearchPage},
@@ -609,6 +610,10 @@ questions! {
     /// See [`people::list_shares`].
     false ShareListing { filter: people::ShareFilter } => Vec<people::ListedShare>:
         |question, view| people::list_shares(view, &question.filter);
+    true FileLogStateNow {} => FileLogState: |_question, view| file_log::state(view);
+    /// See [`file_log::page`].
+    false FileLogEntries { filter: FileLogFilter, before: Option<u64>, limit: u32 } => FileLogPage:
+        |question, view| file_log::page(view, &question.filter, question.before, question.limit);
 }
 
 #[cfg(test)]

@@ -198,3 +198,6 @@ pub const IAM_RECORDS: u32 = 23;
 
 /// Gateways end credentials with their issuer, at a user's cut-off time, and when a provider's confirmation lapses.
 pub const CREDENTIAL_REVOCATION: u32 = 23;
+
+/// `Command::FileLog` keeps the log of file access through the web app, WebDAV, sync and links.
+pub const FILE_LOG: u32 = 23;

@@ -24,6 +24,7 @@ use holdfast_core::{
 use serde::{Deserialize, Serialize};
 
 mod audited;
+mod file_log;
 mod kinds;
 mod shares;
 
@@ -33,6 +34,7 @@ mod pool;
 mod tree;
 
 pub use audited::Audited;
+pub use file_log::FileLogChange;
 pub use outcome::{Collected, Committed, Outcome, Rejection, Removed};
 pub use pool::PoolChange;
 pub use tree::{Changed, Guarded, TreeChange, Within};
@@ -678,4 +680,6 @@ pub enum Command {
         bucket: BucketId,
         change: ShareChange,
     },
+    /// Appends to the file log, or changes its settings.
+    FileLog(FileLogChange),
 }

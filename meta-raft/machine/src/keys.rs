@@ -104,6 +104,8 @@ pub enum Table {
     GrantingBucket = b'Y',
     /// Shares of folders and of files, by guest.
     GuestShare = b'Z',
+    /// The file log and its indexes: see [`crate::file_log`].
+    FileLog = b'#',
 }
 
 /// A tree of names. Each has directories of its own; a name with versions is in one of them.

@@ -17,6 +17,7 @@ pub mod changes;
 pub mod cluster_version;
 pub mod command;
 pub mod expiring;
+pub mod file_log;
 pub mod health;
 pub mod identities;
 mod keys;

@@ -57,6 +57,7 @@ pub const FILE: &str = "file";
 mod archive;
 mod audit_log;
 mod cluster;
+mod file_log;
 mod import;
 mod layout;
 mod people;
@@ -70,6 +71,9 @@ pub use cluster::{
     Previous, Token, UsedToken,
 };
 
+pub use file_log::{
+    FileAction, FileBatch, FileEvent, FileLogAccount, FileLogState, FileOrigin, StoredFileBatch, Via,
+};
 pub use import::{IMPORT, IMPORTED, Import};
 pub use layout::{Layout, Retired};
 pub use people::{Account, FileShare, IssuedFileShare, IssuedShares, Link, Share, Shares};

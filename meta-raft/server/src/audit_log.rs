@@ -32,6 +32,14 @@ const FAILURES_OF_ADDRESS: u32 = 5;
 const FAILURES_OF_ALL: u32 = 30;
 const FAILURE_WINDOW: Duration = Duration::from_secs(60);
 
+/// Entries of one user and kind that one process records in a window before it thins them out. A year of them is
+/// about the log's default size.
+const REPEATS_OF_ACTOR: u64 = 20;
+const REPEAT_WINDOW: Duration = Duration::from_secs(60 * 60);
+
+static REFUSALS: Mutex<ActorLimit> = Mutex::new(ActorLimit::new());
+static BULK_ACTIONS: Mutex<ActorLimit> = Mutex::new(ActorLimit::new());
+
 tokio::task_local! {
     static SCOPE: Arc<Scope>;
 }
@@ -67,6 +75,20 @@ impl Action {
         self.0.details.push((name.to_string(), value.to_string()));
         self
     }
+
+    /// `command` with this action's entry, if the cluster has an audit log at `version`. A rejection makes no entry.
+    pub(crate) fn wrap(self, id: u64, command: Command, version: u32) -> Command {
+        if version >= AUDIT_LOG {
+            Command::audited(AuditEvent { id, ..self.0 }, Some(&command))
+        } else {
+            command
+        }
+    }
+}
+
+/// Whether the current task already runs an audited action.
+pub fn is_in_action() -> bool {
+    SCOPE.try_with(|_| ()).is_ok()
 }
 
 /// The action that the current task runs.
@@ -138,7 +160,14 @@ impl Meta {
         match result.as_ref().err().map(describe) {
             // With a new id, because an earlier step of the action may have made an entry.
             Some(error) => {
-                self.record_failure(AuditEvent { id: rand::random(), error: Some(error), ..event }).await
+                let event = AuditEvent { id: rand::random(), error: Some(error), ..event };
+                let admitted = match event.class {
+                    AuditClass::User => limited(&REFUSALS, event, "skipped_failures"),
+                    AuditClass::Admin | AuditClass::Anonymous => Some(event),
+                };
+                if let Some(event) = admitted {
+                    self.record_failure(event).await;
+                }
             }
             None if scope.recorded.load(Ordering::Relaxed) => {}
             None => self.record(event).await?,
@@ -158,6 +187,13 @@ impl Meta {
         }
         let event = AuditEvent { class: AuditClass::Anonymous, error: Some(error.to_owned()), ..action.0 };
         self.record_failure(event).await;
+    }
+
+    /// Records a finished action that clients repeat for many objects. Such entries are limited for each actor.
+    pub async fn audit_bulk_action(&self, action: Action) {
+        if let Some(event) = limited(&BULK_ACTIONS, action.0, "skipped_actions") {
+            self.record_failure(event).await;
+        }
     }
 
     async fn record_failure(&self, event: AuditEvent) {
@@ -235,6 +271,48 @@ pub fn details_text<'a>(details: impl Iterator<Item = (&'a str, &'a str)>) -> St
     details.map(|(name, value)| format!("{}={}", quoted(name), quoted(value))).collect::<Vec<_>>().join(" ")
 }
 
+/// The event, if its actor is within the limit. The detail `name` says how many events were left out before it.
+fn limited(limit: &Mutex<ActorLimit>, mut event: AuditEvent, name: &str) -> Option<AuditEvent> {
+    let skipped = limit.lock().unwrap_or_else(PoisonError::into_inner).admit(&event.actor, Instant::now())?;
+    if skipped > 0 {
+        event.details.insert(0, (name.to_owned(), skipped.to_string()));
+    }
+    Some(event)
+}
+
+/// Counts the events of each actor in fixed windows. It has one record for a user or an account.
+struct ActorLimit(BTreeMap<String, ActorWindow>);
+
+struct ActorWindow {
+    start: Instant,
+    events: u64,
+    skipped: u64,
+}
+
+impl ActorLimit {
+    const fn new() -> Self {
+        Self(BTreeMap::new())
+    }
+
+    /// If this event is to be recorded: how many were skipped since the last recorded one. Above the limit, an event is
+    /// recorded whenever the count has doubled, so the log shows the size of a flood while it lasts.
+    fn admit(&mut self, actor: &str, now: Instant) -> Option<u64> {
+        // An account can make any number of IAM users and role sessions, so they count together.
+        let account = actor.strip_prefix("arn:").and_then(|arn| arn.split(':').nth(3)).unwrap_or(actor);
+        let window =
+            self.0.entry(account.to_owned()).or_insert(ActorWindow { start: now, events: 0, skipped: 0 });
+        if now.duration_since(window.start) >= REPEAT_WINDOW {
+            (window.start, window.events) = (now, 0);
+        }
+        window.events += 1;
+        if window.events > REPEATS_OF_ACTOR && !window.events.is_power_of_two() {
+            window.skipped += 1;
+            return None;
+        }
+        Some(std::mem::take(&mut window.skipped))
+    }
+}
+
 /// Counts failed logins in fixed windows.
 struct FailureLimit {
     window_start: Option<Instant>,
@@ -275,6 +353,18 @@ mod tests {
         assert_eq!(limit.admit(address(1), now), Some(95));
         assert_eq!((2..102).filter_map(|host| limit.admit(address(host), now)).count(), 24);
         assert_eq!(limit.admit(address(0), now + FAILURE_WINDOW), Some(76));
+    }
+
+    #[test]
+    fn refusals_are_limited_by_actor_and_the_rest_are_counted() {
+        let (mut limit, now) = (ActorLimit::new(), Instant::now());
+        let recorded: Vec<u64> = (0..1200).filter_map(|_| limit.admit("user:bob", now)).collect();
+        assert_eq!(recorded.len(), 26);
+        assert_eq!(limit.admit("user:ann", now), Some(0));
+        let rest = limit.admit("user:bob", now + REPEAT_WINDOW).expect("a new window");
+        assert_eq!(26 + recorded.iter().sum::<u64>() + rest, 1200);
+        let session = |number: u32| format!("arn:aws:sts::123456789012:assumed-role/r/{number}");
+        assert_eq!((0..1200).filter_map(|number| limit.admit(&session(number), now)).count(), 26);
     }
 
     #[test]

@@ -11,8 +11,8 @@ use holdfast_core::{
 };
 use holdfast_meta_raft_machine::{
     ask::{Ask, AuthorityNow, HostOf, IsToken, Topology, TopologyNow},
-    command::{self, Command, Outcome, Rejection, Request},
-    records::{Authority, Host},
+    command::{self, Command, FileLogChange, Outcome, Rejection, Request},
+    records::{AuditClass, Authority, Host},
 };
 use holdfast_meta_raft_pump::MemberId;
 use holdfast_net::{Answer, Caller, Handler, Remote, Target, Tls, at_once, authority};
@@ -183,7 +183,10 @@ fn permitted(command: &Command, caller: Caller) -> bool {
             let inner = |command: Option<Command>| command.is_none_or(|command| permitted(&command, caller));
             (gateway || operator || meta) && audited.command().is_ok_and(inner)
         }
-        Command::SetAuditRetention { .. } => operator || meta,
+        Command::FileLog(FileLogChange::Append(_)) => gateway,
+        Command::SetAuditRetention { .. } | Command::FileLog(FileLogChange::Configure { .. }) => {
+            operator || meta
+        }
         // Members carry out lifecycle rules, which move objects between pools.
         Command::MoveContent { .. } => meta,
         Command::NoteCursor { .. }
@@ -248,7 +251,9 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
             caller.has(Role::Operator) || caller.has(Role::Meta)
         }
         Ask::AdminTokens(_) => caller.has(Role::Operator),
-        Ask::AuditStateNow(_) | Ask::AuditEntries(_) => caller.has(Role::Operator) || caller.has(Role::Meta),
+        Ask::AuditStateNow(_) | Ask::AuditEntries(_) | Ask::FileLogEntries(_) | Ask::ShareListing(_) => {
+            caller.has(Role::Operator) || caller.has(Role::Meta)
+        }
         Ask::AccessKeys(_) | Ask::IdentitiesNow(_) | Ask::IdentitiesAfter(_) | Ask::IdentityChanges(_) => {
             [Role::Gateway, Role::Operator, Role::Meta].iter().any(|role| caller.has(*role))
         }
@@ -322,6 +327,11 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::GrantingBuckets(_)
         | Ask::BucketById(_)
         | Ask::BucketOwners(_)
+        | Ask::IssuedSharesFor(_)
+        | Ask::IssuedSharesOf(_)
+        | Ask::IssuedFileShareOf(_)
+        | Ask::IssuedFileSharesOf(_)
+        | Ask::FileLogStateNow(_)
         | Ask::VersionsOf(_) => true,
     }
 }
@@ -520,6 +530,15 @@ async fn join(handle: MetaHandle, wanted: proto::Join) -> Answer {
     let host = Host { name: wanted.name, roles, address: wanted.address, place, revoked: false };
     let request = *blake3::hash(&wanted.request).as_bytes();
     let admit = Command::LetHostIn { token: hash, request, host: host.clone() };
+    let source = holdfast_net::caller_address()
+        .map_or_else(|| host.address.clone(), |address| address.ip().to_canonical().to_string());
+    let action = audit_log::Action::new(AuditClass::Admin, "join-token", source, "node.join")
+        .with("host", &host.name)
+        .with("address", &host.address)
+        .with("role", roles);
+    // A host that repeats its request makes no second entry.
+    let id = request.first_chunk::<8>().map_or(0, |bytes| u64::from_le_bytes(*bytes));
+    let admit = action.wrap(id, admit, handle.cluster_version());
     // No words: who joins takes them for the leader's address.
     let nobody = |error| Failure { message: String::new(), ..failure(error) };
     let mut outcome = handle.request(Request::idempotent(admit)).await.map_err(nobody)?;

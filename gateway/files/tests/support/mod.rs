@@ -63,7 +63,7 @@ impl Service {
     }
 
     pub fn caller(user: &str) -> Caller {
-        Caller { user: user.to_owned(), device: None, peer: PEER }
+        Caller { user: user.to_owned(), device: None, peer: PEER, via: holdfast_gateway_files::Via::Web }
     }
 
     /// Creates alice's space `docs` and opens it.

@@ -1,6 +1,6 @@
 //! What kinds of commands there are: since when they are known, and what they need.
 
-use super::{Command, ConfigChange, Demand, Guarded, NewObject, NewPack, TreeChange};
+use super::{Command, ConfigChange, Demand, FileLogChange, Guarded, NewObject, NewPack, TreeChange};
 use crate::{
     cluster_version,
     records::{ChecksumAlgorithm, ENCRYPTION, IMPORT},
@@ -45,6 +45,7 @@ impl Command {
                 | Self::CreateUpload { .. }
                 | Self::StartUpload { .. }
                 | Self::PutPart { .. }
+                | Self::FileLog(FileLogChange::Append(_))
         )
     }
 
@@ -134,6 +135,7 @@ impl Command {
             Self::SwapExpiring { .. } => cluster_version::EXPIRING_RECORDS,
             Self::MakeUploadLink { .. } => cluster_version::UPLOAD_LINKS,
             Self::ChangeShares { .. } => cluster_version::SHARE_ISSUERS,
+            Self::FileLog(_) => cluster_version::FILE_LOG,
             Self::ShareFile { .. } => cluster_version::FILE_SHARES,
             Self::SetMaintenance { .. } => cluster_version::MAINTENANCE_MODE,
             Self::KeepSegments { .. } => cluster_version::STAGED_SEGMENTS,

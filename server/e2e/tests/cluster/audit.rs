@@ -130,4 +130,20 @@ fn actions_from_every_interface_are_recorded_without_secrets() {
         (&retention["max_entries"], &retention["max_age_seconds"]),
         (&5000.into(), &(365 * 86_400).into())
     );
+
+    // Access rules that are set through S3.
+    bob.create_bucket("shown");
+    let policy = r#"{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::shown/*"}]}"#;
+    assert!(bob.request("PUT", "/shown", &[("policy", "")], policy.as_bytes()).status < 300);
+    assert!(bob.request("DELETE", "/shown", &[("policy", "")], b"").status < 300);
+    let rules = entries(&cluster, &["--action", "s3", "--actor", "bob"]);
+    let actions = Vec::from_iter(rules.iter().map(|entry| entry["action"].clone()));
+    assert_eq!(actions, ["s3.DeleteBucketPolicy", "s3.PutBucketPolicy"]);
+    assert_eq!(rules[1]["details"]["public"], "true");
+
+    // The file log's settings. A search is itself recorded.
+    assert_eq!(json(&cluster, &["audit", "file-retention", "--max-size", "2MiB"])["max_bytes"], 2 << 20);
+    assert!(cluster.refused(&["audit", "file-retention", "--max-age", "1s"]).contains("at least one day"));
+    assert_eq!(json(&cluster, &["audit", "files", "docs", "absent"])["entries"], Value::Array(Vec::new()));
+    assert_eq!(entries(&cluster, &["--action", "audit.files"]).len(), 1);
 }
