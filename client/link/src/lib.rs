@@ -61,6 +61,8 @@ pub fn traffic() -> (u64, u64) {
 pub struct Stream {
     /// Its buffer holds a frame's length and no more: bodies go around it.
     wire: BufReader<Box<dyn Duplex>>,
+    /// Returns how long a frame of so many bytes must wait.
+    pace: Option<Box<dyn Fn(usize) -> Duration + Send + Sync>>,
 }
 
 fn stalled() -> io::Error {
@@ -69,7 +71,17 @@ fn stalled() -> io::Error {
 
 impl Stream {
     fn new(wire: impl Duplex + 'static) -> Self {
-        Self { wire: BufReader::with_capacity(size_of::<u32>(), Box::new(wire)) }
+        Self { wire: BufReader::with_capacity(size_of::<u32>(), Box::new(wire)), pace: None }
+    }
+
+    /// Delays each frame by what `pace` returns for its size. The delay follows the frame's length, because the other
+    /// side then waits for [`patience_for`] that length.
+    pub fn set_pace(&mut self, pace: impl Fn(usize) -> Duration + Send + Sync + 'static) {
+        self.pace = Some(Box::new(pace));
+    }
+
+    fn delay_for(&self, bytes: usize) -> Option<Duration> {
+        self.pace.as_ref().map(|pace| pace(bytes)).filter(|delay| !delay.is_zero())
     }
 
     /// Sends a frame.
@@ -80,8 +92,17 @@ impl Stream {
         let mut frame = BytesMut::with_capacity(4 + message.encoded_len());
         frame.put_u32_le(message.encoded_len() as u32);
         message.encode(&mut frame).map_err(|_| LinkError::Malformed("cannot encode a message"))?;
+        let delay = self.delay_for(frame.len());
         let sent = async {
-            self.wire.write_all(&frame).await?;
+            let mut rest = &frame[..];
+            if let Some(delay) = delay {
+                let (length, body) = rest.split_at(size_of::<u32>());
+                self.wire.write_all(length).await?;
+                self.wire.flush().await?;
+                tokio::time::sleep(delay).await;
+                rest = body;
+            }
+            self.wire.write_all(rest).await?;
             self.wire.flush().await
         };
         timeout(patience_for(frame.len()), sent).await.map_err(|_| stalled())??;
@@ -158,6 +179,9 @@ impl Stream {
     /// # Errors
     /// As [`Stream::length`].
     pub async fn bytes(&mut self, length: usize) -> Result<Bytes, LinkError> {
+        if let Some(delay) = self.delay_for(length) {
+            tokio::time::sleep(delay).await;
+        }
         let mut body = BytesMut::with_capacity(length).limit(length);
         let until = Instant::now() + patience_for(length);
         while body.has_remaining_mut() {

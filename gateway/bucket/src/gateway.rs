@@ -1,6 +1,9 @@
 //! The context that all front ends of one gateway process share.
 
-use crate::{BucketView, GatewayError, Result, buckets::is_hidden, encryption, settings::Buckets};
+use crate::{
+    BucketView, GatewayError, Result, admission::Budgets, buckets::is_hidden, encryption, rates::Rates,
+    settings::Buckets,
+};
 use async_recursion::async_recursion as boxed;
 use holdfast_gateway_identity::{Authenticator, Credentials, OWNER_ACCOUNT};
 use holdfast_gateway_pipeline::Engine;
@@ -27,6 +30,8 @@ pub struct Gateway {
     pub engine: Engine,
     pub identities: Authenticator,
     buckets: Arc<Buckets>,
+    pub(crate) budgets: Arc<Budgets>,
+    pub(crate) rates: Arc<Rates>,
     /// Whether buckets without an encryption setting encrypt with the system's key.
     encrypts_by_default: bool,
     /// The highest cluster version seen so far. The version never falls.
@@ -38,6 +43,8 @@ impl Gateway {
     pub fn new(engine: Engine, owner: Credentials) -> Self {
         Self {
             identities: Authenticator::new(engine.meta(), owner),
+            budgets: Arc::new(Budgets::new(engine.config())),
+            rates: Arc::default(),
             engine,
             buckets: Arc::default(),
             encrypts_by_default: false,

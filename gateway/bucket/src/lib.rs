@@ -6,6 +6,7 @@
 //! - [`GatewayError`] is the error of all of these. Each front end maps its [`ErrorKind`] to its own protocol once.
 
 pub mod acl;
+pub mod admission;
 pub mod auth;
 pub mod author;
 pub mod buckets;
@@ -21,6 +22,7 @@ pub mod notification;
 pub mod origin;
 pub mod policy;
 pub mod properties;
+pub mod rates;
 pub mod recheck;
 pub mod replication;
 pub mod settings;

@@ -1,7 +1,9 @@
 //! Small utilities that all gateway crates share: time, chunk encryption, rate limits and request facts.
 
+pub mod budget;
 pub mod clock;
 pub mod guesses;
+pub mod meter;
 pub mod outbound;
 pub mod proxy;
 mod request;

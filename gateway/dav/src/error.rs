@@ -1,5 +1,6 @@
 //! Failures, as HTTP statuses with a line of plain text.
 
+use holdfast_gateway_bucket::admission::Throttled;
 use holdfast_gateway_files::{ErrorKind, GatewayError};
 use hyper::{
     Response, StatusCode,
@@ -39,6 +40,12 @@ impl From<GatewayError> for Failure {
     }
 }
 
+impl From<Throttled> for Failure {
+    fn from(throttled: Throttled) -> Self {
+        Self { status: StatusCode::TOO_MANY_REQUESTS, message: throttled.to_string() }
+    }
+}
+
 impl Failure {
     pub fn into_response(self) -> Response<s3s::Body> {
         let mut response = Response::new(s3s::Body::from(format!("{}\n", self.message)));
@@ -50,7 +57,7 @@ impl Failure {
                 set(header::WWW_AUTHENTICATE, "Basic realm=\"Holdfast\", charset=\"UTF-8\"")
             }
             StatusCode::METHOD_NOT_ALLOWED => set(header::ALLOW, crate::METHODS),
-            StatusCode::SERVICE_UNAVAILABLE => set(header::RETRY_AFTER, "1"),
+            StatusCode::SERVICE_UNAVAILABLE | StatusCode::TOO_MANY_REQUESTS => set(header::RETRY_AFTER, "1"),
             _ => None,
         };
         response

@@ -19,7 +19,11 @@ use dav_server::{DavHandler, body::BodyType};
 use error::{Failure, Result, fail};
 use filesystem::FileSystem;
 use futures::{StreamExt, TryStreamExt};
-use holdfast_gateway_common::Peer;
+use holdfast_gateway_bucket::{
+    admission::{Party, Work},
+    rates::Payer,
+};
+use holdfast_gateway_common::{Peer, meter::PROMPT_BODY};
 use holdfast_gateway_files::{Caller, Files};
 use http_body_util::{Full, StreamBody};
 use hyper::{
@@ -31,13 +35,16 @@ use hyper::{
 use input::text;
 use locks::LockSystem;
 use session::{Asked, Location, Session};
-use std::{io, sync::Arc};
+use std::{io, sync::Arc, time::Instant};
 
 const PREFIX: &str = "/dav";
 const METHODS: &str = "OPTIONS, GET, HEAD, PUT, DELETE, MKCOL, COPY, MOVE, PROPFIND, PROPPATCH, LOCK, UNLOCK";
 
 /// The largest piece of a download.
 const PIECE_BYTES: usize = 4 << 20;
+
+/// dav-server copies the namespaces into every element, so XML takes up to this many times its size.
+const XML_EXPANSION: u64 = 400;
 
 /// The web app has the same origin, so nothing that users store may run in a browser.
 const SAFETY_HEADERS: [(&str, &str); 4] = [
@@ -77,6 +84,8 @@ impl Dav {
             return Ok(response);
         }
         let caller = self.authenticate(&head.headers, peer).await?;
+        let gateway = self.files.gateway();
+        gateway.charge(Payer::User(&caller.user)).await?;
         if !METHODS.split(", ").any(|method| head.method == method) {
             return fail(StatusCode::METHOD_NOT_ALLOWED, format!("the supported methods are {METHODS}"));
         }
@@ -88,21 +97,32 @@ impl Dav {
             properties: None,
             quota: None,
         };
+        let (start, party) = (Instant::now(), Party::User(caller.user.clone()));
+        let (xml, upload) = if head.method == Method::PUT {
+            (Bytes::new(), body)
+        } else {
+            (input::read_xml(body).await?, s3s::Body::empty())
+        };
+        if let Some(work) = work_of(&head) {
+            gateway.admit(&party, work).await?;
+        }
+        gateway.admit(&party, Work::Memory(xml.len() as u64 * XML_EXPANSION)).await?;
+        // The app password may have been revoked while the request was arriving or waiting.
+        if start.elapsed() > PROMPT_BODY {
+            self.authenticate(&head.headers, peer).await?;
+        }
         let session = Session::new(self.files.clone(), caller, asked);
         if !session.asked.target.is_root() {
-            session.space(&session.asked.target).await?;
+            let space = session.space(&session.asked.target).await?;
+            gateway.charge(Payer::Bucket(&space.bucket().bucket.name)).await?;
         }
-        if head.method == Method::PUT {
-            return change(Arc::new(session), head, Bytes::new(), body).await;
-        }
-        let xml = input::read_xml(body).await?;
         match head.method.as_str() {
             "GET" | "HEAD" => download(Arc::new(session), head).await,
             "PROPFIND" => find_properties(session, head, xml).await,
             "PROPPATCH" | "LOCK" | "UNLOCK" if session.asked.target.is_root() => refuse_top_level(),
             "PROPPATCH" => patch_properties(Arc::new(session), head, xml).await,
             "LOCK" | "UNLOCK" => run(Arc::new(session), head, xml).await,
-            _ => change(Arc::new(session), head, xml, s3s::Body::empty()).await,
+            _ => change(Arc::new(session), head, xml, upload).await,
         }
     }
 
@@ -117,6 +137,18 @@ impl Dav {
             return fail(StatusCode::UNAUTHORIZED, message);
         };
         Ok(self.files.authenticate_app_password(user, password, peer).await?)
+    }
+}
+
+fn work_of(head: &Parts) -> Option<Work> {
+    match head.method.as_str() {
+        "GET" => Some(Work::Download(u64::MAX)),
+        "PUT" => {
+            let length = text(&head.headers, "content-length").and_then(|length| length.parse().ok());
+            Some(Work::Upload(length.unwrap_or(u64::MAX)))
+        }
+        "PROPFIND" if text(&head.headers, "depth") != Some("0") => Some(Work::Listing),
+        _ => None,
     }
 }
 

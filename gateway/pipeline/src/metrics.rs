@@ -13,6 +13,7 @@ pub struct GatewayMetrics {
     pub request_seconds: HistogramVec,
     pub operations: IntCounterVec,
     pub operation_seconds: HistogramVec,
+    pub throttled: IntCounterVec,
     pub in_flight: IntGauge,
     pub body_bytes_in: IntCounter,
     pub body_bytes_out: IntCounter,
@@ -76,11 +77,16 @@ impl GatewayMetrics {
         );
         let journal_unread = IntGaugeVec::new(unread, &["bucket", "reader"])?;
         registry.register(Box::new(journal_unread.clone()))?;
+        let throttled =
+            Opts::new("holdfast_throttled_requests_total", "Requests refused by a limit or a full budget");
+        let throttled = IntCounterVec::new(throttled, &["limit"])?;
+        registry.register(Box::new(throttled.clone()))?;
         Ok(Self {
             requests,
             request_seconds,
             operations,
             operation_seconds,
+            throttled,
             in_flight: gauge("holdfast_s3_requests_in_flight", "S3 requests being served")?,
             body_bytes_in: counter("holdfast_s3_body_bytes_in_total", "Bytes of object bodies received")?,
             body_bytes_out: counter("holdfast_s3_body_bytes_out_total", "Bytes of object bodies sent")?,

@@ -2,6 +2,7 @@
 //! it out read that one [`Scene`].
 
 mod actions;
+mod admission;
 mod changes;
 mod facts;
 mod recheck;
@@ -294,7 +295,9 @@ impl S3Door {
         let credentials = request.credentials.clone().map(Arc::new);
         let scene = Scene { credentials, ..Scene::new(who, bucket, object, false, Arc::new(facts)) };
         scene.bucket()?;
+        self.charge_user(&scene.who).await?;
         scene.check(rule, None, false)?;
+        self.charge_bucket(&scene, rule.target).await?;
         if !request.method.is_safe() {
             preconditions::check(operation, &scene.facts.headers, &scene.facts.query)?;
         }
@@ -369,6 +372,7 @@ impl S3Door {
         };
         let who = self.sender(credentials, &facts.headers).await?;
         let credentials = credentials.cloned().map(Arc::new);
+        self.charge_user(&who).await?;
         if rule.target == Target::Service || rule.target == Target::NewBucket {
             if matches!(who, Who::Anonymous) {
                 return Err(error::denied());
@@ -392,6 +396,7 @@ impl S3Door {
         }
         scene.check(rule, key.as_deref(), version.is_some())?;
         scene.check_stranger(context.s3_op().name())?;
+        self.charge_bucket(&scene, rule.target).await?;
         if !context.method().is_safe() {
             preconditions::check(context.s3_op().name(), &scene.facts.headers, &scene.facts.query)?;
         }

@@ -372,7 +372,8 @@ impl Front {
         let spare_head = (raw.is_some() && !hyper::body::Body::is_end_stream(&body)).then(|| head.clone());
         let mut response = self.service.call(Request::from_parts(head, body)).await?;
         // A body is read only once its request is authorized, so its form was unknown until now. Nothing has changed yet.
-        let withheld = raw.as_ref().filter(|raw| raw.needs_normalizing()).and_then(RawBody::bytes);
+        let withheld =
+            raw.as_ref().filter(|raw| raw.needs_normalizing() || raw.is_late()).and_then(RawBody::bytes);
         if let Some((head, bytes)) = spare_head.zip(withheld) {
             response = self.service.call(Request::from_parts(head, bytes.clone().into())).await?;
         }

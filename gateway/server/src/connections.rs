@@ -12,8 +12,10 @@ use crate::{
 use async_recursion::async_recursion as boxed;
 use futures::future::BoxFuture;
 use holdfast_core::seats::{Seats, address_of};
+use holdfast_gateway_bucket::Gateway;
 use holdfast_gateway_common::{
     Operation, Peer, Tls,
+    meter::{Meter, Paced},
     proxy::{Proxies, read_proxy_header},
 };
 use holdfast_gateway_dav::Dav;
@@ -109,7 +111,8 @@ pub async fn serve(
     let server = Connections {
         front,
         web: None,
-        engine: gateway.engine,
+        engine: gateway.engine.clone(),
+        gateway: Arc::new(gateway),
         streams: Streams::new(),
         proxies,
         idle_timeout,
@@ -183,6 +186,7 @@ struct Connections {
     /// Set for a connection to the web port.
     web: Option<Arc<WebRoutes>>,
     engine: Engine,
+    gateway: Arc<Gateway>,
     streams: Streams,
     proxies: Proxies,
     idle_timeout: Duration,
@@ -339,10 +343,15 @@ impl Connections {
         peer: Peer,
         request: Request<Incoming>,
     ) -> Result<Response<s3s::Body>, s3s::HttpError> {
-        match &self.web {
-            Some(web) => Ok(web.answer(peer, request).await),
-            None => self.front.answer(peer, request).await,
+        let meter = Meter::default();
+        let response = match &self.web {
+            Some(web) => meter.scope(web.answer(peer, request)).await,
+            None => meter.scope(self.front.answer(peer, request)).await?,
+        };
+        if !meter.is_used() || hyper::body::Body::is_end_stream(response.body()) {
+            return Ok(response);
         }
+        Ok(response.map(|body| s3s::Body::http_body_unsync(Paced::response(body, meter))))
     }
 
     /// An answer that holds little, and not for long, where its client does not take it.
@@ -352,8 +361,8 @@ impl Connections {
         request: Request<Incoming>,
         streams: Option<Arc<OfConnection>>,
     ) -> Result<Response<s3s::Body>, s3s::HttpError> {
-        let (engine, write_timeout) = (self.engine.clone(), self.engine.config().client_timeout);
-        let others_wait = move || engine.is_short_of_memory_to_read();
+        let (gateway, write_timeout) = (self.gateway.clone(), self.engine.config().client_timeout);
+        let others_wait = move || gateway.downloads_wait();
         let patient = |body| patience::patient(body, write_timeout, others_wait, streams.is_some());
         let Some(streams) = &streams else { return Ok(self.route(peer, request).await?.map(patient)) };
         let Some(place) = streams.take() else {

@@ -31,10 +31,15 @@ use holdfast_core::{
     ids::{NodeId, VersionId},
     seats::{Seat, Seats, address_of},
 };
-use holdfast_gateway_bucket::Gateway;
+use holdfast_gateway_bucket::{
+    Gateway,
+    admission::{Party, Throttled, Work},
+    rates::Payer,
+};
 use holdfast_gateway_common::{
     Tls,
     guesses::Guesses,
+    meter::Meter,
     proxy::{Proxies, read_proxy_header},
 };
 use holdfast_gateway_files::{Caller, ErrorKind, Files, GatewayError, Space, VersionRef, parse_pinned};
@@ -94,6 +99,9 @@ const STRANGE_BYTES: usize = 4 << 10;
 const LARGE_CALL: usize = 64 << 10;
 const LARGE_CALLS: usize = FRAME_BYTES_MAX / LARGE_CALL;
 const LARGE_OF_ONE: usize = 4;
+
+/// How long a call waits for a request limit. A refusal makes a device repeat its whole pass, so waiting is cheaper.
+const LIMIT_PATIENCE: Duration = Duration::from_secs(20);
 
 /// The message for [`Rejection::OverQuota`], in the terms that users of `hf` know.
 const OVER_QUOTA: &str = "the owner of the space has reached the storage quota: ask an administrator to raise \
@@ -170,6 +178,12 @@ macro_rules! refused_from {
     )*};
 }
 refused_from!(EngineError, IdentityError, MetaError, Rejection);
+
+impl From<Throttled> for Refused {
+    fn from(throttled: Throttled) -> Self {
+        Self(failure(Code::Busy, throttled.to_string()))
+    }
+}
 
 impl From<GatewayError> for Refused {
     fn from(error: GatewayError) -> Self {
@@ -345,7 +359,10 @@ impl SyncDoor {
 impl Session {
     #[boxed]
     async fn stream(self: Arc<Self>, mut stream: Stream) {
-        let ended = self.call(&mut stream).await;
+        let meter = Meter::default();
+        let pace = meter.clone();
+        stream.set_pace(move |bytes| pace.delay(bytes));
+        let ended = meter.scope(self.call(&mut stream)).await;
         if let Err(Ended::Refused(Refused(failure))) = ended {
             let _unheard = stream.send(&Reply { reply: Some(reply::Reply::Failure(failure)) }).await;
         }
@@ -371,6 +388,13 @@ impl Session {
                 "the request is empty or unknown to this server",
             ))));
         };
+        if let Some(signed) = self.signed.load_full() {
+            let gateway = self.door.gateway();
+            gateway.charge_within(Payer::User(&signed.user), LIMIT_PATIENCE).await?;
+            if matches!(asked, Asked::ListNames(_) | Asked::ListDirectory(_) | Asked::ListTrash(_)) {
+                gateway.admit(&Party::User(signed.user.clone()), Work::Listing).await?;
+            }
+        }
         match asked {
             Asked::Pair(pair) => self.pair(stream, pair).await,
             Asked::SignIn(sign_in) => self.sign_in(stream, sign_in).await,
@@ -441,7 +465,13 @@ impl Session {
     async fn at(&self, name: &str) -> Result<At, Refused> {
         let (who, caller) = self.caller()?;
         match self.door.files.open(&caller, name).await {
-            Ok(space) => Ok(At { who, space }),
+            Ok(space) => {
+                self.door
+                    .gateway()
+                    .charge_within(Payer::Bucket(&space.bucket().bucket.name), LIMIT_PATIENCE)
+                    .await?;
+                Ok(At { who, space })
+            }
             Err(error) if error.kind() == ErrorKind::NotFound && parse_pinned(name).is_some() => {
                 let hint = "Ask its owner to share it again, or stop syncing it with \"hf sync remove\"";
                 refuse(Code::NotFound, format!("{error}. {hint}"))

@@ -16,6 +16,10 @@ mod upload;
 use async_recursion::async_recursion as boxed;
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
 use holdfast_core::seats::Seats;
+use holdfast_gateway_bucket::{
+    admission::{Party, Throttled, Work},
+    rates::Payer,
+};
 use holdfast_gateway_common::{LINK_PREFIX, Peer, clock::unix_ms};
 use holdfast_gateway_files::{Files, GatewayError, LinkKind, LinkVisit};
 use hyper::{Method, Request, Response, http::request::Parts};
@@ -134,11 +138,30 @@ impl Links {
         if let Some(reply) = self.passwords.challenge(&visit, &mut body).await? {
             return Ok(reply);
         }
+        if self.charge(&visit).await.is_err() {
+            return Ok(html::throttled());
+        }
         match visit.found.kind {
             LinkKind::Upload => self.receive(&visit, body).await,
             LinkKind::Download if visit.is_read() => Ok(self.serve(&visit).await?),
             LinkKind::Download => Ok(html::not_allowed("GET, HEAD", "This link is for downloads only.")),
         }
+    }
+
+    /// Charges a visit to the link's creator and bucket, and queues it by the visitor's address.
+    async fn charge(&self, visit: &Visit) -> Result<(), Throttled> {
+        let gateway = self.files.gateway();
+        gateway.charge(Payer::User(&visit.found.link.creator)).await?;
+        gateway.charge(Payer::Bucket(&visit.found.bucket.bucket.name)).await?;
+        let rest = &visit.address.rest;
+        let is_folder = visit.found.is_directory() && (rest.is_empty() || rest.ends_with(b"/"));
+        let work = match visit.found.kind {
+            // These have a limit per address.
+            LinkKind::Upload => return Ok(()),
+            LinkKind::Download if is_folder && visit.parameter("zip").is_none() => Work::Listing,
+            LinkKind::Download => Work::Download(u64::MAX),
+        };
+        gateway.admit(&Party::anonymous(visit.peer), work).await
     }
 
     /// The link at an address, unless it had expired at `at_ms`.

@@ -1,12 +1,14 @@
 //! Bodies of requests that are answered before they were read: some were never asked for (`Expect: 100-continue`), others are on
 //! their way.
 
+use holdfast_gateway_common::meter::{BodyDeadline, Meter, Paced};
 use hyper::{
     HeaderMap, Version,
     body::{Body, Frame, Incoming, SizeHint},
     header,
 };
 use std::{
+    io,
     pin::Pin,
     sync::{
         Arc,
@@ -25,10 +27,43 @@ const UNREAD_TIMEOUT: Duration = Duration::from_secs(20);
 /// The body of a request, which notes what becomes of it.
 pub struct RequestBody {
     /// `None` once it was dropped.
-    body: Option<Incoming>,
+    body: Option<Paced<Timed>>,
     rest: Rest,
     /// HTTP/2 says by itself that no more is wanted.
     is_alone: bool,
+}
+
+/// A body that fails if its client sends it too slowly.
+struct Timed {
+    body: Incoming,
+    deadline: BodyDeadline,
+}
+
+impl Body for Timed {
+    type Data = <Incoming as Body>::Data;
+    type Error = io::Error;
+
+    fn poll_frame(
+        self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<io::Result<Frame<Self::Data>>>> {
+        let this = self.get_mut();
+        let Poll::Ready(frame) = Pin::new(&mut this.body).poll_frame(context) else {
+            return this.deadline.poll_expired(context).map(|error| Some(Err(error)));
+        };
+        if let Some(Ok(frame)) = &frame {
+            this.deadline.received(frame.data_ref().map_or(0, |data| data.len()));
+        }
+        Poll::Ready(frame.map(|frame| frame.map_err(io::Error::other)))
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.body.is_end_stream()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.body.size_hint()
+    }
 }
 
 /// What is left of a request's body.
@@ -56,6 +91,7 @@ impl RequestBody {
             waits,
             is_large: body.size_hint().lower() > UNREAD_MAX,
         };
+        let body = Paced::new(Timed { body, deadline: BodyDeadline::default() }, Meter::current());
         (Self { body: Some(body), rest: rest.clone(), is_alone: version <= Version::HTTP_11 }, rest)
     }
 }
@@ -75,7 +111,7 @@ impl Rest {
 
 impl Body for RequestBody {
     type Data = <Incoming as Body>::Data;
-    type Error = <Incoming as Body>::Error;
+    type Error = io::Error;
 
     fn poll_frame(
         mut self: Pin<&mut Self>,
@@ -96,11 +132,11 @@ impl Body for RequestBody {
     }
 
     fn is_end_stream(&self) -> bool {
-        self.body.as_ref().is_none_or(Incoming::is_end_stream)
+        self.body.as_ref().is_none_or(Body::is_end_stream)
     }
 
     fn size_hint(&self) -> SizeHint {
-        self.body.as_ref().map(Incoming::size_hint).unwrap_or_default()
+        self.body.as_ref().map(Body::size_hint).unwrap_or_default()
     }
 }
 
@@ -112,7 +148,7 @@ impl Drop for RequestBody {
             && is_coming
             && let (Some(body), Ok(runtime)) = (self.body.take(), Handle::try_current())
         {
-            runtime.spawn(timeout(UNREAD_TIMEOUT, take(body)));
+            runtime.spawn(timeout(UNREAD_TIMEOUT, take(body.into_inner().body)));
         }
     }
 }

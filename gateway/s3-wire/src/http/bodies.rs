@@ -6,7 +6,7 @@ use bytes::{Bytes, BytesMut};
 use futures::{TryStreamExt, stream};
 use holdfast_core::seats::address_of;
 use holdfast_gateway_bucket::xml_input::normalize;
-use holdfast_gateway_common::{Peer, turns::Turns};
+use holdfast_gateway_common::{Peer, meter::PROMPT_BODY, turns::Turns};
 use http_body_util::{BodyDataStream, StreamBody};
 use hyper::{
     Request,
@@ -20,7 +20,7 @@ use std::{
         Arc, LazyLock, OnceLock,
         atomic::{AtomicBool, Ordering},
     },
-    time::Duration,
+    time::{Duration, Instant},
 };
 use tokio::{sync::Semaphore, time::timeout};
 
@@ -41,6 +41,7 @@ pub struct RawBody {
     read: Arc<OnceLock<Option<Bytes>>>,
     is_xml: bool,
     needs_normalizing: Arc<AtomicBool>,
+    is_late: Arc<AtomicBool>,
 }
 
 impl RawBody {
@@ -51,6 +52,11 @@ impl RawBody {
     /// Whether it was read and withheld from s3s, which would misread its form of XML. The request then runs again.
     pub fn needs_normalizing(&self) -> bool {
         self.needs_normalizing.load(Ordering::Acquire)
+    }
+
+    /// Whether it was withheld from s3s because it came after the request was authorized. The request then runs again.
+    pub fn is_late(&self) -> bool {
+        self.is_late.load(Ordering::Acquire)
     }
 
     /// Whether its client stopped sending it.
@@ -66,6 +72,7 @@ impl RawBody {
     }
 
     async fn read(self, body: RequestBody, from: Option<IpAddr>) -> Result<Frame<Bytes>, unsigned::BoxError> {
+        let start = Instant::now();
         // What is longer is refused by whoever takes it apart.
         let whole = read_whole(body, XML_BYTES_MAX, from).await;
         let kept = self.read.get_or_init(|| whole.as_ref().ok().cloned());
@@ -79,6 +86,10 @@ impl RawBody {
             return Err(
                 "the request's XML body must be converted to standard form before it is parsed".into()
             );
+        }
+        if whole.len() <= XML_BYTES_MAX && start.elapsed() > PROMPT_BODY {
+            self.is_late.store(true, Ordering::Release);
+            return Err("the request must be authorized again after its body has arrived".into());
         }
         Ok(Frame::data(whole))
     }

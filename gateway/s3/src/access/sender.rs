@@ -1,5 +1,6 @@
 //! Who sends a request, and the guard by which s3s asks that.
 
+use super::Scene;
 use crate::{
     S3Door,
     error::{self, Detailed},
@@ -13,6 +14,13 @@ use s3s::{
     auth::{Credentials, S3Auth, SecretKey},
     s3_error,
 };
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+/// A request that has queued for longer than this is authorized again.
+const SHORT_WAIT: Duration = Duration::from_secs(1);
 
 fn invalid_token() -> S3Error {
     s3_error!(InvalidToken, "The provided token is malformed or otherwise invalid.")
@@ -67,6 +75,13 @@ impl S3Access for Guard {
     async fn check(&self, context: &mut S3AccessContext<'_>) -> S3Result<()> {
         let name = context.s3_op().name().to_owned();
         holdfast_gateway_common::Operation::set(context.extensions_mut(), &name);
-        self.0.judge(context).await
+        self.0.judge(context).await?;
+        let Some(scene) = context.extensions_mut().get::<Arc<Scene>>().cloned() else { return Ok(()) };
+        let start = Instant::now();
+        self.0.admit_work(&scene, &name).await?;
+        if start.elapsed() > SHORT_WAIT {
+            self.0.judge(context).await?;
+        }
+        Ok(())
     }
 }

@@ -10,6 +10,7 @@ use axum::{
     response::Response,
 };
 use base64::{Engine as _, prelude::BASE64_STANDARD};
+use holdfast_gateway_bucket::rates::Payer;
 use holdfast_gateway_common::Peer;
 use holdfast_gateway_files::{Caller, Files, SESSION_SECONDS};
 
@@ -69,6 +70,12 @@ pub(super) async fn require_user(
     next: Next,
 ) -> ApiResult<Response> {
     let caller = authenticate(&app.files, request.headers(), peer).await?;
+    // Signing out must work at any limit.
+    if !["/session", "/account/sign-out-everywhere"]
+        .contains(&request.uri().path().trim_start_matches(super::PREFIX))
+    {
+        app.files.gateway().charge(Payer::User(&caller.user)).await?;
+    }
     request.extensions_mut().insert(caller);
     Ok(next.run(request).await)
 }

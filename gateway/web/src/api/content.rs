@@ -19,6 +19,7 @@ use axum::{
 };
 use bytes::Bytes;
 use futures::{Stream, StreamExt, TryStreamExt};
+use holdfast_gateway_bucket::admission::Work;
 use holdfast_gateway_bucket::versions::range_applies;
 use holdfast_gateway_files::{OpenFile, WriteOptions};
 use holdfast_gateway_pipeline::upload::BoxError;
@@ -125,6 +126,9 @@ async fn download_file(
         }
     };
     headers.insert(header::CONTENT_LENGTH, HeaderValue::from(range.end - range.start));
+    if method != Method::HEAD {
+        user.admit(Work::Download(range.end - range.start)).await?;
+    }
     let body =
         if method == Method::HEAD { Body::empty() } else { Body::from_stream(file.read(range).await?) };
     Ok((status, headers, body).into_response())
@@ -156,6 +160,7 @@ async fn upload_file(
         return Err(ApiError::invalid("this route takes whole files: use /uploads to send pieces"));
     }
     let (length, body) = incoming(&headers, body);
+    user.admit(Work::Upload(length.unwrap_or(u64::MAX))).await?;
     let (mtime_ns, placement) = (nanoseconds(query.modified_ms)?, placement(query.on_conflict));
     let (space, options) = (user.open(&query.space).await?, WriteOptions { length, mtime_ns, placement });
     Ok(Json(space.write_file(query.path.as_bytes(), options, body).await?.into()))
@@ -186,6 +191,7 @@ async fn download_zip(
     };
     let headers = attachment_headers(format!("{title}.zip").as_bytes(), "application/zip");
     let names = names.into_iter().map(String::into_bytes).collect();
+    user.admit(Work::Download(u64::MAX)).await?;
     let items = user.open(&at.space).await?.archive(at.path.as_bytes(), names).await?;
     let archive = zip::stream(items).inspect(move |_| {
         let _held_until_the_end = &seat;

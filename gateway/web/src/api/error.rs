@@ -4,6 +4,7 @@ use axum::{
     http::{HeaderValue, StatusCode, header},
     response::{IntoResponse, Response},
 };
+use holdfast_gateway_bucket::admission::Throttled;
 use holdfast_gateway_common::guesses::too_many;
 use holdfast_gateway_files::{ErrorKind, GatewayError, LoginError};
 use serde::Serialize;
@@ -110,6 +111,15 @@ impl From<GatewayError> for ApiError {
             }
         };
         Self::new(status, code, message)
+    }
+}
+
+impl From<Throttled> for ApiError {
+    fn from(throttled: Throttled) -> Self {
+        Self {
+            retry_after_seconds: Some(Throttled::RETRY_SECONDS),
+            ..Self::new(StatusCode::TOO_MANY_REQUESTS, "busy", throttled.to_string())
+        }
     }
 }
 

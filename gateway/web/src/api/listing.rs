@@ -6,6 +6,7 @@ use super::{
     model::{Entry, Found, page_token, parse_page_token, path_text},
 };
 use crate::app::App;
+use holdfast_gateway_bucket::admission::Work;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -45,6 +46,7 @@ struct Listing {
 /// List a folder
 #[utoipa::path(get, path = "/files", params(ListQuery), responses((status = 200, body = Listing)))]
 async fn list_folder(user: User, Query(query): Query<ListQuery>) -> ApiResult<Json<Listing>> {
+    let _turn = user.reserve(Work::Listing).await?;
     let space = user.open(&query.space).await?;
     let (path, limit) = (query.path.as_bytes(), query.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX));
     let first = space.list_directory(path, parse_page_token(query.after.as_deref())?, limit).await?;
@@ -87,6 +89,7 @@ struct SearchPage {
 #[utoipa::path(get, path = "/search", params(SearchQuery), responses((status = 200, body = SearchPage)))]
 async fn search(user: User, Query(query): Query<SearchQuery>) -> ApiResult<Json<SearchPage>> {
     let after = parse_page_token(query.after.as_deref())?;
+    let _turn = user.reserve(Work::Search).await?;
     let page = user.open(&query.space).await?.search(&query.q, &after).await?;
     let results =
         page.found.into_iter().map(|(path, entry)| Found { path: path_text(path), entry: entry.into() });

@@ -8,26 +8,22 @@ use super::{
 use crate::{
     app::App,
     download::attachment_headers,
-    thumbnail::{Refusal, Thumbnail, render},
+    thumbnail::{Refusal, Thumbnail, estimate, render},
 };
 use axum::{
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse, Response},
 };
 use futures::TryStreamExt;
+use holdfast_gateway_bucket::admission::Work;
 use holdfast_gateway_files::OpenFile;
 use serde::Deserialize;
-use std::time::Duration;
-use tokio::{sync::Semaphore, task::spawn_blocking, time::timeout};
+use tokio::task::spawn_blocking;
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 const SIZES: [u32; 2] = [256, 1600];
 const FILE_BYTES_MAX: u64 = 50_000_000;
-
-/// Images that the process decodes at once. Each takes a core, and can take some hundreds of megabytes.
-static RENDERS: Semaphore = Semaphore::const_new(2);
-const WAIT_MAX: Duration = Duration::from_secs(30);
 
 pub(super) fn routes() -> OpenApiRouter<App> {
     OpenApiRouter::new().routes(routes!(get_thumbnail))
@@ -66,35 +62,40 @@ async fn get_thumbnail(
     if tag(&mut headers, &request, &format!("{}-{size}", file.version.etag)) {
         return Ok((StatusCode::NOT_MODIFIED, headers).into_response());
     }
-    let Thumbnail { bytes, media_type } = thumbnail_of(&file, size).await?;
+    let Thumbnail { bytes, media_type } = thumbnail_of(&user, &file, size).await?;
     headers.extend(attachment_headers(media_type.replace("image/", "thumbnail.").as_bytes(), media_type));
     Ok((headers, bytes).into_response())
 }
 
-async fn thumbnail_of(file: &OpenFile, size: u32) -> ApiResult<Thumbnail> {
-    let too_large = || ApiError::invalid("the image is too large for a thumbnail: download it instead");
+fn refused(refusal: Refusal) -> ApiError {
+    ApiError::invalid(match refusal {
+        Refusal::TooLarge => "the image is too large for a thumbnail: download it instead",
+        Refusal::Unreadable => "the file is not a readable JPEG, PNG, GIF or WebP image",
+    })
+}
+
+async fn thumbnail_of(user: &User, file: &OpenFile, size: u32) -> ApiResult<Thumbnail> {
     if file.version.bytes > FILE_BYTES_MAX {
-        return Err(too_large());
+        return Err(refused(Refusal::TooLarge));
     }
-    let Ok(Ok(permit)) = timeout(WAIT_MAX, RENDERS.acquire()).await else {
-        let message = "the server is busy with other thumbnails: try again in a moment";
-        return Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "busy", message));
-    };
+    let turn = user.reserve(Work::Thumbnail).await?;
+    let source_memory = user.reserve(Work::Memory(file.version.bytes)).await?;
     let mut source = Vec::with_capacity(file.version.bytes as usize);
     let mut content = file.read(0..file.version.bytes).await?;
     while let Some(piece) = content.try_next().await? {
         source.extend_from_slice(&piece);
     }
-    let rendered = spawn_blocking(move || {
-        // The work goes on even if the client has left.
-        let _permit = permit;
-        render(&source, size)
-    });
-    match rendered.await {
-        Ok(Ok(thumbnail)) => Ok(thumbnail),
-        Ok(Err(Refusal::TooLarge)) => Err(too_large()),
-        Ok(Err(Refusal::Unreadable)) | Err(_) => {
-            Err(ApiError::invalid("the file is not a readable JPEG, PNG, GIF or WebP image"))
-        }
+    // Blocking work goes on even if the client has left, so it owns the reservations.
+    let held = (turn, source_memory, user.reserve(Work::Core).await?);
+    let estimated = spawn_blocking(move || estimate(&source, size).map(|bytes| (bytes, source, held)));
+    let (bytes, source, held) = estimated.await.unwrap_or(Err(Refusal::Unreadable)).map_err(refused)?;
+    if bytes > user.files.gateway().image_bytes_max() {
+        return Err(refused(Refusal::TooLarge));
     }
+    let image_memory = user.reserve(Work::Image(bytes)).await?;
+    let rendered = spawn_blocking(move || {
+        let _held = (held, image_memory);
+        render(&source, size, bytes)
+    });
+    rendered.await.unwrap_or(Err(Refusal::Unreadable)).map_err(refused)
 }

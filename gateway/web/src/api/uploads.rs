@@ -12,6 +12,7 @@ use axum::{
     body::Body,
     http::{HeaderMap, StatusCode},
 };
+use holdfast_gateway_bucket::{admission::Work, rates::Payer};
 use holdfast_gateway_files as files;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -74,7 +75,10 @@ async fn upload_piece(
     body: Body,
 ) -> ApiResult<StatusCode> {
     let (length, body) = incoming(&headers, body);
-    user.files.open_upload(&user.caller, &id).await?.write_piece(number, length, body).await?;
+    user.admit(Work::Upload(length.unwrap_or(u64::MAX))).await?;
+    let upload = user.files.open_upload(&user.caller, &id).await?;
+    user.files.gateway().charge(Payer::Bucket(upload.bucket_name())).await?;
+    upload.write_piece(number, length, body).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

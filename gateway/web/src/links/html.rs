@@ -1,6 +1,7 @@
 //! The frame of all link pages, their small parts, and the pages that only carry a message.
 
 use super::Reply;
+use holdfast_gateway_bucket::admission::Throttled;
 use holdfast_gateway_common::{LINK_PREFIX, clock::rfc3339_s, text::escaped};
 use holdfast_gateway_files::{LinkKind, LinkVisit};
 use hyper::{
@@ -152,6 +153,13 @@ pub(super) fn expired() -> Reply {
 
 pub(super) fn used_up(status: StatusCode) -> Reply {
     message(status, Icon::Download, "This link has no downloads left", "Ask the sender for a new one.")
+}
+
+pub(super) fn throttled() -> Reply {
+    let mut response =
+        message(StatusCode::TOO_MANY_REQUESTS, Icon::Clock, "This link is busy", "Try again in a moment.");
+    response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from(Throttled::RETRY_SECONDS));
+    response
 }
 
 pub(super) fn not_allowed(methods: &'static str, paragraph: &str) -> Reply {

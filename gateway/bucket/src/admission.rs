@@ -1,0 +1,169 @@
+//! Admits heavy work by caller and by budget, so that one caller cannot take a gateway's memory or cores.
+//!
+//! A request that reserves several kinds of [`Work`] must do so in the order of the variants. That rules out deadlocks.
+
+use crate::Gateway;
+use holdfast_core::seats::address_of;
+use holdfast_gateway_common::{
+    Peer, SMALL_BODY,
+    budget::{Budget, Reservation},
+    meter::Meter,
+};
+use holdfast_gateway_pipeline::engine::EngineConfig;
+use std::{net::IpAddr, time::Duration};
+use thiserror::Error;
+
+/// How long a request queues before it is refused. Clients and proxies commonly give up after 60 s.
+const WAIT_MAX: Duration = Duration::from_secs(50);
+
+/// Memory is counted in KiB.
+const UNIT: u64 = 1 << 10;
+
+/// The download memory of one large download.
+const DOWNLOAD_BYTES: u64 = 4 << 20;
+
+/// An upload up to this size is not counted: it ends soon, and waits for upload memory by itself.
+const SMALL_UPLOAD_BYTES: u64 = 1 << 20;
+
+/// The memory for decoding one image, however large the budget is. It fits a photo of 66 million pixels.
+const IMAGE_BYTES_MAX: u64 = 320 << 20;
+
+/// A request must be repeated later. S3 answers `SlowDown`, and other HTTP front ends 429.
+#[derive(Debug, Error)]
+#[error("{0}")]
+pub struct Throttled(String);
+
+impl Throttled {
+    /// For `Retry-After`. Every request limit allows at least one request per second.
+    pub const RETRY_SECONDS: u64 = 1;
+}
+
+/// Whose share a request uses.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub enum Party {
+    /// A user, with its IAM users and sessions.
+    User(String),
+    /// Anonymous requests, and the visitors of links.
+    Address(IpAddr),
+}
+
+impl Party {
+    pub fn anonymous(peer: Peer) -> Self {
+        Self::Address(address_of(peer.address))
+    }
+}
+
+#[derive(Debug, Clone, Copy)]
+pub enum Work {
+    /// A download of so many bytes. `u64::MAX` if the size is unknown.
+    Download(u64),
+    /// An upload of so many bytes. `u64::MAX` if the size is unknown.
+    Upload(u64),
+    Listing,
+    Search,
+    /// A thumbnail, from reading its source to its result.
+    Thumbnail,
+    /// So many bytes for a buffered body and what is made of it.
+    Memory(u64),
+    /// A core for decoding an image.
+    Core,
+    /// So many bytes for decoding an image: at most [`Gateway::image_bytes_max`].
+    Image(u64),
+}
+
+/// The budgets of one gateway. They follow from its upload and download memory, and from its cores.
+pub(crate) struct Budgets {
+    downloads: Budget<Party>,
+    uploads: Budget<Party>,
+    listings: Budget<Party>,
+    searches: Budget<Party>,
+    thumbnails: Budget<Party>,
+    memory: Budget<Party>,
+    cores: Budget<Party>,
+    images: Budget<Party>,
+}
+
+impl Budgets {
+    pub(crate) fn new(config: &EngineConfig) -> Self {
+        let count = |number: usize| number.min(1 << 28) as u32;
+        let cores = count(std::thread::available_parallelism().map_or(2, usize::from).max(2));
+        let memory = count(config.upload_budget_mib.saturating_mul(1024));
+        Self {
+            // The pipeline limits the transfers of all callers together.
+            downloads: Budget::new(count(config.download_budget_mib.saturating_mul(1024)) / 4 * 3, None),
+            uploads: Budget::new(count(config.uploads_max) / 4 * 3, None),
+            listings: Budget::new(2 * cores, None),
+            searches: Budget::new(cores / 2, None),
+            // One more source is read while the others are decoded.
+            thumbnails: Budget::new(cores / 2 + 1, None),
+            memory: Budget::new(memory / 2, Some(memory)),
+            cores: Budget::new(cores / 2, Some(cores)),
+            // Decoding never waits for a client, so one image may take all of this budget for its short time.
+            images: Budget::new(2 * memory, Some(2 * memory)),
+        }
+    }
+
+    /// The budget of some work, its name in metrics, and the units that the work takes.
+    fn of(&self, work: Work) -> (&Budget<Party>, &'static str, u64) {
+        match work {
+            Work::Download(bytes) if bytes <= SMALL_BODY as u64 => (&self.downloads, "downloads", 0),
+            Work::Download(bytes) => (&self.downloads, "downloads", bytes.min(DOWNLOAD_BYTES) / UNIT),
+            Work::Upload(bytes) => (&self.uploads, "uploads", u64::from(bytes > SMALL_UPLOAD_BYTES)),
+            Work::Listing => (&self.listings, "listings", 1),
+            Work::Search => (&self.searches, "searches", 1),
+            Work::Thumbnail => (&self.thumbnails, "thumbnails", 1),
+            // The limit on connections bounds these.
+            Work::Memory(bytes) if bytes <= SMALL_BODY as u64 => (&self.memory, "requests", 0),
+            Work::Memory(bytes) => (&self.memory, "requests", bytes / UNIT),
+            Work::Core => (&self.cores, "thumbnails", 1),
+            Work::Image(bytes) => (&self.images, "thumbnails", bytes / UNIT),
+        }
+    }
+}
+
+impl Gateway {
+    /// Waits for a part of the party's share.
+    ///
+    /// # Errors
+    /// If the queue is too long.
+    pub async fn reserve(&self, party: &Party, work: Work) -> Result<Reservation, Throttled> {
+        let (budget, name, units) = self.budgets.of(work);
+        if units == 0 {
+            return Ok(Reservation::default());
+        }
+        tokio::time::timeout(WAIT_MAX, budget.reserve(party, units)).await.map_err(|_| {
+            self.throttled(name, format!("too many {name} are running at once: try again in a moment"))
+        })
+    }
+
+    /// [`Self::reserve`] until the running request's response has been sent. A request reserves each kind of work once.
+    ///
+    /// # Errors
+    /// If the queue is too long.
+    pub async fn admit(&self, party: &Party, work: Work) -> Result<(), Throttled> {
+        let (_, name, units) = self.budgets.of(work);
+        if units == 0 {
+            return Ok(());
+        }
+        let meter = Meter::current();
+        if meter.is_first(name) {
+            meter.hold(self.reserve(party, work).await?);
+        }
+        Ok(())
+    }
+
+    /// The most memory that decoding one image can ever get.
+    pub fn image_bytes_max(&self) -> u64 {
+        (u64::from(self.budgets.images.share()) * UNIT).min(IMAGE_BYTES_MAX)
+    }
+
+    /// Whether downloads wait, so that those whose clients hardly read should end.
+    pub fn downloads_wait(&self) -> bool {
+        self.engine.is_short_of_memory_to_read() || self.budgets.downloads.has_queue()
+    }
+
+    pub(crate) fn throttled(&self, limit: &str, message: String) -> Throttled {
+        self.engine.metrics().throttled.with_label_values(&[limit]).inc();
+        Throttled(message)
+    }
+}

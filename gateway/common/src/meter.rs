@@ -1,0 +1,215 @@
+//! What one request is charged to and what it has reserved, and the bodies that are paced by that.
+//!
+//! A listener runs each request in the [`Meter::scope`] of a new meter. The service layer adds to it once it knows the
+//! caller.
+
+use crate::budget::Reservation;
+use bytes::Bytes;
+use hyper::body::{Body, Frame, SizeHint};
+use std::{
+    io,
+    pin::Pin,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    task::{Context, Poll, ready},
+    time::Duration,
+};
+use tokio::time::{Instant, Sleep, sleep};
+
+/// A paced body moves in pieces of at most this size, so that it flows evenly.
+const PIECE_BYTES: usize = 32 << 10;
+
+/// Pacing never slows one transfer below this rate, at which clients would give up.
+const PACED_BYTES_PER_SECOND_MIN: f64 = 1024.0;
+
+/// How far a request's body may fall behind the least rate. The front ends have shorter limits for silence.
+const BODY_GRACE: Duration = Duration::from_secs(120);
+const BODY_BYTES_PER_SECOND_MIN: f64 = 500.0;
+
+/// A request whose body took longer than this is authorized again. A body that came with its head does not.
+pub const PROMPT_BODY: Duration = Duration::from_millis(5);
+
+/// Counts bytes against a bandwidth limit, and returns how long they must wait.
+pub type Pacer = Box<dyn Fn(usize) -> Duration + Send + Sync>;
+
+tokio::task_local! {
+    static CURRENT: Meter;
+}
+
+#[derive(Default)]
+struct State {
+    charged: Vec<String>,
+    pacers: Vec<Pacer>,
+    reservations: Vec<Reservation>,
+}
+
+/// Clones are the same meter.
+#[derive(Clone, Default)]
+pub struct Meter(Arc<Mutex<State>>);
+
+impl Meter {
+    /// The meter of the running request. Outside a request, it is a new one.
+    pub fn current() -> Self {
+        CURRENT.try_with(Self::clone).unwrap_or_default()
+    }
+
+    pub fn scope<F: Future>(&self, request: F) -> impl Future<Output = F::Output> + use<F> {
+        CURRENT.scope(self.clone(), request)
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether the request is charged to `name` for the first time.
+    pub fn is_first(&self, name: &str) -> bool {
+        let mut state = self.state();
+        let is_first = !state.charged.iter().any(|charged| charged == name);
+        if is_first {
+            state.charged.push(name.to_owned());
+        }
+        is_first
+    }
+
+    pub fn add_pacer(&self, pacer: Pacer) {
+        self.state().pacers.push(pacer);
+    }
+
+    /// Keeps a reservation until the response has been sent.
+    pub fn hold(&self, reservation: Reservation) {
+        self.state().reservations.push(reservation);
+    }
+
+    fn is_paced(&self) -> bool {
+        !self.state().pacers.is_empty()
+    }
+
+    /// Whether the response needs a [`Paced::response`].
+    pub fn is_used(&self) -> bool {
+        let state = self.state();
+        !state.pacers.is_empty() || !state.reservations.is_empty()
+    }
+
+    /// Counts transferred bytes, and returns how long they must wait.
+    pub fn delay(&self, bytes: usize) -> Duration {
+        let longest = self.state().pacers.iter().map(|pacer| pacer(bytes)).max();
+        longest.map_or(Duration::ZERO, |delay| {
+            delay.min(Duration::from_secs_f64(bytes as f64 / PACED_BYTES_PER_SECOND_MIN))
+        })
+    }
+}
+
+/// A body that obeys the bandwidth limits of its request.
+pub struct Paced<B> {
+    body: B,
+    meter: Meter,
+    /// Bytes that were read and not passed on, and the wait of their first piece.
+    rest: Bytes,
+    wait: Option<Pin<Box<Sleep>>>,
+    _reservations: Vec<Reservation>,
+}
+
+impl<B> Paced<B> {
+    pub fn new(body: B, meter: Meter) -> Self {
+        Self { body, meter, rest: Bytes::new(), wait: None, _reservations: Vec::new() }
+    }
+
+    /// A body that also keeps the request's reservations until it is dropped.
+    pub fn response(body: B, meter: Meter) -> Self {
+        let reservations = std::mem::take(&mut meter.state().reservations);
+        Self { _reservations: reservations, ..Self::new(body, meter) }
+    }
+
+    pub fn into_inner(self) -> B {
+        self.body
+    }
+}
+
+impl<B: Body<Data = Bytes> + Unpin> Body for Paced<B> {
+    type Data = Bytes;
+    type Error = B::Error;
+
+    fn poll_frame(
+        self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, B::Error>>> {
+        let this = self.get_mut();
+        if this.rest.is_empty() {
+            match ready!(Pin::new(&mut this.body).poll_frame(context)) {
+                Some(Ok(frame)) if this.meter.is_paced() => match frame.into_data() {
+                    Ok(data) => this.rest = data,
+                    Err(trailers) => return Poll::Ready(Some(Ok(trailers))),
+                },
+                other => return Poll::Ready(other),
+            }
+        }
+        let bytes = this.rest.len().min(PIECE_BYTES);
+        if this.wait.is_none() {
+            let delay = this.meter.delay(bytes);
+            this.wait = (!delay.is_zero()).then(|| Box::pin(sleep(delay)));
+        }
+        if let Some(wait) = &mut this.wait {
+            ready!(wait.as_mut().poll(context));
+        }
+        this.wait = None;
+        Poll::Ready(Some(Ok(Frame::data(this.rest.split_to(bytes)))))
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.rest.is_empty() && self.body.is_end_stream()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        let (mut hint, rest) = (self.body.size_hint(), self.rest.len() as u64);
+        if let Some(upper) = hint.upper() {
+            hint.set_upper(upper.saturating_add(rest));
+        }
+        hint.set_lower(hint.lower().saturating_add(rest));
+        hint
+    }
+}
+
+/// Enforces the least rate of a request's body. Only the time spent waiting for the client counts.
+pub struct BodyDeadline {
+    credit: Duration,
+    waiting_since: Option<Instant>,
+    timer: Option<Pin<Box<Sleep>>>,
+}
+
+impl Default for BodyDeadline {
+    fn default() -> Self {
+        Self { credit: BODY_GRACE, waiting_since: None, timer: None }
+    }
+}
+
+impl BodyDeadline {
+    /// Call this when the client has sent nothing more. It is ready when the client is too slow.
+    pub fn poll_expired(&mut self, context: &mut Context<'_>) -> Poll<io::Error> {
+        let deadline = *self.waiting_since.get_or_insert_with(Instant::now) + self.credit;
+        let timer = self.timer.get_or_insert_with(|| Box::pin(sleep(BODY_GRACE)));
+        timer.as_mut().reset(deadline);
+        ready!(timer.as_mut().poll(context));
+        Poll::Ready(io::Error::new(io::ErrorKind::TimedOut, "the request body arrived too slowly"))
+    }
+
+    pub fn received(&mut self, bytes: usize) {
+        let waited = self.waiting_since.take().map_or(Duration::ZERO, |since| since.elapsed());
+        let earned = Duration::from_secs_f64(bytes as f64 / BODY_BYTES_PER_SECOND_MIN);
+        self.credit = (self.credit.saturating_sub(waited) + earned).min(BODY_GRACE);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::future::poll_fn;
+
+    #[tokio::test]
+    async fn a_body_that_trickles_runs_out_of_time() {
+        let mut deadline = BodyDeadline { credit: Duration::from_millis(20), ..BodyDeadline::default() };
+        deadline.received(1);
+        assert!(deadline.credit < Duration::from_millis(30));
+        assert_eq!(poll_fn(|context| deadline.poll_expired(context)).await.kind(), io::ErrorKind::TimedOut);
+        deadline.received(1 << 20);
+        assert_eq!(deadline.credit, BODY_GRACE);
+    }
+}

@@ -1,0 +1,190 @@
+//! One user's latencies before and while another sends all the heavy requests that a server in a cgroup of 1 GiB allows.
+//! It needs permission to create a cgroup, which root has.
+
+#[path = "../tests/web/client.rs"]
+#[allow(dead_code)]
+mod client;
+
+use client::{Web, ok, url};
+use holdfast_e2e::{Client, client::exchange, devices::World, memory_mib, noise};
+use serde_json::json;
+use std::{
+    fs,
+    io::Write,
+    net::TcpStream,
+    path::{Path, PathBuf},
+    sync::atomic::{AtomicBool, Ordering},
+    thread,
+    time::{Duration, Instant},
+};
+
+/// The defaults of a host with 1 GiB. The test servers would otherwise have fixed budgets.
+const OPTIONS: &[&str] = &["--upload-memory", "128MiB", "--download-memory", "128MiB"];
+
+const MEASURE_FOR: Duration = Duration::from_secs(15);
+
+/// Clients of each kind of heavy request.
+const CLIENTS: usize = 16;
+
+struct Cgroup {
+    own: PathBuf,
+    limited: PathBuf,
+}
+
+impl Cgroup {
+    fn new() -> Self {
+        let groups = fs::read_to_string("/proc/self/cgroup").expect("the process's cgroups");
+        let find = |marker: &str| groups.lines().find_map(|line| Some(line.split_once(marker)?.1));
+        let name = format!("holdfast-fairness-{}", std::process::id());
+        let root = Path::new("/sys/fs/cgroup");
+        let (own, limited, setting) = match find(":memory:/") {
+            Some(group) => {
+                let own = root.join("memory").join(group);
+                (own.clone(), own.join(name), "memory.limit_in_bytes")
+            }
+            // In version 2, a group with processes cannot have limited children.
+            None => (root.join(find("0::/").expect("a cgroup")), root.join(name), "memory.max"),
+        };
+        fs::create_dir(&limited).expect("permission to create a cgroup");
+        let cgroup = Self { own, limited };
+        fs::write(cgroup.limited.join(setting), (1_u64 << 30).to_string()).expect("the limit is set");
+        cgroup
+    }
+
+    /// Starts a server inside the group. The clients stay outside.
+    fn start(&self) -> World {
+        let enter = |group: &Path| {
+            fs::write(group.join("cgroup.procs"), std::process::id().to_string()).expect("the process moves")
+        };
+        enter(&self.limited);
+        let world = World::with(OPTIONS);
+        enter(&self.own);
+        world
+    }
+}
+
+impl Drop for Cgroup {
+    fn drop(&mut self) {
+        if let Err(error) = fs::remove_dir(&self.limited) {
+            eprintln!("cannot remove {}: {error}", self.limited.display());
+        }
+    }
+}
+
+/// A grey progressive JPEG of four components: a small file that takes much memory to decode.
+fn progressive_jpeg(side: u16) -> Vec<u8> {
+    let segment = |marker: u8, data: &[u8]| [&[0xFF, marker, 0, data.len() as u8 + 2][..], data].concat();
+    let [high, low] = side.to_be_bytes();
+    [
+        vec![0xFF, 0xD8],
+        segment(0xDB, &[&[0_u8][..], &[1; 64][..]].concat()),
+        segment(0xC2, &[8, high, low, high, low, 4, 1, 0x11, 0, 2, 0x11, 0, 3, 0x11, 0, 4, 0x11, 0]),
+        segment(0xC4, &[&[0_u8, 1][..], &[0; 16][..]].concat()),
+        segment(0xDA, &[4, 1, 0, 2, 0, 3, 0, 4, 0, 0, 0, 0]),
+        vec![0; usize::from(side / 8).pow(2) / 2 + 1],
+        vec![0xFF, 0xD9],
+    ]
+    .concat()
+}
+
+/// The median and the 95th percentile of each probe, in milliseconds. The probes take turns.
+fn measure(probes: &[(&str, &dyn Fn()); 3]) -> [[f64; 2]; 3] {
+    let (start, mut times) = (Instant::now(), [Vec::new(), Vec::new(), Vec::new()]);
+    while start.elapsed() < MEASURE_FOR {
+        for ((_, probe), times) in probes.iter().zip(&mut times) {
+            let begun = Instant::now();
+            probe();
+            times.push(begun.elapsed());
+            thread::sleep(Duration::from_millis(20));
+        }
+    }
+    times.map(|mut times: Vec<Duration>| {
+        times.sort();
+        [50, 95].map(|percent: usize| times[times.len() * percent / 100].as_secs_f64() * 1000.0)
+    })
+}
+
+fn main() {
+    let cgroup = Cgroup::new();
+    let world = cgroup.start();
+    let server = world.server.as_ref().expect("it runs");
+    let (alice, bob) = (Web::alice(&world), Web::new_user(&world, "bob"));
+    ok(bob.json("POST", "/spaces", json!({ "name": "quiet" })));
+    for number in 0..200 {
+        alice.put("docs", &format!("many/file-{number}"), b"x");
+        bob.put("quiet", &format!("file-{number}"), b"x");
+    }
+    let large = noise(1, 16 << 20);
+    alice.put("docs", "large/file", &large);
+    alice.put("docs", "fits.jpg", &progressive_jpeg(4400));
+    alice.put("docs", "huge.jpg", &progressive_jpeg(8160));
+    bob.put("quiet", "object", &noise(2, 256 << 10));
+    let key = ok(bob.send("POST", "/account/keys", b""));
+    let text = |name: &str| key[name].as_str().expect("a key");
+    let s3 = Client::with_keys(&server.s3, text("access_key"), text("secret_key"));
+    let (list, sign_in, get) = (
+        || drop(bob.names("quiet", "")),
+        || drop(Web::sign_in(&bob.address, "bob")),
+        || drop(s3.get("/quiet/object")),
+    );
+    let probes: [(&str, &dyn Fn()); 3] = [("listing", &list), ("sign-in", &sign_in), ("S3 GET", &get)];
+    let before = measure(&probes);
+
+    let dav = alice.program("alice");
+    let at = |route: &str, name: &str, value: &str| {
+        url(&format!("/api/v1{route}"), &[("space", "docs"), (name, value)])
+    };
+    let link = json!({ "space": "docs", "path": "large", "password": "a link's password" }).to_string();
+    let heavy: [(&Web, &str, String, &[u8]); 9] = [
+        (&alice, "GET", at("/thumbnail", "path", "fits.jpg"), b""),
+        (&alice, "GET", at("/thumbnail", "path", "huge.jpg"), b""),
+        (&alice, "GET", at("/search", "q", "missing"), b""),
+        (&alice, "GET", at("/files", "path", "many"), b""),
+        (&alice, "GET", at("/zip", "path", "large"), b""),
+        (&alice, "GET", at("/content", "path", "large/file"), b""),
+        (&alice, "POST", "/api/v1/links".to_owned(), link.as_bytes()),
+        (&dav, "PROPFIND", "/dav/docs/many/".to_owned(), b""),
+        (&dav, "PUT", "/dav/docs/upload".to_owned(), &large),
+    ];
+    let (stop, deadline) = (AtomicBool::new(false), Instant::now() + 3 * MEASURE_FOR);
+    let during = thread::scope(|scope| {
+        let spaces = vec![b' '; (1 << 20) - 1];
+        let unfinished: Vec<TcpStream> = (0..400)
+            .map(|_| {
+                let mut socket = TcpStream::connect(&alice.address).expect("a connection");
+                let head = alice.head("POST", "/api/v1/files/folder", 1 << 20);
+                socket.write_all(head.as_bytes()).expect("the head is sent");
+                socket.set_nonblocking(true).expect("a socket option");
+                // The server does not read a body that waits for its budget.
+                let _sent = socket.write_all(&spaces);
+                socket
+            })
+            .collect();
+        for (web, method, target, body) in heavy.iter().flat_map(|request| [request; CLIENTS]) {
+            let stop = &stop;
+            scope.spawn(move || {
+                let head = web.head(method, target, body.len());
+                while !stop.load(Ordering::Relaxed) && Instant::now() < deadline {
+                    let answer = exchange(&web.address, head.as_bytes(), body, false);
+                    if !answer.is_ok_and(|answer| answer.status < 300) {
+                        thread::sleep(Duration::from_secs(1));
+                    }
+                }
+            });
+        }
+        // The unfinished requests hold the user's share of memory, so they end before the decoding is measured.
+        thread::sleep(Duration::from_secs(3));
+        drop(unfinished);
+        let during = measure(&probes);
+        stop.store(true, Ordering::Relaxed);
+        during
+    });
+
+    println!("{:<10} {:>26} {:>26}", "ms", "median before/during/ratio", "p95 before/during/ratio");
+    for (((name, _), before), during) in probes.iter().zip(before).zip(during) {
+        let column =
+            |at: usize| format!("{:>8.1} {:>8.1} {:>8.1}", before[at], during[at], during[at] / before[at]);
+        println!("{name:<10} {} {}", column(0), column(1));
+    }
+    println!("goal: ratios of at most 3; peak memory: {:.0} MiB of 1024", memory_mib(server.pid(), "VmHWM"));
+}
