@@ -2,9 +2,8 @@
 
 mod apply;
 mod audit;
-mod examples;
 mod health;
-mod migrate;
+mod quotas;
 mod server;
 mod sharing;
 mod tools;
@@ -13,7 +12,7 @@ mod users;
 pub use apply::ApplyArgs;
 pub use audit::AuditCommand;
 pub use health::{HealthCommand, MaintenanceCommand, ObjectCommand, PageArgs};
-pub use migrate::MigrateArgs;
+pub use quotas::QuotaCommand;
 pub use server::{ServerOptions, command_line, parse, subcommand, with_server_options_last};
 pub use sharing::{LinkCommand, ShareArgs, ShareCommand};
 pub use tools::ToolCommand;
@@ -26,6 +25,10 @@ use clap::{Args as ClapArgs, Parser, Subcommand};
 use holdfast_core::{profile::Profile, roles::Role, size, topology::FailureDomain};
 use holdfast_meta_raft_machine::records::Job;
 use holdfast_server_admin::tokens::TOKEN_LIFE_MAX;
+use holdfast_server_commands::{
+    examples,
+    migrate::{self, MigrateArgs},
+};
 use holdfast_server_config::flags::{DATA, DevArgs, OPERATOR, RecoverArgs, ServerArgs, storage_class};
 use std::{path::PathBuf, time::Duration};
 
@@ -196,6 +199,15 @@ pub enum OperatorCommand {
         after_help = "Examples:\n  holdfast link list --creator ann\n  holdfast link policy --require-password true --max-lifetime 30d"
     )]
     Link(LinkCommand),
+    /// Show and set bucket quotas, and the caps on an owner's metadata
+    #[command(
+        subcommand,
+        after_help = "Examples:\n  holdfast quota bucket photos --size 500GB --objects 1000000\n  holdfast quota caps ann --buckets 5000"
+    )]
+    Quota(QuotaCommand),
+    /// Check users against the LDAP directory
+    #[command(subcommand)]
+    SignOn(SignOnCommand),
     /// Inspect placement groups
     #[command(subcommand)]
     Pg(PgCommand),
@@ -240,6 +252,16 @@ pub enum JobCommand {
         /// Limit per second, such as 50MB or 1GiB/s; a number without a unit is MB/s; 0 restores the default of 200 MiB/s
         #[arg(value_name = "RATE", value_parser = |text: &str| size::parse_rate(text, size::MB))]
         bytes_per_s: u64,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub enum SignOnCommand {
+    /// Check the directory now, and end the access of users who are no longer in it
+    Check {
+        /// Also remove the users that a check holds back because so many are missing at once
+        #[arg(long)]
+        force: bool,
     },
 }
 

@@ -7,6 +7,7 @@ mod tools;
 use args::{Command, FoundCommand, OperatorArgs, OperatorCommand, ServerOptions, TokenCommand};
 use clap::parser::ValueSource;
 use holdfast_server_admin::client::TargetOptions;
+use holdfast_server_commands::migrate;
 use holdfast_server_config as config;
 use holdfast_server_config::{Config, host::HostConfig};
 use holdfast_server_node::{cluster, logging, recover, single, system, traces};
@@ -76,7 +77,7 @@ fn main() -> ExitCode {
         Command::Apply(args) => with(config::state::State::from_file(&args.file), async |state| {
             Connection::open(target, json)?.apply(&args, state).await
         }),
-        Command::Migrate(args) => with(Ok(()), async |()| operator::migrate::run(target, json, *args).await),
+        Command::Migrate(args) => with(Ok(()), async |()| migrate::run(target, json, *args).await),
         Command::Tool(command) => finish(tools::run(command)),
         Command::Recover(recover) => with(Ok(()), async |()| recover::run(recover, &operator).await),
         Command::ResumeCollection(resume) => finish(single::resume_collection(&resume.data)),

@@ -3,9 +3,10 @@
 mod apply;
 mod audit;
 mod health;
-pub mod migrate;
+mod quotas;
 mod sharing;
 mod show;
+mod sign_on;
 pub mod users;
 
 pub use health::check;
@@ -63,6 +64,8 @@ impl Connection {
             OperatorCommand::Pg(PgCommand::Show { group }) => self.group(group).await,
             OperatorCommand::Share(command) => self.share_command(command).await,
             OperatorCommand::Link(command) => self.link_command(command).await,
+            OperatorCommand::Quota(command) => self.quota_command(command).await,
+            OperatorCommand::SignOn(command) => self.sign_on_command(command).await,
             OperatorCommand::Job(command) => self.job(command).await,
             OperatorCommand::Scrub(ScrubCommand::Start) => self.change(Method::POST, "/v1/scrub", &()).await,
             OperatorCommand::Meta(command) => self.member(command).await,

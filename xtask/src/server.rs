@@ -4,12 +4,22 @@ use crate::rust_files;
 use std::path::Path;
 
 /// Each crate under `server/`, and the crates there that it may depend on.
-const LAYERS: [(&str, &[&str]); 5] = [
+const LAYERS: [(&str, &[&str]); 6] = [
     ("holdfast-server-config", &[]),
     ("holdfast-server-health", &[]),
     (ADMIN, &["holdfast-server-config", "holdfast-server-health"]),
     ("holdfast-server-node", &["holdfast-server-config", "holdfast-server-health", ADMIN]),
-    ("holdfast-server", &["holdfast-server-config", "holdfast-server-health", ADMIN, "holdfast-server-node"]),
+    ("holdfast-server-commands", &[ADMIN, "holdfast-server-node"]),
+    (
+        "holdfast-server",
+        &[
+            "holdfast-server-commands",
+            "holdfast-server-config",
+            "holdfast-server-health",
+            ADMIN,
+            "holdfast-server-node",
+        ],
+    ),
 ];
 
 /// The admin service takes no command-line types.

@@ -125,7 +125,7 @@ fn rejection_kind(rejection: &Rejection) -> ErrorKind {
         Rejection::NoSuchBucket | Rejection::NoSuchKey | Rejection::NoSuchVersion => ErrorKind::NotFound,
         Rejection::BucketExists => ErrorKind::Exists,
         Rejection::RequestExpired => ErrorKind::Busy,
-        Rejection::OverQuota => ErrorKind::Quota,
+        Rejection::OverQuota | Rejection::OverLimit(_) => ErrorKind::Quota,
         Rejection::Full => ErrorKind::Full,
         Rejection::BucketNotEmpty
         | Rejection::BadKey

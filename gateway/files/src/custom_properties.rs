@@ -2,10 +2,9 @@
 
 use crate::{Operation, Space, VersionRef, fail, paths::explain};
 use holdfast_gateway_bucket::{ErrorKind, Result};
+pub(crate) use holdfast_meta_raft_machine::records::CUSTOM_PROPERTIES;
 use holdfast_meta_raft_machine::{ask::VersionsOf, command::TreeChange, records::Extra};
 use std::collections::BTreeMap;
-
-pub(crate) const CUSTOM_PROPERTIES: &str = "custom-properties";
 
 /// The stored size of all properties of one file.
 const BYTES_MAX: usize = 16 << 10;

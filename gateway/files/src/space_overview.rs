@@ -9,6 +9,7 @@ use crate::{
 };
 use holdfast_gateway_bucket::Result;
 use holdfast_gateway_identity::shown;
+use holdfast_meta_raft_machine::records::BucketQuota;
 use std::collections::BTreeSet;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,13 +24,15 @@ pub struct SpaceOverview {
     /// Size and number of files; 0 for a shared folder.
     pub bytes: u64,
     pub files: u64,
+    /// The quota of a whole space. A shared folder or file has none.
+    pub quota: BucketQuota,
 }
 
 impl From<SpaceInfo> for SpaceOverview {
     fn from(SpaceInfo { name, id, owner, role, bytes, files }: SpaceInfo) -> Self {
         let id = name.split_once('/').map_or_else(|| name.clone(), |(bucket, _)| format!("{bucket}/@{id}"));
         let name = name.rsplit('/').next().unwrap_or_default().to_owned();
-        Self { id, name, owner, role, is_file: false, bytes, files }
+        Self { id, name, owner, role, is_file: false, bytes, files, quota: BucketQuota::default() }
     }
 }
 
@@ -41,7 +44,9 @@ impl Files {
     pub async fn space_overview(&self, caller: &Caller) -> Result<Vec<SpaceOverview>> {
         let mut spaces: Vec<SpaceOverview> = Vec::new();
         let mut ids = BTreeSet::new();
-        for space in self.list_spaces(caller).await?.spaces.into_iter().map(SpaceOverview::from) {
+        let list = self.list_spaces(caller).await?;
+        for mut space in list.spaces.into_iter().map(SpaceOverview::from) {
+            space.quota = list.bucket_quotas.get(&space.id).copied().unwrap_or_default();
             let is_shared_with_self = space.role != Role::Owner && space.owner == caller.user;
             if !is_shared_with_self && ids.insert(space.id.clone()) {
                 spaces.push(space);
@@ -70,6 +75,7 @@ impl Files {
                 is_file: true,
                 bytes,
                 files: 1,
+                quota: BucketQuota::default(),
             });
         }
         Ok(spaces)

@@ -1,6 +1,6 @@
 //! Lists, creates and removes the spaces of a user.
 
-use crate::{Caller, Files, Operation, Role, Space, fail};
+use crate::{Caller, Files, Operation, Role, Space, fail, paths::explain};
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
     Action, AuthContext, ErrorKind, Result, buckets,
@@ -14,7 +14,7 @@ use holdfast_meta_raft_machine::{
     ask::{AccountOf, BucketOwners, GrantingBuckets, UsageOf},
     cluster_version::BUCKET_INDEXES,
     command::Rejection,
-    records::{Bucket, BucketConfig, ENCRYPTION, Versioning},
+    records::{Bucket, BucketConfig, BucketQuota, ENCRYPTION, Versioning},
 };
 use holdfast_meta_raft_server::Meta;
 use std::{
@@ -57,6 +57,8 @@ pub struct SpaceList {
     /// Bytes that count towards the user's quota.
     pub used: u64,
     pub quota: Option<u64>,
+    /// The quotas of the listed buckets, by name.
+    pub bucket_quotas: BTreeMap<String, BucketQuota>,
 }
 
 /// The settings of a new space.
@@ -149,9 +151,10 @@ impl Files {
     pub async fn list_spaces(&self, caller: &Caller) -> Result<SpaceList> {
         let (who, meta) = (self.identify(caller).await?, self.gateway().meta());
         let buckets = self.reachable_buckets(&who).await?;
-        let mut spaces = Vec::new();
+        let (mut spaces, mut bucket_quotas) = (Vec::new(), BTreeMap::new());
         for (bucket, config) in buckets {
             let (id, name, owner) = (bucket.id, bucket.name.clone(), shown(&config.owner).to_owned());
+            let quota = BucketQuota::of(&config);
             let view = Arc::new(self.gateway().view(bucket, config));
             let auth = AuthContext::for_files(who.clone(), view, caller.peer);
             if buckets::is_hidden(&name) || !Operation::List.is_allowed(&auth, None, None, false) {
@@ -163,13 +166,14 @@ impl Files {
             } else {
                 Role::Owner
             };
+            bucket_quotas.insert(name.clone(), quota);
             spaces.push(SpaceInfo { name, id: id.0, owner, role, bytes: usage.bytes, files: usage.objects });
         }
         spaces.extend(self.shared_with(&caller.user).await?);
         let account = meta.ask(AccountOf { owner: who.canonical().unwrap_or_default().to_owned() }).await?;
         let stored = spaces.iter().filter(|space| space.owner == caller.user).map(|space| space.bytes).sum();
         let (used, quota) = account.map(|account| (account.used, account.quota)).unzip();
-        Ok(SpaceList { spaces, used: used.unwrap_or(stored), quota })
+        Ok(SpaceList { spaces, used: used.unwrap_or(stored), quota, bucket_quotas })
     }
 
     /// The buckets that `who` may be able to list, by name: its account's, its groups', and those that have a policy or an
@@ -234,7 +238,7 @@ impl Files {
             Err(CreateError::Exists(name)) => {
                 fail(ErrorKind::Exists, format!("a space named {name} already exists: choose another name"))
             }
-            created => Ok(created?),
+            created => created.map_err(|error| explain(error.into())),
         }
     }
 }

@@ -19,7 +19,8 @@ use holdfast_gateway_bucket::{
 use holdfast_gateway_pipeline::{digest::BodyDigest, engine::new_upload_id, upload::BoxError};
 use holdfast_meta_raft_machine::{
     ask::{PartsOf, UploadWith},
-    command::{Command, NewContent, Outcome, Request},
+    command::{Command, NewContent, Outcome, Rejection, Request},
+    quotas::Limit,
     records::{Attributes, Etag, Extra, Part},
 };
 use serde::{Deserialize, Serialize};
@@ -67,8 +68,18 @@ fn piece_bytes(bytes: u64) -> Option<u64> {
     (size <= PIECE_BYTES_MAX).then_some(size)
 }
 
+pub(crate) fn format_id(id: UploadId, space: &str, path: &[u8]) -> String {
+    let parts: [&[u8]; 4] = [&id.0, space.as_bytes(), &[0], path];
+    BASE64_URL_SAFE_NO_PAD.encode(parts.concat())
+}
+
+/// The user who started a resumable upload.
+pub(crate) fn user_of(extra: &Extra) -> Option<String> {
+    serde_json::from_str::<Plan>(extra.documents.get(RESUMABLE_UPLOAD)?).ok().map(|plan| plan.user)
+}
+
 /// The multipart upload, the space and the path that an id names. An id is no secret and grants nothing.
-fn parse_id(text: &str) -> Option<(UploadId, String, Vec<u8>)> {
+pub(crate) fn parse_id(text: &str) -> Option<(UploadId, String, Vec<u8>)> {
     let bytes = BASE64_URL_SAFE_NO_PAD.decode(text).ok()?;
     let (id, rest) = bytes.split_first_chunk()?;
     let (space, path) = rest.split_at(rest.iter().position(|byte| *byte == 0)?);
@@ -99,7 +110,11 @@ impl Space {
         let extra = Extra { documents: [(RESUMABLE_UPLOAD.to_owned(), document)].into(), ..Extra::default() };
         let (id, key) = (new_upload_id(), self.entry_key(path)?);
         let version = self.prepare(&key, encryption.as_ref(), extra).await?;
-        self.gateway().engine.run(version.start_upload(id, Attributes::default(), None)).await?;
+        self.gateway()
+            .engine
+            .run(version.start_upload(id, Attributes::default(), None))
+            .await
+            .map_err(|error| explain(error.into()))?;
         Ok(Upload { space: self.clone(), path: path.to_vec(), key, id, plan, encryption })
     }
 }
@@ -124,11 +139,18 @@ impl Files {
     }
 }
 
+/// Whether a commit failed for a quota in bytes, towards which the upload's own pieces count.
+fn is_over_bytes(error: &GatewayError) -> bool {
+    match error.rejection() {
+        Some(Rejection::OverLimit(limit)) => matches!(limit, Limit::BucketBytes(_)),
+        Some(_) | None => error.kind() == ErrorKind::Quota,
+    }
+}
+
 impl Upload {
     /// A URL-safe id for [`Files::open_upload`].
     pub fn id(&self) -> String {
-        let parts: [&[u8]; 4] = [&self.id.0, self.space.name.as_bytes(), &[0], &self.path];
-        BASE64_URL_SAFE_NO_PAD.encode(parts.concat())
+        format_id(self.id, &self.space.name, &self.path)
     }
 
     /// The size of every piece but the last.
@@ -224,7 +246,7 @@ impl Upload {
         let placed =
             match self.space.commit_file(&self.path, self.plan.file.placement(), &file, &content).await {
                 Ok(placed) => placed,
-                Err(error) if error.kind() == ErrorKind::Quota => {
+                Err(error) if is_over_bytes(&error) => {
                     return self.exchange(&file, &content).await.map_err(explain);
                 }
                 Err(error) => return Err(explain(error)),
@@ -240,6 +262,7 @@ impl Upload {
     async fn exchange(&self, file: &StoredFile, content: &NewContent) -> Result<Placed> {
         let (space, placement) = (&self.space, self.plan.file.placement());
         space.room_for(0, None).await?;
+        space.require_bucket_growth(0).await?;
         let destination = space.destination(&self.path, placement, false).await?;
         let pending = space.prepare_file(file, destination, placement).await?;
         let id = Some(space.gateway().engine.new_request_id().await?);

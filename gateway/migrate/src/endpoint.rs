@@ -166,7 +166,7 @@ impl Endpoint {
         Ok(bytes)
     }
 
-    async fn document_once(&self, request: &Request<'_>) -> Result<Vec<u8>, Error> {
+    pub async fn document_once(&self, request: &Request<'_>) -> Result<Vec<u8>, Error> {
         self.checked_body(self.read_once(Method::GET, request).await?).await
     }
 

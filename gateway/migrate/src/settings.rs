@@ -97,6 +97,21 @@ pub async fn report_unsupported(migration: &Migration, bucket: &str) {
         };
         migration.report.problem(bucket, None, problem);
     }
+    if let Some(bytes) = minio_quota(&migration.source, bucket).await {
+        let command = format!("holdfast quota bucket {bucket} --size {bytes}");
+        migration.report.note(
+            bucket,
+            format!("its quota is not carried over: set it with \"{command}\", unless that is done"),
+        );
+    }
+}
+
+/// `None` if the bucket has no quota, the store is not MinIO, or its key is not an administrator's.
+async fn minio_quota(source: &Endpoint, bucket: &str) -> Option<u64> {
+    let request = Request::new("minio", "admin/v3/get-bucket-quota").query("bucket", bucket);
+    let quota: Value = serde_json::from_slice(&source.document_once(&request).await.ok()?).ok()?;
+    // Older releases call the size `quota`.
+    ["size", "quota"].into_iter().find_map(|name| quota[name].as_u64().filter(|bytes| *bytes > 0))
 }
 
 /// `None` if the bucket has no such setting, or the store has no such feature.

@@ -9,7 +9,7 @@ use holdfast_meta_raft_machine::{
     ask::{AccountOf, BucketUsageAfter, LookAt, UsageOf},
     command::{Command, ConfigChange},
     health::BUCKETS_MAX,
-    records::{BucketConfig, Versioning},
+    records::{BucketConfig, BucketQuota, Versioning},
 };
 use holdfast_meta_raft_server::Meta;
 use hyper::{Method, StatusCode};
@@ -41,6 +41,9 @@ pub struct BucketShown {
     pub size: u64,
     /// The quota is the owner's, for all of the owner's buckets.
     pub owner_quota: Option<u64>,
+    /// The bucket's own quota. The parts of unfinished uploads count towards it besides `size`.
+    pub quota_bytes: Option<u64>,
+    pub quota_objects: Option<u64>,
     /// `off`, `enabled` or `suspended`.
     pub versioning: &'static str,
     pub object_lock: bool,
@@ -69,6 +72,7 @@ async fn show(meta: &Meta, name: &str) -> Result<BucketShown, AdminError> {
     let usage = meta.ask(UsageOf { bucket: view.bucket.id }).await?.unwrap_or_default();
     let account = meta.ask(AccountOf { owner: view.config.owner.clone() }).await?;
     let public_links = links::count_active(meta, &view).await?;
+    let quota = BucketQuota::of(&view.config);
     Ok(BucketShown {
         name: name.to_owned(),
         owner: shown(&view.config.owner).to_owned(),
@@ -76,6 +80,8 @@ async fn show(meta: &Meta, name: &str) -> Result<BucketShown, AdminError> {
         objects: usage.objects,
         size: usage.bytes,
         owner_quota: account.map(|account| account.quota),
+        quota_bytes: quota.bytes,
+        quota_objects: quota.objects,
         versioning: match view.config.versioning {
             Versioning::Off => "off",
             Versioning::Enabled => "enabled",

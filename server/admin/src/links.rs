@@ -131,6 +131,25 @@ pub(super) async fn count_active(meta: &Meta, view: &BucketView) -> Result<usize
     Ok(links.iter().filter(|(_, link)| is_live(link)).count())
 }
 
+/// Changes the link policy of a bucket, or without one of the cluster.
+pub(super) async fn store_policy(
+    meta: &Meta,
+    bucket: Option<&str>,
+    change: LinkPolicyChange,
+) -> Result<(), AdminError> {
+    match bucket {
+        Some(name) => {
+            require_support(meta).await?;
+            let view = find(meta, name).await?;
+            let text = stored_link_policy(&view, ADMIN_LINK_POLICY).changed(change, unix_ms())?;
+            let command = view.set_document(ADMIN_LINK_POLICY, Some(text));
+            submit(meta, command.map_err(|error| AdminError::invalid(error.to_string()))?).await?;
+        }
+        None => change_cluster(meta, change, unix_ms()).await?,
+    }
+    Ok(())
+}
+
 impl Admin {
     /// The link policy of the cluster or of a bucket.
     pub async fn link_policy(&self, scope: LinkPolicyScope) -> Result<LinkPolicyShown, AdminError> {
@@ -156,16 +175,7 @@ impl Admin {
         let meta = self.metadata();
         let LinkRulesChange { enabled, require_password, max_lifetime_seconds } = change;
         let change = LinkPolicyChange { enabled, require_password, max_lifetime_seconds };
-        match &scope.bucket {
-            Some(name) => {
-                require_support(&meta).await?;
-                let view = find(&meta, name).await?;
-                let text = stored_link_policy(&view, ADMIN_LINK_POLICY).changed(change, unix_ms())?;
-                let command = view.set_document(ADMIN_LINK_POLICY, Some(text));
-                submit(&meta, command.map_err(|error| AdminError::invalid(error.to_string()))?).await?;
-            }
-            None => change_cluster(&meta, change, unix_ms()).await?,
-        }
+        store_policy(&meta, scope.bucket.as_deref(), change).await?;
         self.link_policy(scope).await
     }
 

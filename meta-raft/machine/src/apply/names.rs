@@ -3,6 +3,7 @@
 use super::{
     Step, Tx,
     namespace::check_key,
+    quotas::property_bytes,
     tree::{Walk, split},
 };
 use crate::{
@@ -131,9 +132,15 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 self.check_on(&walk, on, overtaken)?;
                 let key = keys::extra(bucket, on.0, on.1);
                 let mut extra = self.read::<Extra>(&key)?.unwrap_or_default();
+                let before = property_bytes(&extra);
                 match text {
                     Some(text) => drop(extra.documents.insert(name, text)),
                     None => drop(extra.documents.remove(&name)),
+                }
+                if property_bytes(&extra) != before {
+                    let baseline = self.baseline(bucket)?;
+                    self.count_properties(bucket, before, property_bytes(&extra))?;
+                    self.check_growth(bucket, baseline)?;
                 }
                 self.write(key, &extra);
                 self.journal(bucket, Change::Describe, on, walk.last(), &path)?;

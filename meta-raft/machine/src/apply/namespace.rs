@@ -29,6 +29,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if self.kv.get(&name_key)?.is_some() {
             return Err(Rejection::BucketExists.into());
         }
+        self.count_new_bucket(config.as_ref().map_or("", |config| config.owner.as_str()))?;
         let id = BucketId(self.header.next_bucket);
         self.header.next_bucket += 1;
         let bucket = Bucket { id, name, created_ms: self.wall_ms, domain, chunker };
@@ -56,6 +57,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         // Uploads in progress are no objects: they go with the bucket, and only with it.
         self.abort_all_uploads(bucket.id)?;
+        self.move_counts(bucket.id, None)?;
         // Nothing is in any of them.
         directories.into_iter().for_each(|(key, _)| self.kv.delete(key));
         self.kv.delete(keys::bucket_name(name));
@@ -108,6 +110,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             ConfigChange::Owner(owner) => {
                 let bytes = self.usage(bucket)?.bytes + self.uploaded(bucket)?;
                 self.charge(bucket, bytes, 0)?;
+                self.move_counts(bucket, Some(&owner))?;
                 config.owner = owner;
                 self.write(keys::bucket_config(bucket), &config);
                 self.charge(bucket, 0, bytes)?;

@@ -80,8 +80,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     /// Writes what a bucket holds, and what its owner does with that.
     pub(super) fn write_usage(&mut self, bucket: BucketId, usage: &BucketUsage) -> Step<()> {
-        let before = self.usage(bucket)?.bytes;
-        self.charge(bucket, before, usage.bytes)?;
+        let before = self.usage(bucket)?;
+        self.charge(bucket, before.bytes, usage.bytes)?;
+        self.count_usage(bucket, &before, usage)?;
         self.write(keys::bucket_usage(bucket), usage);
         Ok(())
     }

@@ -41,6 +41,7 @@ mod journal;
 mod layout;
 mod names;
 mod pools;
+mod quotas;
 mod sealed;
 mod staged;
 mod uploads;

@@ -29,8 +29,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
     ) -> Step<Outcome> {
         check_key(key)?;
         let mut usage = self.usage(bucket)?;
+        let baseline = self.baseline(bucket)?;
         usage.uploads += 1;
         self.write_usage(bucket, &usage)?;
+        self.check_growth(bucket, baseline)?;
         let created_ms = self.wall_ms;
         self.write(keys::upload(bucket, key, id), &Upload { created_ms, attributes, checksum });
         if *extra != Extra::default() {
@@ -59,8 +61,11 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if let Some(replaced) = &replaced {
             self.release_later(&replaced.segments);
         }
-        self.charge(bucket, replaced.map_or(0, |part| part.bytes), part.bytes)?;
+        let (baseline, before) = (self.baseline(bucket)?, replaced.map_or((0, 0), |part| (1, part.bytes)));
+        self.charge(bucket, before.1, part.bytes)?;
         self.check_quota(bucket)?;
+        self.count_parts(bucket, before, (1, part.bytes))?;
+        self.check_growth(bucket, baseline)?;
         self.write(part_key, &part);
         Ok(Outcome::Done)
     }
@@ -109,6 +114,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         for part in parts.into_values() {
             self.release_later(&part.segments);
         }
+        let baseline = self.baseline(bucket)?;
         self.remove_upload(bucket, upload_key, id)?;
         let draft = Draft {
             bytes,
@@ -121,7 +127,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
             upload: Some(id),
             extra,
         };
-        Ok(Outcome::Committed(self.commit(bucket, key, condition, draft)?))
+        let committed = self.commit(bucket, key, condition, draft)?;
+        self.check_growth(bucket, baseline)?;
+        Ok(Outcome::Committed(committed))
     }
 
     pub(super) fn abort_upload(&mut self, bucket: BucketId, key: &[u8], id: UploadId) -> Step<Outcome> {
@@ -154,10 +162,12 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     fn remove_upload(&mut self, bucket: BucketId, upload_key: Vec<u8>, id: UploadId) -> Step<()> {
         let mut bytes = 0;
-        for (key, value) in scan_prefix(&self.kv, &keys::parts_of(id), usize::from(PARTS_MAX))? {
-            bytes += Part::from_bytes(&value)?.bytes;
-            self.kv.delete(key);
+        let parts = scan_prefix(&self.kv, &keys::parts_of(id), usize::from(PARTS_MAX))?;
+        for (_, value) in &parts {
+            bytes += Part::from_bytes(value)?.bytes;
         }
+        self.count_parts(bucket, (parts.len() as u64, bytes), (0, 0))?;
+        parts.into_iter().for_each(|(key, _)| self.kv.delete(key));
         self.charge(bucket, bytes, 0)?;
         self.kv.delete(upload_key);
         self.remove(keys::upload_extra(id))?;

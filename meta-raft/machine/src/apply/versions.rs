@@ -3,7 +3,7 @@
 //! A key with versions has one node, whose entry is in the tree of what is there, or, where its newest version is a delete
 //! marker, in the tree of what is hidden.
 
-use super::{Step, Tx, imports, namespace::check_key, tree::Walk};
+use super::{Step, Tx, imports, namespace::check_key, quotas::property_bytes, tree::Walk};
 use crate::{
     cluster_version,
     command::{
@@ -101,7 +101,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
             upload: None,
             extra,
         };
-        Ok(Outcome::Committed(self.commit(bucket, key, condition, draft)?))
+        let baseline = self.baseline(bucket)?;
+        let committed = self.commit(bucket, key, condition, draft)?;
+        self.check_growth(bucket, baseline)?;
+        Ok(Outcome::Committed(committed))
     }
 
     /// Makes `draft` the current version of `key`.
@@ -149,6 +152,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             by: extra.documents.get(MADE).cloned(),
         });
         self.write_usage(bucket, &usage)?;
+        self.count_properties(bucket, 0, property_bytes(&extra))?;
         self.check_quota(bucket)?;
         let parent = self.place(bucket, key, &place.live, &DirEntry::File { node, current: summary })?;
         if place.hidden.file.is_some() {
@@ -274,6 +278,15 @@ impl<V: View + ?Sized> Tx<'_, V> {
             self.end_links(bucket, key)?;
             self.unplace(bucket, key, &place.live)?;
             return Ok(Removed { existed: true, version: None, marker: false });
+        }
+        // A marker that hides nothing would only take space. Above a limit, the delete succeeds without one.
+        if place.live.file.is_none()
+            && let Some(limit) = self.object_limit_reached(bucket)?
+        {
+            return match import {
+                Some(_) => Err(Rejection::OverLimit(limit).into()),
+                None => Ok(Removed { existed: false, version: None, marker: false }),
+            };
         }
         let node = self.make_room(versioning, bucket, &place, &mut usage)?;
         let by_rule = (change == Change::Expire).then(|| (EXPIRED.to_owned(), String::new()));
@@ -554,7 +567,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
             Content::Inline => self.kv.delete(keys::inline(bucket, node, id)),
             Content::Segments(segments) => self.release_later(&segments),
         }
-        self.remove(keys::extra(bucket, node, id))?;
+        if let Some(extra) = self.read::<Extra>(&keys::extra(bucket, node, id))? {
+            self.count_properties(bucket, property_bytes(&extra), 0)?;
+            self.kv.delete(keys::extra(bucket, node, id));
+        }
         self.kv.delete(key);
         Ok(())
     }

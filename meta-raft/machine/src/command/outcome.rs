@@ -1,7 +1,7 @@
 //! What commands come to.
 
 use super::Changed;
-use crate::records::VersionName;
+use crate::{quotas::Limit, records::VersionName};
 use holdfast_core::ids::{BucketId, ChunkId, Epoch, HostId, NodeId, PackId, PgId, SegmentId, VersionId};
 use serde::{Deserialize, Serialize};
 
@@ -164,4 +164,6 @@ pub enum Rejection {
     OverQuota,
     #[error("the metadata disk is nearly full: free space on it, or delete data")]
     Full,
+    #[error("{0}")]
+    OverLimit(Limit),
 }

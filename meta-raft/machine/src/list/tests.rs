@@ -369,6 +369,7 @@ fn a_removal_takes_only_what_it_demands() {
         | other @ Command::MakeUploadLink { .. }
         | other @ Command::ShareFile { .. }
         | other @ Command::ChangeShares { .. }
+        | other @ Command::SetCaps { .. }
         | other @ Command::ImportMarker { .. }
         | other @ Command::Audited(_)
         | other @ Command::SetAuditRetention { .. }

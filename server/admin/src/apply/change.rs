@@ -1,12 +1,14 @@
 //! One change of `holdfast apply`, and how it is made.
 
-use crate::{AdminError, Code, submit};
+use crate::{AdminError, Code, links::store_policy, submit};
 use holdfast_core::{chunker::ChunkerProfile, text::in_one_line};
 use holdfast_gateway_bucket::create::{NewBucket, Sender, create_bucket};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{
     administrators,
     change::{self, NewUser, Pair},
+    link_policy::LinkPolicyChange,
+    rate_limits::{self, LimitKind, RateLimit},
 };
 use holdfast_meta_raft_machine::{
     ask::BucketNamed,
@@ -54,6 +56,9 @@ pub(super) enum Step {
     DeleteKey,
     CreateBucket(BucketConfig, ChunkerProfile),
     ConfigureBucket(ConfigChange),
+    SetClusterLinkPolicy(LinkPolicyChange),
+    SetBucketLinkPolicy(LinkPolicyChange),
+    SetLimit(LimitKind, RateLimit),
 }
 
 #[derive(Default, PartialEq)]
@@ -113,6 +118,9 @@ impl Step {
                 let bucket = NewBucket { name: name.to_owned(), chunker: *chunker, config: config.clone() };
                 create_bucket(meta, bucket, Sender::Administrator).await?;
             }
+            Self::SetClusterLinkPolicy(change) => store_policy(meta, None, *change).await?,
+            Self::SetBucketLinkPolicy(change) => store_policy(meta, Some(name), *change).await?,
+            Self::SetLimit(kind, rates) => rate_limits::set(meta, *kind, name, *rates).await?,
             Self::ConfigureBucket(change) => {
                 let bucket = meta.ask(BucketNamed { name: name.to_owned() }).await?;
                 let bucket = bucket

@@ -1,7 +1,11 @@
 //! A state file as JSON, with the secrets and documents that the file only names.
 
-use crate::AdminError;
-use holdfast_gateway_identity::OWNER;
+use crate::{AdminError, links::LinkRulesChange, quotas::BucketQuotaChange};
+use holdfast_gateway_identity::{
+    OWNER,
+    link_policy::LinkPolicyChange,
+    rate_limits::{LimitKind, RateLimit},
+};
 use holdfast_server_config::{
     flags::Quota,
     state::{self, State},
@@ -20,6 +24,21 @@ pub struct DeclaredState {
     /// By access key.
     keys: BTreeMap<String, DeclaredKey>,
     buckets: BTreeMap<String, DeclaredBucket>,
+    /// The link policy of the cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    links: Option<LinkRulesChange>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    limits: Vec<DeclaredLimit>,
+}
+
+/// It replaces the stored limit, and removes it if it has no rate.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct DeclaredLimit {
+    kind: LimitKind,
+    name: String,
+    requests_per_second: Option<u64>,
+    bytes_per_second: Option<u64>,
 }
 
 #[derive(Serialize, Deserialize, ToSchema)]
@@ -56,6 +75,26 @@ struct DeclaredBucket {
     chunk_size: Option<String>,
     /// An empty text removes the policy.
     policy: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    quota: Option<BucketQuotaChange>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    links: Option<LinkRulesChange>,
+}
+
+/// `None` if nothing is declared, so that older servers accept the request.
+fn declared_links(change: LinkPolicyChange) -> Option<LinkRulesChange> {
+    let LinkPolicyChange { enabled, require_password, max_lifetime_seconds } = change;
+    (enabled.is_some() || require_password.is_some() || max_lifetime_seconds.is_some())
+        .then_some(LinkRulesChange { enabled, require_password, max_lifetime_seconds })
+}
+
+fn link_change(declared: Option<LinkRulesChange>) -> LinkPolicyChange {
+    let LinkRulesChange { enabled, require_password, max_lifetime_seconds } = declared.unwrap_or_default();
+    LinkPolicyChange { enabled, require_password, max_lifetime_seconds }
+}
+
+fn wanted_quota(limit: Option<u64>, removes: bool) -> Option<Quota> {
+    (limit.is_some() || removes).then_some(Quota(limit))
 }
 
 fn map_values<A, B>(map: BTreeMap<String, A>, convert: impl Fn(A) -> B) -> BTreeMap<String, B> {
@@ -82,7 +121,19 @@ impl From<State> for DeclaredState {
                 object_lock: bucket.object_lock,
                 chunk_size: bucket.chunker.map(|chunker| chunker.name().to_owned()),
                 policy: bucket.policy,
+                quota: bucket
+                    .quota
+                    .or(bucket.quota_objects)
+                    .map(|_| BucketQuotaChange::new(bucket.quota, bucket.quota_objects)),
+                links: declared_links(bucket.links),
             }),
+            links: declared_links(state.links),
+            limits: Vec::from_iter(state.limits.into_iter().map(|limit| DeclaredLimit {
+                kind: limit.kind,
+                name: limit.name,
+                requests_per_second: limit.rates.requests_per_second,
+                bytes_per_second: limit.rates.bytes_per_second,
+            })),
         }
     }
 }
@@ -92,12 +143,26 @@ impl TryFrom<DeclaredState> for State {
 
     fn try_from(declared: DeclaredState) -> Result<Self, AdminError> {
         let mut buckets = BTreeMap::new();
-        for (name, DeclaredBucket { owner, versioning, object_lock, chunk_size, policy }) in declared.buckets
-        {
+        for (name, bucket) in declared.buckets {
+            let DeclaredBucket { owner, versioning, object_lock, chunk_size, policy, quota, links } = bucket;
+            let BucketQuotaChange { bytes, objects, no_bytes, no_objects } = quota.unwrap_or_default();
+            let (quota, quota_objects) = (wanted_quota(bytes, no_bytes), wanted_quota(objects, no_objects));
             let chunker = chunk_size.map(|text| text.parse()).transpose();
             let chunker = chunker.map_err(|error| AdminError::invalid(format!("bucket {name}: {error}")))?;
             let owner = owner.map(|owner| if owner == OWNER { String::new() } else { owner });
-            buckets.insert(name, state::Bucket { owner, versioning, object_lock, chunker, policy });
+            buckets.insert(
+                name,
+                state::Bucket {
+                    owner,
+                    versioning,
+                    object_lock,
+                    chunker,
+                    policy,
+                    quota,
+                    quota_objects,
+                    links: link_change(links),
+                },
+            );
         }
         let state = Self {
             policies: declared.policies,
@@ -106,11 +171,16 @@ impl TryFrom<DeclaredState> for State {
                 password: user.password,
                 administrator: user.administrator,
                 disabled: user.disabled,
-                quota: (user.quota.is_some() || user.no_quota).then_some(Quota(user.quota)),
+                quota: wanted_quota(user.quota, user.no_quota),
                 policies: user.policies,
             }),
             keys: map_values(declared.keys, |key| state::Key { user: key.user, secret: key.secret_key }),
             buckets,
+            links: link_change(declared.links),
+            limits: Vec::from_iter(declared.limits.into_iter().map(|limit| {
+                let DeclaredLimit { kind, name, requests_per_second, bytes_per_second } = limit;
+                state::Limit { kind, name, rates: RateLimit { requests_per_second, bytes_per_second } }
+            })),
         };
         state.validate().map_err(AdminError::invalid)?;
         Ok(state)

@@ -1,5 +1,7 @@
 //! Compares a state file with the cluster.
 
+mod restrictions;
+
 use super::change::{Change, Step, UserUpdate};
 use crate::{AdminError, Code, apply::Prune, error::fail};
 use bytesize::ByteSize;
@@ -50,6 +52,7 @@ pub(super) async fn plan(meta: &Meta, state: &State, prune: &[Prune]) -> Result<
     let mut planner =
         Planner { state, prune, records: identities.records.clone(), identities, changes, conflicts };
     let mut warnings = Vec::new();
+    planner.cluster_link_policy();
     planner.policies();
     for (name, wanted) in &state.users {
         let quota = meta.ask(AccountOf { owner: name.clone() }).await?.map(|account| account.quota);
@@ -69,6 +72,7 @@ pub(super) async fn plan(meta: &Meta, state: &State, prune: &[Prune]) -> Result<
         if !wanted.policy.as_ref().map_or(has_policy, |text| !text.is_empty()) {
             warn_about_other_users(state, name, owner.map_or("", String::as_str), &mut warnings);
         }
+        let stored = look.bucket.as_ref().and(look.config.clone()).unwrap_or_default();
         match look.bucket {
             Some(bucket) => {
                 planner.existing_bucket(&BucketView::new(bucket, look.config.unwrap_or_default()), wanted)
@@ -81,7 +85,10 @@ pub(super) async fn plan(meta: &Meta, state: &State, prune: &[Prune]) -> Result<
                 planner.new_bucket(name, wanted, chunker);
             }
         }
+        planner.bucket_restrictions(name, wanted, &stored);
     }
+    planner.limits(meta).await?;
+    planner.require_support(meta).await?;
     planner.deletions();
     if !planner.conflicts.is_empty() {
         return fail(

@@ -93,3 +93,45 @@ async fn an_invalid_or_conflicting_state_changes_nothing() {
         log.iter().filter(|entry| entry["action"] == "state.apply" && entry["result"] == "failed").count();
     assert_eq!((refusals, log.len()), (7, entries + 7));
 }
+
+#[tokio::test]
+async fn quotas_link_policies_and_limits_apply_once_and_survive_a_file_without_them() {
+    let service = Service::start().await;
+    let mut restricted = state();
+    restricted["links"] = json!({ "require_password": true });
+    restricted["limits"] = json!([{ "kind": "bucket", "name": "assets", "requests_per_second": 5 }]);
+    restricted["buckets"]["assets"]["quota"] = json!({ "bytes": 500, "objects": 7 });
+    restricted["buckets"]["assets"]["links"] = json!({ "enabled": false });
+    let run = async |state: &Value| {
+        apply(&service, "uid:0", json!({ "state": state })).await.expect("the state applies")
+    };
+    let changes = run(&restricted).await;
+    for expected in [
+        "link-policy.update cluster",
+        "bucket-quota.update assets",
+        "bucket.update assets",
+        "limit.update assets",
+    ] {
+        assert!(changes.iter().any(|change| change == expected), "{expected}: {changes:?}");
+    }
+    for state in [&restricted, &state(), &restricted] {
+        assert!(run(state).await.is_empty());
+    }
+    run(&json!({ "buckets": { "assets": { "quota": { "no_bytes": true } } } })).await;
+    let quota = service.admin.bucket_quota("assets".to_owned()).await.expect("the quota");
+    assert_eq!((quota.bytes.limit, quota.objects.limit), (None, Some(7)));
+}
+
+#[tokio::test]
+async fn an_administrator_changes_and_resets_an_owners_caps() {
+    let service = Service::start().await;
+    apply(&service, "uid:0", json!({ "state": state() })).await.expect("the state applies");
+    for (change, limit, is_created) in
+        [(json!({ "buckets": 1 }), 1, false), (json!({ "reset": true }), 1000, true)]
+    {
+        let caps = service.admin.change_caps("app".to_owned(), parse(change)).await.expect("the caps");
+        assert_eq!((caps.buckets.used, caps.buckets.limit), (1, Some(limit)));
+        let created = service.admin.create_bucket(parse(json!({ "name": "second", "owner": "app" }))).await;
+        assert_eq!(created.is_ok(), is_created);
+    }
+}

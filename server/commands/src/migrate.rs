@@ -1,6 +1,9 @@
 //! `holdfast migrate`: problems and the summary go to standard output, progress to standard error.
 
-use crate::args::MigrateArgs;
+mod args;
+
+pub use args::{EXAMPLES, MigrateArgs};
+
 use bytesize::ByteSize;
 use holdfast_core::text::in_one_line;
 use holdfast_gateway_migrate::{
@@ -8,7 +11,7 @@ use holdfast_gateway_migrate::{
     iam::{Export, Keys},
 };
 use holdfast_server_admin::{
-    client::TargetOptions,
+    client::{AdminClient, Fallback, Target, TargetOptions},
     import::{ImportRequest, Imported},
 };
 use holdfast_server_node::system::{SystemError, io_at};
@@ -51,8 +54,8 @@ pub async fn run(server: TargetOptions, json: bool, args: MigrateArgs) -> Result
         let export = read_export(&migration, file.as_deref()).await?;
         let keys = Keys { source: &source.access_key, target: &target.access_key };
         let request = ImportRequest::new(&export, &keys, mode, mirror);
-        imported =
-            super::Connection::open(server, json)?.client.send(Method::POST, "/v1/imports", &request).await?;
+        let client = AdminClient::new(Target::find(server, Fallback::Identity)?)?;
+        imported = client.send(Method::POST, "/v1/imports", &request).await?;
         for found in &imported.problems {
             print_problem(
                 json,

@@ -1,0 +1,65 @@
+//! A space's quota, and the owner's control over unfinished uploads.
+
+#[expect(dead_code, reason = "the other test binaries use the rest")]
+mod support;
+
+use holdfast_gateway_files::{ErrorKind, NewUpload, OnConflict};
+use holdfast_meta_raft_machine::{
+    command::{Command, ConfigChange},
+    records::{BucketQuota, QUOTA},
+};
+use support::{Service, kind, write};
+
+#[tokio::test]
+async fn a_spaces_quota_is_enforced_explained_and_shown() {
+    let service = Service::start().await;
+    let quota = BucketQuota { bytes: Some(10), objects: Some(2) };
+    let change = ConfigChange::Document(QUOTA.to_owned(), quota.document());
+    let command = Command::ConfigureBucket { bucket: service.docs().await.bucket().bucket.id, change };
+    service.files.gateway().engine.run(command).await.expect("the quota is set");
+    let alice = Service::caller("alice");
+    let docs = service.files.open(&alice, "docs").await.expect("the space");
+    for (path, text, refusal) in [
+        ("a", "123456", None),
+        ("b", "12345", Some("10 bytes")),
+        ("b", "1", None),
+        ("c", "", Some("2 objects")),
+    ] {
+        let error = write(&docs, path, text).await.err();
+        assert_eq!(error.as_ref().map(|error| error.kind()), refusal.map(|_| ErrorKind::Quota), "{path}");
+        assert!(error.zip(refusal).is_none_or(|(error, words)| error.to_string().contains(words)), "{path}");
+    }
+    assert_eq!(docs.shown_quota().await.expect("the quota"), Some((7, Some(10))));
+    let spaces = service.files.space_overview(&alice).await.expect("the spaces");
+    assert_eq!(spaces.iter().find(|space| space.id == "docs").map(|space| space.quota), Some(quota));
+}
+
+#[tokio::test]
+async fn only_the_owner_sees_and_cancels_a_former_guests_upload() {
+    let service = Service::start().await;
+    let (docs, alice, bob) = (service.docs().await, Service::caller("alice"), Service::caller("bob"));
+    let share = async |writes| {
+        let command = Command::Share {
+            bucket: docs.bucket().bucket.id,
+            path: Vec::new(),
+            user: "bob".to_owned(),
+            writes,
+        };
+        service.files.gateway().engine.run(command).await.expect("the share is changed");
+    };
+    share(Some(true)).await;
+    let shared = service.files.open(&bob, "docs").await.expect("the share");
+    let file = NewUpload { bytes: 5, mtime_ns: None, on_conflict: OnConflict::KeepBoth };
+    shared.start_upload(b"big", file).await.expect("an upload");
+    let own = docs.start_upload(b"own", file).await.expect("an upload").id();
+    assert_eq!(kind(shared.unfinished_uploads(None).await), ErrorKind::Denied);
+    assert_eq!(kind(service.files.cancel_upload(&bob, &own).await), ErrorKind::NotFound);
+    share(None).await;
+    let listed = docs.unfinished_uploads(None).await.expect("the uploads");
+    assert_eq!(
+        Vec::from_iter(listed.iter().map(|upload| upload.user.as_deref())),
+        [Some("bob"), Some("alice")]
+    );
+    service.files.cancel_upload(&alice, &listed[0].id).await.expect("it is cancelled");
+    assert_eq!(docs.unfinished_uploads(None).await.expect("the uploads"), listed[1..]);
+}

@@ -1,0 +1,4 @@
+//! The parts of the `holdfast` command that depend on nothing else in the binary: `migrate`, and the examples in the help.
+
+pub mod examples;
+pub mod migrate;
