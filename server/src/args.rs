@@ -199,6 +199,12 @@ pub enum OperatorCommand {
         after_help = "Examples:\n  holdfast link list --creator ann\n  holdfast link policy --require-password true --max-lifetime 30d"
     )]
     Link(LinkCommand),
+    /// Limit the requests and the bandwidth of users, groups and buckets
+    #[command(
+        subcommand,
+        after_help = "Examples:\n  holdfast limit set user ann --requests 100 --bandwidth 10MB/s"
+    )]
+    Limit(crate::operator::limits::LimitCommand),
     /// Show and set bucket quotas, and the caps on an owner's metadata
     #[command(
         subcommand,

@@ -3,6 +3,7 @@
 mod apply;
 mod audit;
 mod health;
+pub mod limits;
 mod quotas;
 mod sharing;
 mod show;
@@ -63,6 +64,7 @@ impl Connection {
             OperatorCommand::Pg(PgCommand::List) => self.list("/v1/groups", &GROUPS).await,
             OperatorCommand::Pg(PgCommand::Show { group }) => self.group(group).await,
             OperatorCommand::Share(command) => self.share_command(command).await,
+            OperatorCommand::Limit(command) => self.limit_command(command).await,
             OperatorCommand::Link(command) => self.link_command(command).await,
             OperatorCommand::Quota(command) => self.quota_command(command).await,
             OperatorCommand::SignOn(command) => self.sign_on_command(command).await,

@@ -237,12 +237,13 @@ async fn find_properties(mut session: Session, mut head: Parts, xml: Bytes) -> R
     head.headers.insert("depth", HeaderValue::from_static(depth));
     session.asked.properties = propfind::named_properties(&xml);
     let at = &session.asked.target;
-    // Files in somebody else's space count towards its owner's quota, which a guest does not see.
-    if String::from_utf8_lossy(&xml).contains("quota-")
-        && (at.is_root() || !session.space(at).await?.auth().is_cross_account())
-    {
-        let account = session.files.list_spaces(&session.caller).await?;
-        session.asked.quota = Some((account.used, account.quota));
+    if String::from_utf8_lossy(&xml).contains("quota-") {
+        session.asked.quota = if at.is_root() {
+            let account = session.files.list_spaces(&session.caller).await?;
+            Some((account.used, account.quota))
+        } else {
+            session.space(at).await?.shown_quota().await?
+        };
     }
     run(Arc::new(session), head, xml).await
 }

@@ -162,6 +162,7 @@ pub(crate) fn quota_exceeded() -> GatewayError {
 pub(crate) fn explain(error: GatewayError) -> GatewayError {
     let (kind, message) = match error.rejection() {
         Some(Rejection::OverQuota) => return quota_exceeded(),
+        Some(Rejection::OverLimit(limit)) => return GatewayError::new(ErrorKind::Quota, limit.to_string()),
         Some(Rejection::Overtaken { .. } | Rejection::SegmentGone) => return kept_changing(),
         Some(Rejection::NoSuchUpload) => (ErrorKind::NotFound, "the upload has finished or expired"),
         Some(Rejection::BadKey) => (

@@ -51,7 +51,10 @@ impl Space {
         let after = match after.map(parse_id) {
             Some(Some((id, _, key))) => Some((key, id)),
             Some(None) => {
-                return fail(ErrorKind::Invalid, "`after` must be the id of an upload from the previous page");
+                return fail(
+                    ErrorKind::Invalid,
+                    "`after` must be the id of an upload from the previous page",
+                );
             }
             None => None,
         };

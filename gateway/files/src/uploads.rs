@@ -158,6 +158,10 @@ impl Upload {
         self.plan.piece_bytes
     }
 
+    pub fn bucket_name(&self) -> &str {
+        &self.space.bucket().bucket.name
+    }
+
     fn pieces(&self) -> u64 {
         self.plan.file.bytes.div_ceil(self.plan.piece_bytes)
     }
@@ -267,8 +271,11 @@ impl Upload {
         let pending = space.prepare_file(file, destination, placement).await?;
         let id = Some(space.gateway().engine.new_request_id().await?);
         let put = Request { id, command: pending.command(space, content.clone()) };
+        let events = space.pending_events(&put.command);
         let mut outcomes = space.meta().submit(vec![Request::idempotent(self.abort_command()), put]).await?;
-        match outcomes.pop().unwrap_or(Outcome::Done).accepted().map_err(GatewayError::from) {
+        let outcome = outcomes.pop().unwrap_or(Outcome::Done).accepted().map_err(GatewayError::from);
+        events.settle(&outcome);
+        match outcome {
             Err(error) if lost_race(&error) => space.commit_file(&self.path, placement, file, content).await,
             outcome => Ok(pending.placed(first_change(outcome?)?)),
         }

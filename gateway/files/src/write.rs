@@ -256,6 +256,7 @@ impl Space {
         if bytes > OBJECT_BYTES_MAX {
             return Err(too_large());
         }
+        self.require_bucket_room(bytes, replaced).await?;
         let owner = self.bucket.config.owner.clone();
         let Some(account) = self.meta().ask(AccountOf { owner }).await? else { return Ok(OBJECT_BYTES_MAX) };
         let freed = replaced.filter(|_| self.bucket.config.versioning != Versioning::Enabled);

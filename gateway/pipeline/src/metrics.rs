@@ -32,6 +32,7 @@ pub struct GatewayMetrics {
     pub degraded_packs: IntGauge,
     pub devices_out: IntGauge,
     pub journal_unread: IntGaugeVec,
+    pub file_log_dropped: IntCounter,
     pub(crate) read_cache: ReadCacheMetrics,
 }
 
@@ -126,6 +127,10 @@ impl GatewayMetrics {
             )?,
             devices_out: gauge("holdfast_devices_out", "Devices out of service")?,
             journal_unread,
+            file_log_dropped: counter(
+                "holdfast_file_log_dropped_total",
+                "File log entries dropped because the queue was full",
+            )?,
             read_cache: ReadCacheMetrics::new(registry)?,
         })
     }

@@ -147,6 +147,12 @@ pub fn rejection(rejection: &Rejection) -> S3Error {
         Rejection::BucketState => {
             s3_error!(InvalidRequest, "Bucket is missing Object Lock Configuration")
         }
+        Rejection::OverLimit(limit @ holdfast_meta_raft_machine::quotas::Limit::Buckets(_)) => {
+            custom("TooManyBuckets", hyper::StatusCode::BAD_REQUEST, &limit.to_string())
+        }
+        Rejection::OverLimit(limit) => {
+            custom("QuotaExceeded", hyper::StatusCode::FORBIDDEN, &limit.to_string())
+        }
         Rejection::OverQuota => custom(
             "QuotaExceeded",
             hyper::StatusCode::FORBIDDEN,

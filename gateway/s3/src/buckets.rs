@@ -147,7 +147,13 @@ pub async fn create_bucket(
     }
     let new = NewBucket { name: name.clone(), chunker: wanted_chunker.unwrap_or(ChunkerProfile::V1), config };
     let request_id = door.engine.new_request_id().await.map_err(error::engine)?;
-    match create::create_bucket(door.engine.meta(), new, create::Sender::Gateway(Some(request_id))).await {
+    let acl = new.config.documents.get(ACL).cloned();
+    let created =
+        create::create_bucket(door.engine.meta(), new, create::Sender::Gateway(Some(request_id))).await;
+    if let Some(acl) = acl.filter(|_| created.is_ok()) {
+        crate::audit::record_first_acl(door, &scene, &name, acl).await;
+    }
+    match created {
         Ok(()) => Ok(created(&name)),
         Err(CreateError::Exists(_)) => {
             let (view, _) = door.look(&name, None).await?;

@@ -127,6 +127,15 @@ impl Front {
         Self { id, service, plain, door, domains, routes, metrics, requests, of_address }
     }
 
+    /// Adds entries of the file log to their bucket's access log, if it has one.
+    pub fn log_file_access(
+        &self,
+        bucket: &holdfast_gateway_bucket::BucketView,
+        batch: &holdfast_meta_raft_machine::records::FileBatch,
+    ) {
+        self.door.log.note_file_access(bucket, batch);
+    }
+
     /// Writes the access log lines that wait. Call it every [`FLUSH_EVERY`](crate::FLUSH_EVERY), and before stopping.
     #[boxed]
     pub async fn flush_access_logs(&self) {

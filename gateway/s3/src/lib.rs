@@ -6,6 +6,7 @@
 mod access;
 mod acl;
 mod amended;
+mod audit;
 mod buckets;
 mod caching;
 mod catalogue;

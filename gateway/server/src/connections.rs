@@ -102,7 +102,7 @@ pub async fn serve(
 ) {
     let Doorway { domains, tls, proxies, idle_timeout } = doorway;
     let gateway = files.gateway().clone();
-    let links = Links::new(files.clone());
+    let (links, logged) = (Links::new(files.clone()), files.clone());
     let web = web.map(|(listener, app)| {
         (listener, Arc::new(WebRoutes { app, dav: Dav::new(files), links: links.clone() }))
     });
@@ -134,8 +134,10 @@ pub async fn serve(
                 // The last lines are those of requests that were let finish.
                 _ = &mut stopped => break,
             }
+            logged.flush_log(|bucket, batch| log.log_file_access(bucket, batch)).await;
             log.flush_access_logs().await;
         }
+        logged.flush_log(|bucket, batch| log.log_file_access(bucket, batch)).await;
         log.flush_access_logs().await;
     });
     loop {

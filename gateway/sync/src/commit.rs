@@ -272,7 +272,7 @@ impl Session {
             sent.forget();
         }
         // What there is no room for keeps no smaller file from being sent.
-        if matches!(outcome, Ok(_) | Err(Rejection::OverQuota)) {
+        if matches!(outcome, Ok(_) | Err(Rejection::OverQuota | Rejection::OverLimit(_))) {
             let leant_on = segments.iter().flat_map(NewSegment::plain).map(|chunk| chunk.id).collect();
             sent.committed(&engine.shared, shelf, leant_on).await?;
         }

@@ -450,7 +450,8 @@ impl Session {
             return refuse(Code::NotSignedIn, "this device is not signed in: run \"hf login\"");
         };
         let peer = holdfast_gateway_common::Peer { address: self.address, tls: Some(Tls::Version(SYNC_TLS)) };
-        let caller = Caller { user: signed.user.clone(), device: Some(signed.device.clone()), peer };
+        let via = holdfast_gateway_files::Via::Sync;
+        let caller = Caller { user: signed.user.clone(), device: Some(signed.device.clone()), peer, via };
         Ok((signed, caller))
     }
 

@@ -8,7 +8,7 @@ use holdfast_proto::sync::{MakeSpace, RemoveSpace, Space, Spaces, reply::Reply};
 impl Session {
     pub(super) async fn list_spaces(&self, stream: &mut Stream) -> Answer {
         let (_, caller) = self.caller()?;
-        let SpaceList { spaces, used, quota } = self.door.files.list_spaces(&caller).await?;
+        let SpaceList { spaces, used, quota, .. } = self.door.files.list_spaces(&caller).await?;
         let encode = |SpaceInfo { name, id, role, bytes, files, .. }| Space {
             name,
             id,

@@ -22,6 +22,7 @@ mod names;
 mod namespace;
 mod people;
 mod placement;
+mod quotas;
 mod share_issuers;
 mod tree;
 pub(crate) use tree::{components, leaf, split};
@@ -341,6 +342,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
                 self.move_content(bucket, &key, (version, judged), segments, document, (from, to))
             }
             Command::ChangeTree { bucket, owner, changes } => self.change_tree(bucket, &owner, changes),
+            Command::SetCaps { owner, caps } => self.set_caps(&owner, caps),
             Command::SetQuota { owner, bytes } => self.set_quota(&owner, bytes),
             Command::Share { bucket, path, user, writes } => self.share(bucket, path, &user, writes, None),
             Command::ChangeShares { bucket, change } => self.change_shares(bucket, change),

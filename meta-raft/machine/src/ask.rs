@@ -19,6 +19,7 @@ use crate::{
     prefetch::{Prefetched, prefetch},
     query,
     queues::{self, Queue},
+    quotas,
     records::{
         AccessKey, Account, AdminToken, Archive, AuditState, Authority, Bucket, BucketConfig, BucketUsage,
         ChecksumAlgorithm, Chunk, ClassPool, Device, Extra, FileLogState, FileShare, Header, Host,
@@ -614,6 +615,13 @@ questions! {
     /// See [`file_log::page`].
     false FileLogEntries { filter: FileLogFilter, before: Option<u64>, limit: u32 } => FileLogPage:
         |question, view| file_log::page(view, &question.filter, question.before, question.limit);
+    /// What counts towards a bucket's quota.
+    false StoredIn { bucket: BucketId } => (BucketUsage, crate::records::BucketCounts): |question, view| {
+        let usage = UsageOf { bucket: question.bucket }.answer(view)?.unwrap_or_default();
+        Ok((usage, quotas::bucket_counts(view, question.bucket)?))
+    };
+    /// See [`quotas::cap_status`].
+    false CapsOf { owner: String } => quotas::CapStatus: |question, view| quotas::cap_status(view, &question.owner);
 }
 
 #[cfg(test)]

@@ -196,8 +196,14 @@ pub const SHARE_ISSUERS: u32 = 23;
 /// IAM users, groups, roles and policies are records of their own, not parts of their account's record.
 pub const IAM_RECORDS: u32 = 23;
 
+/// Buckets have quotas, and each owner's buckets, unfinished uploads, objects and custom properties are capped.
+pub const BUCKET_QUOTAS: u32 = 23;
+
 /// Gateways end credentials with their issuer, at a user's cut-off time, and when a provider's confirmation lapses.
 pub const CREDENTIAL_REVOCATION: u32 = 23;
+
+/// Gateways enforce limits on requests and bandwidth.
+pub const RATE_LIMITS: u32 = 23;
 
 /// `Command::FileLog` keeps the log of file access through the web app, WebDAV, sync and links.
 pub const FILE_LOG: u32 = 23;

@@ -682,4 +682,9 @@ pub enum Command {
     },
     /// Appends to the file log, or changes its settings.
     FileLog(FileLogChange),
+    /// Replaces the caps on an owner's records.
+    SetCaps {
+        owner: String,
+        caps: crate::records::Caps,
+    },
 }

@@ -104,6 +104,8 @@ pub enum Table {
     GrantingBucket = b'Y',
     /// Shares of folders and of files, by guest.
     GuestShare = b'Z',
+    /// Counters of buckets and owners, and owners' caps: see `quotas.rs`.
+    Quota = b'+',
     /// The file log and its indexes: see [`crate::file_log`].
     FileLog = b'#',
 }

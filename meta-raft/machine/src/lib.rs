@@ -28,6 +28,7 @@ pub mod people;
 pub mod prefetch;
 pub mod query;
 pub mod queues;
+pub mod quotas;
 pub mod records;
 pub mod renames;
 pub mod search;

@@ -61,6 +61,7 @@ mod file_log;
 mod import;
 mod layout;
 mod people;
+mod quotas;
 mod settings;
 mod versions;
 
@@ -77,6 +78,7 @@ pub use file_log::{
 pub use import::{IMPORT, IMPORTED, Import};
 pub use layout::{Layout, Retired};
 pub use people::{Account, FileShare, IssuedFileShare, IssuedShares, Link, Share, Shares};
+pub use quotas::{BucketCounts, BucketQuota, CUSTOM_PROPERTIES, Caps, OwnerCounts, QUOTA};
 pub use settings::{AdminToken, Job, Maintenance, Settings};
 pub use versions::{
     ACL, AUTHOR, BucketConfig, CONTENT, ENCRYPTION, ENDED_IN, EXPIRED, Extra, INITIATOR, LockMode, MADE,

@@ -175,6 +175,7 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::ChangeShares { .. }
         | Command::RemoveLink { .. }
         | Command::SetQuota { .. }
+        | Command::SetCaps { .. }
         | Command::MakeBucket { .. }
         | Command::ConfigureBucket { .. } => gateway || operator || meta,
         // Members serve the admin API.
@@ -290,6 +291,8 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::DirectoryTimes(_)
         | Ask::NamesChanged(_)
         | Ask::AccountOf(_)
+        | Ask::StoredIn(_)
+        | Ask::CapsOf(_)
         | Ask::SharesFor(_)
         | Ask::SharesOf(_)
         | Ask::LinkOf(_)

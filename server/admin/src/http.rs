@@ -23,6 +23,7 @@ mod objects;
 mod operations;
 mod people;
 pub(crate) mod problem;
+mod quotas;
 mod recording;
 mod remotes;
 mod shares;
@@ -273,6 +274,7 @@ fn routes() -> OpenApiRouter<Admin> {
         .merge(objects::routes())
         .merge(operations::routes())
         .merge(people::routes())
+        .merge(quotas::routes())
         .merge(remotes::routes())
         .merge(sign_on::routes())
         .merge(users::routes())

@@ -164,6 +164,18 @@ pub fn class_pool(text: &str) -> Result<(String, Profile), String> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Quota(pub Option<u64>);
 
+/// A quota in objects.
+///
+/// # Errors
+/// If the text is neither a whole number nor `none`.
+pub fn object_quota(text: &str) -> Result<Quota, String> {
+    if text == "none" {
+        return Ok(Quota(None));
+    }
+    let count = text.parse().map_err(|_| format!("{text:?} is neither a whole number nor \"none\""))?;
+    Ok(Quota(Some(count)))
+}
+
 /// # Errors
 /// If the text is neither a size nor `none`.
 pub fn quota(text: &str) -> Result<Quota, String> {

@@ -1,12 +1,17 @@
 //! The state file of `holdfast apply`: the policies, users, access keys and buckets that should exist.
 
+mod restrictions;
+
+pub use restrictions::Limit;
+
 use super::{ConfigError, file::File, from_str, read, read_text, secrets};
-use crate::flags::{Quota, quota};
+use crate::flags::{Quota, object_quota, quota};
 use holdfast_core::chunker::ChunkerProfile;
 use holdfast_gateway_bucket::{buckets, policy};
 use holdfast_gateway_identity::{
     OWNER,
     change::{Pair, check_name, check_policy},
+    link_policy::LinkPolicyChange,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,6 +27,9 @@ pub struct State {
     pub users: BTreeMap<String, User>,
     pub keys: BTreeMap<String, Key>,
     pub buckets: BTreeMap<String, Bucket>,
+    /// The link policy of the cluster.
+    pub links: LinkPolicyChange,
+    pub limits: Vec<Limit>,
 }
 
 pub struct User {
@@ -47,6 +55,9 @@ pub struct Bucket {
     pub chunker: Option<ChunkerProfile>,
     /// Empty if the bucket should have none.
     pub policy: Option<String>,
+    pub quota: Option<Quota>,
+    pub quota_objects: Option<Quota>,
+    pub links: LinkPolicyChange,
 }
 
 /// The state file that a host applies at start, as it was read with the configuration.
@@ -81,8 +92,12 @@ impl State {
             let pair = Pair { access: access.clone(), secret: key.secret.clone() };
             pair.check().map_err(|error| format!("key {access}: {error}"))?;
         }
+        restrictions::check_link_policy(self.links)?;
+        restrictions::check_limits(&self.limits)?;
         for (name, bucket) in &self.buckets {
             bucket_name(name)?;
+            restrictions::check_link_policy(bucket.links)
+                .map_err(|error| format!("bucket {name}: {error}"))?;
             if let Some(text) = bucket.policy.as_ref().filter(|text| !text.is_empty()) {
                 policy::parse_new(text, name).map_err(|error| format!("bucket {name}: {error}"))?;
             }
@@ -153,12 +168,20 @@ impl State {
                 object_lock: table.boolean("object_lock"),
                 chunker: table.parsed("chunk_size", from_str),
                 policy: table.document(["policy", "policy_file"], dir, check),
+                quota: table.size("quota", quota),
+                quota_objects: table.size("quota_objects", object_quota),
+                links: restrictions::link_policy(table),
             };
             if bucket.object_lock == Some(true) && bucket.versioning == Some(false) {
                 table.error("versioning", "`object_lock` needs versioning");
             }
             state.buckets.extend(name.zip(Some(bucket)));
         });
+        state.links = restrictions::link_policy(&mut file);
+        state.limits = restrictions::limits(&mut file);
+        if let Err(error) = restrictions::check_limits(&state.limits) {
+            file.error("limit", &error);
+        }
         Ok(file.finish(state)?.logged())
     }
 }

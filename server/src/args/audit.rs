@@ -7,6 +7,7 @@ pub const EXAMPLES: &str = "\
 Examples:
   holdfast audit list --since 24h
   holdfast audit list --actor alice --action link --json
+  holdfast audit files docs reports/2026 --since 7d
   holdfast audit retention --max-age 2years";
 
 #[derive(Debug, Subcommand)]
@@ -31,6 +32,37 @@ pub enum AuditCommand {
         /// Only entries with a lower number; continues an earlier listing
         #[arg(long, value_name = "NUMBER")]
         before: Option<u64>,
+    },
+    /// List who read or changed files through the web app, WebDAV, sync or links, newest first
+    Files {
+        /// Only this space or bucket
+        bucket: Option<String>,
+        /// Only this file, or this folder with everything in it
+        path: Option<String>,
+        /// Only this user, and the visitors of the user's links
+        #[arg(long)]
+        user: Option<String>,
+        /// Only entries from this time on: 2026-03-01, 2026-03-01T12:00:00Z, or an age such as 24h
+        #[arg(long, value_name = "TIME", value_parser = time_ms)]
+        since: Option<u64>,
+        /// Only entries before this time
+        #[arg(long, value_name = "TIME", value_parser = time_ms)]
+        until: Option<u64>,
+        /// Largest number of entries to print
+        #[arg(long, value_name = "N", default_value_t = 100)]
+        limit: u32,
+    },
+    /// Show or change whether file access is logged, and how much is kept
+    FileRetention {
+        /// Turn the file log on or off
+        #[arg(long, value_name = "BOOL")]
+        enabled: Option<bool>,
+        /// Remove entries older than this, such as 90d; 0s keeps entries of any age
+        #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
+        max_age: Option<Duration>,
+        /// Above this size, such as 1GiB, remove the oldest entries of the busiest user
+        #[arg(long, value_name = "SIZE", value_parser = holdfast_server_admin::file_log::parse_size)]
+        max_size: Option<u64>,
     },
     /// Show or change how long audit log entries are kept
     Retention {

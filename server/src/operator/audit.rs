@@ -7,6 +7,7 @@ use holdfast_meta_raft_server::audit_log::{Action, details_text};
 use holdfast_server_admin::{
     audit::{AuditPageShown, AuditRetentionChange},
     client::{AdminClient, encoded, operator_origin},
+    file_log::{FileLogQuery, FileLogSettingsChange},
 };
 use holdfast_server_node::system::SystemError;
 use hyper::Method;
@@ -43,6 +44,28 @@ pub(super) async fn run(client: &AdminClient, json: bool, command: AuditCommand)
             let filters: String = filters.into_iter().filter_map(query).collect();
             let page = read(client, &filters, before, limit as usize).await?;
             if json { say(json!(page)) } else { print(&page) }
+        }
+        AuditCommand::Files { bucket, path, user, since: since_ms, until: until_ms, limit } => {
+            let (before, limit) = (None, Some(limit));
+            let query = FileLogQuery { user, bucket, path, since_ms, until_ms, before, limit };
+            let found = client.search_file_log(query).await?;
+            let columns = ["time", "user", "via", "credential", "source", "action", "bucket", "path", "to"];
+            let rows: Vec<Value> = found.entries.iter().map(|entry| json!(entry)).collect();
+            if json {
+                say(json!(found))
+            } else {
+                show_rows(&columns, &rows)
+            }
+            if !json && found.next.is_some() {
+                eprintln!("There may be older entries. Raise --limit, or continue with --until");
+            }
+        }
+        AuditCommand::FileRetention { enabled, max_age, max_size: max_bytes } => {
+            let max_age_seconds = max_age.map(|age| age.as_secs());
+            let change = FileLogSettingsChange { enabled, max_age_seconds, max_bytes };
+            let settings = json!(client.file_log_settings(change).await?);
+            let columns = ["enabled", "max_age_seconds", "max_bytes", "bytes", "entries"];
+            if json { say(settings) } else { show_rows(&columns, &[settings]) }
         }
         AuditCommand::Retention { max_age, max_entries } => {
             let method = if max_age.is_some() || max_entries.is_some() { Method::PATCH } else { Method::GET };

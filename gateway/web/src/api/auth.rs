@@ -56,7 +56,9 @@ pub(super) async fn authenticate(files: &Files, headers: &HeaderMap, peer: Peer)
     match (session_secret(headers), basic_credentials(headers)) {
         (Ok(secret), _) => Ok(files.authenticate_session(secret, peer).await?),
         (Err(_), Some((user, password))) => {
-            Ok(files.authenticate_app_password(&user, &password, peer).await?)
+            let mut caller = files.authenticate_app_password(&user, &password, peer).await?;
+            caller.via = holdfast_gateway_files::Via::Web;
+            Ok(caller)
         }
         (Err(error), None) => Err(error),
     }

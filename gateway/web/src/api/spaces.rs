@@ -32,12 +32,16 @@ struct Space {
     /// 0 for a shared folder, like `files`.
     bytes: u64,
     files: u64,
+    /// The space's own quota. Versions, the trash and unfinished uploads count towards it.
+    quota_bytes: Option<u64>,
+    quota_files: Option<u64>,
 }
 
 impl From<SpaceOverview> for Space {
-    fn from(SpaceOverview { id, name, owner, role, is_file, bytes, files }: SpaceOverview) -> Self {
+    fn from(SpaceOverview { id, name, owner, role, is_file, bytes, files, quota }: SpaceOverview) -> Self {
         let kind = if is_file { EntryKind::File } else { EntryKind::Folder };
-        Self { id, name, owner, role: role.into(), kind, shared: role != files::Role::Owner, bytes, files }
+        let (shared, quota_bytes, quota_files) = (role != files::Role::Owner, quota.bytes, quota.objects);
+        Self { id, name, owner, role: role.into(), kind, shared, bytes, files, quota_bytes, quota_files }
     }
 }
 
@@ -58,7 +62,19 @@ struct NewSpace {
 async fn create_space(user: User, Json(NewSpace { name }): Json<NewSpace>) -> ApiResult<Json<Space>> {
     user.files.create_space(&user.caller, files::NewSpace::named(name.clone())).await?;
     let (id, owner, kind) = (name.clone(), user.caller.user, EntryKind::Folder);
-    Ok(Json(Space { id, name, owner, role: Role::Owner, kind, shared: false, bytes: 0, files: 0 }))
+    let (role, quota_bytes, quota_files) = (Role::Owner, None, None);
+    Ok(Json(Space {
+        id,
+        name,
+        owner,
+        role,
+        kind,
+        shared: false,
+        bytes: 0,
+        files: 0,
+        quota_bytes,
+        quota_files,
+    }))
 }
 
 /// Remove a space

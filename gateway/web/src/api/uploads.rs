@@ -3,7 +3,7 @@
 use super::{
     content::{Binary, incoming, nanoseconds},
     error::ApiResult,
-    extract::{Json, Path, User},
+    extract::{Json, Path, Query, User},
     files::{OnConflict, placement},
     model::Found,
 };
@@ -20,7 +20,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 pub(super) fn routes() -> OpenApiRouter<App> {
     OpenApiRouter::new()
-        .routes(routes!(start_upload))
+        .routes(routes!(start_upload, list_uploads))
         .routes(routes!(get_upload, cancel_upload))
         .routes(routes!(upload_piece))
         .routes(routes!(complete_upload))
@@ -54,6 +54,37 @@ async fn start_upload(user: User, Json(new): Json<NewUpload>) -> ApiResult<Json<
     let file = files::NewUpload { bytes: new.bytes, mtime_ns, on_conflict };
     let upload = user.open(&new.space).await?.start_upload(new.path.as_bytes(), file).await?;
     Ok(Json(Upload { id: upload.id(), piece_bytes: upload.piece_bytes(), received: Vec::new() }))
+}
+
+#[derive(Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+struct UploadPage {
+    space: String,
+    /// The `id` of the previous page's last upload.
+    after: Option<String>,
+}
+
+#[derive(Serialize, ToSchema)]
+struct UnfinishedUpload {
+    id: String,
+    path: String,
+    /// The user who started it, or the ARN of an S3 client if that is known.
+    user: Option<String>,
+    created_ms: u64,
+    /// The bytes that have arrived. They count towards the quota.
+    bytes: u64,
+}
+
+/// List the unfinished uploads of all users in a space
+///
+/// For the owner, and the members of the space's team. A page has at most 100, and an empty page is the last.
+#[utoipa::path(get, path = "/uploads", params(UploadPage), responses((status = 200, body = [UnfinishedUpload])))]
+async fn list_uploads(user: User, Query(page): Query<UploadPage>) -> ApiResult<Json<Vec<UnfinishedUpload>>> {
+    let uploads = user.open(&page.space).await?.unfinished_uploads(page.after.as_deref()).await?;
+    let shown = |files::UnfinishedUpload { id, path, user, created_ms, bytes }: files::UnfinishedUpload| {
+        UnfinishedUpload { id, path: String::from_utf8_lossy(&path).into_owned(), user, created_ms, bytes }
+    };
+    Ok(Json(uploads.into_iter().map(shown).collect()))
 }
 
 /// See which pieces have arrived
@@ -90,8 +121,10 @@ async fn complete_upload(user: User, Path(id): Path<String>) -> ApiResult<Json<F
 }
 
 /// Cancel an upload
+///
+/// The owner of a space, and the members of its team, can cancel every upload in it.
 #[utoipa::path(delete, path = "/uploads/{id}", params(("id" = String, Path)), responses((status = 204)))]
 async fn cancel_upload(user: User, Path(id): Path<String>) -> ApiResult<StatusCode> {
-    user.files.open_upload(&user.caller, &id).await?.abort().await?;
+    user.files.cancel_upload(&user.caller, &id).await?;
     Ok(StatusCode::NO_CONTENT)
 }

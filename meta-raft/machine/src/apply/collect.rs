@@ -50,6 +50,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         self.release(before, steps, &mut done)?;
         self.condemn(before.min(protected), steps, &mut done)?;
         done.steps += self.trim_audit_log(steps.saturating_sub(done.steps))?;
+        done.steps += self.trim_file_log(steps.saturating_sub(done.steps))?;
         Ok(Outcome::Collected(done))
     }
 

@@ -3,7 +3,7 @@
 use super::{Command, ConfigChange, Demand, FileLogChange, Guarded, NewObject, NewPack, TreeChange};
 use crate::{
     cluster_version,
-    records::{ChecksumAlgorithm, ENCRYPTION, IMPORT},
+    records::{ChecksumAlgorithm, ENCRYPTION, IMPORT, QUOTA},
 };
 
 impl Command {
@@ -136,6 +136,10 @@ impl Command {
             Self::MakeUploadLink { .. } => cluster_version::UPLOAD_LINKS,
             Self::ChangeShares { .. } => cluster_version::SHARE_ISSUERS,
             Self::FileLog(_) => cluster_version::FILE_LOG,
+            Self::SetCaps { .. } => cluster_version::BUCKET_QUOTAS,
+            Self::ConfigureBucket { change: ConfigChange::Document(name, Some(_)), .. } if name == QUOTA => {
+                cluster_version::BUCKET_QUOTAS
+            }
             Self::ShareFile { .. } => cluster_version::FILE_SHARES,
             Self::SetMaintenance { .. } => cluster_version::MAINTENANCE_MODE,
             Self::KeepSegments { .. } => cluster_version::STAGED_SEGMENTS,

@@ -372,6 +372,7 @@ fn a_removal_takes_only_what_it_demands() {
         | other @ Command::SetCaps { .. }
         | other @ Command::ImportMarker { .. }
         | other @ Command::Audited(_)
+        | other @ Command::FileLog(_)
         | other @ Command::SetAuditRetention { .. }
         | other @ Command::PutObject { .. }
         | other @ Command::DeleteObject { .. }
