@@ -148,12 +148,12 @@ pub async fn create_bucket(
     let new = NewBucket { name: name.clone(), chunker: wanted_chunker.unwrap_or(ChunkerProfile::V1), config };
     let request_id = door.engine.new_request_id().await.map_err(error::engine)?;
     let acl = new.config.documents.get(ACL).cloned();
-    let created =
+    let result =
         create::create_bucket(door.engine.meta(), new, create::Sender::Gateway(Some(request_id))).await;
-    if let Some(acl) = acl.filter(|_| created.is_ok()) {
+    if let Some(acl) = acl.filter(|_| result.is_ok()) {
         crate::audit::record_first_acl(door, &scene, &name, acl).await;
     }
-    match created {
+    match result {
         Ok(()) => Ok(created(&name)),
         Err(CreateError::Exists(_)) => {
             let (view, _) = door.look(&name, None).await?;

@@ -240,7 +240,7 @@ pub struct ListedShare {
 ///
 /// # Errors
 /// If the state cannot be read.
-pub fn list_shares<V: View + ?Sized>(view: &V, filter: &ShareFilter) -> Result<Vec<ListedShare>, KvError> {
+pub fn list_shares(view: &dyn View, filter: &ShareFilter) -> Result<Vec<ListedShare>, KvError> {
     let mut by_bucket = BTreeMap::<BucketId, Vec<_>>::new();
     for (id, guest, Shares(found)) in shares(view, filter.bucket, filter.guest.as_deref())? {
         let found = found.into_iter().map(|share| (guest.clone(), share.path, share.writes, share.issuer));
