@@ -145,5 +145,5 @@ fn actions_from_every_interface_are_recorded_without_secrets() {
     assert_eq!(json(&cluster, &["audit", "file-retention", "--max-size", "2MiB"])["max_bytes"], 2 << 20);
     assert!(cluster.refused(&["audit", "file-retention", "--max-age", "1s"]).contains("at least one day"));
     assert_eq!(json(&cluster, &["audit", "files", "docs", "absent"])["entries"], Value::Array(Vec::new()));
-    assert_eq!(entries(&cluster, &["--action", "audit.files"]).len(), 1);
+    assert_eq!(entries(&cluster, &["--action", "file-log.search"]).len(), 1);
 }
