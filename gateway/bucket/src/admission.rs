@@ -19,9 +19,6 @@ const WAIT_MAX: Duration = Duration::from_secs(50);
 /// Memory is counted in KiB.
 const UNIT: u64 = 1 << 10;
 
-/// The download memory of one large download.
-const DOWNLOAD_BYTES: u64 = 4 << 20;
-
 /// An upload up to this size is not counted: it ends soon, and waits for upload memory by itself.
 const SMALL_UPLOAD_BYTES: u64 = 1 << 20;
 
@@ -55,7 +52,8 @@ impl Party {
 
 #[derive(Debug, Clone, Copy)]
 pub enum Work {
-    /// A download of so many bytes. `u64::MAX` if the size is unknown.
+    /// A download of so many bytes. `u64::MAX` if the size is unknown. It is never refused: a party's downloads take
+    /// turns at its share of the download memory, piece by piece.
     Download(u64),
     /// An upload of so many bytes. `u64::MAX` if the size is unknown.
     Upload(u64),
@@ -73,7 +71,9 @@ pub enum Work {
 
 /// The budgets of one gateway. They follow from its upload and download memory, and from its cores.
 pub(crate) struct Budgets {
+    /// In MiB, as the pipeline counts.
     downloads: Budget<Party>,
+    paced_downloads: Budget<Party>,
     uploads: Budget<Party>,
     listings: Budget<Party>,
     searches: Budget<Party>,
@@ -88,9 +88,12 @@ impl Budgets {
         let count = |number: usize| number.min(1 << 28) as u32;
         let cores = count(std::thread::available_parallelism().map_or(2, usize::from).max(2));
         let memory = count(config.upload_budget_mib.saturating_mul(1024));
+        let download = count(config.download_budget_mib);
         Self {
             // The pipeline limits the transfers of all callers together.
-            downloads: Budget::new(count(config.download_budget_mib.saturating_mul(1024)) / 4 * 3, None),
+            downloads: Budget::new(download * 3 / 4, None),
+            // These free their memory only at the limited rate, so half of it is kept from them.
+            paced_downloads: Budget::new(download / 4, Some(download / 2)),
             uploads: Budget::new(count(config.uploads_max) / 4 * 3, None),
             listings: Budget::new(2 * cores, None),
             searches: Budget::new(cores / 2, None),
@@ -106,8 +109,7 @@ impl Budgets {
     /// The budget of some work, its name in metrics, and the units that the work takes.
     fn of(&self, work: Work) -> (&Budget<Party>, &'static str, u64) {
         match work {
-            Work::Download(bytes) if bytes <= SMALL_BODY as u64 => (&self.downloads, "downloads", 0),
-            Work::Download(bytes) => (&self.downloads, "downloads", bytes.min(DOWNLOAD_BYTES) / UNIT),
+            Work::Download(_) => (&self.downloads, "downloads", 0),
             Work::Upload(bytes) => (&self.uploads, "uploads", u64::from(bytes > SMALL_UPLOAD_BYTES)),
             Work::Listing => (&self.listings, "listings", 1),
             Work::Search => (&self.searches, "searches", 1),
@@ -141,6 +143,10 @@ impl Gateway {
     /// # Errors
     /// If the queue is too long.
     pub async fn admit(&self, party: &Party, work: Work) -> Result<(), Throttled> {
+        if matches!(work, Work::Download(bytes) if bytes > SMALL_BODY as u64) {
+            let (plain, paced) = (&self.budgets.downloads, &self.budgets.paced_downloads);
+            Meter::current().set_download_shares(plain.share_of(party), paced.share_of(party));
+        }
         let (_, name, units) = self.budgets.of(work);
         if units == 0 {
             return Ok(());
@@ -155,11 +161,6 @@ impl Gateway {
     /// The most memory that decoding one image can ever get.
     pub fn image_bytes_max(&self) -> u64 {
         (u64::from(self.budgets.images.share()) * UNIT).min(IMAGE_BYTES_MAX)
-    }
-
-    /// Whether downloads wait, so that those whose clients hardly read should end.
-    pub fn downloads_wait(&self) -> bool {
-        self.engine.is_short_of_memory_to_read() || self.budgets.downloads.has_queue()
     }
 
     pub(crate) fn throttled(&self, limit: &str, message: String) -> Throttled {

@@ -20,6 +20,8 @@ const DEBT_MAX: Duration = Duration::from_secs(300);
 pub enum Payer<'a> {
     /// An authenticated user. IAM users and sessions count as their account's user.
     User(&'a str),
+    /// The visitors of a user's links. They have their own allowance, so they cannot use up the user's or a group's.
+    Visitors(&'a str),
     /// A bucket, for a request that is authorized there.
     Bucket(&'a str),
     /// A bucket, for an anonymous request. These have their own allowance, so they cannot use up that of its users.
@@ -46,6 +48,13 @@ fn limits_of(identities: &Identities, payer: Payer<'_>) -> Vec<Applied> {
     match payer {
         Payer::Bucket(name) => find(LimitKind::Bucket, name, "").into_iter().collect(),
         Payer::PublicBucket(name) => find(LimitKind::Bucket, name, "anonymous").into_iter().collect(),
+        Payer::Visitors(user) => {
+            let mut limits = limits_of(identities, Payer::User(user));
+            for limit in &mut limits {
+                limit.counter.push_str("/links");
+            }
+            limits
+        }
         Payer::User(user) => {
             let of_groups = identities
                 .groups_of(user)

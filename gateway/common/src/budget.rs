@@ -3,10 +3,7 @@
 use std::{
     collections::HashMap,
     hash::{BuildHasher, Hash, RandomState},
-    sync::{
-        Arc, Mutex, PoisonError, Weak,
-        atomic::{AtomicUsize, Ordering},
-    },
+    sync::{Arc, Mutex, PoisonError, Weak},
 };
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -20,7 +17,6 @@ pub struct Budget<K> {
     share: u32,
     owners: [Mutex<HashMap<K, Weak<Semaphore>>>; SHARDS],
     hasher: RandomState,
-    waiting: AtomicUsize,
 }
 
 /// A part of a [`Budget`], which is returned when this is dropped.
@@ -30,11 +26,30 @@ pub struct Reservation {
     _whole: Option<OwnedSemaphorePermit>,
 }
 
-struct Waiting<'a>(&'a AtomicUsize);
+/// One owner's share of a [`Budget`].
+#[derive(Clone)]
+pub struct Share {
+    own: Arc<Semaphore>,
+    whole: Option<Arc<Semaphore>>,
+    units: u32,
+}
 
-impl Drop for Waiting<'_> {
-    fn drop(&mut self) {
-        self.0.fetch_sub(1, Ordering::Relaxed);
+impl Share {
+    /// Waits for `units`, or for the whole share if that is less.
+    pub async fn reserve(&self, units: u64) -> Reservation {
+        let units = units.min(u64::from(self.units)) as u32;
+        let own = self.own.clone().acquire_many_owned(units).await.ok();
+        let whole = match &self.whole {
+            Some(whole) => whole.clone().acquire_many_owned(units).await.ok(),
+            None => None,
+        };
+        Reservation { _own: own, _whole: whole }
+    }
+
+    /// Whether the owner's next request would wait.
+    pub fn is_used_up(&self) -> bool {
+        self.own.available_permits() == 0
+            || self.whole.as_ref().is_some_and(|whole| whole.available_permits() == 0)
     }
 }
 
@@ -46,7 +61,6 @@ impl<K: Clone + Eq + Hash> Budget<K> {
             share: share.max(1),
             owners: std::array::from_fn(|_| Mutex::default()),
             hasher: RandomState::new(),
-            waiting: AtomicUsize::new(0),
         }
     }
 
@@ -54,12 +68,11 @@ impl<K: Clone + Eq + Hash> Budget<K> {
         self.share
     }
 
-    /// Whether a request waits for its owner's share.
-    pub fn has_queue(&self) -> bool {
-        self.waiting.load(Ordering::Relaxed) > 0
+    pub fn share_of(&self, owner: &K) -> Share {
+        Share { own: self.semaphore_of(owner), whole: self.whole.clone(), units: self.share }
     }
 
-    fn share_of(&self, owner: &K) -> Arc<Semaphore> {
+    fn semaphore_of(&self, owner: &K) -> Arc<Semaphore> {
         let shard = &self.owners[self.hasher.hash_one(owner) as usize % SHARDS];
         let mut owners = shard.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(own) = owners.get(owner).and_then(Weak::upgrade) {
@@ -75,20 +88,7 @@ impl<K: Clone + Eq + Hash> Budget<K> {
 
     /// Waits for `units`, or for the whole share if that is less.
     pub async fn reserve(&self, owner: &K, units: u64) -> Reservation {
-        let (share, units) = (self.share_of(owner), units.min(u64::from(self.share)) as u32);
-        let own = match share.clone().try_acquire_many_owned(units) {
-            Ok(own) => Some(own),
-            Err(_) => {
-                self.waiting.fetch_add(1, Ordering::Relaxed);
-                let _waiting = Waiting(&self.waiting);
-                share.acquire_many_owned(units).await.ok()
-            }
-        };
-        let whole = match &self.whole {
-            Some(whole) => whole.clone().acquire_many_owned(units).await.ok(),
-            None => None,
-        };
-        Reservation { _own: own, _whole: whole }
+        self.share_of(owner).reserve(units).await
     }
 }
 
@@ -102,13 +102,13 @@ mod tests {
         let held = budget.reserve(&"ann", 100).await;
         let mut queued = Box::pin(budget.reserve(&"ann", 1));
         assert!(futures::poll!(&mut queued).is_pending());
-        assert!(budget.has_queue());
+        assert!(budget.share_of(&"ann").is_used_up() && !budget.share_of(&"bob").is_used_up());
         let other = budget.reserve(&"bob", 4).await;
         let mut third = Box::pin(budget.reserve(&"eve", 1));
         assert!(futures::poll!(&mut third).is_pending(), "the whole is used up");
         drop((held, other));
         queued.await;
         third.await;
-        assert!(!budget.has_queue());
+        assert!(!budget.share_of(&"ann").is_used_up());
     }
 }

@@ -3,7 +3,7 @@
 //! A listener runs each request in the [`Meter::scope`] of a new meter. The service layer adds to it once it knows the
 //! caller.
 
-use crate::budget::Reservation;
+use crate::budget::{Reservation, Share};
 use bytes::Bytes;
 use hyper::body::{Body, Frame, SizeHint};
 use std::{
@@ -40,6 +40,8 @@ struct State {
     charged: Vec<String>,
     pacers: Vec<Pacer>,
     reservations: Vec<Reservation>,
+    /// The caller's shares of the download memory: without a bandwidth limit, and with one.
+    download_shares: Option<(Share, Share)>,
 }
 
 /// Clones are the same meter.
@@ -79,14 +81,31 @@ impl Meter {
         self.state().reservations.push(reservation);
     }
 
-    fn is_paced(&self) -> bool {
+    /// Makes the request's downloads take their memory from `share`, or from `paced` under a bandwidth limit.
+    pub fn set_download_shares(&self, share: Share, paced: Share) {
+        self.state().download_shares = Some((share, paced));
+    }
+
+    /// The share from which the request's downloads take their memory, in MiB.
+    pub fn download_share(&self) -> Option<Share> {
+        let state = self.state();
+        let (share, paced) = state.download_shares.as_ref()?;
+        Some(if state.pacers.is_empty() { share.clone() } else { paced.clone() })
+    }
+
+    /// Whether other downloads that use this request's share have to wait.
+    pub fn is_short_of_download_memory(&self) -> bool {
+        self.download_share().is_some_and(|share| share.is_used_up())
+    }
+
+    pub fn is_paced(&self) -> bool {
         !self.state().pacers.is_empty()
     }
 
     /// Whether the response needs a [`Paced::response`].
     pub fn is_used(&self) -> bool {
         let state = self.state();
-        !state.pacers.is_empty() || !state.reservations.is_empty()
+        !state.pacers.is_empty() || !state.reservations.is_empty() || state.download_shares.is_some()
     }
 
     /// Counts transferred bytes, and returns how long they must wait.
@@ -134,7 +153,10 @@ impl<B: Body<Data = Bytes> + Unpin> Body for Paced<B> {
     ) -> Poll<Option<Result<Frame<Bytes>, B::Error>>> {
         let this = self.get_mut();
         if this.rest.is_empty() {
-            match ready!(Pin::new(&mut this.body).poll_frame(context)) {
+            // A body such as a ZIP archive starts downloads while it is sent.
+            let polled =
+                CURRENT.sync_scope(this.meter.clone(), || Pin::new(&mut this.body).poll_frame(context));
+            match ready!(polled) {
                 Some(Ok(frame)) if this.meter.is_paced() => match frame.into_data() {
                     Ok(data) => this.rest = data,
                     Err(trailers) => return Poll::Ready(Some(Ok(trailers))),
@@ -211,5 +233,30 @@ mod tests {
         assert_eq!(poll_fn(|context| deadline.poll_expired(context)).await.kind(), io::ErrorKind::TimedOut);
         deadline.received(1 << 20);
         assert_eq!(deadline.credit, BODY_GRACE);
+    }
+
+    #[tokio::test]
+    async fn paced_downloads_and_other_users_leave_a_users_download_memory_free() {
+        use crate::budget::Budget;
+        let (plain, paced) = (Budget::new(12, None), Budget::new(4, Some(8)));
+        let users = [("ann", true), ("bob", true), ("eve", true), ("joe", false), ("kim", false)];
+        let meters = users.map(|(user, is_limited)| {
+            let meter = Meter::default();
+            meter.set_download_shares(plain.share_of(&user), paced.share_of(&user));
+            if is_limited {
+                meter.add_pacer(Box::new(|_| Duration::ZERO));
+            }
+            meter
+        });
+        let mut held = Vec::new();
+        for busy in [0, 1, 3] {
+            held.push(meters[busy].download_share().expect("a share").reserve(100).await);
+        }
+        assert_eq!(
+            meters.each_ref().map(Meter::is_short_of_download_memory),
+            [true, true, true, true, false]
+        );
+        drop(held);
+        assert!(!meters.iter().any(Meter::is_short_of_download_memory));
     }
 }

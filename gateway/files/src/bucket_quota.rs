@@ -3,7 +3,8 @@
 use crate::{Space, paths::explain};
 use holdfast_gateway_bucket::Result;
 use holdfast_meta_raft_machine::{
-    ask::{Object, StoredIn},
+    ask::{CapsOf, Object, StoredIn},
+    cluster_version::BUCKET_QUOTAS,
     command::Rejection,
     quotas::Limit,
     records::{BucketQuota, Versioning},
@@ -25,11 +26,33 @@ impl Space {
     }
 
     /// Fails if the space would be above its quota with `growth` more bytes.
-    pub(crate) async fn require_bucket_growth(&self, growth: u64) -> Result<()> {
+    ///
+    /// # Errors
+    /// `Quota` in that case, or if the metadata service does not answer.
+    pub async fn require_bucket_growth(&self, growth: u64) -> Result<()> {
         if let Some((used, quota)) = self.byte_quota().await?
-            && used + growth > quota
+            && used.saturating_add(growth) > quota
         {
             return Err(explain(Rejection::OverLimit(Limit::BucketBytes(quota)).into()));
+        }
+        Ok(())
+    }
+
+    /// Fails if an object limit would refuse one more version after `released` parts have been removed.
+    pub(crate) async fn require_object_room(&self, released: u64) -> Result<()> {
+        let refuse = |limit: Limit| -> Result<()> { Err(explain(Rejection::OverLimit(limit).into())) };
+        if let Some(quota) = BucketQuota::of(&self.bucket.config).objects {
+            let (usage, _) = self.meta().ask(StoredIn { bucket: self.bucket.bucket.id }).await?;
+            if usage.objects >= quota {
+                return refuse(Limit::BucketObjects(quota));
+            }
+        }
+        let owner = self.bucket.config.owner.clone();
+        if !owner.is_empty() && self.meta().has_version(BUCKET_QUOTAS).await? {
+            let status = self.meta().ask(CapsOf { owner }).await?;
+            if status.used.objects.saturating_sub(released) >= status.caps.objects {
+                return refuse(Limit::Objects(status.caps.objects));
+            }
         }
         Ok(())
     }

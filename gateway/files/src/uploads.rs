@@ -21,7 +21,7 @@ use holdfast_meta_raft_machine::{
     ask::{PartsOf, UploadWith},
     command::{Command, NewContent, Outcome, Rejection, Request},
     quotas::Limit,
-    records::{Attributes, Etag, Extra, Part},
+    records::{Attributes, Etag, Extra, Part, Versioning},
 };
 use serde::{Deserialize, Serialize};
 
@@ -231,7 +231,7 @@ impl Upload {
     /// Creates the file from its pieces, and ends the upload.
     ///
     /// # Errors
-    /// If a piece is missing, or the file cannot be written. If its name is taken, the upload stays open.
+    /// If a piece is missing, or the file cannot be written. If its name is taken or a quota refuses it, the upload stays open.
     pub async fn complete(&self) -> Result<Placed> {
         let parts = self.parts().await?;
         let (received, pieces) = (parts.len() as u64, self.pieces());
@@ -268,6 +268,12 @@ impl Upload {
         space.room_for(0, None).await?;
         space.require_bucket_growth(0).await?;
         let destination = space.destination(&self.path, placement, false).await?;
+        // A refusal after the pieces are released would lose the upload.
+        let keeps_versions =
+            matches!(space.bucket.config.versioning, Versioning::Enabled | Versioning::Suspended);
+        if keeps_versions || destination.replaced_file()?.is_none() {
+            space.require_object_room(self.pieces()).await?;
+        }
         let pending = space.prepare_file(file, destination, placement).await?;
         let id = Some(space.gateway().engine.new_request_id().await?);
         let put = Request { id, command: pending.command(space, content.clone()) };

@@ -63,3 +63,31 @@ async fn only_the_owner_sees_and_cancels_a_former_guests_upload() {
     service.files.cancel_upload(&alice, &listed[0].id).await.expect("it is cancelled");
     assert_eq!(docs.unfinished_uploads(None).await.expect("the uploads"), listed[1..]);
 }
+
+#[tokio::test]
+async fn an_upload_that_two_quotas_refuse_can_be_completed_later() {
+    let service = Service::start().await;
+    let (bucket, alice) = (service.docs().await.bucket().bucket.id, Service::caller("alice"));
+    let engine = &service.files.gateway().engine;
+    let limit_objects = |objects: u64| {
+        let quota = BucketQuota { bytes: None, objects: Some(objects) };
+        Command::ConfigureBucket {
+            bucket,
+            change: ConfigChange::Document(QUOTA.to_owned(), quota.document()),
+        }
+    };
+    engine.run(Command::SetQuota { owner: "alice".to_owned(), bytes: Some(10) }).await.expect("a quota");
+    engine.run(limit_objects(1)).await.expect("a limit");
+    let docs = service.files.open(&alice, "docs").await.expect("the space");
+    let file = NewUpload { bytes: 6, mtime_ns: None, on_conflict: OnConflict::KeepBoth };
+    let upload = docs.start_upload(b"big", file).await.expect("an upload");
+    let body = futures::stream::iter([Ok(bytes::Bytes::from_static(b"123456"))]);
+    upload.write_piece(1, Some(6), body).await.expect("the piece is stored");
+    write(&docs, "other", "1").await.expect("the only object");
+    assert_eq!(kind(upload.complete().await), ErrorKind::Quota);
+    assert_eq!(upload.received().await.expect("the pieces"), [1]);
+    engine.run(limit_objects(2)).await.expect("a limit");
+    let upload = service.files.open_upload(&alice, &upload.id()).await.expect("it is still open");
+    upload.complete().await.expect("it fits now");
+    assert_eq!(docs.version(b"big", None).await.expect("the file").0.bytes, 6);
+}

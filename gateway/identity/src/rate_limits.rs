@@ -2,7 +2,7 @@
 
 use crate::{
     IdentityError,
-    change::{change, invalid, write},
+    change::{change_indexed, invalid, write},
     groups,
 };
 use holdfast_meta_raft_machine::cluster_version::RATE_LIMITS;
@@ -17,7 +17,7 @@ pub const BYTES_PER_SECOND_MIN: u64 = 100_000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum LimitKind {
-    /// A user, with its IAM users, sessions and links.
+    /// A user, with its IAM users, sessions and links, or one IAM user as `OWNER:NAME`.
     User,
     /// All members of a group together.
     Group,
@@ -80,12 +80,13 @@ pub async fn set(meta: &Meta, kind: LimitKind, name: &str, limit: RateLimit) -> 
         ));
     }
     let record = format!("limit/{}", kind.key(name));
-    change(meta, |records| {
+    change_indexed(meta, |records, identities| {
         if is_removal && records.remove(&record).is_some() {
             return Ok(());
         }
+        let is_iam_user = || identities.iam_users_named(name).iter().any(|user| user.id == name);
         match kind {
-            LimitKind::User if !records.contains_key(&format!("user/{name}")) => {
+            LimitKind::User if !records.contains_key(&format!("user/{name}")) && !is_iam_user() => {
                 Err(IdentityError::Unknown("user"))
             }
             LimitKind::Group | LimitKind::Members if !groups::exists(records, name) => {

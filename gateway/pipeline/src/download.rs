@@ -16,7 +16,11 @@ use holdfast_core::{
     ids::{BucketId, ChunkId, DomainId, NodeId, VersionId},
     pack::Entry,
 };
-use holdfast_gateway_common::seal::{SEAL_BYTES, Seal};
+use holdfast_gateway_common::{
+    budget::{Reservation, Share},
+    meter::Meter,
+    seal::{SEAL_BYTES, Seal},
+};
 use holdfast_meta_raft_machine::{
     ask::{Found, InlineBytes, Locate, SegmentOf, VersionsOf},
     prefetch::Prefetched,
@@ -27,6 +31,9 @@ use tokio::sync::OwnedSemaphorePermit;
 
 /// Runs that are read at once for one client.
 const READ_AHEAD: usize = 4;
+
+/// A download under a bandwidth limit holds each run for long, so it reads fewer ahead.
+const PACED_READ_AHEAD: usize = 2;
 
 /// Plain bytes of one run at most: a shard's, so that a client's buffers are bounded and its runs are read from
 /// several devices at once. A larger chunk is a run by itself.
@@ -139,30 +146,36 @@ impl Engine {
             })
         });
         let runs = Box::pin(runs).flatten();
+        let meter = Meter::current();
+        let (share, read_ahead) =
+            (meter.download_share(), if meter.is_paced() { PACED_READ_AHEAD } else { READ_AHEAD });
         let read = runs.enumerate().map(move |(nth, run)| {
-            let (shared, opener) = (shared.clone(), opener.clone());
+            let (shared, opener, share) = (shared.clone(), opener.clone(), share.clone());
             async move {
                 let run = run?;
                 // Here, and so in order: a run that had memory before an earlier one could wait for that for ever.
-                let memory = shared.memory_for(&run).await?;
+                let memory = shared.memory_for(&run, share).await?;
                 let pieces = ahead(nth, async move { shared.read_run(run, &opener).await });
                 Ok((pieces.await?, memory))
             }
         });
-        let mut pieces = read.buffered(READ_AHEAD).flat_map(|read| stream::iter(Pieces::new(read)));
+        let mut pieces = read.buffered(read_ahead).flat_map(|read| stream::iter(Pieces::new(read)));
         let first = pieces.next().await.transpose()?;
         Ok(stream::iter(first.map(Ok)).chain(pieces).right_stream())
     }
 }
 
+/// A run's part of its caller's share, and of the gateway's download memory.
+type RunMemory = (Reservation, OwnedSemaphorePermit);
+
 /// A run's pieces on their way to the client, which hold their memory until the last has been taken.
 struct Pieces {
     pieces: std::vec::IntoIter<Result<Bytes, EngineError>>,
-    _memory: Option<OwnedSemaphorePermit>,
+    _memory: Option<RunMemory>,
 }
 
 impl Pieces {
-    fn new(read: Result<(Vec<Bytes>, OwnedSemaphorePermit), EngineError>) -> Self {
+    fn new(read: Result<(Vec<Bytes>, RunMemory), EngineError>) -> Self {
         match read {
             Ok((pieces, memory)) => {
                 let pieces: Vec<_> = pieces.into_iter().map(Ok).collect();
@@ -252,11 +265,15 @@ fn located(chunk: ChunkId, Found { chunk: place, pack }: Found) -> Located {
 }
 
 impl Shared {
-    async fn memory_for(&self, run: &Run) -> Result<OwnedSemaphorePermit, EngineError> {
+    async fn memory_for(&self, run: &Run, share: Option<Share>) -> Result<RunMemory, EngineError> {
         let plain: u64 = run.chunks.iter().map(|chunk| u64::from(chunk.plain)).sum();
         let permits = (plain as usize).div_ceil(MIB).max(1).min(self.config.download_budget_mib) as u32;
+        let own = match share {
+            Some(share) => share.reserve(u64::from(permits)).await,
+            None => Reservation::default(),
+        };
         let memory = self.download_memory.clone().acquire_many_owned(permits).await;
-        memory.map_err(|_| EngineError::ShuttingDown)
+        memory.map(|memory| (own, memory)).map_err(|_| EngineError::ShuttingDown)
     }
 
     fn read_run<'a>(

@@ -12,7 +12,6 @@ use crate::{
 use async_recursion::async_recursion as boxed;
 use futures::future::BoxFuture;
 use holdfast_core::seats::{Seats, address_of};
-use holdfast_gateway_bucket::Gateway;
 use holdfast_gateway_common::{
     Operation, Peer, Tls,
     meter::{Meter, Paced},
@@ -111,8 +110,7 @@ pub async fn serve(
     let server = Connections {
         front,
         web: None,
-        engine: gateway.engine.clone(),
-        gateway: Arc::new(gateway),
+        engine: gateway.engine,
         streams: Streams::new(),
         proxies,
         idle_timeout,
@@ -188,7 +186,6 @@ struct Connections {
     /// Set for a connection to the web port.
     web: Option<Arc<WebRoutes>>,
     engine: Engine,
-    gateway: Arc<Gateway>,
     streams: Streams,
     proxies: Proxies,
     idle_timeout: Duration,
@@ -344,8 +341,8 @@ impl Connections {
         &self,
         peer: Peer,
         request: Request<Incoming>,
+        meter: Meter,
     ) -> Result<Response<s3s::Body>, s3s::HttpError> {
-        let meter = Meter::default();
         let response = match &self.web {
             Some(web) => meter.scope(web.answer(peer, request)).await,
             None => meter.scope(self.front.answer(peer, request)).await?,
@@ -363,15 +360,17 @@ impl Connections {
         request: Request<Incoming>,
         streams: Option<Arc<OfConnection>>,
     ) -> Result<Response<s3s::Body>, s3s::HttpError> {
-        let (gateway, write_timeout) = (self.gateway.clone(), self.engine.config().client_timeout);
-        let others_wait = move || gateway.downloads_wait();
+        let (engine, write_timeout) = (self.engine.clone(), self.engine.config().client_timeout);
+        let meter = Meter::default();
+        let own = meter.clone();
+        let others_wait = move || engine.is_short_of_memory_to_read() || own.is_short_of_download_memory();
         let patient = |body| patience::patient(body, write_timeout, others_wait, streams.is_some());
-        let Some(streams) = &streams else { return Ok(self.route(peer, request).await?.map(patient)) };
+        let Some(streams) = &streams else { return Ok(self.route(peer, request, meter).await?.map(patient)) };
         let Some(place) = streams.take() else {
             self.engine.metrics().requests.with_label_values(&[method_label(request.method()), "503"]).inc();
             // A body would be one more that nobody takes.
             return Ok(slow_down().map(|_| s3s::Body::empty()));
         };
-        Ok(self.route(peer, request).await?.map(|body| place.until_sent(patient(body))))
+        Ok(self.route(peer, request, meter).await?.map(|body| place.until_sent(patient(body))))
     }
 }

@@ -4,7 +4,11 @@ use super::{Answer, Refused, Session, refuse, say, shelf::Named, version_ref};
 use futures::StreamExt;
 use holdfast_client_link::{Stream, failure};
 use holdfast_core::ids::ChunkId;
-use holdfast_gateway_bucket::recheck::Recheck;
+use holdfast_gateway_bucket::{
+    admission::{Party, Work},
+    recheck::Recheck,
+};
+use holdfast_gateway_common::meter::Meter;
 use holdfast_gateway_files::{FileInfo, Operation, Properties, no_such_file};
 use holdfast_gateway_pipeline::engine::{EngineError, MIB};
 use holdfast_meta_raft_machine::records::{Content, ENCRYPTION, Extra, FILE, Version};
@@ -75,7 +79,13 @@ impl Session {
         if wanted.is_none_or(|wanted| wanted > version.bytes.saturating_mul(2)) {
             refuse(Code::Malformed, "the requested byte ranges add up to more than twice the file's size")?;
         }
-        let recheck = Recheck::default();
+        let party = Party::User(at.who.user.clone());
+        self.door
+            .gateway()
+            .admit(&party, Work::Download(wanted.unwrap_or(u64::MAX)))
+            .await
+            .map_err(Refused::from)?;
+        let (recheck, meter) = (Recheck::default(), Meter::current());
         for range in asked.ranges {
             if range.start >= range.end || range.end > version.bytes {
                 refuse(Code::Malformed, "a requested byte range is outside the file")?;
@@ -104,7 +114,12 @@ impl Session {
                         match timeout(UNTAKEN_AFTER, &mut told).await {
                             Ok(told) => break told?,
                             // What was read ahead is read again when this was taken.
-                            Err(_) if engine.is_short_of_memory_to_read() => content = None,
+                            Err(_)
+                                if engine.is_short_of_memory_to_read()
+                                    || meter.is_short_of_download_memory() =>
+                            {
+                                content = None
+                            }
                             Err(_) => {}
                         }
                     }

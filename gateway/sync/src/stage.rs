@@ -200,6 +200,9 @@ impl Session {
         let freed = if at.bucket().config.versioning == Versioning::Enabled { 0 } else { asked.bytes_before };
         let account = self.door.meta().ask(AccountOf { owner: owner.clone() }).await?;
         let more = asked.bytes.saturating_sub(freed);
+        if more > 0 {
+            at.require_bucket_growth(more).await?;
+        }
         if account.is_some_and(|account| account.used.saturating_add(more) > account.quota) {
             return Err(Rejection::OverQuota.into());
         }

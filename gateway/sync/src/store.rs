@@ -23,7 +23,7 @@ use holdfast_gateway_pipeline::engine::{Engine, EngineError, MIB};
 use holdfast_meta_raft_machine::{
     ask::AccountOf,
     command::Rejection,
-    records::{Content, Extra, Version},
+    records::{Content, Extra, Version, Versioning},
 };
 use holdfast_proto::sync::{Chunk, Done, Had, Have, Range, Upload, failure::Code, reply::Reply};
 use std::{
@@ -173,6 +173,10 @@ impl Session {
     /// Refuses chunks for a space whose owner may not store them, of which so many bytes are to come; what was sent and never
     /// committed counts, too.
     pub(super) async fn check_room(&self, at: &At, sent: &SentBy, coming: u64) -> Result<(), Refused> {
+        // Without versions, the chunks may replace as many bytes as they add, so only the commit can tell.
+        if coming > 0 && at.bucket().config.versioning == Versioning::Enabled {
+            at.require_bucket_growth(coming).await?;
+        }
         let owner = &at.bucket().config.owner;
         let account = self.door.meta().ask(AccountOf { owner: owner.clone() }).await?;
         let is_over = |waiting: u64| {

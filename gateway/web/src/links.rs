@@ -148,11 +148,11 @@ impl Links {
         }
     }
 
-    /// Charges a visit to the link's creator and bucket, and queues it by the visitor's address.
+    /// Charges a visit to the visitors' allowances of the link's creator and bucket, and queues it by the visitor's address.
     async fn charge(&self, visit: &Visit) -> Result<(), Throttled> {
         let gateway = self.files.gateway();
-        gateway.charge(Payer::User(&visit.found.link.creator)).await?;
-        gateway.charge(Payer::Bucket(&visit.found.bucket.bucket.name)).await?;
+        gateway.charge(Payer::Visitors(&visit.found.link.creator)).await?;
+        gateway.charge(Payer::PublicBucket(&visit.found.bucket.bucket.name)).await?;
         let rest = &visit.address.rest;
         let is_folder = visit.found.is_directory() && (rest.is_empty() || rest.ends_with(b"/"));
         let work = match visit.found.kind {

@@ -254,10 +254,13 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
                     known,
                     "the cluster was raised to version {version}, which this binary does not know: upgrade it"
                 );
-                let had_indexes = self.has_indexes();
+                let (had_indexes, had_quotas) = (self.has_indexes(), self.has_quotas());
                 self.header.cluster_version = self.header.cluster_version.max(version);
                 if self.has_indexes() && !had_indexes {
                     self.build_indexes()?;
+                }
+                if self.has_quotas() && !had_quotas {
+                    self.build_counters()?;
                 }
                 Ok(Outcome::Done)
             }

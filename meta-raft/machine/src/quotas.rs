@@ -1,7 +1,7 @@
 //! Queries for bucket quotas and owners' caps, and the default caps.
 //!
-//! A counter's record is written when the counter first changes. Until then, a query counts the records themselves, so
-//! an upgrade needs no migration. The root account has no counters and no caps.
+//! The counters are stored when the cluster reaches their version. Where one is missing, a query counts the records
+//! themselves. The root account has no counters and no caps.
 
 use crate::{
     keys::{self, Table},

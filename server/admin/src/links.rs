@@ -14,7 +14,7 @@ use holdfast_gateway_identity::{
 use holdfast_meta_raft_machine::{
     ask::{LinksAfter, LinksOf, UploadLinksOf},
     cluster_version::UPLOAD_LINKS,
-    command::{Command, Request},
+    command::{Command, ConfigChange, Request},
     people::PublicLink,
     records::Link,
 };
@@ -142,8 +142,9 @@ pub(super) async fn store_policy(
             require_support(meta).await?;
             let view = find(meta, name).await?;
             let text = stored_link_policy(&view, ADMIN_LINK_POLICY).changed(change, unix_ms())?;
-            let command = view.set_document(ADMIN_LINK_POLICY, Some(text));
-            submit(meta, command.map_err(|error| AdminError::invalid(error.to_string()))?).await?;
+            // Not through `set_document`: an owner who has filled the bucket's settings must not prevent a policy.
+            let change = ConfigChange::Document(ADMIN_LINK_POLICY.to_owned(), Some(text));
+            submit(meta, Command::ConfigureBucket { bucket: view.bucket.id, change }).await?;
         }
         None => change_cluster(meta, change, unix_ms()).await?,
     }

@@ -6,13 +6,25 @@ use holdfast_gateway_bucket::{
     admission::{Party, Throttled, Work},
     rates::Payer,
 };
-use holdfast_gateway_identity::Who;
+use holdfast_gateway_identity::{OWNER, Principal, PrincipalKind, Who};
 use holdfast_meta_raft_machine::ask::LookedUp;
 use hyper::header;
 use s3s::{S3Error, S3ErrorCode, S3Result, dto::Range};
 
 fn slow_down(throttled: Throttled) -> S3Error {
     S3Error::with_message(S3ErrorCode::SlowDown, format!("Please reduce your request rate: {throttled}"))
+}
+
+/// The root account is no user, so each of its IAM users and roles has a share of its own.
+fn party_of(principal: &Principal) -> Party {
+    let own = principal.role.as_ref().unwrap_or(&principal.arn);
+    Party::User(if principal.canonical.is_empty() { own } else { &principal.canonical }.clone())
+}
+
+/// `OWNER:NAME`, under which an IAM user's own limit is set.
+fn iam_user_name(principal: &Principal) -> Option<String> {
+    let owner = if principal.canonical.is_empty() { OWNER } else { principal.canonical.as_str() };
+    (principal.kind == PrincipalKind::User).then(|| format!("{owner}:{}", principal.name))
 }
 
 fn work_of(scene: &Scene, operation: &str) -> Option<Work> {
@@ -41,6 +53,10 @@ impl S3Door {
     /// Charges an authenticated request to its user, whether it is allowed or not.
     pub(super) async fn charge_user(&self, who: &Who) -> S3Result<()> {
         let Who::User(principal) = who else { return Ok(()) };
+        // First, so that an IAM user above its own limit uses none of its account's allowance.
+        if let Some(name) = iam_user_name(principal) {
+            self.gateway.charge(Payer::User(&name)).await.map_err(slow_down)?;
+        }
         self.gateway.charge(Payer::User(&principal.canonical)).await.map_err(slow_down)
     }
 
@@ -61,10 +77,36 @@ impl S3Door {
     pub(super) async fn admit_work(&self, scene: &Scene, operation: &str) -> S3Result<()> {
         let Some(work) = work_of(scene, operation) else { return Ok(()) };
         let party = match (&scene.who, scene.peer()) {
-            (Who::User(principal), _) => Party::User(principal.canonical.clone()),
+            (Who::User(principal), _) => party_of(principal),
             (Who::Anonymous, Some(peer)) => Party::anonymous(peer),
             (Who::Anonymous, None) | (Who::Owner, _) => return Ok(()),
         };
         self.gateway.admit(&party, work).await.map_err(slow_down)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_iam_user_is_limited_under_its_owners_name() {
+        for (canonical, expected) in [("ann", "ann:backup"), ("", "holdfast:backup")] {
+            let mut principal = Principal::account(canonical, "000000000000", Vec::new());
+            assert_eq!(iam_user_name(&principal), None);
+            (principal.kind, principal.name) = (PrincipalKind::User, "backup".to_owned());
+            assert_eq!(iam_user_name(&principal).as_deref(), Some(expected));
+        }
+    }
+
+    #[test]
+    fn only_the_root_accounts_users_and_roles_have_their_own_shares() {
+        for (canonical, role, expected) in
+            [("ann", None, "ann"), ("", None, "user"), ("", Some("role"), "role")]
+        {
+            let mut principal = Principal::account(canonical, "000000000000", Vec::new());
+            (principal.arn, principal.role) = ("user".to_owned(), role.map(str::to_owned));
+            assert_eq!(party_of(&principal), Party::User(expected.to_owned()));
+        }
     }
 }

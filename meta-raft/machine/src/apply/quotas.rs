@@ -6,10 +6,12 @@ use super::{Step, Tx};
 use crate::{
     cluster_version,
     command::{Outcome, Rejection},
+    query,
     quotas::{self, CapStatus, Limit},
     records::{BucketCounts, BucketQuota, BucketUsage, CUSTOM_PROPERTIES, Caps, Extra, OwnerCounts},
 };
 use holdfast_core::{ids::BucketId, kv::View};
+use std::collections::BTreeMap;
 
 /// The limits that apply to a bucket, and the amounts before a change.
 #[derive(Default)]
@@ -28,12 +30,31 @@ fn check(before: u64, now: u64, limit: u64, name: fn(u64) -> Limit) -> Step<()> 
 }
 
 impl<V: View + ?Sized> Tx<'_, V> {
-    fn has_quotas(&self) -> bool {
+    pub(super) fn has_quotas(&self) -> bool {
         self.header.cluster_version >= cluster_version::BUCKET_QUOTAS
     }
 
     fn is_capped(&self, owner: &str) -> bool {
         self.has_quotas() && !owner.is_empty()
+    }
+
+    /// Stores the counters when the cluster reaches their version, so that no write has to compute them.
+    pub(super) fn build_counters(&mut self) -> Step<()> {
+        let mut owners = BTreeMap::<String, OwnerCounts>::new();
+        for bucket in query::buckets(&self.kv)? {
+            let (usage, counts) = (self.usage(bucket.id)?, quotas::bucket_counts(&self.kv, bucket.id)?);
+            if usage.uploads > 0 {
+                self.write(quotas::bucket_counts_key(bucket.id), &counts);
+            }
+            let sum = owners.entry(self.config(bucket.id)?.owner).or_default();
+            *sum = sum.combine(OwnerCounts::of_bucket(&usage, &counts), u64::saturating_add);
+        }
+        for (owner, counts) in owners {
+            if self.is_capped(&owner) {
+                self.write(quotas::owner_counts_key(&owner), &counts);
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn set_caps(&mut self, owner: &str, caps: Caps) -> Step<Outcome> {
@@ -85,6 +106,11 @@ impl<V: View + ?Sized> Tx<'_, V> {
         before: &BucketUsage,
         now: &BucketUsage,
     ) -> Step<()> {
+        if self.has_quotas() && before.uploads == 0 && now.uploads > 0 {
+            // Without this record, each check of the bucket's quota would scan its uploads.
+            let counts = quotas::bucket_counts(&self.kv, bucket)?;
+            self.write(quotas::bucket_counts_key(bucket), &counts);
+        }
         let [before, now] =
             [before, now].map(|usage| OwnerCounts::of_bucket(usage, &BucketCounts::default()));
         if before == now || !self.has_quotas() {

@@ -49,6 +49,37 @@ fn limits_hold_in_each_front_end_until_they_are_removed() {
         assert!(first_refusal(list).is_none(), "{kind}");
     }
 
+    let link =
+        ok(alice.json("POST", "/links", json!({ "space": "docs", "path": "file", "kind": "download" })));
+    let (link, visitor) = (link["url_path"].as_str().expect("a path"), Web::stranger(world.web()));
+    for (kind, name) in [("user", "alice"), ("bucket", "docs")] {
+        world.operate(&["limit", "set", kind, name, "--requests", "2"]);
+        let refusal = first_refusal(|| visitor.raw("HEAD", link, b"")).expect("the limit is reached");
+        assert_eq!(refusal.status, 429, "{kind}");
+        // The visitor has used none of the creator's allowance.
+        assert_eq!([list().status, list().status], [200, 200], "{kind}");
+        world.operate(&["limit", "remove", kind, name]);
+    }
+
+    // Sync calls wait for the limit instead of failing.
+    let laptop = world.device("laptop");
+    world.operate(&["limit", "set", "user", "alice", "--requests", "1"]);
+    let start = Instant::now();
+    for _ in 0..3 {
+        assert!(laptop.run(&["ls", "docs"]).contains("file"));
+    }
+    assert!(start.elapsed() >= Duration::from_millis(1900), "three calls, less one of burst");
+    world.operate(&["limit", "remove", "user", "alice"]);
+
+    world.operate(&["quota", "bucket", "docs", "--size", "400kB"]);
+    let refusal = s3.request("PUT", "/docs/more", &[], &content[..120_000]);
+    assert!(refusal.status == 403 && refusal.text().contains("QuotaExceeded"), "{}", refusal.text());
+    assert_eq!(dav.raw("PUT", "/dav/docs/small", &content[..1000]).status, 201);
+    world.operate(&["quota", "bucket", "docs", "--size", "300kB"]);
+    assert_eq!(dav.raw("PUT", "/dav/docs/more", b"more").status, 507);
+    world.operate(&["quota", "bucket", "docs", "--size", "none"]);
+    assert_eq!(dav.raw("PUT", "/dav/docs/more", b"more").status, 201);
+
     refused(admin.admin("PUT", "/limits/user/nobody", json!({ "requests_per_second": 1 })), 404);
     refused(admin.admin("PUT", "/limits/user/alice", json!({ "bytes_per_second": 1 })), 400);
     world.operate(&["limit", "set", "user", "alice", "--bandwidth", "200kB/s"]);

@@ -160,3 +160,16 @@ fn default_caps_grow_with_the_quota() {
         assert_eq!((caps.uploads, caps.objects), expected, "{bytes:?}");
     }
 }
+
+#[test]
+fn the_upgrade_stores_the_counters_before_any_write() {
+    use crate::{quotas::owner_counts_key, records::Record};
+    use holdfast_core::kv::View;
+    let (mut machine, own) = (at_version(BUCKET_QUOTAS - 1), BucketId(2));
+    let raise = Command::RaiseClusterVersion { version: BUCKET_QUOTAS };
+    let steps = [make("own"), put(own, "a", 1), start(own, 1), part(own, 1, 40), raise];
+    expect(&mut machine, steps.into_iter().map(|command| (command, None)).collect());
+    let stored = machine.store.get(&owner_counts_key("ann")).expect("memory reads").expect("a counter");
+    let expected = OwnerCounts { buckets: 1, uploads: 1, objects: 2, property_bytes: 0 };
+    assert_eq!(OwnerCounts::from_bytes(&stored).expect("a record"), expected);
+}
