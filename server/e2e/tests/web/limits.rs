@@ -32,6 +32,18 @@ fn limits_hold_in_each_front_end_until_they_are_removed() {
         ok(admin.admin("POST", "/user-groups/staff/add-member", json!({ "user": user })));
     }
     let list = || alice.get("/files", &[("space", "docs"), ("path", "")]);
+    let link =
+        ok(alice.json("POST", "/links", json!({ "space": "docs", "path": "file", "kind": "download" })));
+    let (link, visitor) = (link["url_path"].as_str().expect("a path"), Web::stranger(world.web()));
+    for (kind, name) in [("user", "alice"), ("bucket", "docs")] {
+        world.operate(&["limit", "set", kind, name, "--requests", "2"]);
+        let refusal = first_refusal(|| visitor.raw("HEAD", link, b"")).expect("the limit is reached");
+        assert_eq!(refusal.status, 429, "{kind}");
+        // The visitor has used none of the creator's allowance.
+        assert_eq!([list().status, list().status], [200, 200], "{kind}");
+        world.operate(&["limit", "remove", kind, name]);
+    }
+
     for (kind, name) in [("user", "alice"), ("group", "staff"), ("members", "staff"), ("bucket", "docs")] {
         world.operate(&["limit", "set", kind, name, "--requests", "1"]);
         let refusals = [
@@ -47,18 +59,6 @@ fn limits_hold_in_each_front_end_until_they_are_removed() {
         assert_eq!(ok(admin.admin("GET", "/limits", Value::Null))[0]["kind"], kind);
         ok(admin.admin("DELETE", &format!("/limits/{kind}/{name}"), Value::Null));
         assert!(first_refusal(list).is_none(), "{kind}");
-    }
-
-    let link =
-        ok(alice.json("POST", "/links", json!({ "space": "docs", "path": "file", "kind": "download" })));
-    let (link, visitor) = (link["url_path"].as_str().expect("a path"), Web::stranger(world.web()));
-    for (kind, name) in [("user", "alice"), ("bucket", "docs")] {
-        world.operate(&["limit", "set", kind, name, "--requests", "2"]);
-        let refusal = first_refusal(|| visitor.raw("HEAD", link, b"")).expect("the limit is reached");
-        assert_eq!(refusal.status, 429, "{kind}");
-        // The visitor has used none of the creator's allowance.
-        assert_eq!([list().status, list().status], [200, 200], "{kind}");
-        world.operate(&["limit", "remove", kind, name]);
     }
 
     // Sync calls wait for the limit instead of failing.
