@@ -14,6 +14,7 @@ use holdfast_gateway_common::{Peer, clock::unix_ms};
 use holdfast_gateway_identity::{
     AuthenticationError, Authenticator, Global, PrincipalKind, Who,
     change::{IdentityError, change},
+    session::source_of,
 };
 use holdfast_gateway_policy::{Caller, Effect, Request};
 use holdfast_gateway_signon::tokens as oidc;
@@ -213,7 +214,16 @@ impl Iam {
                 }
                 self.iam(action, params, Global { who, peer: Some(peer), now_ms }, holder).await
             }
-            None | Some("sts") => self.sts(who, holder, params, peer, now_ms).await,
+            None | Some("sts") => {
+                let (keyring, directory) = (&self.identities.keyring, &self.identities.directory);
+                let source = match signed {
+                    Some(signed) => source_of(keyring, directory, signed.access_key, signed.token)
+                        .await
+                        .map_err(|_| unknown_token())?,
+                    None => None,
+                };
+                self.sts(who, holder, source, params, peer, now_ms).await
+            }
             Some(_) => Err(Refusal::new(
                 StatusCode::FORBIDDEN,
                 "SignatureDoesNotMatch",

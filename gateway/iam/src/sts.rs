@@ -10,7 +10,7 @@ use holdfast_gateway_common::{Peer, clock::rfc3339_s};
 use holdfast_gateway_identity::{
     Global, Identities, IdentityError, OWNER_ACCOUNT, Principal, PrincipalKind, Who,
     iam::{Provider, Role},
-    session::{self, Holder, Limit, Temporary},
+    session::{self, Holder, Limit, SourceKey, Temporary},
 };
 use holdfast_gateway_policy::{Caller, Effect, Policy, Request};
 use holdfast_gateway_signon::ProviderError;
@@ -271,6 +271,7 @@ impl Iam {
         &self,
         who: &Who,
         holder: Option<String>,
+        source: Option<SourceKey>,
         params: &Params,
         peer: Peer,
         now_ms: u64,
@@ -310,7 +311,7 @@ impl Iam {
                     _ => return Err(Refusal::denied("Cannot call GetSessionToken with session credentials")),
                 };
                 let life = life_s(params, LIFE_OF_TOKENS_S, LIFE_OF_TOKENS_MAX_S)?;
-                let made = self.temporary(holder, Limit::Own(None), now_ms + life * 1000).await?;
+                let made = self.temporary(holder, Limit::Own(None), source, now_ms + life * 1000).await?;
                 let mut answer = Xml::default();
                 show(&mut answer, &made);
                 Ok(answer)
@@ -344,7 +345,7 @@ impl Iam {
                     let text = "The requested DurationSeconds exceeds the 1 hour session limit for roles assumed by role chaining";
                     return Err(Refusal::invalid(text));
                 }
-                self.assumed(granted, None, now_ms).await
+                self.assumed(granted, source, None, now_ms).await
             }
             other => Err(Refusal::new(
                 StatusCode::BAD_REQUEST,
@@ -416,17 +417,18 @@ impl Iam {
         let granted = granted(&identities, &asked, &claims.sub, |_, _| true)?;
         let actor = format!("oidc:{}:{}", super::actions::provider_name(&provider.url), claims.sub);
         let action = super::audit::describe_as(AuditClass::User, &actor, peer, "sts", params);
-        self.audited(action, self.assumed(granted, Some(&claims), now_ms)).await
+        self.audited(action, self.assumed(granted, None, Some(&claims), now_ms)).await
     }
 
     async fn assumed(
         &self,
         granted: Granted,
+        source: Option<SourceKey>,
         federated: Option<&Claims>,
         now_ms: u64,
     ) -> Result<Xml, Refusal> {
         let Granted { holder, principal, limit, life_s } = granted;
-        let made = self.temporary(holder, limit, now_ms + life_s * 1000).await?;
+        let made = self.temporary(holder, limit, source, now_ms + life_s * 1000).await?;
         let mut answer = Xml::default();
         show(&mut answer, &made);
         answer.node("AssumedRoleUser", |xml| {
@@ -441,8 +443,14 @@ impl Iam {
         Ok(answer)
     }
 
-    async fn temporary(&self, holder: Holder, limit: Limit, expires_ms: u64) -> Result<Temporary, Refusal> {
-        session::make(&self.identities.keyring, holder, limit, expires_ms).await.map_err(|error| {
+    async fn temporary(
+        &self,
+        holder: Holder,
+        limit: Limit,
+        source: Option<SourceKey>,
+        expires_ms: u64,
+    ) -> Result<Temporary, Refusal> {
+        session::make(&self.identities.keyring, holder, limit, source, expires_ms).await.map_err(|error| {
             Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "ServiceUnavailable", error.to_string())
         })
     }

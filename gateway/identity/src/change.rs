@@ -358,6 +358,9 @@ pub async fn set_key_disabled(meta: &Meta, access: &str, disabled: bool) -> Resu
     change(meta, |records| {
         let name = format!("key/{access}");
         let key = Key { disabled, ..read(records, &name, "access key")? };
+        if disabled {
+            revocation::end_sessions_of_key(records, access, unix_ms());
+        }
         write(records, name, &key).map(|()| key)
     })
     .await

@@ -12,7 +12,10 @@ use crate::{
     records::{Map, entries},
     revocation::{PASSWORD_SESSIONS, is_cut_off},
     root_key::{self, RootKey},
-    sign_on::{self, SignOn},
+    sign_on::{
+        self, SignOn,
+        status::{self, Status},
+    },
     totp,
 };
 use serde::{Deserialize, de::DeserializeOwned};
@@ -49,6 +52,8 @@ pub struct Identities {
     /// `None` until the root key is first rotated.
     pub(crate) root_keys: Option<Vec<RootKey>>,
     pub sign_on: Arc<SignOn>,
+    /// The time from which lapses are counted.
+    pub(crate) lapse_start_ms: Option<u64>,
     /// Limits on requests and bandwidth, by `KIND/NAME`.
     pub rate_limits: Map<RateLimit>,
 }
@@ -138,7 +143,8 @@ impl Identities {
             }
             _ if name == root_key::RECORD => self.root_keys = root_key::parse(&self.records),
             _ if name == sign_on::RECORD => self.sign_on = Arc::new(self.parsed(name).unwrap_or_default()),
-            _ => {}
+            _ if name == status::LAPSE_START => self.lapse_start_ms = self.parsed(name),
+            _ => outdated_users.extend(name.strip_prefix(status::PREFIX).map(str::to_owned)),
         }
     }
 
@@ -164,7 +170,9 @@ impl Identities {
             let attached = user.attached.iter().map(|name| self.shared_policies.get(name).cloned().flatten());
             let mut principal = Principal::account(name, &user.account, own.chain(attached).collect());
             principal.groups = self.groups_of(name).map(groups::subject).collect();
-            Arc::new(Known { user, principal: Arc::new(principal) })
+            let status =
+                if user.external.is_some() { Status::of(&self.records, name) } else { Status::default() };
+            Arc::new(Known { user, principal: Arc::new(principal), status })
         });
         set(&mut self.users, name, known);
         accounts
@@ -210,7 +218,7 @@ impl Identities {
             return self
                 .users
                 .get(holder)
-                .filter(|known| !known.user.disabled && !sign_on::status::is_suspended(self, &known.user))
+                .filter(|known| !known.user.disabled && !status::is_suspended(self, known))
                 .map(|known| known.principal.clone());
         };
         let account = self.accounts.get(account).filter(|account| self.is_enabled(&account.canonical))?;
@@ -293,7 +301,7 @@ impl Identities {
     /// Whether the owner with this canonical id is the system's owner, an enabled user, or a group.
     pub fn is_enabled(&self, canonical: &str) -> bool {
         match self.users.get(canonical) {
-            Some(known) => !known.user.disabled && !sign_on::status::is_suspended(self, &known.user),
+            Some(known) => !known.user.disabled && !status::is_suspended(self, known),
             None => canonical.is_empty() || self.is_subject(canonical),
         }
     }

@@ -106,6 +106,8 @@ pub struct Key {
 pub struct Known {
     pub user: User,
     pub principal: Arc<Principal>,
+    /// What the provider last said about the user. The default for a local user.
+    pub(crate) status: sign_on::status::Status,
 }
 
 /// The key pair that the system was founded with.

@@ -1,7 +1,8 @@
 //! Ends credentials: all of one user, or those that an administrator issued.
 //!
 //! Stored credentials are removed. STS sessions are not stored, so the record `cutoff/ID` ends those that began up to
-//! its time. `ID` is an account number or the id of an IAM user. A presigned URL ends with the key or session that signed it.
+//! its time. `ID` is an account number, the id of an IAM user, or `key:ACCESS_KEY`.
+//! A presigned URL ends with the key or session that signed it.
 
 use crate::{
     Identities, IdentityError, Records, User,
@@ -31,6 +32,11 @@ pub(crate) fn cut_off(records: &mut Records, id: &str, now_ms: u64) {
     let name = format!("cutoff/{id}");
     let time_ms = records.parse::<u64>(&name).map_or(now_ms, |earlier| earlier.max(now_ms));
     records.insert(name, time_ms.to_string());
+}
+
+/// Ends the STS sessions that were obtained with an access key, so that they do not return when it is enabled again.
+pub fn end_sessions_of_key(records: &mut Records, access: &str, now_ms: u64) {
+    cut_off(records, &format!("key:{access}"), now_ms);
 }
 
 /// Fails while a host runs that would ignore a record of cluster version `version`.

@@ -63,6 +63,32 @@ impl Limit {
     }
 }
 
+/// The access key with which a session was obtained, directly or through other sessions. The session ends with it.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct SourceKey {
+    access: String,
+    /// Tells the key from a later one with the same ID. `None` for a root key.
+    created_ms: Option<u64>,
+}
+
+impl SourceKey {
+    /// Whether a user's key has been neither deleted nor disabled since `began_ms`.
+    fn is_intact(&self, identities: &Identities, began_ms: u64) -> bool {
+        identities
+            .keys
+            .get(&self.access)
+            .is_some_and(|key| !key.disabled && Some(key.created_ms) == self.created_ms)
+            && !is_cut_off(&identities.records, &format!("key:{}", self.access), began_ms)
+    }
+
+    fn works(&self, directory: &Directory, began_ms: u64) -> bool {
+        match self.created_ms {
+            Some(_) => self.is_intact(&directory.now(), began_ms),
+            None => directory.root_secret(&self.access).is_some(),
+        }
+    }
+}
+
 #[derive(Debug, Serialize, Deserialize)]
 struct Token {
     access: String,
@@ -72,6 +98,9 @@ struct Token {
     expires_ms: u64,
     holder: Holder,
     limit: Limit,
+    /// Sessions from a web identity, and those of older versions, have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    source: Option<SourceKey>,
 }
 
 /// Credentials for a while.
@@ -111,12 +140,13 @@ pub async fn make(
     keyring: &Keyring,
     holder: Holder,
     limit: Limit,
+    source: Option<SourceKey>,
     expires_ms: u64,
 ) -> Result<Temporary, KeyringError> {
     let (version, seal) = outside_action(keyring.newest(SESSION_KEY)).await?;
     let access = format!("{PREFIX}{version:04X}{}", random_text(ID_LETTERS, 12));
     add_detail("access_key", &access);
-    let token = Token { access: access.clone(), began_ms: unix_ms(), expires_ms, holder, limit };
+    let token = Token { access: access.clone(), began_ms: unix_ms(), expires_ms, holder, limit, source };
     let text = serde_json::to_vec(&token).map_err(|error| KeyringError::Service(error.to_string()))?;
     let secret = secret(&seal, &access);
     Ok(Temporary { secret, token: BASE64_URL_SAFE_NO_PAD.encode(seal.seal(&text)), access, expires_ms })
@@ -126,6 +156,35 @@ pub async fn make(
 pub async fn secret_of(keyring: &Keyring, access: &str) -> Option<String> {
     let seal = keyring.version(SESSION_KEY, version_of(access)?).await.ok()?;
     Some(secret(&seal, access))
+}
+
+async fn open(keyring: &Keyring, access: &str, token: &str) -> Result<Token, BadToken> {
+    let version = version_of(access).ok_or(BadToken::Invalid)?;
+    let seal = keyring.version(SESSION_KEY, version).await.map_err(|_| BadToken::Invalid)?;
+    let sealed = BASE64_URL_SAFE_NO_PAD.decode(token).map_err(|_| BadToken::Invalid)?;
+    let text = seal.open(Bytes::from(sealed)).map_err(|_| BadToken::Invalid)?;
+    let token: Token = serde_json::from_slice(&text).map_err(|_| BadToken::Invalid)?;
+    if token.access != access {
+        return Err(BadToken::Invalid);
+    }
+    Ok(token)
+}
+
+/// The source key for a session that is requested with these credentials, which the caller has verified.
+///
+/// # Errors
+/// If the token cannot be opened.
+pub async fn source_of(
+    keyring: &Keyring,
+    directory: &Directory,
+    access: &str,
+    token: Option<&str>,
+) -> Result<Option<SourceKey>, BadToken> {
+    if let Some(token) = token {
+        return Ok(open(keyring, access, token).await?.source);
+    }
+    let created_ms = directory.now().keys.get(access).map(|key| key.created_ms);
+    Ok(Some(SourceKey { access: access.to_owned(), created_ms }))
 }
 
 /// Whose a session is, by its token.
@@ -139,16 +198,17 @@ pub async fn resolve(
     token: &str,
     now_ms: u64,
 ) -> Result<Who, BadToken> {
-    let version = version_of(access).ok_or(BadToken::Invalid)?;
-    let seal = keyring.version(SESSION_KEY, version).await.map_err(|_| BadToken::Invalid)?;
-    let sealed = BASE64_URL_SAFE_NO_PAD.decode(token).map_err(|_| BadToken::Invalid)?;
-    let text = seal.open(Bytes::from(sealed)).map_err(|_| BadToken::Invalid)?;
-    let token: Token = serde_json::from_slice(&text).map_err(|_| BadToken::Invalid)?;
-    if token.access != access {
-        return Err(BadToken::Invalid);
-    }
+    let token = open(keyring, access, token).await?;
     if token.expires_ms <= now_ms {
         return Err(BadToken::Expired);
+    }
+    if let Some(source) = &token.source
+        && !source.works(directory, token.began_ms)
+    {
+        // The key may be newer than what this gateway knows.
+        if directory.look_again().await.is_err() || !source.works(directory, token.began_ms) {
+            return Err(BadToken::Invalid);
+        }
     }
     let (session_ms, identities) = (Some(token.began_ms), &*directory.now());
     let limit = |account: &str| token.limit.read(identities, account);
@@ -180,5 +240,38 @@ pub async fn resolve(
             let principal = role.session((&found.canonical, &account), &session, tags, limit(&account));
             Ok(Who::User(Arc::new(Principal { session_ms, ..principal })))
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::revocation::end_sessions_of_key;
+    use serde_json::json;
+
+    #[test]
+    fn a_session_ends_with_its_source_key() {
+        let source = SourceKey { access: "K".to_owned(), created_ms: Some(1) };
+        let key = |created_ms: u64, disabled: bool| {
+            Some(
+                json!({"user": "ann", "secret": "s", "created_ms": created_ms, "disabled": disabled})
+                    .to_string(),
+            )
+        };
+        let mut identities = Identities::default();
+        for (record, expected) in
+            [(key(1, true), false), (None, false), (key(2, false), false), (key(1, false), true)]
+        {
+            identities.apply(vec![("key/K".to_owned(), record)]);
+            assert_eq!(source.is_intact(&identities, 10), expected);
+        }
+        end_sessions_of_key(&mut identities.records, "K", 10);
+        assert_eq!([10, 11].map(|began_ms| source.is_intact(&identities, began_ms)), [false, true]);
+    }
+
+    #[test]
+    fn a_token_of_an_older_version_has_no_source_key() {
+        let old = json!({"access": "A", "began_ms": 1, "expires_ms": 2, "holder": {"Principal": {"name": "ann", "id": "1"}}, "limit": null});
+        assert!(serde_json::from_str::<Token>(&old.to_string()).expect("a token").source.is_none());
     }
 }

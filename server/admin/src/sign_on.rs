@@ -140,7 +140,8 @@ async fn check_directory(meta: &Meta, force: bool, actor: &str) -> Result<Direct
     Ok(directory_check::apply(meta, &findings, force, actor, unix_ms()).await?)
 }
 
-/// While `member` leads, checks the directory at its interval, and starts the clock for lapsing credentials. Never returns.
+/// While `member` leads, checks the directory at its interval, starts the clock for lapsing credentials, and removes users who
+/// have been suspended for a week. Never returns.
 pub async fn follow_providers(meta: Meta, member: MetaHandle) {
     let (mut checked_at, mut reported) = (None::<Instant>, None::<String>);
     loop {
@@ -150,6 +151,9 @@ pub async fn follow_providers(meta: Meta, member: MetaHandle) {
         }
         if let Err(error) = status::start_lapse_clock(&meta, unix_ms()).await {
             tracing::debug!(%error, "cannot start the clock for lapsing credentials, will retry");
+        }
+        if let Err(error) = status::remove_long_suspended(&meta, unix_ms()).await {
+            tracing::debug!(%error, "cannot delete the credentials of suspended users, will retry");
         }
         let Ok(identities) = current(&meta).await else { continue };
         let Some(interval) = identities.sign_on.ldap.as_ref().and_then(Ldap::check_interval) else {

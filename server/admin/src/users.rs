@@ -9,6 +9,10 @@ use holdfast_gateway_identity::{
     current, devices,
     iam_admin::IamEntry,
     root_key::{self, RootKey},
+    sign_on::{
+        scim,
+        status::{self, ProviderStatus},
+    },
 };
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, UsedByOwners},
@@ -50,6 +54,8 @@ pub struct UserShown {
     pub groups: Vec<String>,
     /// The issuer of the provider that the user signs in through, or `ldap`.
     pub issuer: Option<String>,
+    /// Set while a user from a provider is suspended, removed or lapsed.
+    pub provider_status: Option<ProviderStatus>,
     pub has_password: bool,
     /// The user has two-step verification.
     pub totp: bool,
@@ -76,6 +82,7 @@ impl UserShown {
             role: identities.role_of(&user.name),
             groups: identities.groups_of(&user.name).map(str::to_owned).collect(),
             issuer: user.external.map(|external| external.issuer),
+            provider_status: status::provider_status(identities, &user.name, unix_ms()),
             has_password: user.password.is_some(),
             totp: identities.has_totp(&user.name),
             warnings: Vec::new(),
@@ -142,6 +149,9 @@ pub struct UserChange {
     /// Takes the role away.
     #[serde(default)]
     pub no_role: bool,
+    /// Lets a user whom SCIM has deactivated or deleted sign in again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub readmit: bool,
 }
 
 /// An access key. Its secret is shown when it is made, and never again.
@@ -243,12 +253,14 @@ impl UserChange {
             password,
             role,
             no_role,
+            readmit,
             quota: _,
             no_quota: _,
         } = self;
         disabled.is_none()
             && role.is_none()
             && !no_role
+            && !readmit
             && password.is_none()
             && [attach, detach, delete_policy].into_iter().all(Option::is_none)
             && put_policy.is_none()
@@ -378,6 +390,9 @@ impl Admin {
         }
         if let Some((_, document)) = &wanted.put_policy {
             change::check_policy(document)?;
+        }
+        if wanted.readmit {
+            scim::readmit(&meta, &name, unix_ms()).await?;
         }
         let password = hashed(wanted.password.clone()).await?;
         let changed = change::change_user(&meta, &name, |user| {

@@ -74,6 +74,15 @@ fn print_warnings(answer: &Value) {
     }
 }
 
+/// The users who are suspended, removed or lapsed, with the reasons.
+fn blocked_users(users: &[Value]) -> Value {
+    let row = |user: &Value| {
+        let status = user.get("provider_status").filter(|status| status.is_object())?;
+        Some(json!({"name": user["name"], "state": status["state"], "reason": status["reason"]}))
+    };
+    users.iter().filter_map(row).collect()
+}
+
 /// Lists `users` or `policies`, followed by those of IAM. JSON has only one of the two lists.
 async fn list_with_iam(
     client: &AdminClient,
@@ -87,8 +96,11 @@ async fn list_with_iam(
         show(json, iam_columns, client.send(Method::GET, &iam_path, &()).await?);
         return Ok(());
     }
-    show(json, columns, client.send(Method::GET, &format!("/v1/{kind}"), &()).await?);
+    let rows: Value = client.send(Method::GET, &format!("/v1/{kind}"), &()).await?;
+    let blocked = blocked_users(rows.as_array().map(Vec::as_slice).unwrap_or_default());
+    show(json, columns, rows);
     if !json {
+        show_section("Users without access", &["name", "state", "reason"], &blocked);
         // A server of an older release does not have this route.
         match client.send::<Value>(Method::GET, &iam_path, &()).await {
             Ok(rows) => show_section(&format!("IAM {kind}"), iam_columns, &rows),

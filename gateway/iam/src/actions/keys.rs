@@ -3,7 +3,12 @@
 use super::{Call, Outcome, Records, entity, read, write};
 use crate::answer::{Refusal, Xml};
 use holdfast_gateway_common::clock::rfc3339_s;
-use holdfast_gateway_identity::{Key, change::Pair, iam::Kind, revocation::issuer_of};
+use holdfast_gateway_identity::{
+    Key,
+    change::Pair,
+    iam::Kind,
+    revocation::{end_sessions_of_key, issuer_of},
+};
 
 /// Access keys of one user, as in AWS.
 pub const KEYS_MAX: usize = 2;
@@ -68,6 +73,9 @@ fn change(call: &Call<'_>, records: &mut Records) -> Outcome {
         "Inactive" => true,
         _ => return Err(Refusal::invalid("Status must be Active or Inactive")),
     };
+    if key.disabled {
+        end_sessions_of_key(records, access, call.now_ms);
+    }
     write(records, path, &key)?;
     Ok(Xml::default())
 }

@@ -29,28 +29,34 @@ pub enum Finding {
 #[derive(Default, Serialize, ToSchema)]
 pub struct DirectoryCheck {
     pub checked: usize,
-    /// Users who have lost their credentials.
+    /// Users who were suspended or removed.
     pub removed: Vec<String>,
-    /// Users whose groups or role have changed.
+    /// Users whose groups or role have changed, or whose suspension was lifted.
     pub updated: Vec<String>,
     /// Users who were left unchanged, because so many losses suggest wrong settings. `force` applies them.
     pub held_back: Vec<String>,
 }
 
-/// The names and subjects of the directory's users, without those who are removed already.
+/// The names and subjects of the directory's users, with the suspended ones and without those who are removed already.
 pub fn users(identities: &Identities) -> Vec<(String, String)> {
-    let all = identities.users_after(None).filter(|user| status::removal(identities, &user.name).is_none());
-    all.filter_map(|user| {
-        let external = user.external.as_ref().filter(|external| external.issuer == LDAP)?;
-        Some((user.name.clone(), external.subject.clone()))
-    })
-    .collect()
+    let all = identities
+        .users
+        .values()
+        .filter(|known| known.status.removed.is_none() || known.status.delete_at_ms.is_some());
+    all.map(|known| &known.user)
+        .filter_map(|user| {
+            let external = user.external.as_ref().filter(|external| external.issuer == LDAP)?;
+            Some((user.name.clone(), external.subject.clone()))
+        })
+        .collect()
 }
 
-/// The users whose findings look like a fault of the directory: most users have vanished, or most have lost all mapped groups.
+/// The users whose findings look like a fault of the directory: most users have vanished or lost all mapped groups.
+/// Users who are suspended already do not count.
 pub(super) fn implausible<'a>(identities: &Identities, findings: &'a [(String, Finding)]) -> Vec<&'a str> {
     let (mut gone, mut ungrouped, mut grouped) = (Vec::new(), Vec::new(), 0);
-    for (user, finding) in findings {
+    let admitted = findings.iter().filter(|(user, _)| status::removal(identities, user).is_none());
+    for (user, finding) in admitted.clone() {
         match finding {
             Finding::Gone => gone.push(user.as_str()),
             Finding::Disabled => {}
@@ -66,14 +72,17 @@ pub(super) fn implausible<'a>(identities: &Identities, findings: &'a [(String, F
             }
         }
     }
-    let suspects = [(gone, findings.len()), (ungrouped, grouped)].into_iter();
-    suspects
-        .filter(|(users, of)| users.len() > 1 && users.len() * 2 > *of)
-        .flat_map(|(users, _)| users)
-        .collect()
+    let is_most = |count: usize, of: usize| count > 1 && count * 2 > of;
+    if is_most(gone.len() + ungrouped.len(), admitted.count()) {
+        [gone, ungrouped].concat()
+    } else if is_most(ungrouped.len(), grouped) {
+        ungrouped
+    } else {
+        Vec::new()
+    }
 }
 
-/// Returns whether the user is removed.
+/// Returns whether the user is suspended or removed.
 pub(super) fn follow(
     records: &mut Records,
     before: &Identities,
@@ -88,9 +97,11 @@ pub(super) fn follow(
             let matched = status::matching(&before.sign_on, LDAP, groups.iter().cloned());
             if !matched.is_empty() || !before.sign_on.require_mapping {
                 status::assign(records, before, user, &matched);
-                if changes_anything(records, before) {
-                    let groups = Some(status::names_of(matched));
-                    Status { groups, ..Status::of(records, user) }.store(records, user)?;
+                let mut stored = Status::of(records, user);
+                if stored.removed.is_some() || changes_anything(records, before) {
+                    stored.lift(records, user, now_ms)?;
+                    stored.groups = Some(status::names_of(matched));
+                    stored.store(records, user)?;
                 }
                 return Ok(false);
             }
@@ -147,7 +158,8 @@ pub async fn apply(
             }
             // A sign-in since then has read the directory later than this check.
             let is_current = before.users.contains_key(user.as_str())
-                && Status::of(records, user).signed_in_ms <= findings.started_ms;
+                && Status::of(records, user).signed_in_ms <= findings.started_ms
+                && status::removal(before, user) == status::removal(checked, user);
             if is_current {
                 follow(records, before, user, finding, now_ms)?;
             }

@@ -49,7 +49,7 @@ pub(super) fn binding(issuer: &str, subject: &str) -> String {
 }
 
 /// Finds or creates the person's user, and gives it the mapped groups and role. Returns it, and whether this is its first
-/// sign-in. A user whom the settings no longer admit loses all credentials.
+/// sign-in. A user whom the settings no longer admit is suspended.
 ///
 /// # Errors
 /// The outer error: the metadata service fails.
@@ -82,12 +82,11 @@ pub(super) fn sign_in(
         Some(_) => return Ok(Err(Barred::Disabled)),
         None => None,
     };
-    let old = known.as_ref().map(|user| Status::of(records, &user.name)).unwrap_or_default();
+    let mut old = known.as_ref().map(|user| Status::of(records, &user.name)).unwrap_or_default();
     let is_deprovisioned = provisioned
         .as_ref()
         .map_or(old.removed == Some(Removal::Deprovisioned), |found| !found.fields.active);
-    // Without a token, the provider could never reactivate the user.
-    if is_deprovisioned && super::scim_tokens::any(records) {
+    if is_deprovisioned {
         return Ok(Err(Barred::Deprovisioned));
     }
     if oidc.is_some() && settings.is_open_to_all() && known.is_none() && provisioned.is_none() {
@@ -111,7 +110,7 @@ pub(super) fn sign_in(
     if let Some((barred, reason)) = refusal {
         match &bound {
             Some(user) if is_upgraded => status::remove(records, before, user, reason, now_ms)?,
-            Some(user) => status::revoke(records, before, user, reason, now_ms)?,
+            Some(user) => status::end_sessions(records, before, user, now_ms),
             None => {}
         }
         return Ok(Err(barred));
@@ -136,9 +135,10 @@ pub(super) fn sign_in(
         scim::confirm(records, before, found, &user.name, now_ms)?;
     }
     if is_upgraded {
+        old.lift(records, &user.name, now_ms)?;
         scim::index_login(records, &user.name, old.login.as_deref(), profile.login.as_deref());
         let groups = Some(status::names_of(status::matching(settings, issuer, claimed)));
-        Status { signed_in_ms: now_ms, login: profile.login.clone(), groups, removed: None }
+        Status { signed_in_ms: now_ms, login: profile.login.clone(), groups, ..old }
             .store(records, &user.name)?;
         if status::needs_lapse_clock(before) {
             write(records, status::LAPSE_START.to_owned(), &now_ms)?;

@@ -159,6 +159,14 @@ impl ScimUser {
         records.remove(&format!("scim/user/{}", self.id));
     }
 
+    fn erase_with_memberships(&self, records: &mut Records) {
+        self.erase(records);
+        for group_id in group_ids(records, &self.id) {
+            records.remove(&format!("scim/member/{group_id}/{}", self.id));
+            records.remove(&format!("scim/in/{}/{group_id}", self.id));
+        }
+    }
+
     fn store(&self, records: &mut Records) -> Result<(), IdentityError> {
         for key in self.index_keys() {
             if records.get(&key).is_some_and(|id| *id != self.id) {
@@ -238,7 +246,7 @@ fn existing_user(before: &Identities, issuer: &str, fields: &UserFields) -> Opti
 }
 
 /// Gives the user what the SCIM user's state and groups say. `left` is a group that it has just left.
-fn follow(
+pub(super) fn follow(
     records: &mut Records,
     before: &Identities,
     scim: &ScimUser,
@@ -251,23 +259,46 @@ fn follow(
         return status::remove(records, before, name, Removal::Deprovisioned, now_ms);
     }
     let mut status = Status::of(records, name);
-    let mut claimed = status.known_groups(before, name);
-    for group in left.cloned().map(ScimGroup::names).unwrap_or_default() {
-        claimed.remove(&group);
-    }
+    let claimed =
+        status.groups_without(before, name, &left.cloned().map(ScimGroup::names).unwrap_or_default());
     let groups = claimed.iter().cloned().chain(group_names(records, &scim.id));
     let matched = status::matching(&before.sign_on, issuer, groups);
-    let is_unmapped = before.sign_on.require_mapping && matched.is_empty();
-    if is_unmapped && left.is_some() {
+    let is_barred = matches!(status.removed, Some(Removal::Deprovisioned | Removal::Unmapped));
+    if before.sign_on.require_mapping && matched.is_empty() && (left.is_some() || is_barred) {
         return status::remove(records, before, name, Removal::Unmapped, now_ms);
     }
     status::assign(records, before, name, &matched);
-    if status.removed == Some(Removal::Deprovisioned)
-        || (status.removed == Some(Removal::Unmapped) && !is_unmapped)
-    {
-        status.removed = None;
+    if is_barred {
+        status.lift(records, name, now_ms)?;
     }
-    status.groups = Some(claimed);
+    // A guess is not stored.
+    status.groups = status.groups.is_some().then_some(claimed);
+    status.store(records, name)
+}
+
+/// Lets a user whom SCIM has deactivated or deleted sign in again. The SCIM user and its memberships are forgotten.
+///
+/// # Errors
+/// If SCIM has not deactivated or deleted such a user.
+pub async fn readmit(meta: &Meta, name: &str, now_ms: u64) -> Result<(), IdentityError> {
+    change_indexed(meta, |records, before| forget_deactivation(records, before, name, now_ms)).await
+}
+
+pub(super) fn forget_deactivation(
+    records: &mut Records,
+    before: &Identities,
+    name: &str,
+    now_ms: u64,
+) -> Result<(), IdentityError> {
+    if status::removal(before, name) != Some(Removal::Deprovisioned) {
+        return invalid("only a user whom SCIM has deactivated or deleted can be readmitted");
+    }
+    if let Some(scim) = manager_of(records, name) {
+        scim.erase_with_memberships(records);
+    }
+    add_detail("readmitted", name);
+    let mut status = Status::of(records, name);
+    status.lift(records, name, now_ms)?;
     status.store(records, name)
 }
 
@@ -353,11 +384,7 @@ pub async fn delete_user(meta: &Meta, id: &str, now_ms: u64) -> Result<(), Ident
     change_indexed(meta, |records, before| {
         let mut scim: ScimUser = read(records, &format!("scim/user/{id}"), "user")?;
         add_detail("user", &scim.user);
-        scim.erase(records);
-        for group_id in group_ids(records, id) {
-            records.remove(&format!("scim/member/{group_id}/{id}"));
-            records.remove(&format!("scim/in/{id}/{group_id}"));
-        }
+        scim.erase_with_memberships(records);
         scim.fields.active = false;
         follow(records, before, &scim, None, now_ms)
     })

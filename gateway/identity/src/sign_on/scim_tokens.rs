@@ -37,10 +37,6 @@ fn stored(records: &Records) -> Vec<(&str, Stored)> {
     records.below(PREFIX).filter_map(|(name, text)| Some((name, serde_json::from_str(text).ok()?))).collect()
 }
 
-pub(super) fn any(records: &Records) -> bool {
-    records.below(PREFIX).next().is_some()
-}
-
 pub fn list(identities: &Identities) -> Vec<ScimToken> {
     let shown = |(name, token): (&str, Stored)| ScimToken {
         name: name.to_owned(),

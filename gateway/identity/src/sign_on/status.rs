@@ -1,13 +1,15 @@
 //! What the provider last said about a user, and what follows from it: groups, role, removal and the lapse of credentials.
 //!
-//! A removal ends the user's credentials for good. A lapse only suspends them until the next sign-in.
+//! If Holdfast only infers that a person has left, it suspends the user until the provider admits them again. Credentials are
+//! deleted when the provider says so explicitly, or after [`SUSPENSION_MS`]. A lapse lasts until the next sign-in.
 
 use super::{LDAP, Mapping, SignOn, names::canonical_dn};
 use crate::{
-    Identities, IdentityError, Records, User, administrators,
-    change::{change, write},
+    Identities, IdentityError, Known, Records, administrators,
+    change::{change, change_indexed, write},
     current,
     groups::{self, GROUPS_PER_USER, MAPPED},
+    logins::{self, LoginKind},
     revocation,
 };
 use holdfast_gateway_common::clock::unix_ms;
@@ -21,7 +23,13 @@ use std::collections::BTreeSet;
 use utoipa::ToSchema;
 
 /// The record with the time from which lapses are counted. Nothing lapses without it.
-pub(super) const LAPSE_START: &str = "signon/lapse-start";
+pub(crate) const LAPSE_START: &str = "signon/lapse-start";
+
+/// The start of the name of each [`Status`] record.
+pub(crate) const PREFIX: &str = "signon/user/";
+
+/// How long a suspended user keeps credentials: enough to correct a mistake, and too short for a rehire or a reused entry.
+pub const SUSPENSION_MS: u64 = 7 * 24 * 60 * 60 * 1000;
 
 const LAPSED: &str = "your devices, keys and app passwords have lapsed because you have not signed in for a long time: \
                       sign in to the web app to restore them";
@@ -44,10 +52,47 @@ pub enum Removal {
     Deprovisioned,
 }
 
+impl Removal {
+    /// Whether the provider has said that the person is to have no access. A wrong setting can cause the other reasons.
+    fn is_explicit(self) -> bool {
+        matches!(self, Self::Disabled | Self::Deprovisioned)
+    }
+
+    fn describe(self) -> &'static str {
+        match self {
+            Self::Unmapped => "no mapping matches the user's groups",
+            Self::WrongDomain => "the account has no verified domain that is in allowed_domains",
+            Self::Gone => "the directory no longer shows the entry",
+            Self::Disabled => "the directory entry is disabled or has expired",
+            Self::Deprovisioned => "deactivated or deleted through SCIM",
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum ProviderState {
+    /// The credentials are refused until the provider admits the user again.
+    Suspended,
+    /// The credentials were deleted.
+    Removed,
+    /// The credentials are refused until the next sign-in.
+    Lapsed,
+}
+
+/// Why a user from a provider has no access.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct ProviderStatus {
+    pub state: ProviderState,
+    pub reason: String,
+    /// When the credentials of a suspended user will be deleted.
+    pub removal_ms: Option<u64>,
+}
+
 /// The record `signon/user/NAME`.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct Status {
+pub(crate) struct Status {
     /// The last sign-in that was admitted.
     pub signed_in_ms: u64,
     /// The user name claim of that sign-in.
@@ -55,15 +100,70 @@ pub(super) struct Status {
     /// The provider's groups that matched a mapping, without those from SCIM. `None` if they were never recorded.
     pub groups: Option<BTreeSet<String>>,
     pub removed: Option<Removal>,
+    /// When a `removed` user's credentials are to be deleted. `None` after that has happened.
+    pub delete_at_ms: Option<u64>,
 }
 
 impl Status {
-    pub(super) fn of(records: &Records, user: &str) -> Self {
-        records.parse(&format!("signon/user/{user}")).unwrap_or_default()
+    pub(crate) fn of(records: &Records, user: &str) -> Self {
+        records.parse(&format!("{PREFIX}{user}")).unwrap_or_default()
     }
 
     pub(super) fn store(&self, records: &mut Records, user: &str) -> Result<(), IdentityError> {
-        write(records, format!("signon/user/{user}"), self)
+        write(records, format!("{PREFIX}{user}"), self)
+    }
+
+    fn is_deletion_due(&self, now_ms: u64) -> bool {
+        self.delete_at_ms.is_some_and(|due_ms| due_ms <= now_ms)
+    }
+
+    /// Deletes the credentials if that is due. With more keys than one commit can delete, it stays due.
+    fn delete_if_due(&mut self, records: &mut Records, user: &str, now_ms: u64) -> Result<(), IdentityError> {
+        if let Some(reason) = self.removed.filter(|_| self.is_deletion_due(now_ms)) {
+            add_detail("removed", format_args!("{user} ({reason:?})"));
+            if revocation::end_credentials(records, user, now_ms)? {
+                self.delete_at_ms = None;
+            }
+        }
+        Ok(())
+    }
+
+    /// Lifts a suspension or a removal. Credentials whose deletion is overdue do not return.
+    pub(super) fn lift(
+        &mut self,
+        records: &mut Records,
+        user: &str,
+        now_ms: u64,
+    ) -> Result<(), IdentityError> {
+        self.delete_if_due(records, user, now_ms)?;
+        (self.removed, self.delete_at_ms) = (None, None);
+        Ok(())
+    }
+
+    /// The groups that still count after the user has left the provider's groups `left`.
+    pub(super) fn groups_without(
+        &self,
+        before: &Identities,
+        user: &str,
+        left: &[String],
+    ) -> BTreeSet<String> {
+        let mut groups = self.known_groups(before, user);
+        groups.retain(|name| !left.contains(name));
+        if self.groups.is_none() {
+            // A guess must not keep what the groups that were left have given: a group, a role, or mere admission.
+            let mappings = &before.sign_on.mappings;
+            for lost in mappings.iter().filter(|mapping| left.contains(&mapping.external)) {
+                for guess in mappings {
+                    if guess.group.is_none() && guess.role.is_none()
+                        || guess.group.is_some() && guess.group == lost.group
+                        || guess.role.is_some() && lost.role.is_some()
+                    {
+                        groups.remove(&guess.external);
+                    }
+                }
+            }
+        }
+        groups
     }
 
     /// The recorded groups. Without a record, the groups whose mappings explain what the user has now.
@@ -76,20 +176,21 @@ impl Status {
     }
 }
 
-/// Why the provider has removed a user, if it has.
+/// Why the provider no longer admits a user, if that is so.
 pub fn removal(identities: &Identities, user: &str) -> Option<Removal> {
-    identities.users.get(user)?.user.external.as_ref()?;
-    Status::of(&identities.records, user).removed
+    identities.users.get(user)?.status.removed
 }
 
 /// When the credentials of an OpenID Connect user lapse, unless a sign-in renews them.
 pub fn lapses_at(identities: &Identities, user: &str) -> Option<u64> {
-    let record = &identities.users.get(user)?.user;
-    record.external.as_ref().filter(|external| external.issuer != LDAP)?;
+    lapse_of(identities, identities.users.get(user)?)
+}
+
+fn lapse_of(identities: &Identities, known: &Known) -> Option<u64> {
+    known.user.external.as_ref().filter(|external| external.issuer != LDAP)?;
     let lifetime_ms = identities.sign_on.oidc.as_ref()?.credential_lifetime_ms()?;
-    let start_ms: u64 = identities.records.parse(LAPSE_START)?;
-    let signed_in_ms = Status::of(&identities.records, user).signed_in_ms;
-    Some(start_ms.max(record.created_ms).max(signed_in_ms).saturating_add(lifetime_ms))
+    let since_ms = identities.lapse_start_ms?.max(known.user.created_ms).max(known.status.signed_in_ms);
+    Some(since_ms.saturating_add(lifetime_ms))
 }
 
 /// Why a user's credentials do not count now, as a message for that user. `None` for local users.
@@ -100,9 +201,55 @@ pub fn suspension(identities: &Identities, user: &str, now_ms: u64) -> Option<&'
     lapses_at(identities, user).filter(|lapse_ms| *lapse_ms <= now_ms).map(|_| LAPSED)
 }
 
-/// Whether the provider has removed a user, or the user's credentials have lapsed.
-pub(crate) fn is_suspended(identities: &Identities, user: &User) -> bool {
-    user.external.is_some() && suspension(identities, &user.name, unix_ms()).is_some()
+/// Why a user's credentials do not count now, for administrators. `None` if they count, and for local users.
+pub fn provider_status(identities: &Identities, user: &str, now_ms: u64) -> Option<ProviderStatus> {
+    suspension(identities, user, now_ms)?;
+    let status = &identities.users.get(user)?.status;
+    let (state, reason) = match (status.removed, status.delete_at_ms) {
+        (Some(reason), Some(_)) => (ProviderState::Suspended, reason.describe()),
+        (Some(reason), None) => (ProviderState::Removed, reason.describe()),
+        (None, _) => (ProviderState::Lapsed, "no sign-in within credential_days"),
+    };
+    Some(ProviderStatus { state, reason: reason.to_owned(), removal_ms: status.delete_at_ms })
+}
+
+/// Whether a user is suspended or removed, or the user's credentials have lapsed.
+pub(crate) fn is_suspended(identities: &Identities, known: &Known) -> bool {
+    known.status.removed.is_some()
+        || lapse_of(identities, known).is_some_and(|lapse_ms| lapse_ms <= unix_ms())
+}
+
+/// Deletes the credentials of the users who have been suspended for [`SUSPENSION_MS`].
+///
+/// # Errors
+/// If the metadata service does not answer.
+pub async fn remove_long_suspended(meta: &Meta, now_ms: u64) -> Result<(), IdentityError> {
+    for user in long_suspended(&*current(meta).await?, now_ms) {
+        let action = Action::new(AuditClass::Admin, "system", "local", "sso.remove").with("user", &user);
+        let step = change_indexed(meta, |records, before| end_suspension(records, before, &user, now_ms));
+        meta.audited(action, step, ToString::to_string).await??;
+    }
+    Ok(())
+}
+
+pub(super) fn long_suspended(identities: &Identities, now_ms: u64) -> Vec<String> {
+    let due = identities.users.iter().filter(|(_, known)| known.status.is_deletion_due(now_ms));
+    due.map(|(name, _)| name.clone()).collect()
+}
+
+/// One step of [`remove_long_suspended`]. The user may have been admitted again or deleted meanwhile.
+pub(super) fn end_suspension(
+    records: &mut Records,
+    before: &Identities,
+    user: &str,
+    now_ms: u64,
+) -> Result<(), IdentityError> {
+    if !before.users.contains_key(user) {
+        return Ok(());
+    }
+    let mut status = Status::of(records, user);
+    status.delete_if_due(records, user, now_ms)?;
+    status.store(records, user)
 }
 
 /// Starts the clock for lapses, once all gateways record sign-ins. Everybody gets the full time from then.
@@ -158,21 +305,17 @@ pub(super) fn assign(records: &mut Records, before: &Identities, user: &str, mat
     }
 }
 
-/// Takes away a user's credentials, mapped memberships and mapped role. The user and all files stay.
-pub(super) fn revoke(
-    records: &mut Records,
-    before: &Identities,
-    user: &str,
-    reason: Removal,
-    now_ms: u64,
-) -> Result<(), IdentityError> {
-    add_detail("removed", format_args!("{user} ({reason:?})"));
+/// Takes away a user's mapped memberships and role, and ends what disabling a user ends: browser and STS sessions, the pairing
+/// code, and what the user issued.
+pub(super) fn end_sessions(records: &mut Records, before: &Identities, user: &str, now_ms: u64) {
     assign(records, before, user, &[]);
-    // Keys beyond the limit of one commit stay, and the suspension refuses them.
-    revocation::end_credentials(records, user, now_ms).map(drop)
+    logins::remove_where(records, user, |login| login.kind == LoginKind::Browser);
+    if let Some(known) = before.users.get(user) {
+        revocation::end_temporary(records, user, &known.user.account, now_ms);
+    }
 }
 
-/// [`revoke`], and suspends the user until the provider admits them again.
+/// Suspends a user until the provider admits them again. An explicit `reason` also deletes the credentials. All files stay.
 pub(super) fn remove(
     records: &mut Records,
     before: &Identities,
@@ -182,9 +325,17 @@ pub(super) fn remove(
 ) -> Result<(), IdentityError> {
     let mut status = Status::of(records, user);
     if status.removed.is_none() {
-        revoke(records, before, user, reason, now_ms)?;
+        end_sessions(records, before, user, now_ms);
+        status.delete_at_ms = Some(now_ms.saturating_add(SUSPENSION_MS));
+        if !reason.is_explicit() {
+            add_detail("suspended", format_args!("{user} ({reason:?})"));
+        }
     }
     status.removed = Some(reason);
     status.groups = Some(BTreeSet::new());
+    if reason.is_explicit() {
+        status.delete_at_ms = status.delete_at_ms.map(|_| now_ms);
+        status.delete_if_due(records, user, now_ms)?;
+    }
     status.store(records, user)
 }

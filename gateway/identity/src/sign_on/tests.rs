@@ -2,10 +2,10 @@
 
 use super::{
     Barred, External, LDAP, Profile, RECORD,
-    directory_check::{Finding, implausible},
+    directory_check::{self, Finding, implausible},
     provision::sign_in,
-    scim::{self, UserFields},
-    status,
+    scim::{self, ScimGroup, ScimUser, UserFields},
+    status::{self, ProviderState, SUSPENSION_MS},
 };
 use crate::{Identities, Records};
 use serde_json::{Value, json};
@@ -59,7 +59,7 @@ fn give_key(identities: &mut Identities, user: &str) {
 }
 
 #[test]
-fn an_unmapped_sign_in_ends_credentials_and_a_group_overage_changes_nothing() {
+fn an_unmapped_sign_in_suspends_and_a_group_overage_changes_nothing() {
     let (mut identities, ann) = (staff_only(), || person(ISSUER, "1", "ann"));
     enter(&mut identities, &ann(), 1).expect("admitted");
     give_key(&mut identities, "ann");
@@ -71,7 +71,7 @@ fn an_unmapped_sign_in_ends_credentials_and_a_group_overage_changes_nothing() {
     );
     assert!(status::suspension(&identities, "ann", 3).is_some());
     enter(&mut identities, &ann(), 4).expect("admitted again");
-    assert_eq!((identities.keys_of("ann").len(), status::suspension(&identities, "ann", 4)), (0, None));
+    assert_eq!((identities.keys_of("ann").len(), status::suspension(&identities, "ann", 4)), (1, None));
 }
 
 #[test]
@@ -85,6 +85,7 @@ fn credentials_lapse_from_the_upgrade_on_and_a_sign_in_restores_them() {
     put(&mut identities, status::LAPSE_START, &json!(500 * DAY_MS));
     let has_lapsed = |day: u64| status::suspension(&identities, "ann", day * DAY_MS).is_some();
     assert_eq!([529, 530].map(has_lapsed), [false, true]);
+    assert_eq!(state(&identities, 530 * DAY_MS), (Some(ProviderState::Lapsed), 1));
     assert!(identities.principal("ann").is_none(), "those days are long past");
     enter(&mut identities, &ann, holdfast_gateway_common::clock::unix_ms()).expect("admitted");
     assert!(identities.principal("ann").is_some());
@@ -164,9 +165,137 @@ fn a_directory_that_loses_most_users_or_groups_is_not_believed() {
         ([Finding::Gone, Finding::Gone, Finding::Gone], 3),
         ([none(), staff(), staff()], 0),
         ([none(), none(), none()], 3),
+        ([Finding::Gone, none(), staff()], 2),
         ([Finding::Disabled, Finding::Disabled, Finding::Disabled], 0),
     ] {
         let findings: Vec<(String, Finding)> = names.map(str::to_owned).into_iter().zip(found).collect();
         assert_eq!(implausible(&identities, &findings).len(), held_back);
     }
+}
+
+/// Ann's state, and the number of her keys.
+fn state(identities: &Identities, now_ms: u64) -> (Option<ProviderState>, usize) {
+    let status = status::provider_status(identities, "ann", now_ms);
+    (status.map(|status| status.state), identities.keys_of("ann").len())
+}
+
+fn provision_ann(identities: &mut Identities, active: bool) -> ScimUser {
+    let fields = UserFields { user_name: "ann".to_owned(), active, ..UserFields::default() };
+    commit(identities, |records, before| scim::insert(records, before, &fields, 2)).expect("a user")
+}
+
+fn set_member(identities: &mut Identities, user: &ScimUser, name: &str, is_member: bool) {
+    let group = ScimGroup {
+        id: name.to_owned(),
+        display_name: name.to_owned(),
+        external_id: None,
+        created_ms: 0,
+        modified_ms: 0,
+    };
+    put(identities, &format!("scim/group/{name}"), &json!(group));
+    identities.apply(vec![(format!("scim/in/{}/{name}", user.id), is_member.then(String::new))]);
+    commit(identities, |records, before| {
+        scim::follow(records, before, user, (!is_member).then_some(&group), 3)
+    })
+    .expect("no failure");
+}
+
+#[test]
+fn an_unknown_domain_suspends_and_credentials_return_only_within_a_week() {
+    for (back_ms, keys) in [(SUSPENSION_MS, 1), (SUSPENSION_MS + 2, 0)] {
+        let mut identities =
+            configured(&json!({"oidc": {"issuer": ISSUER, "allowed_domains": ["example.org"]}}));
+        let unverified = person(ISSUER, "1", "ann");
+        let verified = Profile { domain: Some("example.org".to_owned()), ..person(ISSUER, "1", "ann") };
+        enter(&mut identities, &verified, 1).expect("admitted");
+        give_key(&mut identities, "ann");
+        // The second refusal does not extend the week.
+        for now_ms in [2, DAY_MS] {
+            assert_eq!(enter(&mut identities, &unverified, now_ms), Err(Barred::WrongDomain));
+            assert_eq!(state(&identities, now_ms), (Some(ProviderState::Suspended), 1));
+        }
+        enter(&mut identities, &verified, back_ms).expect("admitted again");
+        assert_eq!(state(&identities, back_ms), (None, keys));
+    }
+}
+
+#[test]
+fn the_directory_check_deletes_credentials_only_for_a_disabled_entry_or_after_a_week() {
+    let mut identities = staff_only();
+    enter(&mut identities, &person(LDAP, "1", "ann"), 1).expect("admitted");
+    give_key(&mut identities, "ann");
+    let check = |identities: &mut Identities, finding: &Finding| {
+        assert_eq!(directory_check::users(identities).len(), 1, "a suspended user is still checked");
+        commit(identities, |records, before| directory_check::follow(records, before, "ann", finding, 2))
+            .expect("no failure");
+    };
+    for (finding, expected) in [
+        (Finding::Groups(Vec::new()), Some(ProviderState::Suspended)),
+        (Finding::Groups(vec!["staff".to_owned()]), None),
+        (Finding::Gone, Some(ProviderState::Suspended)),
+    ] {
+        check(&mut identities, &finding);
+        assert_eq!(state(&identities, 2), (expected, 1));
+        assert_eq!(identities.principal("ann").is_some(), expected.is_none());
+    }
+    let mut disabled = identities.clone();
+    check(&mut disabled, &Finding::Disabled);
+    assert_eq!(state(&disabled, 2), (Some(ProviderState::Removed), 0));
+
+    let due_ms = 2 + SUSPENSION_MS;
+    assert!(status::long_suspended(&identities, due_ms - 1).is_empty());
+    assert_eq!(status::long_suspended(&identities, due_ms), ["ann"]);
+    commit(&mut identities, |records, before| status::end_suspension(records, before, "ann", due_ms))
+        .expect("no failure");
+    assert_eq!(state(&identities, due_ms), (Some(ProviderState::Removed), 0));
+}
+
+#[test]
+fn leaving_the_last_scim_group_suspends_until_another_is_joined() {
+    let mut identities = staff_only();
+    enter(&mut identities, &person(ISSUER, "1", "ann"), 1).expect("admitted");
+    give_key(&mut identities, "ann");
+    let ann = provision_ann(&mut identities, true);
+    for (is_member, expected) in [(false, Some(ProviderState::Suspended)), (true, None)] {
+        set_member(&mut identities, &ann, "staff", is_member);
+        assert_eq!(state(&identities, 3), (expected, 1));
+    }
+}
+
+#[test]
+fn a_deactivated_user_stays_barred_without_a_scim_token_until_readmitted() {
+    let (mut identities, ann) = (staff_only(), person(ISSUER, "1", "ann"));
+    enter(&mut identities, &ann, 1).expect("admitted");
+    give_key(&mut identities, "ann");
+    provision_ann(&mut identities, false);
+    assert_eq!(enter(&mut identities, &ann, 3), Err(Barred::Deprovisioned));
+    for expected in [true, false] {
+        let result =
+            commit(&mut identities, |records, before| scim::forget_deactivation(records, before, "ann", 4));
+        assert_eq!(result.is_ok(), expected);
+    }
+    assert_eq!(enter(&mut identities, &ann, 5).as_deref(), Ok("ann"));
+    assert_eq!(state(&identities, 5), (None, 0));
+}
+
+#[test]
+fn guessed_groups_do_not_keep_what_a_scim_removal_takes_away() {
+    let mappings = json!([
+        {"external": "staff", "role": "administrator"},
+        {"external": "it", "role": "administrator"},
+        {"external": "helpdesk", "role": "read_only"},
+        {"external": "everybody"},
+    ]);
+    let mut identities =
+        configured(&json!({"oidc": {"issuer": ISSUER}, "mappings": mappings, "require_mapping": true}));
+    commit(&mut identities, |records, before| {
+        sign_in(records, before, &person(ISSUER, "1", "ann"), 1, false)
+    })
+    .expect("no failure")
+    .expect("admitted");
+    let ann = provision_ann(&mut identities, true);
+    set_member(&mut identities, &ann, "staff", true);
+    assert!(identities.role_of("ann").is_some());
+    set_member(&mut identities, &ann, "staff", false);
+    assert_eq!((identities.role_of("ann"), state(&identities, 3).0), (None, Some(ProviderState::Suspended)));
 }

@@ -214,11 +214,13 @@ fn a_check_of_the_directory_removes_leavers_and_a_fault_removes_nobody() {
     assert_eq!(ok(erin.get("/session", &[]))["user"]["role"], Value::Null);
     assert_eq!(ok(check(with("user_filter", "(&(uid={user})(!(uid=erin)))")))["removed"], json!(["erin"]));
     assert_eq!(statuses(), [200, 401, 401]);
+    let listed = order(&["--operator", world.data().to_str().unwrap()], &["user", "list"]);
+    assert!(listed.contains("suspended") && listed.contains("no longer shows the entry"), "{listed}");
     assert!(ok(admin.admin("GET", "/audit", Value::Null)).to_string().contains("sso.remove"));
 
     ok(admin.admin("PUT", "/sign-on", good.clone()));
     assert_eq!(stranger.with_cookie_of(sign_in("erin", DIRECTORY_PASSWORD)).names("erin", ""), ["kept.txt"]);
-    assert_eq!(statuses(), [200, 401, 401], "ended credentials do not come back");
+    assert_eq!(statuses(), [200, 401, 200], "the app password returns, and the session does not");
 
     for _ in 0..10 {
         refused(sign_in("dana", "wrong"), 401);

@@ -58,7 +58,7 @@ const TABLE: [Row; 16] = {
         (PairingCode,    [Ends,    Ends,   Ends,  Ends,    Ends,    Stays, Stays,  Stays,  Stays,  Stays,  Stays, Ends]),
         (AccessKey,      [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Stays,  Stays, Ends]),
         (IamUserKey,     [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Stays,  Pauses, Stays,  Stays, Ends]),
-        (StsSession,     [Ends,    Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Stays,  Stays, Stays]),
+        (StsSession,     [Ends,    Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Stays,  Stays, Ends]),
         (PresignedUrl,   [Pauses,  Ends,   Ends,  Ends,    Stays,   Stays, Stays,  Pauses, Pauses, Stays,  Stays, Ends]),
         (GivenShare,     [Pauses,  Ends,   Stays, Pauses,  Stays,   Stays, Stays,  Pauses, Stays,  Ends,   Stays, Ends]),
         (ReceivedShare,  [Pauses,  Ends,   Stays, Pauses,  Stays,   Stays, Stays,  Stays,  Stays,  Ends,   Stays, Ends]),

@@ -46,6 +46,7 @@ fn a_provider_provisions_and_removes_its_own_users_only() {
     let group = format!("/Groups/{}", id_of(ok(send("POST", "/Groups", json!({ "displayName": "Staff" })))));
     let keys = || ok(admin.admin("GET", "/keys?user=ann", Value::Null)).as_array().expect("keys").len();
     let has_role = || ok(admin.admin("GET", "/users/ann", Value::Null)).to_string().contains("\"read_only\"");
+    let state = || ok(admin.admin("GET", "/users/ann", Value::Null))["provider_status"]["state"].clone();
     for (path, operation) in [
         (&group, json!({ "op": "Remove", "path": "members", "value": [{ "value": id }] })),
         (&group, json!({ "op": "remove", "path": format!("members[value eq \"{id}\"]") })),
@@ -54,11 +55,16 @@ fn a_provider_provisions_and_removes_its_own_users_only() {
     ] {
         patch(&user, json!({ "op": "replace", "path": "active", "value": true }));
         patch(&group, json!({ "op": "Add", "path": "members", "value": [{ "value": id }] }));
-        ok(admin.admin("POST", "/keys", json!({ "user": "ann" })));
-        assert_eq!((keys(), has_role()), (1, true), "before {operation}");
+        if keys() == 0 {
+            ok(admin.admin("POST", "/keys", json!({ "user": "ann" })));
+        }
+        assert_eq!((keys(), has_role(), state()), (1, true, Value::Null), "before {operation}");
         patch(path, operation.clone());
-        assert_eq!((keys(), has_role()), (0, false), "after {operation}");
+        let (kept, expected) = if path == &group { (1, "suspended") } else { (0, "removed") };
+        assert_eq!((keys(), has_role(), state()), (kept, false, json!(expected)), "after {operation}");
     }
+    ok(admin.admin("PATCH", "/users/ann", json!({ "readmit": true })));
+    assert_eq!((state(), has_role(), get(&user).status), (Value::Null, false, 404));
 
     let log = ok(admin.admin("GET", "/audit", Value::Null)).to_string();
     assert!(

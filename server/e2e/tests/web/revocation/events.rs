@@ -103,8 +103,8 @@ fn remove_share(owner: &Web, space: &str, guest: &str) {
 
 /// Revokes each credential by itself. Each must have outlasted the revocations before its own.
 ///
-/// An event stream and the console end with their session, a presigned URL with its key, and a pairing code with a
-/// revoked device. An STS session and a download link cannot be revoked by themselves.
+/// An event stream and the console end with their session, a presigned URL and an STS session with their key, and a pairing
+/// code with a revoked device. A download link cannot be revoked by itself.
 fn revoke_one_by_one(held: &mut Credentials) {
     let (session, person) = (held.session.clone(), held.person);
     let listed = ok(session.get("/account/credentials", &[]));
