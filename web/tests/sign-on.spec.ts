@@ -50,6 +50,8 @@ test('single sign-on maps a claim to a group, and an outage locks no administrat
       await field(operator, 'Provider name').fill('Example ID');
       await field(operator, 'Client ID').fill(CLIENT.id);
       await field(operator, 'Client secret').fill(CLIENT.secret);
+      await field(operator, 'Days until credentials lapse').fill('14');
+      await field(operator, 'Allowed domains').fill('* ');
       await button(operator, 'Add mapping').click();
       await field(operator, 'Provider’s group').fill('designers');
       await field(operator, 'Group here').fill('desing');
@@ -65,6 +67,22 @@ test('single sign-on maps a claim to a group, and an outage locks no administrat
       await field(operator, 'Let in only those who match a mapping').check();
       await button(operator, 'Save').click();
       await confirm(operator, 'Save changes');
+      expect(await (await admin.callAdmin('GET', '/sign-on')).json()).toMatchObject({ oidc: { credential_days: 14, allowed_domains: ['*'] } });
+
+      await button(operator, 'New SCIM token').click();
+      await field(operator, 'Name').fill('provider');
+      await button(operator, 'Create').click();
+      const headers = { Authorization: `Bearer ${await field(operator, 'Token').inputValue()}` };
+      const scimUsers = `${await field(operator, 'SCIM URL').inputValue()}/Users`;
+      await button(operator, 'Done').click();
+      expect((await stranger.request.get(scimUsers, { headers })).status()).toBe(200);
+      await button(operator, 'Revoke provider').click();
+      await confirm(operator, 'Revoke');
+      expect((await stranger.request.get(scimUsers, { headers })).status()).toBe(401);
+
+      await field(operator, 'Client ID').fill('another');
+      await button(operator, 'Test connection').click();
+      await expect(operator.getByText('The client ID changes')).toBeVisible();
       await field(operator, 'Use a directory').check();
       await checkScreen(operator, 'sign-on');
       await button(operator, 'Discard').click();
@@ -76,6 +94,7 @@ test('single sign-on maps a claim to a group, and an outage locks no administrat
       await expect(dana.getByText('Signed in as <b>dana</b> (dana)')).toBeVisible();
       await expect(dana.getByText('You sign in through your organization')).toBeVisible();
       await expect(button(dana, 'Change password')).toBeHidden();
+      await expect(dana.getByText('unless you sign in here again')).toBeVisible();
 
       await stranger.goto('/console/users');
       await signInAtProvider(stranger, 'sam');
@@ -128,6 +147,25 @@ test('single sign-on maps a claim to a group, and an outage locks no administrat
     provider.stop();
     await admin.callAdmin('PUT', '/sign-on', { data: {} });
   }
+});
+
+test('a directory check applies held-back users only after a confirmation @desktop', async ({ page, admin, server }) => {
+  // The server's tests cover the check with a real directory.
+  const saved = (await (await admin.callAdmin('GET', '/sign-on')).json()) as object;
+  const ldap = { url: 'ldaps://127.0.0.1', ca: '', bind_dn: '', base_dn: 'dc=example', user_filter: '', id_attribute: '', group_base_dn: '' };
+  await page.route('**/v1/sign-on', (route) => route.fulfill({ json: { ...saved, ldap } }));
+  await page.route('**/v1/sign-on/check', (route) => {
+    const { force } = route.request().postDataJSON() as { force: boolean };
+    const users = ['dana', 'sam'];
+    return route.fulfill({ json: { checked: 3, updated: [], removed: force ? users : [], held_back: force ? [] : users } });
+  });
+  await new Api(page.request, server).signIn('admin');
+  await page.goto('/console/sign-on');
+  await button(page, 'Check now').click();
+  await expect(page.getByText('Held back: dana, sam.')).toBeVisible();
+  await button(page, 'Apply anyway').click();
+  await confirm(page, 'Apply');
+  await expect(page.getByText('Lost access: dana, sam.')).toBeVisible();
 });
 
 test('two-step verification takes a code or a recovery code, each once @desktop', async ({ page, user }) => {

@@ -1,6 +1,7 @@
 import createClient, { type Middleware } from 'openapi-fetch';
 import { asSentence } from '../lib/format';
 import type { paths } from './schema';
+import { fetchWithRetry } from './throttling';
 
 /** Every request that is not GET or HEAD must carry this header. */
 export const CSRF_HEADER = { 'X-Holdfast-CSRF': '1' } as const;
@@ -53,6 +54,7 @@ export function replyError(status: number, body: unknown): ApiError {
     return new ApiError(status, status === 503 ? 'busy' : code, asSentence(body.error));
   }
   // A reverse proxy answers in its own format.
+  if (status === 429) return new ApiError(status, 'busy', 'There are too many requests. Try again in a moment.');
   if (status >= 502 && status <= 504) {
     return new ApiError(status, 'busy', 'The server is not available right now. Try again in a moment.');
   }
@@ -72,7 +74,7 @@ export const throwApiErrors: Middleware = {
 };
 
 /** The typed client. Wrap each call in `unwrap`. */
-export const api = createClient<paths>({ headers: CSRF_HEADER });
+export const api = createClient<paths>({ headers: CSRF_HEADER, fetch: fetchWithRetry });
 
 /** Returns the data of a reply, or throws an `ApiError`. */
 export async function unwrap<T>(
@@ -89,7 +91,7 @@ export async function unwrap<T>(
 export async function apiFetch(url: string, init: RequestInit = {}): Promise<Response> {
   const headers = new Headers(init.headers);
   for (const [name, value] of Object.entries(CSRF_HEADER)) headers.set(name, value);
-  const response = await fetch(url, { ...init, headers }).catch((cause: unknown) => {
+  const response = await fetchWithRetry(new Request(url, { ...init, headers })).catch((cause: unknown) => {
     throw networkError(cause);
   });
   if (!response.ok) throw replyError(response.status, await response.json().catch(() => undefined));

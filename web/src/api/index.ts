@@ -1,5 +1,6 @@
 export * from './client';
 export * from './queries';
 export * from './subjects';
+export * from './throttling';
 export type * from './types';
 export * from './urls';

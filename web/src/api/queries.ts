@@ -8,8 +8,9 @@ export const queryClient = new QueryClient({
     queries: {
       networkMode: 'always',
       refetchOnReconnect: true,
+      // The client has repeated a throttled request already.
       retry: (failures, error) =>
-        failures < 2 && navigator.onLine && error instanceof ApiError && error.retryable,
+        failures < 2 && navigator.onLine && error instanceof ApiError && error.retryable && error.status !== 429,
     },
     mutations: { networkMode: 'always' },
   },

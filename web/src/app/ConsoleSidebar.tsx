@@ -1,12 +1,17 @@
 import {
   ArrowLeft,
+  Bot,
   Database,
+  FileSearch,
   Gauge,
   KeyRound,
   Link2,
   ListChecks,
+  LogIn,
   Network,
   ScrollText,
+  Share2,
+  SlidersHorizontal,
   UserRound,
   UsersRound,
 } from 'lucide-react';
@@ -22,13 +27,20 @@ const SECTIONS = {
   ],
   Data: [
     ['Buckets', routes.buckets, Database],
+    ['Shares', routes.shares, Share2],
     ['Public links', routes.links, Link2],
   ],
   Access: [
     ['Users', routes.users, UserRound],
     ['Groups', routes.groups, UsersRound],
-    ['Sign-on', routes.signOn, KeyRound],
+    ['IAM', routes.iam, Bot],
+    ['S3 keys', routes.keys, KeyRound],
+    ['Sign-on', routes.signOn, LogIn],
+    ['Limits', routes.limits, SlidersHorizontal],
+  ],
+  Logs: [
     ['Audit log', routes.audit, ScrollText],
+    ['File log', routes.fileLog, FileSearch],
   ],
 } as const;
 

@@ -10,7 +10,7 @@ import { ShareTargetPage } from '../features/uploads';
 import { usePageTitle } from '../lib/hooks';
 import { CONSOLE_PATHS, routes, useLocation } from '../lib/router';
 import { Button, EmptyState, ErrorState, LinkButton, Skeleton } from '../ui';
-import { AccountPage, ActivityPage, OfflinePage, SearchPage, SharedByMePage, TrashPage } from './lazy';
+import { AccountPage, ActivityPage, OfflinePage, SearchPage, SharedByMePage, StoragePage, TrashPage } from './lazy';
 
 export function LoadingPage() {
   return (
@@ -121,6 +121,9 @@ export function Routes({ space }: { space?: Space }) {
       </Route>
       <Route path="/sharing">
         <SpacePage space={space} page={SharedByMePage} live />
+      </Route>
+      <Route path="/storage">
+        <SpacePage space={space} page={StoragePage} live />
       </Route>
       <Route path={routes.account} component={AccountPage} />
       <Route path={routes.offline} component={OfflinePage} />

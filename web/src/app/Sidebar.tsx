@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import {
   Activity,
+  ChartPie,
   CloudDownload,
   File,
   FolderInput,
@@ -52,6 +53,11 @@ function SpaceLinks({ space, isOpen }: { space: Space; isOpen: boolean }) {
           {space.role === 'owner' && (
             <NavLink href={routes.sharedByMe(space)} icon={Link2}>
               Shared by me
+            </NavLink>
+          )}
+          {space.role === 'owner' && (
+            <NavLink href={routes.storage(space)} icon={ChartPie}>
+              Storage
             </NavLink>
           )}
           {space.role !== 'viewer' && (

@@ -28,6 +28,9 @@ export const ShareDialog = lazy(async () => ({ default: (await import('../featur
 export const SharedByMePage = lazy(async () => ({
   default: (await import('../features/sharing')).SharedByMePage,
 }));
+export const StoragePage = lazy(async () => ({
+  default: (await import('../features/spaces/StoragePage')).StoragePage,
+}));
 export const SearchPage = lazy(async () => ({
   default: (await import('../features/search/SearchPage')).SearchPage,
 }));

@@ -1,6 +1,6 @@
 import { useMutation, useQuery } from '@tanstack/react-query';
 import { KeyRound, Plus } from 'lucide-react';
-import { api, unwrap, type Schemas } from '../../api';
+import { api, queryClient, unwrap, type Schemas } from '../../api';
 import { Badge, Button, CopyField, toastError } from '../../ui';
 import { reachable } from './addresses';
 import { RevocableRow, Rows, SecretDialog, Section } from './parts';
@@ -19,7 +19,7 @@ export function AccessKeys({ account }: { account: Schemas['Account'] }) {
 
   async function revoke(access_key: string) {
     await unwrap(api.DELETE('/api/v1/account/keys/{access_key}', { params: { path: { access_key } } }));
-    await keys.refetch();
+    await Promise.all([keys.refetch(), queryClient.invalidateQueries({ queryKey: ['iam'] })]);
   }
 
   return (
@@ -34,12 +34,13 @@ export function AccessKeys({ account }: { account: Schemas['Account'] }) {
     >
       {endpoint}
       <Rows query={keys} empty="You have no S3 keys.">
-        {({ access_key, created_ms, disabled }) => (
+        {({ access_key, created_ms, disabled, iam_user }) => (
           <RevocableRow
             key={access_key}
             icon={KeyRound}
             name={access_key}
             createdMs={created_ms}
+            detail={iam_user ? `IAM user ${iam_user}` : undefined}
             badge={disabled && <Badge tone="warning">Disabled</Badge>}
             consequence="Programs that use this key lose access."
             onRevoke={() => revoke(access_key)}

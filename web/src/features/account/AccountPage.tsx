@@ -1,12 +1,13 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { accountQuery, api, unwrap, useUser, type Schemas } from '../../api';
-import { formatBytes } from '../../lib/format';
+import { formatBytes, formatDate } from '../../lib/format';
 import {
   Button,
   displayName,
   ErrorState,
   FormDialog,
+  Notice,
   Page,
   ProgressBar,
   Skeleton,
@@ -17,8 +18,10 @@ import { AccessKeys } from './AccessKeys';
 import { AppPasswords } from './AppPasswords';
 import { credentialsChanged } from './credentials';
 import { Devices } from './Devices';
+import { IamUsers } from './IamUsers';
 import { NewPasswordFields } from './NewPasswordFields';
 import { Section } from './parts';
+import { SignOutEverywhere } from './SignOutEverywhere';
 import { TwoStep } from './TwoStep';
 
 export function AccountPage() {
@@ -52,9 +55,16 @@ export function AccountPage() {
           <TwoStep user={user.name} />
         </>
       )}
+      {account.credentials_lapse_ms != null && (
+        <Notice>
+          Your devices, app passwords, S3 keys, shares and links stop working on {formatDate(account.credentials_lapse_ms)}, unless you sign in here again before then.
+        </Notice>
+      )}
       <Devices user={user.name} account={account} />
       <AppPasswords user={user.name} />
       <AccessKeys account={account} />
+      <IamUsers />
+      <SignOutEverywhere />
       {changing && <PasswordDialog onClose={() => setChanging(false)} />}
     </Page>
   );

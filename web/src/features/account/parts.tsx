@@ -46,6 +46,7 @@ interface RevocableRowProps {
   icon: LucideIcon;
   name: string;
   createdMs: number;
+  detail?: string;
   badge?: ReactNode;
   consequence: string;
   /** Without it the row has no button. */
@@ -56,6 +57,7 @@ export function RevocableRow({
   icon: Icon,
   name,
   createdMs,
+  detail,
   badge,
   consequence,
   onRevoke,
@@ -66,6 +68,7 @@ export function RevocableRow({
       <Icon className="muted" size={20} aria-hidden />
       <div className="grow">
         <Name>{name}</Name>
+        {detail && <Name className="muted small">{detail}</Name>}
         <p className="muted small">{formatDateTime(createdMs)}</p>
       </div>
       {badge}

@@ -3,11 +3,13 @@ import { Route, Switch } from 'wouter';
 import { routes } from '../../lib/router';
 import { EmptyState, LinkButton, Page } from '../../ui';
 import { AuditPage } from './audit/AuditPage';
+import { FileLogPage } from './audit/FileLogPage';
 import { BucketsPage } from './buckets/BucketsPage';
 import { OutageBanner } from './health/OutageBanner';
 import { JobsPage } from './jobs/JobsPage';
+import { LimitsPage } from './limits/LimitsPage';
 import { OverviewPage } from './overview/OverviewPage';
-import { GroupsPage, LinksPage, UsersPage } from './people';
+import { GroupsPage, IamPage, KeysPage, LinksPage, SharesPage, UsersPage } from './people';
 import { SignOnPage } from './sign-on';
 import { TopologyPage } from './topology/TopologyPage';
 import './console.css';
@@ -35,6 +37,11 @@ export function Console() {
         <Route path={routes.groups} component={GroupsPage} />
         <Route path={routes.signOn} component={SignOnPage} />
         <Route path={routes.audit} component={AuditPage} />
+        <Route path={routes.iam} component={IamPage} />
+        <Route path={routes.keys} component={KeysPage} />
+        <Route path={routes.shares} component={SharesPage} />
+        <Route path={routes.limits} component={LimitsPage} />
+        <Route path={routes.fileLog} component={FileLogPage} />
         <Route component={UnknownPage} />
       </Switch>
     </div>

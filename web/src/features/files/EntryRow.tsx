@@ -1,5 +1,5 @@
 import { Ellipsis } from 'lucide-react';
-import { memo, useState } from 'react';
+import { memo } from 'react';
 import { thumbnailUrl, type Entry, type Space } from '../../api';
 import { hasThumbnail } from '../../lib/file-types';
 import { formatBytes, formatDateTime, formatWhen } from '../../lib/format';
@@ -8,6 +8,7 @@ import { routes } from '../../lib/router';
 import { Badge, CheckboxBox, displayName, FileIcon, Name } from '../../ui';
 import { isConflictedCopy } from './conflicts';
 import { dropTarget } from './drag';
+import { Thumbnail } from './Thumbnail';
 
 function Picture({
   space,
@@ -20,13 +21,10 @@ function Picture({
   entry: Entry;
   isTile: boolean;
 }) {
-  const [failed, setFailed] = useState<string>();
   const url =
     isTile && entry.kind === 'file' && hasThumbnail(entry.name) && thumbnailUrl(space, path, entry.version);
-  if (!url || failed === url) return <FileIcon name={entry.name} kind={entry.kind} size={isTile ? 56 : 24} />;
-  return (
-    <img src={url} alt="" loading="lazy" decoding="async" draggable={false} onError={() => setFailed(url)} />
-  );
+  const icon = <FileIcon name={entry.name} kind={entry.kind} size={isTile ? 56 : 24} />;
+  return url ? <Thumbnail key={url} url={url} fallback={icon} /> : icon;
 }
 
 interface EntryRowProps {

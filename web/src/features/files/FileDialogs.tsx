@@ -1,12 +1,12 @@
 import type { Entry, EntryKind } from '../../api';
 import { ConflictDialog, RewindDialog, ShareDialog, TransferDialog, VersionsDialog } from '../../app/lazy';
 import { ConfirmDialog } from '../../ui';
-import { RemoveSpaceDialog } from '../spaces/SpaceDialogs';
+import { DeclineShareDialog, RemoveSpaceDialog } from '../spaces/SpaceDialogs';
 import { NameDialog } from './NameDialog';
 import { createFolder, describe, removePermanently, rename, type Place } from './operations';
 
 export type OpenDialog =
-  | { type: 'create' | 'remove-space' }
+  | { type: 'create' | 'remove-space' | 'decline' }
   | { type: 'rename' | 'resolve'; entry: Entry }
   | { type: 'move' | 'copy' | 'delete'; entries: Entry[] }
   | { type: 'versions' | 'rewind'; path: string }
@@ -67,6 +67,8 @@ export function FileDialogs({
       return <VersionsDialog space={space} path={dialog.path} onClose={onClose} />;
     case 'rewind':
       return <RewindDialog space={space} path={dialog.path} onClose={onClose} />;
+    case 'decline':
+      return <DeclineShareDialog space={space} onClose={onClose} />;
     case 'remove-space':
       return <RemoveSpaceDialog space={space} onClose={onClose} />;
   }

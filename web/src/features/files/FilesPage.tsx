@@ -2,7 +2,7 @@ import { FolderOpen, FolderX } from 'lucide-react';
 import { Suspense, useEffect, useMemo, useState } from 'react';
 import { canWrite, errorMessage, isApiError, type Entry, type Space } from '../../api';
 import { EntryMenu } from '../../app/lazy';
-import { formatCount } from '../../lib/format';
+import { formatBytes, formatCount } from '../../lib/format';
 import { useIsPhone, usePageTitle } from '../../lib/hooks';
 import { joinPath, parentPath } from '../../lib/paths';
 import { usePreference } from '../../lib/preference';
@@ -144,6 +144,11 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
       <div className="files-header">
         <Breadcrumbs place={place} />
         {!canWrite(space) && <Badge>View only</Badge>}
+        {!path && space.quota_bytes != null && (
+          <Badge tone={space.bytes >= space.quota_bytes * 0.9 ? 'warning' : 'neutral'}>
+            {formatBytes(space.bytes)} of {formatBytes(space.quota_bytes)}
+          </Badge>
+        )}
         {listing && entries.length > 0 && (
           <span className="files-count row small muted desktop-only">
             {hasPagesToLoad(listing) && <Spinner size={14} />}

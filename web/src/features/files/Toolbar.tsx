@@ -7,6 +7,7 @@ import {
   FolderPlus,
   LayoutGrid,
   List,
+  LogOut,
   RotateCcw,
   Share2,
   Trash2,
@@ -69,19 +70,24 @@ export function FolderToolbar({ place, onDialog }: { place: Place; onDialog: (di
           icon={isTiles ? List : LayoutGrid}
           onPress={() => view.set(isTiles ? 'list' : 'grid')}
         />
-        {isFolder && (
-          <Menu trigger={<IconButton label="Folder actions" icon={Ellipsis} />}>
+        {(isFolder || space.shared) && (
+          <Menu trigger={<IconButton label={isFolder ? 'Folder actions' : 'Share actions'} icon={Ellipsis} />}>
             {isOwner && (
               <MenuItem icon={Share2} onAction={() => onDialog({ type: 'share', path, kind: 'folder' })}>
                 Share
               </MenuItem>
             )}
-            <MenuItem icon={Download} onAction={() => startDownload(zipUrl(space, path))}>
+            {isFolder && (<MenuItem icon={Download} onAction={() => startDownload(zipUrl(space, path))}>
               Download as ZIP
-            </MenuItem>
-            {canWrite(space) && (
+            </MenuItem>)}
+            {isFolder && canWrite(space) && (
               <MenuItem icon={RotateCcw} onAction={() => onDialog({ type: 'rewind', path })}>
                 Restore to earlier time
+              </MenuItem>
+            )}
+            {space.shared && !path && (
+              <MenuItem icon={LogOut} danger onAction={() => onDialog({ type: 'decline' })}>
+                Decline share
               </MenuItem>
             )}
             {isOwner && !path && !isTeamSpace(space) && (

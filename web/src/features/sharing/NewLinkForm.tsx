@@ -3,7 +3,8 @@ import { Link2 } from 'lucide-react';
 import { useState } from 'react';
 import { Form } from 'react-aria-components';
 import { api, queryClient, unwrap, type EntryKind, type Schemas, type Space } from '../../api';
-import { Button, ErrorNotice, Select, TextField } from '../../ui';
+import { Button, ErrorNotice, Notice, Select, TextField } from '../../ui';
+import { describeRules, formatLifetime, isRestricted } from './LinkRules';
 import { linksQuery } from './queries';
 
 const KINDS = [
@@ -20,6 +21,19 @@ const EXPIRIES = [
   { value: 'date', label: 'On a date' },
 ];
 
+/** A link without an expiry gets the longest lifetime, so that choice takes the place of "Never". */
+function expiriesWithin(seconds: number | undefined) {
+  if (seconds === undefined) return EXPIRIES;
+  const shorter = EXPIRIES.filter(({ value }) => (value === 'date' ? 1 : Number(value)) * 86_400 < seconds);
+  return [{ value: 'never', label: `In ${formatLifetime(seconds)}` }, ...shorter];
+}
+
+function checkLastDay(date: string, seconds = Infinity): string | null {
+  const left = (expiryMs('date', date) ?? 0) - Date.now();
+  if (left < 0) return 'Choose today or a later day.';
+  return left > seconds * 1000 ? `Choose an earlier day. Links last at most ${formatLifetime(seconds)}.` : null;
+}
+
 function expiryMs(expiry: string, date: string): number | undefined {
   if (expiry === 'never') return undefined;
   return expiry === 'date'
@@ -31,15 +45,17 @@ interface Props {
   space: Space;
   path: string;
   kind: EntryKind;
+  rules: Schemas['LinkRules'];
   onCreated: (link: Schemas['CreatedLink']) => void;
 }
 
-export function NewLinkForm({ space, path, kind: entryKind, onCreated }: Props) {
+export function NewLinkForm({ space, path, kind: entryKind, rules, onCreated }: Props) {
   const [kind, setKind] = useState<Schemas['LinkKind']>('download');
   const [expiry, setExpiry] = useState('never');
   const [date, setDate] = useState('');
   const [password, setPassword] = useState('');
   const [downloads, setDownloads] = useState('');
+  const lifetime = rules.max_lifetime_seconds ?? undefined;
   const create = useMutation({
     mutationFn: () => {
       const body = {
@@ -71,9 +87,10 @@ export function NewLinkForm({ space, path, kind: entryKind, onCreated }: Props) 
           ? 'Anyone with the link can add files to this folder, but cannot see what is in it.'
           : `Anyone with the link can download this ${entryKind}, without an account.`}
       </p>
+      {isRestricted(rules) && <Notice>{describeRules(rules)}</Notice>}
       <div className="sharing-options">
         {entryKind === 'folder' && <Select label="Access" value={kind} options={KINDS} onChange={setKind} />}
-        <Select label="Expires" value={expiry} options={EXPIRIES} onChange={setExpiry} />
+        <Select label="Expires" value={expiry} options={expiriesWithin(lifetime)} onChange={setExpiry} />
         {expiry === 'date' && (
           <TextField
             label="Last day"
@@ -82,15 +99,14 @@ export function NewLinkForm({ space, path, kind: entryKind, onCreated }: Props) 
             value={date}
             onChange={setDate}
             isRequired
-            validate={(value) =>
-              (expiryMs('date', value) ?? 0) < Date.now() ? 'Choose today or a later day.' : null
-            }
+            validate={(value) => checkLastDay(value, lifetime)            }
           />
         )}
         <TextField
           label="Password"
           type="password"
-          placeholder="None"
+          placeholder={rules.require_password ? 'Required' : 'None'}
+          isRequired={rules.require_password}
           autoComplete="new-password"
           minLength={8}
           value={password}

@@ -26,7 +26,7 @@ import {
   TextField,
 } from '../../ui';
 import { NewLinkForm } from './NewLinkForm';
-import { findGroups, linksQuery, putShare, ROLES, sharesQuery } from './queries';
+import { findGroups, linkPolicyQuery, linksQuery, putShare, ROLES, sharesQuery } from './queries';
 import { LinkRow, ShareRow } from './rows';
 import { SuggestField } from './SuggestField';
 import './sharing.css';
@@ -142,6 +142,7 @@ interface LinksProps extends Target {
 function Links({ created, onCreated, ...target }: LinksProps) {
   const { space, path } = target;
   const { data, error, refetch } = useQuery(linksQuery(space));
+  const policy = useQuery(linkPolicyQuery(space));
   const [adding, setAdding] = useState(false);
   if (!data && !created)
     return error ? <ErrorState error={error} onRetry={refetch} /> : <Skeleton rows={2} />;
@@ -163,8 +164,15 @@ function Links({ created, onCreated, ...target }: LinksProps) {
           ))}
         </ul>
       )}
-      {adding || links.length === 0 ? (
+      {!policy.data ? (
+        policy.error ? <ErrorState error={policy.error} onRetry={policy.refetch} /> : <Skeleton rows={1} />
+      ) : !policy.data.effective.enabled ? (
+        <Notice>
+          {policy.data.administrators.enabled ? 'Public links are turned off for this space. Its link rules are under “Shared by me”.' : 'An administrator has turned public links off.'} You can still share with people and groups.
+        </Notice>
+      ) : adding || links.length === 0 ? (
         <NewLinkForm
+          rules={policy.data.effective}
           {...target}
           onCreated={(link) => {
             setAdding(false);

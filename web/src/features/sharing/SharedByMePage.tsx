@@ -5,10 +5,12 @@ import { joinPath } from '../../lib/paths';
 import { EmptyState, ErrorState, Name, Page, Skeleton } from '../../ui';
 import { linksQuery, sharesQuery } from './queries';
 import { LinkRow, ShareRow } from './rows';
+import { SpaceLinkRules } from './SpaceLinkRules';
 
 export function SharedByMePage({ space }: { space: Space }) {
   return (
     <Page title="Shared by me" description={`People, groups and links with access to ${space.name}.`}>
+      <SpaceLinkRules space={space} />
       <Lists space={space} />
     </Page>
   );

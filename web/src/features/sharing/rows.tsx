@@ -2,10 +2,10 @@
 import { useMutation } from '@tanstack/react-query';
 import { Inbox, Link2, Trash2, UserRound, UsersRound, X } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
-import { groupOf, ownerLabel, type Role, type Schemas, type Space } from '../../api';
+import { groupOf, ownerLabel, useUser, type Role, type Schemas, type Space } from '../../api';
 import { formatCount, formatDateTime } from '../../lib/format';
-import { Badge, ConfirmDialog, IconButton, Name, Select, toast, toastError } from '../../ui';
-import { putShare, removeLink, removeShare, ROLES } from './queries';
+import { Badge, Button, ConfirmDialog, IconButton, Name, Select, toast, toastError } from '../../ui';
+import { adoptShare, putShare, removeLink, removeShare, ROLES } from './queries';
 
 interface RowProps {
   space: Space;
@@ -14,7 +14,8 @@ interface RowProps {
 }
 
 export function ShareRow({ space, share, children }: RowProps & { share: Schemas['Share'] }) {
-  const { path, user, role } = share;
+  const { path, user, role, issuer, suspended } = share;
+  const me = useUser()?.name;
   const label = ownerLabel(user);
   const Icon = groupOf(user) === undefined ? UserRound : UsersRound;
   const change = useMutation({
@@ -24,23 +25,42 @@ export function ShareRow({ space, share, children }: RowProps & { share: Schemas
   const undo = { label: 'Undo', onAction: () => void putShare(space, path, user, role).catch(toastError) };
   const remove = useMutation({
     mutationFn: () => removeShare(space, path, user),
-    onSuccess: () => toast(`Stopped sharing with ${label}.`, { action: undo }),
+    onSuccess: () => toast(`Stopped sharing with ${label}.`, { action: suspended ? undefined : undo }),
+    onError: toastError,
+  });
+  const adopt = useMutation({
+    mutationFn: () => adoptShare(space, path, user),
+    onSuccess: () => toast(`The share with ${label} works again, in your name.`),
     onError: toastError,
   });
   return (
     <li className="list-row">
       <Icon className="muted" size={20} aria-hidden />
       <div className="grow">
-        <Name>{label}</Name>
+        <div className="row wrap">
+          <Name>{label}</Name>
+          {suspended && <Badge tone="warning">Suspended</Badge>}
+        </div>
         {children}
+        {suspended ? (
+          <p className="muted small">
+            Shared by {ownerLabel(issuer)}, who can no longer share here. Adopt it to restore {role} access.
+          </p>
+        ) : (
+          issuer !== me && <p className="muted small">Shared by {ownerLabel(issuer)}</p>
+        )}
       </div>
-      <Select
+      {suspended ? (
+        <Button aria-label={`Adopt the share with ${label}`} isPending={adopt.isPending} onPress={() => adopt.mutate()}>
+          Adopt
+        </Button>
+      ) : (<Select
         label={`Role of ${label}`}
         hideLabel
         value={change.isPending ? change.variables : role}
         options={ROLES}
         onChange={change.mutate}
-      />
+      />)}
       <IconButton
         label={`Remove ${label}`}
         icon={X}
@@ -57,10 +77,13 @@ export function LinkRow({ space, link, children }: RowProps & { link: Schemas['L
   const { kind, expires_ms, downloads_left } = link;
   const Icon = kind === 'upload' ? Inbox : Link2;
   const expired = expires_ms !== undefined && expires_ms <= now;
+  const me = useUser()?.name;
+  const ended = expired ? 'Expired' : downloads_left === 0 ? 'Used up' : !link.active && 'Inactive';
   const terms = [
     expires_ms === undefined ? 'No expiry' : `Until ${formatDateTime(expires_ms)}`,
     link.has_password && 'Password',
     downloads_left !== undefined && `${formatCount(downloads_left, kind)} left`,
+    link.creator !== me && `Created by ${link.creator}`,
   ];
   return (
     <li className="list-row">
@@ -68,12 +91,15 @@ export function LinkRow({ space, link, children }: RowProps & { link: Schemas['L
       <div className="grow">
         <div className="row">
           {kind === 'upload' ? 'Upload link' : 'Download link'}
-          {(expired || downloads_left === 0) && (
-            <Badge tone="warning">{expired ? 'Expired' : 'Used up'}</Badge>
-          )}
+          {ended && <Badge tone="warning">{ended}</Badge>}
         </div>
         {children}
         <p className="muted small">{terms.filter(Boolean).join(' · ')}</p>
+        {ended === 'Inactive' && (
+          <p className="muted small">
+            {link.creator === me ? 'The link rules have ended it.' : 'The link rules have ended it, or its creator can no longer share here.'}
+          </p>
+        )}
       </div>
       <IconButton label="Remove link" icon={Trash2} onPress={() => setConfirming(true)} />
       {confirming && (
@@ -84,7 +110,7 @@ export function LinkRow({ space, link, children }: RowProps & { link: Schemas['L
           onClose={() => setConfirming(false)}
           onConfirm={() => removeLink(space, link.id)}
         >
-          It stops working at once, for everyone who has it.
+          {ended ? 'It does not work now, and will never work again.' : 'It stops working at once, for everyone who has it.'}
         </ConfirmDialog>
       )}
     </li>

@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { api, queryClient, spacesQuery, unwrap, type Space } from '../../api';
+import { api, ownerLabel, queryClient, spacesQuery, unwrap, type Space } from '../../api';
 import { navigate, routes } from '../../lib/router';
 import { ConfirmDialog, displayName, FormDialog, TextField, toast } from '../../ui';
 
@@ -24,13 +24,33 @@ export function NewSpaceDialog({ onClose }: { onClose: () => void }) {
   );
 }
 
+function forgetSpace(space: Space) {
+  queryClient.setQueryData(spacesQuery.queryKey, (spaces) => spaces?.filter(({ id }) => id !== space.id));
+  navigate(routes.home, { replace: true });
+  queryClient.removeQueries({ predicate: ({ queryKey }) => queryKey[1] === space.id });
+}
+
+export function DeclineShareDialog({ space, onClose }: { space: Space; onClose: () => void }) {
+  const name = displayName(space.name);
+  async function decline() {
+    await unwrap(api.POST('/api/v1/shares/decline', { body: { space: space.id } }));
+    forgetSpace(space);
+    // It stays in the list if it is also shared with one of the user's groups.
+    void queryClient.invalidateQueries(spacesQuery);
+    toast(`Declined “${name}”`);
+  }
+  return (
+    <ConfirmDialog title={`Decline “${name}”?`} confirmLabel="Decline" danger onConfirm={decline} onClose={onClose}>
+      You lose access, and no file is deleted. Only the owner, {ownerLabel(space.owner)}, can share it with you again.
+    </ConfirmDialog>
+  );
+}
+
 export function RemoveSpaceDialog({ space, onClose }: { space: Space; onClose: () => void }) {
   const name = displayName(space.name);
   async function remove() {
     await unwrap(api.DELETE('/api/v1/spaces', { params: { query: { space: space.id } } }));
-    queryClient.setQueryData(spacesQuery.queryKey, (spaces) => spaces?.filter(({ id }) => id !== space.id));
-    navigate(routes.home, { replace: true });
-    queryClient.removeQueries({ predicate: ({ queryKey }) => queryKey[1] === space.id });
+    forgetSpace(space);
     toast(`Removed the space “${name}”`);
   }
   return (

@@ -6,6 +6,7 @@ import { isFinished, isRunning } from './item';
 import type { Batch, Item, ItemState, Picked, Resolution } from './item';
 import { forgetExpired } from './resume';
 import { abandon, transfer } from './transfer';
+import { isThrottled } from './transport';
 
 const PUBLISH_MS = 200;
 const RATE_WINDOW_MS = 5000;
@@ -26,6 +27,7 @@ export interface Snapshot {
   totalBytes: number;
   bytesPerSecond: number;
   stop: Stop | undefined;
+  throttled: boolean;
 }
 
 class UploadQueue {
@@ -251,6 +253,7 @@ class UploadQueue {
       totalBytes,
       bytesPerSecond: this.measureRate(),
       stop: this.stop,
+      throttled: isThrottled(),
     };
   }
 

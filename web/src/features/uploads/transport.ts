@@ -1,5 +1,5 @@
 // The HTTP requests of uploads. They use XMLHttpRequest because fetch reports no upload progress.
-import { ApiError, CSRF_HEADER, offlineError, replyError, type Entry, type Schemas } from '../../api';
+import { ApiError, CSRF_HEADER, offlineError, replyError, sleep, throttleDelayMs, type Entry, type Schemas } from '../../api';
 
 type Found = Schemas['Found'];
 export type Upload = Schemas['Upload'];
@@ -30,7 +30,30 @@ function errorFrom(xhr: XMLHttpRequest): ApiError {
   return replyError(xhr.status, xhr.response);
 }
 
-function request<T>(method: string, route: string, options: Options): Promise<T> {
+/** Keeps the notice about throttling from flickering between two refusals. */
+const THROTTLE_NOTICE_MS = 2000;
+let throttledUntil = 0;
+
+/** Whether uploads are waiting for a request limit. */
+export const isThrottled = () => Date.now() < throttledUntil;
+
+/**
+ * Repeats a throttled request until it is cancelled. Repeating the whole transfer would not do: it starts with
+ * several requests, which a low limit never allows in a row.
+ */
+async function request<T>(method: string, route: string, options: Options): Promise<T> {
+  for (;;) {
+    const xhr = await send(method, route, options);
+    if (xhr.status < 300) return xhr.response as T;
+    const delay = throttleDelayMs(xhr.status, xhr.getResponseHeader('Retry-After'), xhr.response);
+    if (delay === undefined) throw errorFrom(xhr);
+    options.onProgress?.(0);
+    throttledUntil = Date.now() + delay + THROTTLE_NOTICE_MS;
+    await sleep(delay, options.signal);
+  }
+}
+
+function send(method: string, route: string, options: Options): Promise<XMLHttpRequest> {
   const { query, body, signal, onProgress } = options;
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
@@ -52,8 +75,7 @@ function request<T>(method: string, route: string, options: Options): Promise<T>
       clearTimeout(watchdog);
       signal?.removeEventListener('abort', abort);
       if (xhr.status === 0) reject(offlineError());
-      else if (xhr.status < 300) resolve(xhr.response as T);
-      else reject(errorFrom(xhr));
+      else resolve(xhr);
     };
     signal?.addEventListener('abort', abort);
     if (body instanceof Blob) {

@@ -8,11 +8,10 @@ import { queryString } from '../../../lib/query-string';
 import { Button, displayName, Name, Page, TextField, toastError } from '../../../ui';
 import { Loaded, Pager, Status, Table, useAdminQuery, useCursors, type Column } from '../shared';
 import { exportCsv, type AuditFilter } from './export';
+import { TIME_COLUMN, toMs } from './time';
 import './audit.css';
 
 type Entry = AdminSchemas['AuditEntryShown'];
-
-const moment = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
 
 function Details({ entry }: { entry: Entry }) {
   return (
@@ -30,14 +29,7 @@ function Details({ entry }: { entry: Entry }) {
 }
 
 const COLUMNS: Column<Entry>[] = [
-  {
-    title: 'Time',
-    cell: (entry) => (
-      <time className="audit-time" dateTime={entry.time}>
-        {moment.format(entry.time_ms)}
-      </time>
-    ),
-  },
+  TIME_COLUMN,
   {
     title: 'Actor',
     cell: (entry) => (
@@ -62,11 +54,6 @@ const COLUMNS: Column<Entry>[] = [
       error == null ? <Status tone="accent">OK</Status> : <Status tone="danger">Failed</Status>,
   },
 ];
-
-function toMs(localTime: string): number | undefined {
-  const ms = Date.parse(localTime);
-  return Number.isNaN(ms) ? undefined : Math.max(0, ms);
-}
 
 export function AuditPage() {
   const [fields, setFields] = useState({ actor: '', action: '', since: '', until: '' });

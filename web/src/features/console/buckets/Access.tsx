@@ -147,7 +147,7 @@ function PublicAccessBlock({ bucket }: { bucket: Bucket }) {
   return (
     <Section
       title="Public access block"
-      description="Overrides the policy and the ACLs."
+      description="Overrides the policy and the ACLs. Public links have their own rules, on the Sharing tab."
       actions={
         <ChangeButton isDisabled={!query.data} onPress={() => setOpen(true)}>
           Change

@@ -9,12 +9,14 @@ import { ObjectBrowser } from './ObjectBrowser';
 import { Features, PublicMark } from './parts';
 import { Protection } from './Protection';
 import { Replication } from './Replication';
+import { Sharing } from './Sharing';
 import { Summary } from './Summary';
 
 const TABS = [
   ['summary', 'Summary', Summary],
   ['objects', 'Objects', ObjectBrowser],
   ['access', 'Access', Access],
+  ['sharing', 'Sharing', Sharing],
   ['protection', 'Protection', Protection],
   ['lifecycle', 'Lifecycle', Lifecycle],
   ['replication', 'Replication', Replication],

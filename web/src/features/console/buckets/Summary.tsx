@@ -17,6 +17,7 @@ import {
   useAdminQuery,
 } from '../shared';
 import { ROOT_OWNER, type Bucket } from './bucket';
+import { BucketQuota } from './BucketQuota';
 import { Owner, OWNER_HINT } from './parts';
 
 interface DialogProps {
@@ -75,7 +76,7 @@ function HandOverDialog({ bucket, onClose }: DialogProps) {
     >
       <p>
         The bucket and all its objects get a new owner, and count against that owner's quota. The current
-        owner loses access. ACLs stop working; the policy and the shares stay.
+        owner loses access. ACLs stop working; the policy stays. So do the shares, but those of a disabled or deleted owner are suspended until they are adopted.
       </p>
       <TextField label="New owner" hint={OWNER_HINT} isRequired autoFocus value={to} onChange={setTo} />
     </ConfirmChange>
@@ -142,6 +143,7 @@ export function Summary({ bucket }: { bucket: Bucket }) {
           <ChangeButton onPress={() => setDialog('hand-over')}>Hand over</ChangeButton>
         </div>
       </Section>
+      <BucketQuota bucket={bucket} />
       {dialog === 'quota' && <QuotaDialog {...props} />}
       {dialog === 'hand-over' && <HandOverDialog {...props} />}
       {dialog === 'delete' && <DeleteDialog {...props} />}

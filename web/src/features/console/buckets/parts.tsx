@@ -1,4 +1,5 @@
 import { ownerLabel } from '../../../api';
+import { formatCount } from '../../../lib/format';
 import { Badge, Name } from '../../../ui';
 import { Status } from '../shared';
 import { ROOT_OWNER, type Bucket } from './bucket';
@@ -22,5 +23,5 @@ export function Features({ bucket }: { bucket: Bucket }) {
 }
 
 export function PublicMark({ bucket }: { bucket: Bucket }) {
-  return bucket.public && <Status tone="warning">Public</Status>;
+  return bucket.public && <Status tone="warning">{bucket.public_links > 0 ? `Public: ${formatCount(bucket.public_links, 'link')}` : 'Public'}</Status>;
 }

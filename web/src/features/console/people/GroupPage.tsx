@@ -13,9 +13,11 @@ import {
   Section,
   useAdminQuery,
 } from '../shared';
+import { Caps } from './Caps';
 import { GroupMembers } from './GroupMembers';
 import { setGroupQuota } from './model';
 import type { DialogProps } from './parts';
+import { ReceivedShares } from './shares';
 import { Storage } from './Storage';
 
 type Props = DialogProps & { group: string };
@@ -47,6 +49,10 @@ export function GroupPage({ name }: { name: string }) {
                 </DialogButton>
               }
             />
+            <Caps owner={groupSubject(name)} />
+            <Section title="Shared with this group">
+              <ReceivedShares guests={[groupSubject(name)]} empty="Nothing is shared with this group." />
+            </Section>
             <Section
               title="Delete this group"
               description="Hand over or delete its team spaces first."

@@ -5,6 +5,7 @@ import { formatCount, formatDate, formatWhen } from '../../../lib/format';
 import { joinPath } from '../../../lib/paths';
 import { displayName, Name, Page } from '../../../ui';
 import { admin, adminQuery, ConfirmChange, DialogButton, PagedTable, Status, type Column } from '../shared';
+import { LinkPolicy } from './LinkPolicy';
 import { userUrl } from './model';
 
 type PublicLink = AdminSchemas['LinkShown'];
@@ -21,15 +22,16 @@ function Target({ link }: { link: PublicLink }) {
     <>
       <Name className="people-path">{target(link)}</Name>
       <p className="muted small">{terms.filter(Boolean).join(' · ')}</p>
+      <Ended link={link} />
     </>
   );
 }
 
-function Expiry({ link: { expires_ms, downloads_left } }: { link: PublicLink }) {
+function Ended({ link: { expires_ms, downloads_left, active } }: { link: PublicLink }) {
   const [now] = useState(Date.now);
   if (downloads_left === 0) return <Status tone="neutral">Used up</Status>;
-  if (expires_ms == null) return 'Never';
-  return expires_ms <= now ? <Status tone="neutral">Expired</Status> : formatDate(expires_ms);
+  if (expires_ms != null && expires_ms <= now) return <Status tone="neutral">Expired</Status>;
+  return !active && <Status tone="neutral">Inactive</Status>;
 }
 
 function RevokeButton({ link }: { link: PublicLink }) {
@@ -67,21 +69,33 @@ const COLUMNS: Column<PublicLink>[] = [
     desktopOnly: true,
   },
   { title: 'Created', cell: ({ created_ms }) => formatWhen(created_ms), desktopOnly: true },
-  { title: 'Expires', cell: (link) => <Expiry link={link} />, desktopOnly: true },
+  { title: 'Expires', cell: ({ expires_ms }) => (expires_ms == null ? 'Never' : formatDate(expires_ms)), desktopOnly: true },
   { title: 'Actions', kind: 'actions', cell: (link) => <RevokeButton link={link} /> },
 ];
+
+interface LinkTableProps {
+  filter?: { bucket?: string; creator?: string };
+  searchLabel?: string;
+  empty: string;
+}
+
+export function LinkTable({ filter, ...table }: LinkTableProps) {
+  return (
+    <PagedTable
+      {...table}
+      label="Public links"
+      query={(page) => adminQuery('/v1/links', { query: { ...page, ...filter } })}
+      columns={COLUMNS}
+      rowKey={({ position }) => position}
+    />
+  );
+}
 
 export function LinksPage() {
   return (
     <Page title="Public links" description="Links of all users that work without an account.">
-      <PagedTable
-        label="Public links"
-        query={(query) => adminQuery('/v1/links', { query })}
-        searchLabel="Search by space, path or user"
-        columns={COLUMNS}
-        rowKey={({ position }) => position}
-        empty="There are no public links."
-      />
+      <LinkPolicy />
+      <LinkTable searchLabel="Search by space, path or user" empty="There are no public links." />
     </Page>
   );
 }

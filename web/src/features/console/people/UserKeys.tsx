@@ -1,53 +1,9 @@
 import { Plus } from 'lucide-react';
-import { unwrap, type AdminSchemas } from '../../../api';
-import { formatWhen } from '../../../lib/format';
-import { CopyField, Name } from '../../../ui';
+import { unwrap } from '../../../api';
+import { CopyField } from '../../../ui';
 import { SecretDialog } from '../../account/parts';
-import {
-  admin,
-  ChangeButton,
-  ConfirmChange,
-  DialogButton,
-  Loaded,
-  Section,
-  Table,
-  useAdminChange,
-  useAdminQuery,
-  type Column,
-} from '../shared';
-
-type Key = AdminSchemas['KeyShown'];
-
-function RevokeButton({ access }: { access: string }) {
-  const dialog = (onClose: () => void) => (
-    <ConfirmChange
-      title={`Revoke the key ${access}?`}
-      confirmLabel="Revoke"
-      onConfirm={() => admin.DELETE('/v1/keys/{access_key}', { params: { path: { access_key: access } } })}
-      onClose={onClose}
-    >
-      Programs that use this key lose access. This cannot be undone.
-    </ConfirmChange>
-  );
-  return (
-    <DialogButton aria-label={`Revoke ${access}`} dialog={dialog}>
-      Revoke
-    </DialogButton>
-  );
-}
-
-const COLUMNS: Column<Key>[] = [
-  {
-    title: 'Access key',
-    cell: ({ access_key }) => (
-      <code>
-        <Name>{access_key}</Name>
-      </code>
-    ),
-  },
-  { title: 'Created', cell: ({ created_ms }) => formatWhen(created_ms), desktopOnly: true },
-  { title: 'Actions', kind: 'actions', cell: ({ access_key }) => <RevokeButton access={access_key} /> },
-];
+import { admin, ChangeButton, Loaded, Section, useAdminChange, useAdminQuery } from '../shared';
+import { KeyTable } from './keys';
 
 export function UserKeys({ name: user }: { name: string }) {
   const keys = useAdminQuery('/v1/keys', { query: { user } });
@@ -55,7 +11,7 @@ export function UserKeys({ name: user }: { name: string }) {
   return (
     <Section
       title="S3 keys"
-      description="A key has this user’s permissions."
+      description="A key has the permissions of this user, or of its IAM user."
       actions={
         <ChangeButton icon={Plus} isPending={create.isPending} onPress={() => create.mutate()}>
           New S3 key
@@ -63,15 +19,7 @@ export function UserKeys({ name: user }: { name: string }) {
       }
     >
       <Loaded query={keys} rows={1}>
-        {(rows) => (
-          <Table
-            label="S3 keys"
-            columns={COLUMNS}
-            rows={rows}
-            rowKey={(key) => key.access_key}
-            empty="This user has no S3 keys."
-          />
-        )}
+        {(rows) => <KeyTable label="S3 keys" keys={rows} empty="This user has no S3 keys." />}
       </Loaded>
       {create.data?.secret_key && (
         <SecretDialog title={`S3 key of ${user}`} onClose={create.reset}>

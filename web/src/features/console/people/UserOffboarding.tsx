@@ -1,8 +1,9 @@
 import { useState } from 'react';
 import { groupSubject, ownerLabel, unwrap } from '../../../api';
 import { formatCount } from '../../../lib/format';
+import { queryString } from '../../../lib/query-string';
 import { navigate, routes } from '../../../lib/router';
-import { Notice, Select } from '../../../ui';
+import { LinkButton, Notice, Select } from '../../../ui';
 import {
   admin,
   ChangeButton,
@@ -10,6 +11,7 @@ import {
   ConfirmChange,
   DialogButton,
   Section,
+  ServerMessage,
   useAdminChange,
   useAdminQuery,
 } from '../shared';
@@ -24,12 +26,17 @@ const RECEIVERS = [
 
 type Props = DialogProps & { name: string };
 
+/** For a change that the server may answer with warnings. */
+type WarningProps = Props & { onChanged: (reply: { warnings?: string[] }) => void };
+
 export function UserOffboarding({ user: { name, disabled } }: { user: User }) {
-  const enable = useAdminChange(() => changeUser(name, { disabled: false }), `Enabled ${name}.`);
+  const [warnings, setWarnings] = useState<string[]>();
+  const onChanged: WarningProps['onChanged'] = (reply) => setWarnings(reply.warnings);
+  const enable = useAdminChange(() => unwrap(changeUser(name, { disabled: false })).then(onChanged), `Enabled ${name}.`);
   return (
     <Section
-      title="When someone leaves"
-      description="Disable the account, hand their spaces to someone else, then remove it."
+      title="When someone leaves, or loses a device"
+      description="For a leaver, disable the account, hand their spaces to someone else, then remove it. After a loss or theft, sign them out everywhere."
     >
       <div className="row wrap">
         {disabled ? (
@@ -37,10 +44,14 @@ export function UserOffboarding({ user: { name, disabled } }: { user: User }) {
             Enable user
           </ChangeButton>
         ) : (
-          <DialogButton dialog={(onClose) => <DisableDialog name={name} onClose={onClose} />}>
+          <DialogButton dialog={(onClose) => <DisableDialog name={name} onChanged={onChanged} onClose={onClose} />}>
             Disable user
           </DialogButton>
         )}
+        <DialogButton dialog={(onClose) => <SignOutDialog name={name} onChanged={onChanged} onClose={onClose} />}>
+          Sign out everywhere
+        </DialogButton>
+        <LinkButton href={routes.fileLog + queryString({ user: name })}>Look up file access</LinkButton>
         <DialogButton dialog={(onClose) => <HandOverDialog name={name} onClose={onClose} />}>
           Hand over spaces
         </DialogButton>
@@ -48,16 +59,36 @@ export function UserOffboarding({ user: { name, disabled } }: { user: User }) {
           Remove user
         </DialogButton>
       </div>
+      {warnings?.map((warning) => (
+        <div key={warning} role="status">
+          <Notice tone="warning"><ServerMessage>{warning}</ServerMessage></Notice>
+        </div>
+      ))}
     </Section>
   );
 }
 
-function DisableDialog({ name, onClose }: Props) {
+function SignOutDialog({ name, onChanged, onClose }: WarningProps) {
+  return (
+    <ConfirmChange
+      title={`Sign ${name} out everywhere?`}
+      confirmLabel="Sign out everywhere"
+      onConfirm={() => unwrap(admin.POST('/v1/users/{user}/sign-out', { params: { path: { user: name } } })).then(onChanged)}
+      done={`Signed ${name} out everywhere.`}
+      onClose={onClose}
+    >
+      <p>Their sessions, devices, temporary keys and unused invitations and codes end. Their password, shares and public links stay, so they can sign in again unless you disable them.</p>
+      <Notice tone="warning">Their app passwords and S3 keys are deleted, also those of their IAM users. This cannot be undone.</Notice>
+    </ConfirmChange>
+  );
+}
+
+function DisableDialog({ name, onChanged, onClose }: WarningProps) {
   return (
     <ConfirmChange
       title={`Disable ${name}?`}
       confirmLabel="Disable"
-      onConfirm={() => changeUser(name, { disabled: true })}
+      onConfirm={() => unwrap(changeUser(name, { disabled: true })).then(onChanged)}
       done={`Disabled ${name}.`}
       onClose={onClose}
     >
@@ -83,8 +114,7 @@ function HandOverDialog({ name, onClose }: Props) {
       onClose={onClose}
     >
       <p>
-        All spaces and buckets of {name} get a new owner, and count towards that owner’s quota. Shares and
-        bucket policies stay. ACLs stop working, and so do public links whose creator loses access.
+        All spaces and buckets of {name} get a new owner, and count towards that owner’s quota. Bucket policies stay. Shares stay too, but those of a disabled user are suspended until they are adopted. ACLs stop working, and public links whose creator loses access are removed.
       </p>
       <Select label="New owner" value={kind} options={RECEIVERS} onChange={setKind} />
       <NameField

@@ -3,10 +3,12 @@ import { formatDate } from '../../../lib/format';
 import { routes } from '../../../lib/router';
 import { displayName, Notice, Page } from '../../../ui';
 import { BackLink, DialogButton, Facts, Loaded, Section, useAdminQuery } from '../shared';
+import { Caps } from './Caps';
 import type { Invitation } from './invitations';
 import { groupUrl, ROLE_LABELS, setUserQuota, type User } from './model';
 import { RoleDialog } from './RoleDialog';
 import { Storage } from './Storage';
+import { UserAccess, UserGrants } from './UserAccess';
 import { UserCredentials } from './UserCredentials';
 import { UserKeys } from './UserKeys';
 import { UserOffboarding } from './UserOffboarding';
@@ -41,9 +43,12 @@ export function UserPage({ name, onInvited }: { name: string; onInvited: (invita
               empty="This user owns no spaces or buckets."
               onQuota={(quota) => setUserQuota(name, quota)}
             />
+            <Caps owner={name} />
             <UserCredentials name={name} />
             <UserKeys name={name} />
+            <UserAccess user={user} />
             <UserPolicies user={user} />
+            <UserGrants name={name} />
             <UserOffboarding user={user} />
           </>
         )}

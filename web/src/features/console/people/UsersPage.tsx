@@ -1,6 +1,7 @@
 import { UserPlus } from 'lucide-react';
 import { useState } from 'react';
-import { useLocation } from '../../../lib/router';
+import { Link } from 'react-aria-components';
+import { routes, useLocation } from '../../../lib/router';
 import { Name, Page, Tabs } from '../../../ui';
 import { adminQuery, DialogButton, PagedTable, Status, type Column } from '../shared';
 import { InvitationDialog, type Invitation } from './invitations';
@@ -61,7 +62,7 @@ function UserList({ onInvited }: { onInvited: (invitation: Invitation) => void }
   return (
     <Page
       title="Users"
-      description="People and programs with an account on this server."
+      description={<>People and programs with an account on this server. Imported S3 users are among the <Link href={routes.iam}>IAM users</Link>.</>}
       actions={
         <DialogButton
           variant="primary"

@@ -1,5 +1,8 @@
 import './people.css';
 
 export { GroupsPage } from './GroupsPage';
+export { IamPage } from './IamPage';
+export { KeysPage } from './keys';
 export { LinksPage } from './LinksPage';
+export { SharesPage } from './shares';
 export { UsersPage } from './UsersPage';

@@ -8,6 +8,7 @@ import { admin } from '../shared';
 export type AdminRole = AdminSchemas['AdminRole'];
 export type User = AdminSchemas['UserShown'];
 export type Group = AdminSchemas['UserGroup'];
+export type IamEntry = AdminSchemas['IamEntry'];
 export type Usage = Pick<User | Group, 'quota' | 'used'>;
 
 export const ROLE_LABELS: Record<AdminRole, string> = {
@@ -21,6 +22,17 @@ export const ROLE_OPTIONS = [
   { value: 'administrator', label: ROLE_LABELS.administrator },
 ] as const;
 
+export const IAM_KINDS = [
+  { id: 'users', label: 'Users', singular: 'IAM user' },
+  { id: 'groups', label: 'Groups', singular: 'IAM group' },
+  { id: 'roles', label: 'Roles', singular: 'IAM role' },
+  { id: 'policies', label: 'Policies', singular: 'IAM policy' },
+] as const;
+
+export type IamKind = (typeof IAM_KINDS)[number]['id'];
+
+/** The list of a kind, or with `id` (`OWNER:NAME`) one entry. */
+export const iamUrl = (kind: IamKind, id?: string) => routes.iam + queryString({ kind, id });
 export const userUrl = (user: string) => routes.users + queryString({ user });
 export const groupUrl = (group: string) => routes.groups + queryString({ group });
 

@@ -7,7 +7,7 @@ import { Loaded } from './layout';
 import { Pager, useCursors } from './Pager';
 import { Table, type TableProps } from './Table';
 
-const PAGE_ROWS = 50;
+export const PAGE_ROWS = 50;
 
 interface SearchFieldProps {
   label: string;

@@ -1,5 +1,6 @@
 import './shared.css';
 
+export { allowanceText } from './allowance';
 export {
   admin,
   adminQuery,
@@ -11,7 +12,9 @@ export {
 } from './api';
 export { ChangeButton, ChangeDialog, ConfirmChange, DialogButton } from './changes';
 export { CodeField } from './CodeField';
+export { CountField } from './CountField';
 export { BackLink, Facts, Loaded, Section } from './layout';
+export { ListTable } from './ListTable';
 export { PagedTable, SearchField } from './PagedTable';
 export { Pager, useCursors } from './Pager';
 export { PolicyEditor } from './PolicyEditor';

@@ -1,6 +1,6 @@
 import { TextField } from '../../../ui';
-import { CodeField } from '../shared';
-import { fieldsOf, type Ldap } from './settings';
+import { CodeField, CountField } from '../shared';
+import { CHECK_MINUTES, fieldsOf, type Ldap } from './settings';
 
 interface LdapFieldsProps {
   value: Ldap;
@@ -57,6 +57,13 @@ export function LdapFields({ value, saved, onChange }: LdapFieldsProps) {
           label="Base DN of groups"
           hint="Leave it empty to use only the memberOf attribute."
           {...field('group_base_dn')}
+        />
+        <CountField
+          label="Minutes between checks"
+          placeholder={String(CHECK_MINUTES)}
+          hint="Each check ends the access of users who have left the directory. 0 means never."
+          value={value.check_minutes}
+          onChange={(check_minutes) => onChange({ ...value, check_minutes })}
         />
       </div>
       <CodeField label="CA certificates" rows={3} {...field('ca')}>

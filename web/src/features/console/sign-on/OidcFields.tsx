@@ -1,5 +1,6 @@
 import { Checkbox, CopyField, TextField } from '../../../ui';
-import { fieldsOf, type Oidc } from './settings';
+import { CountField } from '../shared';
+import { CREDENTIAL_DAYS, fieldsOf, type Oidc } from './settings';
 
 interface OidcFieldsProps {
   value: Oidc;
@@ -72,6 +73,25 @@ export function OidcFields({ value, saved, onChange }: OidcFieldsProps) {
         label="Scopes"
         hint="Separated by spaces. Some providers need “groups” too."
         {...field('scopes')}
+      />
+      <TextField
+        label="Subject claim"
+        hint="It identifies a person for good. If empty: oid for Entra ID, otherwise sub."
+        {...field('subject_claim')}
+      />
+      <TextField
+        label="Allowed domains"
+        placeholder="example.org"
+        hint="Separated by spaces. Only their accounts can sign in. Google needs this; * allows all."
+        value={(value.allowed_domains ?? []).join(' ')}
+        onChange={(text) => onChange({ ...value, allowed_domains: text.split(/[\s,]/) })}
+      />
+      <CountField
+        label="Days until credentials lapse"
+        placeholder={String(CREDENTIAL_DAYS)}
+        hint="Devices, keys and app passwords stop working this long after the last sign-in. 0 means never."
+        value={value.credential_days}
+        onChange={(credential_days) => onChange({ ...value, credential_days })}
       />
     </div>
   );

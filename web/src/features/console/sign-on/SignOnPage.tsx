@@ -11,13 +11,16 @@ import {
   ConfirmChange,
   Loaded,
   Section,
+  ServerMessage,
   useAdminQuery,
   useCanChange,
 } from '../shared';
+import { DirectoryCheck } from './DirectoryCheck';
 import { LdapFields } from './LdapFields';
 import { Mappings } from './Mappings';
 import { OidcFields } from './OidcFields';
-import { effectsOf, NEW_LDAP, NEW_OIDC, type Settings } from './settings';
+import { ScimTokens } from './ScimTokens';
+import { effectsOf, NEW_LDAP, NEW_OIDC, withoutBlanks, type Settings } from './settings';
 import './sign-on.css';
 
 export function SignOnPage() {
@@ -28,7 +31,7 @@ export function SignOnPage() {
       description="Local accounts always keep their passwords, so a provider that is down cannot lock them out."
     >
       <Loaded query={query} rows={6}>
-        {(saved) => <SettingsForm saved={saved} />}
+        {(saved) => (<><SettingsForm saved={saved} />{saved.ldap && <DirectoryCheck />}<ScimTokens hasProvider={!!saved.oidc} /></>)}
       </Loaded>
     </Page>
   );
@@ -38,10 +41,11 @@ function SettingsForm({ saved }: { saved: Settings }) {
   const [draft, setDraft] = useState<Settings>();
   const [isConfirming, setIsConfirming] = useState(false);
   const settings = draft ?? saved;
-  const effects = effectsOf(saved, settings);
+  const body = withoutBlanks(settings);
+  const effects = effectsOf(saved, body);
 
   async function store() {
-    const stored = await unwrap(admin.PUT('/v1/sign-on', { body: settings }));
+    const stored = await unwrap(admin.PUT('/v1/sign-on', { body }));
     queryClient.setQueryData(adminQuery('/v1/sign-on', {}).queryKey, stored);
     setDraft(undefined);
     toast('The sign-on settings are saved.');
@@ -49,7 +53,7 @@ function SettingsForm({ saved }: { saved: Settings }) {
   }
   const save = useMutation({ mutationFn: store });
   const test = useMutation({
-    mutationFn: () => unwrap(admin.POST('/v1/sign-on/test', { body: settings })),
+    mutationFn: () => unwrap(admin.POST('/v1/sign-on/test', { body })),
   });
   function edit(next: Settings | undefined) {
     setDraft(next);
@@ -83,6 +87,11 @@ function SettingsForm({ saved }: { saved: Settings }) {
               success="Connecting, binding and searching work."
             />
           )}
+          {test.data?.warnings.map((warning) => (
+            <div key={warning} role="status">
+              <Notice tone="warning"><strong>If you save:</strong> <ServerMessage>{warning}</ServerMessage></Notice>
+            </div>
+          ))}
           <ErrorNotice error={save.error ?? test.error} />
           <div className="row wrap">
             <ChangeButton type="submit" variant="primary" isDisabled={!draft} isPending={save.isPending}>

@@ -1,5 +1,6 @@
 // The sign-on settings as the admin API has them, and what a change to them does.
 import type { AdminSchemas } from '../../../api';
+import { formatCount } from '../../../lib/format';
 
 export type Oidc = AdminSchemas['Oidc'];
 export type Ldap = AdminSchemas['Ldap'];
@@ -31,9 +32,35 @@ export const NEW_LDAP: Ldap = {
 /** Binds a text field to one of a provider's settings. */
 export function fieldsOf<T extends Oidc | Ldap>(settings: T, onChange: (settings: T) => void) {
   return (key: keyof T) => ({
-    value: String(settings[key]),
+    value: String(settings[key] ?? ''),
     onChange: (value: string) => onChange({ ...settings, [key]: value }),
   });
+}
+
+export const CREDENTIAL_DAYS = 30;
+export const CHECK_MINUTES = 15;
+
+/** While the domains are typed, their list has an empty entry after each separator. */
+export function withoutBlanks(settings: Settings): Settings {
+  const { oidc } = settings;
+  if (!oidc?.allowed_domains) return settings;
+  return { ...settings, oidc: { ...oidc, allowed_domains: oidc.allowed_domains.filter(Boolean) } };
+}
+
+const domains = (oidc: Oidc) => (oidc.allowed_domains ?? []).join(' ');
+const lapseDays = (oidc: Oidc) => (oidc.credential_days ?? CREDENTIAL_DAYS) || Infinity;
+
+function oidcEffects(saved: Oidc, next: Oidc) {
+  return [
+    saved.client_id !== next.client_id &&
+      'Some providers identify people differently for each client ID. Those people then get new, empty accounts.',
+    (saved.subject_claim ?? '') !== (next.subject_claim ?? '') &&
+      'Accounts are bound to the subject claim. People who are not recognized by the new one get new, empty accounts.',
+    domains(saved) !== domains(next) && !['', '*'].includes(domains(next)) &&
+      'People outside the allowed domains can no longer sign in.',
+    lapseDays(next) < lapseDays(saved) &&
+      `The devices, keys, app passwords, shares and links of people who have not signed in for ${formatCount(lapseDays(next), 'day')} stop working.`,
+  ];
 }
 
 const roleMappings = ({ mappings }: Settings) =>
@@ -56,6 +83,7 @@ export function effectsOf(saved: Settings, next: Settings): string[] {
       next.oidc &&
       saved.oidc.issuer !== next.oidc.issuer &&
       'Accounts are bound to the old issuer. People who sign in through the new one get new, empty accounts.',
+    ...(saved.oidc && saved.oidc.issuer === next.oidc?.issuer ? oidcEffects(saved.oidc, next.oidc) : []),
     saved.ldap && !next.ldap && 'Users of the directory can no longer sign in. Their files stay.',
     saved.ldap &&
       next.ldap &&

@@ -1,0 +1,36 @@
+import { useState } from 'react';
+import { api, unwrap } from '../../api';
+import { routes } from '../../lib/router';
+import { Button, FormDialog, Notice } from '../../ui';
+import { Section } from './parts';
+
+async function signOut() {
+  // Offline copies go first: they must not outlive a sign-out that fails halfway.
+  await (await import('../offline')).clearOfflineData();
+  await unwrap(api.POST('/api/v1/account/sign-out-everywhere'));
+  location.assign(routes.home);
+}
+
+export function SignOutEverywhere() {
+  const [confirming, setConfirming] = useState(false);
+  return (
+    <Section
+      title="Lost a device or a key?"
+      description="End all your sessions, devices, app passwords and S3 keys at once."
+      action={
+        <Button variant="danger" onPress={() => setConfirming(true)}>
+          Sign out everywhere
+        </Button>
+      }
+    >
+      {confirming && (
+        <FormDialog title="Sign out everywhere?" submitLabel="Sign out everywhere" danger onSubmit={signOut} onClose={() => setConfirming(false)}>
+          <p>All browsers and devices are signed out, including this one. Your password, files, shares and links stay.</p>
+          <Notice tone="warning">
+            Your app passwords and S3 keys are deleted, also those of your IAM users. Backups and other programs that use them stop until you give them new ones.
+          </Notice>
+        </FormDialog>
+      )}
+    </Section>
+  );
+}

@@ -1,0 +1,18 @@
+// Times in the audit log and the file log.
+import type { Column } from '../shared';
+
+const moment = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
+
+export const TIME_COLUMN: Column<{ time: string; time_ms: number }> = {
+  title: 'Time',
+  cell: (entry) => (
+    <time className="audit-time" dateTime={entry.time}>
+      {moment.format(entry.time_ms)}
+    </time>
+  ),
+};
+
+export function toMs(localTime: string): number | undefined {
+  const ms = Date.parse(localTime);
+  return Number.isNaN(ms) ? undefined : Math.max(0, ms);
+}

@@ -1,0 +1,90 @@
+// Access keys, wherever the console lists them.
+import { Trash2 } from 'lucide-react';
+import type { AdminSchemas } from '../../../api';
+import { formatDateTime, formatWhen } from '../../../lib/format';
+import { displayName, Name, Page } from '../../../ui';
+import { admin, ChangeButton, ConfirmChange, DialogButton, ListTable, Loaded, Status, useAdminChange, useAdminQuery, type Column } from '../shared';
+import { Issuer, OwnerLink } from './parts';
+
+type Key = AdminSchemas['KeyShown'];
+
+function Actions({ accessKey: { access_key, disabled } }: { accessKey: Key }) {
+  const params = { path: { access_key } };
+  const name = displayName(access_key);
+  const verb = disabled ? 'Enable' : 'Disable';
+  const toggle = useAdminChange(
+    (disable: boolean) => admin.PATCH('/v1/keys/{access_key}', { params, body: { disabled: disable } }),
+    (_, disable) => `The key is ${disable ? 'disabled' : 'enabled'}.`,
+  );
+  const revoke = (onClose: () => void) => (
+    <ConfirmChange title={`Revoke the key ${name}?`} confirmLabel="Revoke" onConfirm={() => admin.DELETE('/v1/keys/{access_key}', { params })} onClose={onClose}>
+      Programs that use this key lose access. This cannot be undone. Temporary keys that were obtained with it work until they expire or their user is signed out everywhere.
+    </ConfirmChange>
+  );
+  return (
+    <div className="row">
+      <ChangeButton aria-label={`${verb} ${name}`} isPending={toggle.isPending} onPress={() => toggle.mutate(!disabled)}>
+        {verb}
+      </ChangeButton>
+      <DialogButton variant="ghost" className="button-icon" icon={Trash2} aria-label={`Revoke ${name}`} dialog={revoke} />
+    </div>
+  );
+}
+
+function KeyName({ accessKey: { access_key, iam_user, disabled, root, expires } }: { accessKey: Key }) {
+  return (
+    <>
+      <code>
+        <Name className="people-key">{access_key}</Name>
+      </code>
+      {iam_user && <Name className="muted small people-key">{`IAM user ${iam_user}`}</Name>}
+      {root && <p className="muted small">Root key{expires && `, until ${formatDateTime(Date.parse(expires))}`}</p>}
+      {disabled && <Status tone="warning">Disabled</Status>}
+    </>
+  );
+}
+
+const ACCOUNT: Column<Key> = { title: 'Account', cell: ({ user }) => <OwnerLink owner={user} />, desktopOnly: true };
+
+const COLUMNS: Column<Key>[] = [
+  { title: 'Access key', cell: (key) => <KeyName accessKey={key} /> },
+  ACCOUNT,
+  { title: 'Created by', cell: ({ issuer }) => <Issuer issuer={issuer} />, desktopOnly: true },
+  { title: 'Created', cell: ({ created_ms }) => created_ms > 0 && formatWhen(created_ms), desktopOnly: true },
+  { title: 'Actions', kind: 'actions', cell: (key) => !key.root && <Actions accessKey={key} /> },
+];
+
+const SEARCH = {
+  label: 'Search by key, user or creator',
+  text: (key: Key) => [key.access_key, key.user, key.iam_user, key.issuer].join(' '),
+};
+
+interface KeyTableProps {
+  label: string;
+  keys: Key[];
+  empty: string;
+  /** For keys of several accounts. */
+  showAccount?: boolean;
+  searchable?: boolean;
+}
+
+export function KeyTable({ keys, showAccount, searchable, ...table }: KeyTableProps) {
+  return (
+    <ListTable
+      {...table}
+      columns={COLUMNS.filter((column) => showAccount || column !== ACCOUNT)}
+      rows={keys}
+      rowKey={(key) => key.access_key}
+      search={searchable ? SEARCH : undefined}
+    />
+  );
+}
+
+export function KeysPage() {
+  const query = useAdminQuery('/v1/keys', {});
+  return (
+    <Page title="S3 keys" description="The keys of all users and IAM users. Create one on a user’s page.">
+      <Loaded query={query}>{(keys) => <KeyTable label="S3 keys" keys={keys} empty="There are no keys." showAccount searchable />}</Loaded>
+    </Page>
+  );
+}

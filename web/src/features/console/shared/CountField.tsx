@@ -1,0 +1,28 @@
+import { TextField } from '../../../ui';
+
+interface CountFieldProps {
+  label: string;
+  hint?: string;
+  placeholder?: string;
+  min?: number;
+  /** Null or undefined for an empty field. */
+  value: number | null | undefined;
+  onChange: (value: number | undefined) => void;
+}
+
+/** Takes a whole number, or nothing. */
+export function CountField({ value, onChange, min = 0, ...props }: CountFieldProps) {
+  return (
+    <TextField
+      {...props}
+      inputMode="numeric"
+      autoComplete="off"
+      value={value?.toString() ?? ''}
+      validate={(text) => (text !== '' && Number(text) < min ? `Enter at least ${min}.` : null)}
+      onChange={(text) => {
+        // Longer numbers would be rounded.
+        if (/^\d{0,15}$/.test(text)) onChange(text === '' ? undefined : Number(text));
+      }}
+    />
+  );
+}

@@ -1,0 +1,87 @@
+import { Plus } from 'lucide-react';
+import { useState } from 'react';
+import { unwrap, type AdminSchemas } from '../../../api';
+import { formatWhen } from '../../../lib/format';
+import { CopyField, displayName, Name, TextField } from '../../../ui';
+import { SecretDialog } from '../../account/parts';
+import { Issuer } from '../people/parts';
+import { admin, ChangeDialog, ConfirmChange, DialogButton, Loaded, Section, Status, Table, useAdminQuery, type Column } from '../shared';
+
+type Token = AdminSchemas['ScimToken'];
+type Created = AdminSchemas['CreatedScimToken'];
+
+function RevokeButton({ name }: { name: string }) {
+  const dialog = (onClose: () => void) => (
+    <ConfirmChange title={`Revoke “${displayName(name)}”?`} confirmLabel="Revoke" onConfirm={() => admin.DELETE('/v1/scim-tokens/{name}', { params: { path: { name } } })} onClose={onClose}>
+      The provider can no longer create, change or remove users with it. This cannot be undone.
+    </ConfirmChange>
+  );
+  return (
+    <DialogButton aria-label={`Revoke ${displayName(name)}`} dialog={dialog}>
+      Revoke
+    </DialogButton>
+  );
+}
+
+const COLUMNS: Column<Token>[] = [
+  {
+    title: 'Name',
+    cell: ({ name, valid }) => (
+      <>
+        <Name>{name}</Name>
+        {!valid && (
+          <>
+            <Status tone="warning">Not working</Status>
+            <p className="muted small">Its creator is no longer an enabled administrator.</p>
+          </>
+        )}
+      </>
+    ),
+  },
+  { title: 'Created by', cell: ({ issuer }) => <Issuer issuer={issuer} />, desktopOnly: true },
+  { title: 'Created', cell: ({ created_ms }) => formatWhen(created_ms), desktopOnly: true },
+  { title: 'Actions', kind: 'actions', cell: ({ name }) => <RevokeButton name={name} /> },
+];
+
+function NewTokenDialog({ onCreated, onClose }: { onCreated: (token: Created) => void; onClose: () => void }) {
+  const [name, setName] = useState('');
+  async function create() {
+    const token = await unwrap(admin.POST('/v1/scim-tokens', { body: { name: name.trim() } }));
+    onClose();
+    onCreated(token);
+  }
+  return (
+    <ChangeDialog title="New SCIM token" submitLabel="Create" onSubmit={create} onClose={onClose}>
+      <p>The token works only while you are an enabled administrator.</p>
+      <TextField label="Name" placeholder="entra" autoComplete="off" value={name} onChange={setName} isRequired autoFocus />
+    </ChangeDialog>
+  );
+}
+
+export function ScimTokens({ hasProvider }: { hasProvider: boolean }) {
+  const query = useAdminQuery('/v1/scim-tokens', {});
+  const [created, setCreated] = useState<Created>();
+  if (!hasProvider && !query.data?.length) return null;
+  return (
+    <Section
+      title="SCIM tokens"
+      description="With a token, the OpenID Connect provider creates users and groups here, and removes people who leave."
+      actions={
+        <DialogButton icon={Plus} isDisabled={!hasProvider} dialog={(onClose) => <NewTokenDialog onCreated={setCreated} onClose={onClose} />}>
+          New SCIM token
+        </DialogButton>
+      }
+    >
+      <Loaded query={query} rows={1}>
+        {(rows) => <Table label="SCIM tokens" columns={COLUMNS} rows={rows} rowKey={({ name }) => name} empty="There are no SCIM tokens." />}
+      </Loaded>
+      {created && (
+        <SecretDialog title="Your SCIM token" onClose={() => setCreated(undefined)}>
+          <p>Enter both in the provisioning settings of your provider.</p>
+          <CopyField label="SCIM URL" value={created.url} />
+          <CopyField label="Token" value={created.token} hint="Copy it now. It cannot be shown again." />
+        </SecretDialog>
+      )}
+    </Section>
+  );
+}
