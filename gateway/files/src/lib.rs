@@ -23,6 +23,7 @@ mod heads;
 mod history;
 mod issuer;
 mod link;
+mod link_hashes;
 mod link_policy;
 mod link_upload;
 mod link_visit;
@@ -126,6 +127,7 @@ struct Inner {
     heads: Arc<Heads>,
     log: file_log::FileLog,
     password_hashes: Arc<Semaphore>,
+    link_hashes: link_hashes::LinkHashes,
     name_restores: Seats<String>,
     /// Login attempts in progress, by client address.
     logins: Seats<std::net::IpAddr>,
@@ -142,6 +144,7 @@ impl Files {
             log: file_log::FileLog::default(),
             public_url,
             password_hashes: Arc::new(Semaphore::new(PASSWORD_HASHES_AT_ONCE)),
+            link_hashes: link_hashes::LinkHashes::new(),
             name_restores: Seats::new(NAME_RESTORES_PER_USER),
             logins: Seats::new(login::ATTEMPTS_PER_ADDRESS),
             directory_logins: Arc::new(Semaphore::new(external_login::DIRECTORY_LOGINS_AT_ONCE)),

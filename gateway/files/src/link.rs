@@ -118,7 +118,7 @@ impl Space {
         }
         let (created_ms, until_ms) = self.apply_link_policy(password.as_deref(), until_ms)?;
         let password = match password {
-            Some(password) => Some(self.files.hash_link_password(&self.caller.user, password).await?),
+            Some(password) => Some(self.files.0.link_hashes.hash(&self.caller.user, password).await?),
             None => None,
         };
         let secret: [u8; 16] = rand::random();

@@ -1,9 +1,9 @@
 //! Signing in with a password, and authenticating browser sessions and app passwords.
 
 use crate::{Caller, Files, fail};
-use holdfast_core::seats::{Seats, address_of};
+use holdfast_core::seats::address_of;
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result};
-use holdfast_gateway_common::{Peer, clock::unix_ms, turns::Turns};
+use holdfast_gateway_common::{Peer, clock::unix_ms};
 pub use holdfast_gateway_identity::logins::SESSION_SECONDS;
 use holdfast_gateway_identity::{
     User, devices,
@@ -14,34 +14,10 @@ use holdfast_gateway_identity::{
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::records::AuditClass;
 use holdfast_meta_raft_server::audit_log::Action;
-use std::{sync::Arc, time::Duration};
-use tokio::sync::Semaphore;
+use std::time::Duration;
 
 /// Password checks that one client address can have in progress on a gateway.
 pub(crate) const ATTEMPTS_PER_ADDRESS: usize = 8;
-
-/// Passwords of new links that wait to be hashed, of one user and of all. Each takes tens of milliseconds.
-const LINK_HASHES_QUEUED_PER_USER: usize = 16;
-const LINK_HASHES_QUEUED: usize = 256;
-
-/// Hashes the passwords of new links one at a time, apart from sign-ins. Users take turns.
-struct LinkHashes {
-    queued_by_user: Seats<String>,
-    queued: Semaphore,
-    turns: Turns<String>,
-    hashing: Arc<Semaphore>,
-}
-
-impl Default for LinkHashes {
-    fn default() -> Self {
-        Self {
-            queued_by_user: Seats::new(LINK_HASHES_QUEUED_PER_USER),
-            queued: Semaphore::new(LINK_HASHES_QUEUED),
-            turns: Turns::new(1),
-            hashing: Arc::new(Semaphore::new(1)),
-        }
-    }
-}
 
 /// Why a password was not accepted.
 #[derive(Debug)]
@@ -292,24 +268,6 @@ impl Files {
         let permit = self.password_hashes().clone().acquire_owned().await;
         let hash = move || {
             let _permit = permit;
-            devices::hash(&password)
-        };
-        Ok(tokio::task::spawn_blocking(hash).await.map_err(|_| EngineError::ShuttingDown)??)
-    }
-
-    /// Hashes the password of a link that `user` creates.
-    pub(crate) async fn hash_link_password(&self, user: &str, password: String) -> Result<String> {
-        let pool = self.gateway().meta().shared::<LinkHashes>();
-        let Some(_queued) = pool.queued_by_user.take(user.to_owned()).zip(pool.queued.try_acquire().ok())
-        else {
-            return fail(
-                ErrorKind::Busy,
-                "too many links with passwords are being created: try again in a moment",
-            );
-        };
-        let permits = (pool.turns.take(user.to_owned()).await, pool.hashing.clone().acquire_owned().await);
-        let hash = move || {
-            let _permits = permits;
             devices::hash(&password)
         };
         Ok(tokio::task::spawn_blocking(hash).await.map_err(|_| EngineError::ShuttingDown)??)

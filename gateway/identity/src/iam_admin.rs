@@ -8,7 +8,7 @@ use crate::{
     shown,
 };
 use holdfast_gateway_common::clock::unix_ms;
-use holdfast_meta_raft_machine::cluster_version::{CREDENTIAL_REVOCATION, IAM_RECORDS};
+use holdfast_meta_raft_machine::cluster_version::CREDENTIAL_REVOCATION;
 use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -174,7 +174,7 @@ pub async fn set_disabled(
     name: &str,
     disabled: bool,
 ) -> Result<(), IdentityError> {
-    require_version(meta, IAM_RECORDS).await?;
+    require_version(meta, CREDENTIAL_REVOCATION).await?;
     change(meta, |records| {
         let key = record_key(account, Kind::User, name);
         let user: Entity = read(records, &key, "user")?;

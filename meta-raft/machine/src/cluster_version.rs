@@ -193,9 +193,6 @@ pub const BUCKET_INDEXES: u32 = 22;
 /// Shares record their issuer, and gateways enforce the settings for public links.
 pub const SHARE_ISSUERS: u32 = 23;
 
-/// IAM users, groups, roles and policies are records of their own, not parts of their account's record.
-pub const IAM_RECORDS: u32 = 23;
-
 /// Buckets have quotas, and each owner's buckets, unfinished uploads, objects and custom properties are capped.
 pub const BUCKET_QUOTAS: u32 = 23;
 

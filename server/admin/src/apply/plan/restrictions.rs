@@ -92,6 +92,9 @@ impl Planner<'_> {
             let (title, is_removal) = (format!("limit {key}"), *rates == RateLimit::default());
             let exists = match kind {
                 _ if is_removal => true,
+                LimitKind::User if name.contains(':') => {
+                    self.identities.iam_users_named(name).iter().any(|user| user.id == *name)
+                }
                 LimitKind::User => {
                     self.require_user(name, &title);
                     true
