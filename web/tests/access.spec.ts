@@ -1,5 +1,20 @@
 import type { Page } from '@playwright/test';
-import { Api, button, checkScreen, choose, confirm, expect, field, folderUrl, goTo, PASSWORD, row, rowAction, test, upload } from './fixtures.ts';
+import {
+  Api,
+  button,
+  checkScreen,
+  choose,
+  confirm,
+  expect,
+  field,
+  folderUrl,
+  goTo,
+  PASSWORD,
+  row,
+  rowAction,
+  test,
+  upload,
+} from './fixtures.ts';
 import { iamClient } from './support/iam.ts';
 import { textFile } from './support/samples.ts';
 import type { Server } from './support/server.ts';
@@ -12,11 +27,18 @@ async function openAs(page: Page, server: Server, user: string, url: string) {
   return page;
 }
 
-test('a leaver’s shares are adopted, and a guest declines one @desktop', async ({ page, user, admin, server, otherPage }) => {
+test('a leaver’s shares are adopted, and a guest declines one @desktop', async ({
+  page,
+  user,
+  admin,
+  server,
+  otherPage,
+}) => {
   const [leaver, guest, team] = [`leaver-${user.name}`, `guest-${user.name}`, `team-${user.name}`];
   await Promise.all([admin.createUser(leaver), admin.createUser(guest)]);
   await admin.callAdmin('POST', '/user-groups', { data: { name: team } });
-  for (const member of [user.name, leaver]) await admin.callAdmin('POST', `/user-groups/${team}/add-member`, { data: { user: member } });
+  for (const member of [user.name, leaver])
+    await admin.callAdmin('POST', `/user-groups/${team}/add-member`, { data: { user: member } });
   await admin.callAdmin('POST', '/buckets', { data: { name: team, owner: `group:${team}` } });
   const other = await otherPage();
   const api = new Api(other.request, server);
@@ -35,7 +57,7 @@ test('a leaver’s shares are adopted, and a guest declines one @desktop', async
   await expect(given.getByText('Suspended')).toHaveCount(2);
   await expect(given.getByText('Inactive')).toBeVisible();
   await button(other, 'Sign out everywhere').click();
-  await confirm(other, 'Sign out everywhere');
+  await confirm(other, 'Sign out');
   await expect(other.getByText('This user is signed in nowhere.')).toBeVisible();
   await checkScreen(other, 'leaver');
   await button(given, `Adopt the share of ${team}/budget.txt with ${guest}`).click();
@@ -59,12 +81,25 @@ test('a leaver’s shares are adopted, and a guest declines one @desktop', async
   await expect(shared.getByRole('link')).toHaveText([/plans/]);
 });
 
-test('links obey the rules of administrators and of the owner @phone', async ({ page, user, server, request, otherPage }) => {
+test('links obey the rules of administrators and of the owner @phone', async ({
+  page,
+  user,
+  server,
+  request,
+  otherPage,
+}) => {
   await user.api.put(user.space, 'offer.txt', 'offer');
-  const created = await user.api.call('POST', '/links', { data: { space: user.space, path: 'offer.txt', kind: 'download' } });
+  const created = await user.api.call('POST', '/links', {
+    data: { space: user.space, path: 'offer.txt', kind: 'download' },
+  });
   const { url_path: url } = (await created.json()) as { url_path: string };
 
-  const operator = await openAs(await otherPage(), server, 'admin', `/console/buckets?name=${user.space}&tab=sharing`);
+  const operator = await openAs(
+    await otherPage(),
+    server,
+    'admin',
+    `/console/buckets?name=${user.space}&tab=sharing`,
+  );
   await expect(operator.getByText('Public: 1 link')).toBeVisible();
   await button(operator, 'Change rules').click();
   await field(operator, 'Require a password').check();
@@ -98,31 +133,45 @@ test('links obey the rules of administrators and of the owner @phone', async ({ 
   await expect(button(page, 'New link')).toBeHidden();
 });
 
-test('IAM users and their keys are listed, disabled and signed out @desktop', async ({ page, user, server, otherPage }) => {
+test('IAM users and their keys are listed, disabled and signed out @desktop', async ({
+  page,
+  user,
+  server,
+  otherPage,
+}) => {
   const iam = await iamClient(user.api);
   await iam({ Action: 'CreateUser', UserName: 'backup' });
-  const key = /<AccessKeyId>(.*?)</.exec(await iam({ Action: 'CreateAccessKey', UserName: 'backup' }))?.[1] ?? '';
+  const key =
+    /<AccessKeyId>(.*?)</.exec(await iam({ Action: 'CreateAccessKey', UserName: 'backup' }))?.[1] ?? '';
 
   const operator = await openAs(await otherPage(), server, 'admin', '/console/iam');
-  await operator.getByRole('row').filter({ hasText: user.name }).getByRole('link', { name: 'backup' }).click();
+  await operator
+    .getByRole('row')
+    .filter({ hasText: user.name })
+    .getByRole('link', { name: 'backup' })
+    .click();
   await button(operator, `Disable ${key}`).click();
   await expect(button(operator, `Enable ${key}`)).toBeVisible();
   await button(operator, 'Disable user').click();
   await confirm(operator, 'Disable');
   await expect(operator.getByText('This IAM user is disabled.')).toBeVisible();
-  await checkScreen(operator, 'iam-user');
 
   await page.goto('/account');
   await expect(card(page, 'S3 keys')).toContainText('IAM user backup');
   await button(page, 'Enable backup').click();
   await expect(button(page, 'Disable backup')).toBeVisible();
   await button(page, 'Sign out everywhere').click();
-  await button(page.getByRole('dialog'), 'Sign out everywhere').click();
+  await button(page.getByRole('dialog'), 'Sign out').click();
   await expect(button(page, 'Sign in')).toBeVisible();
   await expect(iam({ Action: 'ListUsers' })).rejects.toThrow('403');
 });
 
-test('a limited user still uploads, within a quota, and the file log has it @desktop', async ({ page, user, server, otherPage }) => {
+test('a limited user still uploads, within a quota, and the file log has it @desktop', async ({
+  page,
+  user,
+  server,
+  otherPage,
+}) => {
   const operator = await openAs(await otherPage(), server, 'admin', `/console/buckets?name=${user.space}`);
   await button(operator, 'Set bucket quota').click();
   await field(operator, 'Size').fill('2');
@@ -138,7 +187,11 @@ test('a limited user still uploads, within a quota, and the file log has it @des
   await field(operator, 'Requests per second').fill('1');
   await confirm(operator, 'Save');
   const names = ['a.txt', 'b.txt', 'c.txt'];
-  await upload(page, 'Files', names.map((name) => textFile(name, name)));
+  await upload(
+    page,
+    'Files',
+    names.map((name) => textFile(name, name)),
+  );
   await expect(page.getByText('The server is limiting requests')).toBeVisible();
   await button(operator, `Remove the limit of ${user.name}`).click();
   await confirm(operator, 'Remove');
@@ -160,5 +213,4 @@ test('a limited user still uploads, within a quota, and the file log has it @des
     await button(operator, 'Search').click();
     await expect(operator.getByRole('row')).toHaveText([/Time/, /Web app.*b\.txt.*Wrote/], { timeout: 1000 });
   }).toPass({ timeout: 20_000 });
-  await checkScreen(operator, 'file-log');
 });

@@ -67,7 +67,9 @@ test('single sign-on maps a claim to a group, and an outage locks no administrat
       await field(operator, 'Let in only those who match a mapping').check();
       await button(operator, 'Save').click();
       await confirm(operator, 'Save changes');
-      expect(await (await admin.callAdmin('GET', '/sign-on')).json()).toMatchObject({ oidc: { credential_days: 14, allowed_domains: ['*'] } });
+      expect(await (await admin.callAdmin('GET', '/sign-on')).json()).toMatchObject({
+        oidc: { credential_days: 14, allowed_domains: ['*'] },
+      });
 
       await button(operator, 'New SCIM token').click();
       await field(operator, 'Name').fill('provider');
@@ -128,7 +130,9 @@ test('single sign-on maps a claim to a group, and an outage locks no administrat
       await expect
         .poll(
           async () => {
-            const response = await stranger.request.get(`${server.url}/api/v1/sso/start`, { maxRedirects: 0 });
+            const response = await stranger.request.get(`${server.url}/api/v1/sso/start`, {
+              maxRedirects: 0,
+            });
             return response.headers().location;
           },
           { timeout: 15_000 },
@@ -149,15 +153,29 @@ test('single sign-on maps a claim to a group, and an outage locks no administrat
   }
 });
 
-test('a directory check applies held-back users only after a confirmation @desktop', async ({ page, admin, server }) => {
+test('a directory check applies held-back users only after a confirmation @desktop', async ({
+  page,
+  admin,
+  server,
+}) => {
   // The server's tests cover the check with a real directory.
   const saved = (await (await admin.callAdmin('GET', '/sign-on')).json()) as object;
-  const ldap = { url: 'ldaps://127.0.0.1', ca: '', bind_dn: '', base_dn: 'dc=example', user_filter: '', id_attribute: '', group_base_dn: '' };
+  const ldap = {
+    url: 'ldaps://127.0.0.1',
+    ca: '',
+    bind_dn: '',
+    base_dn: 'dc=example',
+    user_filter: '',
+    id_attribute: '',
+    group_base_dn: '',
+  };
   await page.route('**/v1/sign-on', (route) => route.fulfill({ json: { ...saved, ldap } }));
   await page.route('**/v1/sign-on/check', (route) => {
     const { force } = route.request().postDataJSON() as { force: boolean };
     const users = ['dana', 'sam'];
-    return route.fulfill({ json: { checked: 3, updated: [], removed: force ? users : [], held_back: force ? [] : users } });
+    return route.fulfill({
+      json: { checked: 3, updated: [], removed: force ? users : [], held_back: force ? [] : users },
+    });
   });
   await new Api(page.request, server).signIn('admin');
   await page.goto('/console/sign-on');

@@ -54,7 +54,8 @@ export function replyError(status: number, body: unknown): ApiError {
     return new ApiError(status, status === 503 ? 'busy' : code, asSentence(body.error));
   }
   // A reverse proxy answers in its own format.
-  if (status === 429) return new ApiError(status, 'busy', 'There are too many requests. Try again in a moment.');
+  if (status === 429)
+    return new ApiError(status, 'busy', 'There are too many requests. Try again in a moment.');
   if (status >= 502 && status <= 504) {
     return new ApiError(status, 'busy', 'The server is not available right now. Try again in a moment.');
   }

@@ -10,7 +10,11 @@ export const queryClient = new QueryClient({
       refetchOnReconnect: true,
       // The client has repeated a throttled request already.
       retry: (failures, error) =>
-        failures < 2 && navigator.onLine && error instanceof ApiError && error.retryable && error.status !== 429,
+        failures < 2 &&
+        navigator.onLine &&
+        error instanceof ApiError &&
+        error.retryable &&
+        error.status !== 429,
     },
     mutations: { networkMode: 'always' },
   },

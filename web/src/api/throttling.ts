@@ -4,7 +4,11 @@
 const RETRY_FOR_MS = 20_000;
 
 /** How long to wait before repeating a request, or undefined if it was not throttled. */
-export function throttleDelayMs(status: number, retryAfter: string | null, body: unknown): number | undefined {
+export function throttleDelayMs(
+  status: number,
+  retryAfter: string | null,
+  body: unknown,
+): number | undefined {
   if (status !== 429) return undefined;
   // Wrong passwords are answered with 429 too. Those must not be repeated.
   if (typeof body === 'object' && body !== null && 'code' in body && body.code !== 'busy') return undefined;
@@ -32,7 +36,10 @@ export async function fetchWithRetry(request: Request): Promise<Response> {
   for (;;) {
     const response = await fetch(request.clone());
     if (response.status !== 429) return response;
-    const body: unknown = await response.clone().json().catch(() => undefined);
+    const body: unknown = await response
+      .clone()
+      .json()
+      .catch(() => undefined);
     const delay = throttleDelayMs(response.status, response.headers.get('Retry-After'), body);
     if (delay === undefined || Date.now() + delay > deadline) return response;
     await sleep(delay, request.signal);

@@ -37,8 +37,6 @@ const SECTIONS = {
     ['S3 keys', routes.keys, KeyRound],
     ['Sign-on', routes.signOn, LogIn],
     ['Limits', routes.limits, SlidersHorizontal],
-  ],
-  Logs: [
     ['Audit log', routes.audit, ScrollText],
     ['File log', routes.fileLog, FileSearch],
   ],

@@ -10,7 +10,15 @@ import { ShareTargetPage } from '../features/uploads';
 import { usePageTitle } from '../lib/hooks';
 import { CONSOLE_PATHS, routes, useLocation } from '../lib/router';
 import { Button, EmptyState, ErrorState, LinkButton, Skeleton } from '../ui';
-import { AccountPage, ActivityPage, OfflinePage, SearchPage, SharedByMePage, StoragePage, TrashPage } from './lazy';
+import {
+  AccountPage,
+  ActivityPage,
+  OfflinePage,
+  SearchPage,
+  SharedByMePage,
+  StoragePage,
+  TrashPage,
+} from './lazy';
 
 export function LoadingPage() {
   return (

@@ -57,7 +57,8 @@ export function AccountPage() {
       )}
       {account.credentials_lapse_ms != null && (
         <Notice>
-          Your devices, app passwords, S3 keys, shares and links stop working on {formatDate(account.credentials_lapse_ms)}, unless you sign in here again before then.
+          Your devices, app passwords, S3 keys, shares and links stop working on{' '}
+          {formatDate(account.credentials_lapse_ms)}, unless you sign in here again before then.
         </Notice>
       )}
       <Devices user={user.name} account={account} />

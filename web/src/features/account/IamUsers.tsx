@@ -13,7 +13,9 @@ const useIam = (kind: 'users' | 'roles') =>
   });
 
 async function setDisabled(name: string, disabled: boolean) {
-  await unwrap(api.PUT('/api/v1/account/iam-users/{name}', { params: { path: { name } }, body: { disabled } }));
+  await unwrap(
+    api.PUT('/api/v1/account/iam-users/{name}', { params: { path: { name } }, body: { disabled } }),
+  );
   await queryClient.invalidateQueries({ queryKey: ['iam'] });
 }
 
@@ -21,7 +23,8 @@ async function setDisabled(name: string, disabled: boolean) {
 export function IamUsers() {
   const users = useIam('users');
   const roles = useIam('roles');
-  const description = 'They were created with the IAM API, and can use your spaces as far as their policies allow.';
+  const description =
+    'They were created with the IAM API, and can use your spaces as far as their policies allow.';
   return (
     <>
       {(users.isError || !!users.data?.length) && (
@@ -32,7 +35,10 @@ export function IamUsers() {
         </Section>
       )}
       {!!roles.data?.length && (
-        <Section title="IAM roles" description="Whoever a role trusts can get temporary keys for your account. Change roles with the IAM API.">
+        <Section
+          title="IAM roles"
+          description="Whoever a role trusts can get temporary keys for your account. Change roles with the IAM API."
+        >
           <Rows query={roles} empty="You have no IAM roles.">
             {({ id, name }) => (
               <li key={id} className="list-row">
@@ -58,11 +64,21 @@ function UserRow({ user: { name, disabled, access_keys } }: { user: Schemas['Iam
         <p className="muted small">{formatCount(access_keys.length, 'key')}</p>
       </div>
       {disabled && <Badge tone="warning">Disabled</Badge>}
-      <Button aria-label={`${verb} ${displayName(name)}`} isPending={enable.isPending} onPress={() => (disabled ? enable.mutate() : setConfirming(true))}>
+      <Button
+        aria-label={`${verb} ${displayName(name)}`}
+        isPending={enable.isPending}
+        onPress={() => (disabled ? enable.mutate() : setConfirming(true))}
+      >
         {verb}
       </Button>
       {confirming && (
-        <ConfirmDialog title={`Disable “${displayName(name)}”?`} confirmLabel="Disable" danger onConfirm={() => setDisabled(name, true)} onClose={() => setConfirming(false)}>
+        <ConfirmDialog
+          title={`Disable “${displayName(name)}”?`}
+          confirmLabel="Disable"
+          danger
+          onConfirm={() => setDisabled(name, true)}
+          onClose={() => setConfirming(false)}
+        >
           Its keys stop working until you enable it again. Its temporary keys end for good.
         </ConfirmDialog>
       )}

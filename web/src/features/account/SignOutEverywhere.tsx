@@ -24,10 +24,20 @@ export function SignOutEverywhere() {
       }
     >
       {confirming && (
-        <FormDialog title="Sign out everywhere?" submitLabel="Sign out everywhere" danger onSubmit={signOut} onClose={() => setConfirming(false)}>
-          <p>All browsers and devices are signed out, including this one. Your password, files, shares and links stay.</p>
+        <FormDialog
+          title="Sign out everywhere?"
+          submitLabel="Sign out"
+          danger
+          onSubmit={signOut}
+          onClose={() => setConfirming(false)}
+        >
+          <p>
+            All browsers and devices are signed out, including this one. Your password, files, shares and
+            links stay.
+          </p>
           <Notice tone="warning">
-            Your app passwords and S3 keys are deleted, also those of your IAM users. Backups and other programs that use them stop until you give them new ones.
+            Your app passwords and S3 keys are deleted, also those of your IAM users. Backups and other
+            programs that use them stop until you give them new ones.
           </Notice>
         </FormDialog>
       )}

@@ -28,6 +28,13 @@ export function Thumbnail({ url, fallback }: { url: string; fallback: ReactNode 
   const src = [url, fetched][failures];
   if (!src) return fallback;
   return (
-    <img src={src} alt="" loading="lazy" decoding="async" draggable={false} onError={() => setFailures(failures + 1)} />
+    <img
+      src={src}
+      alt=""
+      loading="lazy"
+      decoding="async"
+      draggable={false}
+      onError={() => setFailures(failures + 1)}
+    />
   );
 }

@@ -71,15 +71,19 @@ export function FolderToolbar({ place, onDialog }: { place: Place; onDialog: (di
           onPress={() => view.set(isTiles ? 'list' : 'grid')}
         />
         {(isFolder || space.shared) && (
-          <Menu trigger={<IconButton label={isFolder ? 'Folder actions' : 'Share actions'} icon={Ellipsis} />}>
+          <Menu
+            trigger={<IconButton label={isFolder ? 'Folder actions' : 'Share actions'} icon={Ellipsis} />}
+          >
             {isOwner && (
               <MenuItem icon={Share2} onAction={() => onDialog({ type: 'share', path, kind: 'folder' })}>
                 Share
               </MenuItem>
             )}
-            {isFolder && (<MenuItem icon={Download} onAction={() => startDownload(zipUrl(space, path))}>
-              Download as ZIP
-            </MenuItem>)}
+            {isFolder && (
+              <MenuItem icon={Download} onAction={() => startDownload(zipUrl(space, path))}>
+                Download as ZIP
+              </MenuItem>
+            )}
             {isFolder && canWrite(space) && (
               <MenuItem icon={RotateCcw} onAction={() => onDialog({ type: 'rewind', path })}>
                 Restore to earlier time

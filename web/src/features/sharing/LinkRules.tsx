@@ -32,7 +32,11 @@ export function fromDraft({ enabled, require_password, amount, unit }: RulesDraf
 
 /** "30 days", "36 hours". Unlike `formatDuration`, it does not round. */
 export function formatLifetime(seconds: number): string {
-  const units = [['day', UNITS.days], ['hour', UNITS.hours], ['minute', 60]] as const;
+  const units = [
+    ['day', UNITS.days],
+    ['hour', UNITS.hours],
+    ['minute', 60],
+  ] as const;
   const [noun, length] = units.find(([, length]) => seconds % length === 0) ?? ['second', 1];
   return formatCount(seconds / length, noun);
 }
@@ -43,11 +47,22 @@ export function isRestricted(rules: Rules): boolean {
 
 export function describeRules({ enabled, require_password, max_lifetime_seconds: seconds }: Rules): string {
   if (!enabled) return 'Public links are turned off.';
-  const terms = [require_password && 'need a password', seconds != null && `last at most ${formatLifetime(seconds)}`].filter(Boolean);
-  return terms.length > 0 ? `Links ${terms.join(' and ')}.` : 'Links are allowed, with no required password or expiry.';
+  const terms = [
+    require_password && 'need a password',
+    seconds != null && `last at most ${formatLifetime(seconds)}`,
+  ].filter(Boolean);
+  return terms.length > 0
+    ? `Links ${terms.join(' and ')}.`
+    : 'Links are allowed, with no required password or expiry.';
 }
 
-export function LinkRulesFields({ value, onChange }: { value: RulesDraft; onChange: (value: RulesDraft) => void }) {
+export function LinkRulesFields({
+  value,
+  onChange,
+}: {
+  value: RulesDraft;
+  onChange: (value: RulesDraft) => void;
+}) {
   return (
     <>
       <div>
@@ -69,10 +84,20 @@ export function LinkRulesFields({ value, onChange }: { value: RulesDraft; onChan
           inputMode="decimal"
           isDisabled={!value.enabled}
           value={value.amount}
-          validate={(text) => (text.trim() === '' || (/^\s*\d+(\.\d+)?\s*$/.test(text) && Number(text) >= 0.001) ? null : 'Enter a number above 0, such as 30.')}
+          validate={(text) =>
+            text.trim() === '' || (/^\s*\d+(\.\d+)?\s*$/.test(text) && Number(text) >= 0.001)
+              ? null
+              : 'Enter a number above 0, such as 30.'
+          }
           onChange={(amount) => onChange({ ...value, amount })}
         />
-        <Select label="Unit" isDisabled={!value.enabled} value={value.unit} options={UNIT_OPTIONS} onChange={(unit) => onChange({ ...value, unit })} />
+        <Select
+          label="Unit"
+          isDisabled={!value.enabled}
+          value={value.unit}
+          options={UNIT_OPTIONS}
+          onChange={(unit) => onChange({ ...value, unit })}
+        />
       </div>
       <Notice tone="warning">
         Existing links that break these rules end for good. Relaxing the rules does not bring them back.

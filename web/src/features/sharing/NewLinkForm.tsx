@@ -31,7 +31,9 @@ function expiriesWithin(seconds: number | undefined) {
 function checkLastDay(date: string, seconds = Infinity): string | null {
   const left = (expiryMs('date', date) ?? 0) - Date.now();
   if (left < 0) return 'Choose today or a later day.';
-  return left > seconds * 1000 ? `Choose an earlier day. Links last at most ${formatLifetime(seconds)}.` : null;
+  return left > seconds * 1000
+    ? `Choose an earlier day. Links last at most ${formatLifetime(seconds)}.`
+    : null;
 }
 
 function expiryMs(expiry: string, date: string): number | undefined {
@@ -99,7 +101,7 @@ export function NewLinkForm({ space, path, kind: entryKind, rules, onCreated }: 
             value={date}
             onChange={setDate}
             isRequired
-            validate={(value) => checkLastDay(value, lifetime)            }
+            validate={(value) => checkLastDay(value, lifetime)}
           />
         )}
         <TextField

@@ -165,10 +165,17 @@ function Links({ created, onCreated, ...target }: LinksProps) {
         </ul>
       )}
       {!policy.data ? (
-        policy.error ? <ErrorState error={policy.error} onRetry={policy.refetch} /> : <Skeleton rows={1} />
+        policy.error ? (
+          <ErrorState error={policy.error} onRetry={policy.refetch} />
+        ) : (
+          <Skeleton rows={1} />
+        )
       ) : !policy.data.effective.enabled ? (
         <Notice>
-          {policy.data.administrators.enabled ? 'Public links are turned off for this space. Its link rules are under “Shared by me”.' : 'An administrator has turned public links off.'} You can still share with people and groups.
+          {policy.data.administrators.enabled
+            ? 'Public links are turned off for this space. Its link rules are under “Shared by me”.'
+            : 'An administrator has turned public links off.'}{' '}
+          You can still share with people and groups.
         </Notice>
       ) : adding || links.length === 0 ? (
         <NewLinkForm

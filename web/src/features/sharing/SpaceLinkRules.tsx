@@ -13,7 +13,10 @@ export function SpaceLinkRules({ space }: { space: Space }) {
   return (
     <Section
       title="Link rules"
-      description={describeRules(policy.effective) + (isTeamSpace(space) ? ' Administrators set the rules of a team space.' : '')}
+      description={
+        describeRules(policy.effective) +
+        (isTeamSpace(space) ? ' Administrators set the rules of a team space.' : '')
+      }
       action={policy.may_change && <Button onPress={() => setChanging(true)}>Change rules</Button>}
     >
       {changing && <RulesDialog space={space} policy={policy} onClose={() => setChanging(false)} />}
@@ -21,14 +24,27 @@ export function SpaceLinkRules({ space }: { space: Space }) {
   );
 }
 
-function RulesDialog({ space, policy, onClose }: { space: Space; policy: Schemas['LinkPolicy']; onClose: () => void }) {
+function RulesDialog({
+  space,
+  policy,
+  onClose,
+}: {
+  space: Space;
+  policy: Schemas['LinkPolicy'];
+  onClose: () => void;
+}) {
   const [draft, setDraft] = useState(toDraft(policy.owner));
   async function save() {
     await changeLinkRules(space, fromDraft(draft));
     toast('The link rules are saved.');
   }
   return (
-    <FormDialog title={`Link rules of “${displayName(space.name)}”`} submitLabel="Save" onSubmit={save} onClose={onClose}>
+    <FormDialog
+      title={`Link rules of “${displayName(space.name)}”`}
+      submitLabel="Save"
+      onSubmit={save}
+      onClose={onClose}
+    >
       {isRestricted(policy.administrators) && (
         <Notice>Your administrator’s rules apply too. {describeRules(policy.administrators)}</Notice>
       )}

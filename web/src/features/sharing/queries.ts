@@ -21,7 +21,10 @@ export const linkPolicyQuery = (space: Space) =>
 
 export async function changeLinkRules(space: Space, rules: Omit<Schemas['LinkRulesChange'], 'space'>) {
   await unwrap(api.PUT('/api/v1/link-policy', { body: { space: space.id, ...rules } }));
-  await Promise.all([queryClient.invalidateQueries(linkPolicyQuery(space)), queryClient.invalidateQueries(linksQuery(space))]);
+  await Promise.all([
+    queryClient.invalidateQueries(linkPolicyQuery(space)),
+    queryClient.invalidateQueries(linksQuery(space)),
+  ]);
 }
 
 export const findGroups = (search: string) =>

@@ -51,16 +51,22 @@ export function ShareRow({ space, share, children }: RowProps & { share: Schemas
         )}
       </div>
       {suspended ? (
-        <Button aria-label={`Adopt the share with ${label}`} isPending={adopt.isPending} onPress={() => adopt.mutate()}>
+        <Button
+          aria-label={`Adopt the share with ${label}`}
+          isPending={adopt.isPending}
+          onPress={() => adopt.mutate()}
+        >
           Adopt
         </Button>
-      ) : (<Select
-        label={`Role of ${label}`}
-        hideLabel
-        value={change.isPending ? change.variables : role}
-        options={ROLES}
-        onChange={change.mutate}
-      />)}
+      ) : (
+        <Select
+          label={`Role of ${label}`}
+          hideLabel
+          value={change.isPending ? change.variables : role}
+          options={ROLES}
+          onChange={change.mutate}
+        />
+      )}
       <IconButton
         label={`Remove ${label}`}
         icon={X}
@@ -97,7 +103,9 @@ export function LinkRow({ space, link, children }: RowProps & { link: Schemas['L
         <p className="muted small">{terms.filter(Boolean).join(' · ')}</p>
         {ended === 'Inactive' && (
           <p className="muted small">
-            {link.creator === me ? 'The link rules have ended it.' : 'The link rules have ended it, or its creator can no longer share here.'}
+            {link.creator === me
+              ? 'The link rules have ended it.'
+              : 'The link rules have ended it, or its creator can no longer share here.'}
           </p>
         )}
       </div>
@@ -110,7 +118,9 @@ export function LinkRow({ space, link, children }: RowProps & { link: Schemas['L
           onClose={() => setConfirming(false)}
           onConfirm={() => removeLink(space, link.id)}
         >
-          {ended ? 'It does not work now, and will never work again.' : 'It stops working at once, for everyone who has it.'}
+          {ended
+            ? 'It does not work now, and will never work again.'
+            : 'It stops working at once, for everyone who has it.'}
         </ConfirmDialog>
       )}
     </li>

@@ -40,8 +40,15 @@ export function DeclineShareDialog({ space, onClose }: { space: Space; onClose: 
     toast(`Declined “${name}”`);
   }
   return (
-    <ConfirmDialog title={`Decline “${name}”?`} confirmLabel="Decline" danger onConfirm={decline} onClose={onClose}>
-      You lose access, and no file is deleted. Only the owner, {ownerLabel(space.owner)}, can share it with you again.
+    <ConfirmDialog
+      title={`Decline “${name}”?`}
+      confirmLabel="Decline"
+      danger
+      onConfirm={decline}
+      onClose={onClose}
+    >
+      You lose access, and no file is deleted. Only the owner, {ownerLabel(space.owner)}, can share it with
+      you again.
     </ConfirmDialog>
   );
 }

@@ -3,7 +3,18 @@ import { useState } from 'react';
 import { api, ownerLabel, queryClient, spaceChanged, unwrap, type Schemas, type Space } from '../../api';
 import { formatBytes, formatCount, formatNumber, formatWhen } from '../../lib/format';
 import { baseName } from '../../lib/paths';
-import { Button, ConfirmDialog, displayName, ErrorState, FileIcon, Name, Notice, Page, ProgressBar, Skeleton } from '../../ui';
+import {
+  Button,
+  ConfirmDialog,
+  displayName,
+  ErrorState,
+  FileIcon,
+  Name,
+  Notice,
+  Page,
+  ProgressBar,
+  Skeleton,
+} from '../../ui';
 import { Section } from '../account/parts';
 import { useMorePages } from '../history/paging';
 
@@ -14,14 +25,31 @@ export function StoragePage({ space }: { space: Space }) {
   return (
     <Page title="Storage" description={`What ${displayName(space.name)} holds, and how much it may hold.`}>
       <Usage space={space} />
-      <Section title="Unfinished uploads" description="Uploads by anyone that are running or were abandoned. What has arrived counts towards the quota.">
-        {space.role === 'owner' ? <Uploads space={space} /> : <Notice>Only the owner, {ownerLabel(space.owner)}, can see them.</Notice>}
+      <Section
+        title="Unfinished uploads"
+        description="Uploads by anyone that are running or were abandoned. What has arrived counts towards the quota."
+      >
+        {space.role === 'owner' ? (
+          <Uploads space={space} />
+        ) : (
+          <Notice>Only the owner, {ownerLabel(space.owner)}, can see them.</Notice>
+        )}
       </Section>
     </Page>
   );
 }
 
-function Meter({ label, used, quota, children }: { label: string; used: number; quota: number | null | undefined; children: string }) {
+function Meter({
+  label,
+  used,
+  quota,
+  children,
+}: {
+  label: string;
+  used: number;
+  quota: number | null | undefined;
+  children: string;
+}) {
   return (
     <>
       <p>{children}</p>
@@ -41,7 +69,9 @@ function Usage({ space: { bytes, files, quota_bytes, quota_files } }: { space: S
         {quota_bytes == null ? formatBytes(bytes) : `${formatBytes(bytes)} of ${formatBytes(quota_bytes)}`}
       </Meter>
       <Meter label="File quota used" used={files} quota={quota_files}>
-        {quota_files == null ? formatCount(files, 'file or version', 'files and versions') : `${formatNumber(files)} of ${formatNumber(quota_files)} files and versions`}
+        {quota_files == null
+          ? formatCount(files, 'file or version', 'files and versions')
+          : `${formatNumber(files)} of ${formatNumber(quota_files)} files and versions`}
       </Meter>
     </Section>
   );
@@ -50,7 +80,8 @@ function Usage({ space: { bytes, files, quota_bytes, quota_files } }: { space: S
 function Uploads({ space }: { space: Space }) {
   const query = useInfiniteQuery({
     queryKey: ['unfinished-uploads', space.id],
-    queryFn: ({ pageParam: after }) => unwrap(api.GET('/api/v1/uploads', { params: { query: { space: space.id, after } } })),
+    queryFn: ({ pageParam: after }) =>
+      unwrap(api.GET('/api/v1/uploads', { params: { query: { space: space.id, after } } })),
     initialPageParam: undefined as string | undefined,
     getNextPageParam: (page) => page.at(-1)?.id,
   });
@@ -99,7 +130,13 @@ function UploadRow({ space, upload }: { space: Space; upload: Schemas['Unfinishe
         Cancel
       </Button>
       {confirming && (
-        <ConfirmDialog title={`Cancel the upload of “${name}”?`} confirmLabel="Cancel upload" danger onConfirm={cancel} onClose={() => setConfirming(false)}>
+        <ConfirmDialog
+          title={`Cancel the upload of “${name}”?`}
+          confirmLabel="Cancel upload"
+          danger
+          onConfirm={cancel}
+          onClose={() => setConfirming(false)}
+        >
           What has arrived is deleted. If the upload is still running, it fails or starts again.
         </ConfirmDialog>
       )}

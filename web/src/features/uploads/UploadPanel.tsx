@@ -82,11 +82,14 @@ function Panel({ queue }: { queue: Snapshot }) {
           {stop === 'quota' && (
             <Notice tone="danger">
               The storage quota is full. Delete files and empty the trash, or ask an administrator for more
-              storage. Then resume. A shared folder uses its owner’s quota, and a team space its group’s. A space can also have a quota of its own.
+              storage. Then resume. A shared folder uses its owner’s quota, and a team space its group’s. A
+              space can also have a quota of its own.
             </Notice>
           )}
           {!stop && queue.throttled && (
-            <Notice>The server is limiting requests, so uploads are slower. They continue by themselves.</Notice>
+            <Notice>
+              The server is limiting requests, so uploads are slower. They continue by themselves.
+            </Notice>
           )}
           {!stop && counts.reconnecting > 0 && (
             <Notice tone="warning">The server cannot be reached. Uploads continue when it is back.</Notice>

@@ -1,5 +1,14 @@
 // The HTTP requests of uploads. They use XMLHttpRequest because fetch reports no upload progress.
-import { ApiError, CSRF_HEADER, offlineError, replyError, sleep, throttleDelayMs, type Entry, type Schemas } from '../../api';
+import {
+  ApiError,
+  CSRF_HEADER,
+  offlineError,
+  replyError,
+  sleep,
+  throttleDelayMs,
+  type Entry,
+  type Schemas,
+} from '../../api';
 
 type Found = Schemas['Found'];
 export type Upload = Schemas['Upload'];

@@ -7,7 +7,18 @@ import { formatBytes, formatDuration } from '../../../lib/format';
 import { joinPath } from '../../../lib/paths';
 import { useLocation } from '../../../lib/router';
 import { Button, ErrorNotice, Name, Notice, Page, TextField } from '../../../ui';
-import { admin, DialogButton, Loaded, Pager, Status, Table, useAdminQuery, useCanChange, useCursors, type Column } from '../shared';
+import {
+  admin,
+  DialogButton,
+  Loaded,
+  Pager,
+  Status,
+  Table,
+  useAdminQuery,
+  useCanChange,
+  useCursors,
+  type Column,
+} from '../shared';
 import { RetentionDialog } from './FileLogRetention';
 import { TIME_COLUMN, toMs } from './time';
 import './audit.css';
@@ -16,7 +27,15 @@ type Entry = AdminSchemas['FileLogEntry'];
 type Filter = AdminSchemas['FileLogQuery'];
 
 const VIA: Record<string, string> = { web: 'Web app', webdav: 'WebDAV', sync: 'Sync', link: 'Public link' };
-const ACTIONS: Record<string, string> = { read: 'Read', copy: 'Copied', write: 'Wrote', move: 'Moved', delete: 'Deleted', restore: 'Restored', purge: 'Purged' };
+const ACTIONS: Record<string, string> = {
+  read: 'Read',
+  copy: 'Copied',
+  write: 'Wrote',
+  move: 'Moved',
+  delete: 'Deleted',
+  restore: 'Restored',
+  purge: 'Purged',
+};
 
 const COLUMNS: Column<Entry>[] = [
   TIME_COLUMN,
@@ -60,7 +79,11 @@ const COLUMNS: Column<Entry>[] = [
 
 function Results({ filter }: { filter: Filter }) {
   const paging = useCursors('');
-  const body = { ...filter, before: paging.cursor === undefined ? undefined : Number(paging.cursor), limit: 50 };
+  const body = {
+    ...filter,
+    before: paging.cursor === undefined ? undefined : Number(paging.cursor),
+    limit: 50,
+  };
   // Each search makes an audit entry, so it is not repeated in the background.
   const page = useQuery({
     queryKey: ['file-log', useId(), body],
@@ -77,13 +100,19 @@ function Results({ filter }: { filter: Filter }) {
               columns={COLUMNS}
               rows={entries}
               rowKey={(_, index) => String(index)}
-              empty={next == null ? 'No entries match. A filter must be a whole name. New entries take a few seconds to appear.' : 'No matches so far. The search continues on the next page.'}
+              empty={
+                next == null
+                  ? 'No entries match. A filter must be a whole name. New entries take a few seconds to appear.'
+                  : 'No matches so far. The search continues on the next page.'
+              }
             />
           </div>
         )}
       </Loaded>
       {page.data?.entries.some(({ confirmed }) => !confirmed) && (
-        <p className="muted small">Unconfirmed: the request was interrupted, so the change may or may not have been made.</p>
+        <p className="muted small">
+          Unconfirmed: the request was interrupted, so the change may or may not have been made.
+        </p>
       )}
       <Pager paging={paging} next={page.data?.next?.toString()} isLoading={page.isPending} />
     </>
@@ -138,17 +167,33 @@ function Lookup() {
 export function FileLogPage() {
   const { data: settings, error } = useAdminQuery('/v1/file-log', {});
   const canSearch = useCanChange();
-  const age = settings?.max_age_seconds ? `for up to ${formatDuration(settings.max_age_seconds)}` : 'at any age';
-  const kept = settings ? ` Entries are kept ${age}, and use ${formatBytes(settings.bytes)} of ${formatBytes(settings.max_bytes)}.` : '';
+  const age = settings?.max_age_seconds
+    ? `for up to ${formatDuration(settings.max_age_seconds)}`
+    : 'at any age';
+  const kept = settings
+    ? ` Entries are kept ${age}, and use ${formatBytes(settings.bytes)} of ${formatBytes(settings.max_bytes)}.`
+    : '';
   return (
     <Page
       title="File log"
       description={`Who read or changed files through the web app, WebDAV, sync and links. S3 requests are not in it.${kept}`}
-      actions={settings && <DialogButton dialog={(onClose) => <RetentionDialog settings={settings} onClose={onClose} />}>Change retention</DialogButton>}
+      actions={
+        settings && (
+          <DialogButton dialog={(onClose) => <RetentionDialog settings={settings} onClose={onClose} />}>
+            Change retention
+          </DialogButton>
+        )
+      }
     >
       <ErrorNotice error={error} />
-      {settings?.enabled === false && <Notice tone="warning">The file log is turned off. It has only earlier entries.</Notice>}
-      {canSearch ? <Lookup /> : <Notice>The entries name users’ files, so a read-only administrator cannot search them.</Notice>}
+      {settings?.enabled === false && (
+        <Notice tone="warning">The file log is turned off. It has only earlier entries.</Notice>
+      )}
+      {canSearch ? (
+        <Lookup />
+      ) : (
+        <Notice>The entries name users’ files, so a read-only administrator cannot search them.</Notice>
+      )}
     </Page>
   );
 }

@@ -1,7 +1,20 @@
 import { useState } from 'react';
 import { formatBytes, formatNumber } from '../../../lib/format';
 import { ProgressBar } from '../../../ui';
-import { admin, allowanceText, ChangeDialog, CountField, DialogButton, Facts, fieldToBytes, Loaded, Section, SizeField, sizeField, useAdminQuery } from '../shared';
+import {
+  admin,
+  allowanceText,
+  ChangeDialog,
+  CountField,
+  DialogButton,
+  Facts,
+  fieldToBytes,
+  Loaded,
+  Section,
+  SizeField,
+  sizeField,
+  useAdminQuery,
+} from '../shared';
 import type { Bucket } from './bucket';
 
 const AMOUNTS = [
@@ -20,14 +33,18 @@ export function BucketQuota({ bucket }: { bucket: Bucket }) {
             return (
               <div key={name} className="tight">
                 <Facts facts={[[label, allowanceText(quota[name], format)]]} />
-                {limit != null && <ProgressBar label={label} value={used / limit} danger={used >= limit * 0.9} />}
+                {limit != null && (
+                  <ProgressBar label={label} value={used / limit} danger={used >= limit * 0.9} />
+                )}
               </div>
             );
           })
         }
       </Loaded>
       <div className="row card-actions">
-        <DialogButton dialog={(onClose) => <QuotaDialog bucket={bucket} onClose={onClose} />}>Set bucket quota</DialogButton>
+        <DialogButton dialog={(onClose) => <QuotaDialog bucket={bucket} onClose={onClose} />}>
+          Set bucket quota
+        </DialogButton>
       </div>
     </Section>
   );
@@ -43,12 +60,19 @@ function QuotaDialog({ bucket, onClose }: { bucket: Bucket; onClose: () => void 
       title={`Quota of ${bucket.name}`}
       submitLabel="Save"
       done="Quota saved"
-      onSubmit={() => admin.PATCH('/v1/bucket-quotas/{bucket}', { params: { path: { bucket: bucket.name } }, body })}
+      onSubmit={() =>
+        admin.PATCH('/v1/bucket-quotas/{bucket}', { params: { path: { bucket: bucket.name } }, body })
+      }
       onClose={onClose}
     >
       <p>Writes beyond the quota are refused, and nothing is deleted. The owner’s quota applies too.</p>
       <SizeField label="Size" hint="Leave it empty for no limit." value={size} onChange={setSize} />
-      <CountField label="Objects" hint="Old versions and the trash count too. Leave it empty for no limit." value={objects} onChange={setObjects} />
+      <CountField
+        label="Objects"
+        hint="Old versions and the trash count too. Leave it empty for no limit."
+        value={objects}
+        onChange={setObjects}
+      />
     </ChangeDialog>
   );
 }

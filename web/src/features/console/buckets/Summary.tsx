@@ -76,7 +76,8 @@ function HandOverDialog({ bucket, onClose }: DialogProps) {
     >
       <p>
         The bucket and all its objects get a new owner, and count against that owner's quota. The current
-        owner loses access. ACLs stop working; the policy stays. So do the shares, but those of a disabled or deleted owner are suspended until they are adopted.
+        owner loses access. ACLs stop working; the policy stays. So do the shares, but those of a disabled or
+        deleted owner are suspended until they are adopted.
       </p>
       <TextField label="New owner" hint={OWNER_HINT} isRequired autoFocus value={to} onChange={setTo} />
     </ConfirmChange>

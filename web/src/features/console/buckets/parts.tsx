@@ -23,5 +23,11 @@ export function Features({ bucket }: { bucket: Bucket }) {
 }
 
 export function PublicMark({ bucket }: { bucket: Bucket }) {
-  return bucket.public && <Status tone="warning">{bucket.public_links > 0 ? `Public: ${formatCount(bucket.public_links, 'link')}` : 'Public'}</Status>;
+  return (
+    bucket.public && (
+      <Status tone="warning">
+        {bucket.public_links > 0 ? `Public: ${formatCount(bucket.public_links, 'link')}` : 'Public'}
+      </Status>
+    )
+  );
 }

@@ -4,7 +4,17 @@ import type { AdminSchemas } from '../../../api';
 import { formatBytes, formatNumber } from '../../../lib/format';
 import { Name, Notice, Page, Select, TextField } from '../../../ui';
 import { NameField } from '../people/NameField';
-import { admin, ChangeDialog, ConfirmChange, CountField, DialogButton, ListTable, Loaded, useAdminQuery, type Column } from '../shared';
+import {
+  admin,
+  ChangeDialog,
+  ConfirmChange,
+  CountField,
+  DialogButton,
+  ListTable,
+  Loaded,
+  useAdminQuery,
+  type Column,
+} from '../shared';
 
 type Limit = AdminSchemas['LimitShown'];
 type Kind = Limit['kind'];
@@ -23,7 +33,12 @@ const KINDS = {
 const KIND_OPTIONS = (Object.keys(KINDS) as Kind[]).map((value) => ({ value, label: KINDS[value].label }));
 
 function subject({ kind, name }: Limit): string {
-  return { user: name, members: `each member of ${name}`, group: `the group ${name}`, bucket: `the bucket ${name}` }[kind];
+  return {
+    user: name,
+    members: `each member of ${name}`,
+    group: `the group ${name}`,
+    bucket: `the bucket ${name}`,
+  }[kind];
 }
 
 function checkBandwidth(text: string): string | null {
@@ -35,10 +50,17 @@ function LimitDialog({ limit, onClose }: { limit?: Limit; onClose: () => void })
   const [kind, setKind] = useState<Kind>(limit?.kind ?? 'user');
   const [name, setName] = useState(limit?.name ?? '');
   const [requests, setRequests] = useState(limit?.requests_per_second);
-  const [bandwidth, setBandwidth] = useState(limit?.bytes_per_second ? String(limit.bytes_per_second / MB) : '');
+  const [bandwidth, setBandwidth] = useState(
+    limit?.bytes_per_second ? String(limit.bytes_per_second / MB) : '',
+  );
   const path = { kind, name: name.trim() };
-  const body = { requests_per_second: requests, bytes_per_second: bandwidth ? Math.round(Number(bandwidth) * MB) : null };
-  const exists = useAdminQuery('/v1/limits', {}).data?.some((other) => other.kind === kind && other.name === path.name);
+  const body = {
+    requests_per_second: requests,
+    bytes_per_second: bandwidth ? Math.round(Number(bandwidth) * MB) : null,
+  };
+  const exists = useAdminQuery('/v1/limits', {}).data?.some(
+    (other) => other.kind === kind && other.name === path.name,
+  );
   return (
     <ChangeDialog
       title={limit ? `Limit of ${subject(limit)}` : 'New limit'}
@@ -51,12 +73,31 @@ function LimitDialog({ limit, onClose }: { limit?: Limit; onClose: () => void })
       {!limit && (
         <>
           <Select label="Applies to" value={kind} options={KIND_OPTIONS} onChange={setKind} />
-          <NameField kind={KINDS[kind].names} label={KINDS[kind].field} value={name} onChange={setName} isRequired />
+          <NameField
+            kind={KINDS[kind].names}
+            label={KINDS[kind].field}
+            value={name}
+            onChange={setName}
+            isRequired
+          />
           {exists && <Notice tone="warning">This replaces an existing limit.</Notice>}
         </>
       )}
-      <CountField label="Requests per second" hint="Further requests are told to try again. Leave it empty for no limit." min={1} value={requests} onChange={setRequests} />
-      <TextField label="MB per second" hint="Uploads and downloads together are slowed to it. Leave it empty for no limit." inputMode="decimal" value={bandwidth} validate={checkBandwidth} onChange={setBandwidth} />
+      <CountField
+        label="Requests per second"
+        hint="Further requests are told to try again. Leave it empty for no limit."
+        min={1}
+        value={requests}
+        onChange={setRequests}
+      />
+      <TextField
+        label="MB per second"
+        hint="Uploads and downloads together are slowed to it. Leave it empty for no limit."
+        inputMode="decimal"
+        value={bandwidth}
+        validate={checkBandwidth}
+        onChange={setBandwidth}
+      />
     </ChangeDialog>
   );
 }
@@ -64,16 +105,31 @@ function LimitDialog({ limit, onClose }: { limit?: Limit; onClose: () => void })
 function Actions({ limit }: { limit: Limit }) {
   const path = { kind: limit.kind, name: limit.name };
   const remove = (onClose: () => void) => (
-    <ConfirmChange title={`Remove the limit of ${subject(limit)}?`} confirmLabel="Remove" onConfirm={() => admin.DELETE('/v1/limits/{kind}/{name}', { params: { path } })} done="The limit is removed." onClose={onClose}>
+    <ConfirmChange
+      title={`Remove the limit of ${subject(limit)}?`}
+      confirmLabel="Remove"
+      onConfirm={() => admin.DELETE('/v1/limits/{kind}/{name}', { params: { path } })}
+      done="The limit is removed."
+      onClose={onClose}
+    >
       Other limits still apply.
     </ConfirmChange>
   );
   return (
     <div className="row">
-      <DialogButton aria-label={`Edit the limit of ${subject(limit)}`} dialog={(onClose) => <LimitDialog limit={limit} onClose={onClose} />}>
+      <DialogButton
+        aria-label={`Edit the limit of ${subject(limit)}`}
+        dialog={(onClose) => <LimitDialog limit={limit} onClose={onClose} />}
+      >
         Edit
       </DialogButton>
-      <DialogButton variant="ghost" className="button-icon" icon={Trash2} aria-label={`Remove the limit of ${subject(limit)}`} dialog={remove} />
+      <DialogButton
+        variant="ghost"
+        className="button-icon"
+        icon={Trash2}
+        aria-label={`Remove the limit of ${subject(limit)}`}
+        dialog={remove}
+      />
     </div>
   );
 }
@@ -92,7 +148,11 @@ const COLUMNS: Column<Limit>[] = [
     title: 'Limit',
     cell: ({ requests_per_second: requests, bytes_per_second: bytes }) => (
       <>
-        {requests != null && <p>{formatNumber(requests)} {requests === 1 ? 'request' : 'requests'}/s</p>}
+        {requests != null && (
+          <p>
+            {formatNumber(requests)} {requests === 1 ? 'request' : 'requests'}/s
+          </p>
+        )}
         {bytes != null && <p>{formatBytes(bytes)}/s</p>}
       </>
     ),
@@ -113,7 +173,15 @@ export function LimitsPage() {
       }
     >
       <Loaded query={query}>
-        {(rows) => <ListTable label="Limits" columns={COLUMNS} rows={rows} rowKey={({ kind, name }) => `${kind}/${name}`} empty="There are no limits." />}
+        {(rows) => (
+          <ListTable
+            label="Limits"
+            columns={COLUMNS}
+            rows={rows}
+            rowKey={({ kind, name }) => `${kind}/${name}`}
+            empty="There are no limits."
+          />
+        )}
       </Loaded>
     </Page>
   );

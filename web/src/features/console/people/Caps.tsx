@@ -2,7 +2,20 @@ import { useState } from 'react';
 import { ownerLabel, type AdminSchemas } from '../../../api';
 import { formatBytes, formatNumber } from '../../../lib/format';
 import { Checkbox } from '../../../ui';
-import { admin, allowanceText, ChangeDialog, CountField, DialogButton, Facts, fieldToBytes, Loaded, Section, SizeField, useAdminQuery, type Size } from '../shared';
+import {
+  admin,
+  allowanceText,
+  ChangeDialog,
+  CountField,
+  DialogButton,
+  Facts,
+  fieldToBytes,
+  Loaded,
+  Section,
+  SizeField,
+  useAdminQuery,
+  type Size,
+} from '../shared';
 import type { DialogProps } from './parts';
 
 const COUNTS = [
@@ -19,7 +32,13 @@ export function Caps({ owner }: { owner: string }) {
     <Section
       title="Caps"
       description="They keep one owner from filling the cluster’s metadata. The defaults follow the quota."
-      actions={current && <DialogButton dialog={(onClose) => <CapsDialog owner={owner} caps={current} onClose={onClose} />}>Change caps</DialogButton>}
+      actions={
+        current && (
+          <DialogButton dialog={(onClose) => <CapsDialog owner={owner} caps={current} onClose={onClose} />}>
+            Change caps
+          </DialogButton>
+        )
+      }
     >
       <Loaded query={query}>
         {(caps) => (
@@ -35,11 +54,20 @@ export function Caps({ owner }: { owner: string }) {
   );
 }
 
-function CapsDialog({ owner, caps, onClose }: DialogProps & { owner: string; caps: AdminSchemas['CapsShown'] }) {
-  const [counts, setCounts] = useState<Record<(typeof COUNTS)[number][0], number | null>>({ buckets: null, uploads: null, objects: null });
+function CapsDialog({
+  owner,
+  caps,
+  onClose,
+}: DialogProps & { owner: string; caps: AdminSchemas['CapsShown'] }) {
+  const [counts, setCounts] = useState<Record<(typeof COUNTS)[number][0], number | null>>({
+    buckets: null,
+    uploads: null,
+    objects: null,
+  });
   const [properties, setProperties] = useState<Size>({ amount: '', unit: 'MB' });
   const [reset, setReset] = useState(false);
-  const now = ({ limit }: AdminSchemas['Allowance'], format: (value: number) => string) => `Now: ${limit == null ? 'no limit' : format(limit)}`;
+  const now = ({ limit }: AdminSchemas['Allowance'], format: (value: number) => string) =>
+    `Now: ${limit == null ? 'no limit' : format(limit)}`;
   const body = { ...counts, property_bytes: fieldToBytes(properties), reset };
   return (
     <ChangeDialog
@@ -51,9 +79,20 @@ function CapsDialog({ owner, caps, onClose }: DialogProps & { owner: string; cap
     >
       <p>Fill in the caps that you want to change. What exists above a cap stays readable.</p>
       {COUNTS.map(([name, label]) => (
-        <CountField key={name} label={label} hint={now(caps[name], formatNumber)} value={counts[name]} onChange={(count) => setCounts({ ...counts, [name]: count ?? null })} />
+        <CountField
+          key={name}
+          label={label}
+          hint={now(caps[name], formatNumber)}
+          value={counts[name]}
+          onChange={(count) => setCounts({ ...counts, [name]: count })}
+        />
       ))}
-      <SizeField label="WebDAV properties" hint={now(caps.property_bytes, formatBytes)} value={properties} onChange={setProperties} />
+      <SizeField
+        label="WebDAV properties"
+        hint={now(caps.property_bytes, formatBytes)}
+        value={properties}
+        onChange={setProperties}
+      />
       <Checkbox isSelected={reset} onChange={setReset}>
         Return the empty ones to their defaults
       </Checkbox>

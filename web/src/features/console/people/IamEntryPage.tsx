@@ -2,7 +2,19 @@ import { SearchX } from 'lucide-react';
 import { Link } from 'react-aria-components';
 import { formatDate } from '../../../lib/format';
 import { displayName, EmptyState, Name, Notice, Page } from '../../../ui';
-import { admin, BackLink, ChangeButton, CodeField, ConfirmChange, DialogButton, Facts, Loaded, Section, useAdminChange, useAdminQuery } from '../shared';
+import {
+  admin,
+  BackLink,
+  ChangeButton,
+  CodeField,
+  ConfirmChange,
+  DialogButton,
+  Facts,
+  Loaded,
+  Section,
+  useAdminChange,
+  useAdminQuery,
+} from '../shared';
 import { KeyTable } from './keys';
 import { changeUser, iamUrl, type IAM_KINDS, type IamEntry, type IamKind } from './model';
 import { OwnerLink } from './parts';
@@ -12,14 +24,20 @@ export function IamEntryPage({ kind, id }: { kind: (typeof IAM_KINDS)[number]; i
   const [owner, name] = [id.slice(0, colon), id.slice(colon + 1)];
   const query = useAdminQuery('/v1/iam/{kind}', { path: { kind: kind.id }, query: { owner, search: name } });
   return (
-    <Page title={displayName(name)} description={kind.singular} actions={<BackLink href={iamUrl(kind.id)}>{`All IAM ${kind.id}`}</BackLink>}>
+    <Page
+      title={displayName(name)}
+      description={kind.singular}
+      actions={<BackLink href={iamUrl(kind.id)}>{`All IAM ${kind.id}`}</BackLink>}
+    >
       <Loaded query={query} rows={6}>
         {(entries) => {
           const entry = entries.find((candidate) => candidate.id === id);
           if (!entry) return <EmptyState icon={SearchX} title={`There is no such ${kind.singular}`} />;
           return (
             <>
-              {entry.disabled && <Notice tone="warning">This IAM user is disabled. Its keys do not work.</Notice>}
+              {entry.disabled && (
+                <Notice tone="warning">This IAM user is disabled. Its keys do not work.</Notice>
+              )}
               <Details kind={kind.id} entry={entry} />
               {kind.id === 'users' && <Keys entry={entry} />}
               <Policies kind={kind.id} entry={entry} />
@@ -60,19 +78,26 @@ function UserActions({ entry: { id, name, disabled } }: { entry: IamEntry }) {
   const shown = displayName(name);
   const enable = useAdminChange(() => changeUser(id, { disabled: false }), `Enabled ${shown}.`);
   const disable = (onClose: () => void) => (
-    <ConfirmChange title={`Disable ${shown}?`} confirmLabel="Disable" onConfirm={() => changeUser(id, { disabled: true })} done={`Disabled ${shown}.`} onClose={onClose}>
+    <ConfirmChange
+      title={`Disable ${shown}?`}
+      confirmLabel="Disable"
+      onConfirm={() => changeUser(id, { disabled: true })}
+      done={`Disabled ${shown}.`}
+      onClose={onClose}
+    >
       Its keys stop working until you enable it again. Its temporary keys end for good.
     </ConfirmChange>
   );
   const signOut = (onClose: () => void) => (
     <ConfirmChange
       title={`Sign ${shown} out everywhere?`}
-      confirmLabel="Sign out everywhere"
+      confirmLabel="Sign out"
       onConfirm={() => admin.POST('/v1/users/{user}/sign-out', { params: { path: { user: id } } })}
       done={`Signed ${shown} out everywhere.`}
       onClose={onClose}
     >
-      Its keys are deleted, and its temporary keys and presigned URLs stop working. The IAM user and its policies stay. This cannot be undone.
+      Its keys are deleted, and its temporary keys and presigned URLs stop working. The IAM user and its
+      policies stay. This cannot be undone.
     </ConfirmChange>
   );
   return (
@@ -111,7 +136,10 @@ function indented(document: string): string {
 function Policies({ kind, entry: { policies, attached } }: { kind: IamKind; entry: IamEntry }) {
   const documents = Object.entries(policies);
   return (
-    <Section title={kind === 'policies' ? 'Document' : 'Policies'} description="Change policies with the IAM API.">
+    <Section
+      title={kind === 'policies' ? 'Document' : 'Policies'}
+      description="Change policies with the IAM API."
+    >
       {attached.length > 0 && (
         <div className="tight">
           <h3>Attached</h3>
@@ -123,9 +151,17 @@ function Policies({ kind, entry: { policies, attached } }: { kind: IamKind; entr
         </div>
       )}
       {documents.map(([name, document]) => (
-        <CodeField key={name} label={displayName(name)} value={indented(document)} onChange={() => undefined} isReadOnly />
+        <CodeField
+          key={name}
+          label={displayName(name)}
+          value={indented(document)}
+          onChange={() => undefined}
+          isReadOnly
+        />
       ))}
-      {attached.length + documents.length === 0 && <p className="table-empty muted">It has no policies of its own.</p>}
+      {attached.length + documents.length === 0 && (
+        <p className="table-empty muted">It has no policies of its own.</p>
+      )}
     </Section>
   );
 }

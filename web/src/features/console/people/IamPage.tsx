@@ -25,11 +25,18 @@ const count = (title: string, of: (entry: IamEntry) => number): Column<IamEntry>
   cell: (entry) => formatNumber(of(entry)),
 });
 
-const POLICIES = count('Policies', ({ policies, attached }) => Object.keys(policies).length + attached.length);
+const POLICIES = count(
+  'Policies',
+  ({ policies, attached }) => Object.keys(policies).length + attached.length,
+);
 
 const COLUMNS: Record<IamKind, Column<IamEntry>[]> = {
   users: [
-    { title: 'Groups', cell: ({ groups }) => <Name className="people-groups">{groups.join(', ')}</Name>, desktopOnly: true },
+    {
+      title: 'Groups',
+      cell: ({ groups }) => <Name className="people-groups">{groups.join(', ')}</Name>,
+      desktopOnly: true,
+    },
     POLICIES,
     count('Keys', ({ access_keys }) => access_keys.length),
   ],
@@ -61,7 +68,10 @@ export function IamPage() {
   const entry = params.get('id');
   if (entry) return <IamEntryPage key={entry} kind={kind} id={entry} />;
   return (
-    <Page title="IAM" description="Identities inside an account, created with the IAM API or imported from another S3 store. They can use only S3.">
+    <Page
+      title="IAM"
+      description="Identities inside an account, created with the IAM API or imported from another S3 store. They can use only S3."
+    >
       <Tabs
         label="Kinds of IAM entries"
         tabs={IAM_KINDS.map(({ id, label }) => ({ id, label, content: <IamList key={id} kind={id} /> }))}

@@ -10,8 +10,18 @@ export function LinkPolicy({ bucket }: { bucket?: string }) {
   return (
     <Section
       title="Link rules"
-      description={bucket ? 'The cluster’s rules and the owner’s apply too. The strictest wins.' : 'For all spaces and buckets. Each of them can have stricter rules.'}
-      actions={rules && <DialogButton dialog={(onClose) => <RulesDialog bucket={bucket} rules={rules} onClose={onClose} />}>Change rules</DialogButton>}
+      description={
+        bucket
+          ? 'The cluster’s rules and the owner’s apply too. The strictest wins.'
+          : 'For all spaces and buckets. Each of them can have stricter rules.'
+      }
+      actions={
+        rules && (
+          <DialogButton dialog={(onClose) => <RulesDialog bucket={bucket} rules={rules} onClose={onClose} />}>
+            Change rules
+          </DialogButton>
+        )
+      }
     >
       <Loaded query={query} rows={1}>
         {({ configured, effective }) =>
@@ -35,7 +45,9 @@ function RulesDialog({ bucket, rules, onClose }: DialogProps & { bucket?: string
     <ChangeDialog
       title={`Link rules of ${bucket ?? 'the cluster'}`}
       submitLabel="Save"
-      onSubmit={() => admin.PATCH('/v1/link-policy', { params: { query: { bucket } }, body: fromDraft(draft) })}
+      onSubmit={() =>
+        admin.PATCH('/v1/link-policy', { params: { query: { bucket } }, body: fromDraft(draft) })
+      }
       done="The link rules are saved."
       onClose={onClose}
     >

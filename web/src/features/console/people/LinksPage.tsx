@@ -69,7 +69,11 @@ const COLUMNS: Column<PublicLink>[] = [
     desktopOnly: true,
   },
   { title: 'Created', cell: ({ created_ms }) => formatWhen(created_ms), desktopOnly: true },
-  { title: 'Expires', cell: ({ expires_ms }) => (expires_ms == null ? 'Never' : formatDate(expires_ms)), desktopOnly: true },
+  {
+    title: 'Expires',
+    cell: ({ expires_ms }) => (expires_ms == null ? 'Never' : formatDate(expires_ms)),
+    desktopOnly: true,
+  },
   { title: 'Actions', kind: 'actions', cell: (link) => <RevokeButton link={link} /> },
 ];
 

@@ -2,7 +2,12 @@ import { unwrap } from '../../../api';
 import { SuggestField } from '../../sharing/SuggestField';
 import { admin } from '../shared';
 
-const LISTS = { user: '/v1/users', group: '/v1/user-groups', policy: '/v1/policies', bucket: '/v1/buckets' } as const;
+const LISTS = {
+  user: '/v1/users',
+  group: '/v1/user-groups',
+  policy: '/v1/policies',
+  bucket: '/v1/buckets',
+} as const;
 const SUGGESTIONS = 20;
 
 interface NameFieldProps {

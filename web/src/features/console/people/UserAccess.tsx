@@ -18,10 +18,21 @@ interface IamRow {
 
 const useAccess = (user: string) => useAdminQuery('/v1/users/{user}/access', { path: { user } });
 
-const KIND: Column<Pending> = { title: 'Kind', cell: ({ kind }) => (kind === 'pairing_code' ? 'Pairing code' : 'Invitation or password link') };
+const KIND: Column<Pending> = {
+  title: 'Kind',
+  cell: ({ kind }) => (kind === 'pairing_code' ? 'Pairing code' : 'Invitation or password link'),
+};
 const EXPIRES: Column<Pending> = { title: 'Expires', cell: ({ expires_ms }) => formatDateTime(expires_ms) };
-const PENDING_COLUMNS: Column<Pending>[] = [KIND, { title: 'Created by', cell: ({ issuer }) => <Issuer issuer={issuer} /> }, EXPIRES];
-const ISSUED_COLUMNS: Column<Pending>[] = [KIND, { title: 'For', cell: ({ user }) => <OwnerLink owner={user} /> }, EXPIRES];
+const PENDING_COLUMNS: Column<Pending>[] = [
+  KIND,
+  { title: 'Created by', cell: ({ issuer }) => <Issuer issuer={issuer} /> },
+  EXPIRES,
+];
+const ISSUED_COLUMNS: Column<Pending>[] = [
+  KIND,
+  { title: 'For', cell: ({ user }) => <OwnerLink owner={user} /> },
+  EXPIRES,
+];
 const pendingKey = ({ kind, user }: Pending) => `${kind}/${user}`;
 
 const IAM_COLUMNS: Column<IamRow>[] = [
@@ -37,16 +48,31 @@ export function UserAccess({ user }: { user: User }) {
         {({ pending, iam_users, iam_roles }) => (
           <>
             {pending.length > 0 && (
-              <Section title="Unused links and codes" description="Whoever has one can get into this account. “Sign out everywhere” ends them.">
-                <Table label="Unused links and codes" columns={PENDING_COLUMNS} rows={pending} rowKey={pendingKey} empty="" />
+              <Section
+                title="Unused links and codes"
+                description="Whoever has one can get into this account. “Sign out everywhere” ends them."
+              >
+                <Table
+                  label="Unused links and codes"
+                  columns={PENDING_COLUMNS}
+                  rows={pending}
+                  rowKey={pendingKey}
+                  empty=""
+                />
               </Section>
             )}
             {iam_users.length + iam_roles.length > 0 && (
-              <Section title="IAM users and roles" description="They can use this account’s buckets as far as their policies allow.">
+              <Section
+                title="IAM users and roles"
+                description="They can use this account’s buckets as far as their policies allow."
+              >
                 <ListTable<IamRow>
                   label="IAM users and roles"
                   columns={IAM_COLUMNS}
-                  rows={[...iam_users.map((entry) => ({ kind: 'users' as const, entry })), ...iam_roles.map((entry) => ({ kind: 'roles' as const, entry }))]}
+                  rows={[
+                    ...iam_users.map((entry) => ({ kind: 'users' as const, entry })),
+                    ...iam_roles.map((entry) => ({ kind: 'roles' as const, entry })),
+                  ]}
                   rowKey={({ entry }) => entry.arn}
                   empty=""
                 />
@@ -55,8 +81,14 @@ export function UserAccess({ user }: { user: User }) {
           </>
         )}
       </Loaded>
-      <Section title="Shared with this user" description="By name, or through a group. Members also have their groups’ team spaces.">
-        <ReceivedShares guests={[user.name, ...user.groups.map(groupSubject)]} empty="Nothing is shared with this user." />
+      <Section
+        title="Shared with this user"
+        description="By name, or through a group. Members also have their groups’ team spaces."
+      >
+        <ReceivedShares
+          guests={[user.name, ...user.groups.map(groupSubject)]}
+          empty="Nothing is shared with this user."
+        />
       </Section>
     </>
   );
@@ -73,14 +105,22 @@ export function UserGrants({ name }: { name: string }) {
       {!!access?.issued.length && (
         <>
           <h3>Invitations and codes</h3>
-          <ListTable label="Invitations and codes" columns={ISSUED_COLUMNS} rows={access.issued} rowKey={pendingKey} empty="" />
+          <ListTable
+            label="Invitations and codes"
+            columns={ISSUED_COLUMNS}
+            rows={access.issued}
+            rowKey={pendingKey}
+            empty=""
+          />
         </>
       )}
       {!!access?.issued_keys.length && (
         <>
           <div>
             <h3>S3 keys created for others</h3>
-            <p className="muted small">This user has seen their secrets. They keep working when this user leaves.</p>
+            <p className="muted small">
+              This user has seen their secrets. They keep working when this user leaves.
+            </p>
           </div>
           <KeyTable label="S3 keys created for others" keys={access.issued_keys} empty="" showAccount />
         </>
@@ -88,7 +128,10 @@ export function UserGrants({ name }: { name: string }) {
       {access?.download_links_expire_ms != null && (
         <div>
           <h3>Download links from the console</h3>
-          <p className="muted small">The last one expires on {formatDateTime(access.download_links_expire_ms)}. “Sign out everywhere” ends them.</p>
+          <p className="muted small">
+            The last one expires on {formatDateTime(access.download_links_expire_ms)}. “Sign out everywhere”
+            ends them.
+          </p>
         </div>
       )}
     </Section>

@@ -32,7 +32,10 @@ type WarningProps = Props & { onChanged: (reply: { warnings?: string[] }) => voi
 export function UserOffboarding({ user: { name, disabled } }: { user: User }) {
   const [warnings, setWarnings] = useState<string[]>();
   const onChanged: WarningProps['onChanged'] = (reply) => setWarnings(reply.warnings);
-  const enable = useAdminChange(() => unwrap(changeUser(name, { disabled: false })).then(onChanged), `Enabled ${name}.`);
+  const enable = useAdminChange(
+    () => unwrap(changeUser(name, { disabled: false })).then(onChanged),
+    `Enabled ${name}.`,
+  );
   return (
     <Section
       title="When someone leaves, or loses a device"
@@ -44,11 +47,15 @@ export function UserOffboarding({ user: { name, disabled } }: { user: User }) {
             Enable user
           </ChangeButton>
         ) : (
-          <DialogButton dialog={(onClose) => <DisableDialog name={name} onChanged={onChanged} onClose={onClose} />}>
+          <DialogButton
+            dialog={(onClose) => <DisableDialog name={name} onChanged={onChanged} onClose={onClose} />}
+          >
             Disable user
           </DialogButton>
         )}
-        <DialogButton dialog={(onClose) => <SignOutDialog name={name} onChanged={onChanged} onClose={onClose} />}>
+        <DialogButton
+          dialog={(onClose) => <SignOutDialog name={name} onChanged={onChanged} onClose={onClose} />}
+        >
           Sign out everywhere
         </DialogButton>
         <LinkButton href={routes.fileLog + queryString({ user: name })}>Look up file access</LinkButton>
@@ -61,7 +68,9 @@ export function UserOffboarding({ user: { name, disabled } }: { user: User }) {
       </div>
       {warnings?.map((warning) => (
         <div key={warning} role="status">
-          <Notice tone="warning"><ServerMessage>{warning}</ServerMessage></Notice>
+          <Notice tone="warning">
+            <ServerMessage>{warning}</ServerMessage>
+          </Notice>
         </div>
       ))}
     </Section>
@@ -72,13 +81,20 @@ function SignOutDialog({ name, onChanged, onClose }: WarningProps) {
   return (
     <ConfirmChange
       title={`Sign ${name} out everywhere?`}
-      confirmLabel="Sign out everywhere"
-      onConfirm={() => unwrap(admin.POST('/v1/users/{user}/sign-out', { params: { path: { user: name } } })).then(onChanged)}
+      confirmLabel="Sign out"
+      onConfirm={() =>
+        unwrap(admin.POST('/v1/users/{user}/sign-out', { params: { path: { user: name } } })).then(onChanged)
+      }
       done={`Signed ${name} out everywhere.`}
       onClose={onClose}
     >
-      <p>Their sessions, devices, temporary keys and unused invitations and codes end. Their password, shares and public links stay, so they can sign in again unless you disable them.</p>
-      <Notice tone="warning">Their app passwords and S3 keys are deleted, also those of their IAM users. This cannot be undone.</Notice>
+      <p>
+        Their sessions, devices, temporary keys and unused invitations and codes end. Their shares and public
+        links stay. They can sign in again unless you disable them.
+      </p>
+      <Notice tone="warning">
+        Their app passwords and S3 keys are deleted, also those of their IAM users. This cannot be undone.
+      </Notice>
     </ConfirmChange>
   );
 }
@@ -114,7 +130,9 @@ function HandOverDialog({ name, onClose }: Props) {
       onClose={onClose}
     >
       <p>
-        All spaces and buckets of {name} get a new owner, and count towards that owner’s quota. Bucket policies stay. Shares stay too, but those of a disabled user are suspended until they are adopted. ACLs stop working, and public links whose creator loses access are removed.
+        All spaces and buckets of {name} get a new owner, and count towards that owner’s quota. Bucket
+        policies stay. Shares stay too, but those of a disabled user are suspended until they are adopted.
+        ACLs stop working, and public links whose creator loses access are removed.
       </p>
       <Select label="New owner" value={kind} options={RECEIVERS} onChange={setKind} />
       <NameField

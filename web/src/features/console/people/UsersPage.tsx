@@ -62,7 +62,12 @@ function UserList({ onInvited }: { onInvited: (invitation: Invitation) => void }
   return (
     <Page
       title="Users"
-      description={<>People and programs with an account on this server. Imported S3 users are among the <Link href={routes.iam}>IAM users</Link>.</>}
+      description={
+        <>
+          People and programs with an account on this server. Imported S3 users are among the{' '}
+          <Link href={routes.iam}>IAM users</Link>.
+        </>
+      }
       actions={
         <DialogButton
           variant="primary"

@@ -3,7 +3,19 @@ import { Trash2 } from 'lucide-react';
 import type { AdminSchemas } from '../../../api';
 import { formatDateTime, formatWhen } from '../../../lib/format';
 import { displayName, Name, Page } from '../../../ui';
-import { admin, ChangeButton, ConfirmChange, DialogButton, ListTable, Loaded, Status, useAdminChange, useAdminQuery, type Column } from '../shared';
+import { ROOT_OWNER } from '../buckets/bucket';
+import {
+  admin,
+  ChangeButton,
+  ConfirmChange,
+  DialogButton,
+  ListTable,
+  Loaded,
+  Status,
+  useAdminChange,
+  useAdminQuery,
+  type Column,
+} from '../shared';
 import { Issuer, OwnerLink } from './parts';
 
 type Key = AdminSchemas['KeyShown'];
@@ -17,34 +29,61 @@ function Actions({ accessKey: { access_key, disabled } }: { accessKey: Key }) {
     (_, disable) => `The key is ${disable ? 'disabled' : 'enabled'}.`,
   );
   const revoke = (onClose: () => void) => (
-    <ConfirmChange title={`Revoke the key ${name}?`} confirmLabel="Revoke" onConfirm={() => admin.DELETE('/v1/keys/{access_key}', { params })} onClose={onClose}>
-      Programs that use this key lose access. This cannot be undone. Temporary keys that were obtained with it work until they expire or their user is signed out everywhere.
+    <ConfirmChange
+      title={`Revoke the key ${name}?`}
+      confirmLabel="Revoke"
+      onConfirm={() => admin.DELETE('/v1/keys/{access_key}', { params })}
+      onClose={onClose}
+    >
+      Programs that use this key lose access. This cannot be undone. Temporary keys that were obtained with it
+      work until they expire or their user is signed out everywhere.
     </ConfirmChange>
   );
   return (
     <div className="row">
-      <ChangeButton aria-label={`${verb} ${name}`} isPending={toggle.isPending} onPress={() => toggle.mutate(!disabled)}>
+      <ChangeButton
+        aria-label={`${verb} ${name}`}
+        isPending={toggle.isPending}
+        onPress={() => toggle.mutate(!disabled)}
+      >
         {verb}
       </ChangeButton>
-      <DialogButton variant="ghost" className="button-icon" icon={Trash2} aria-label={`Revoke ${name}`} dialog={revoke} />
+      <DialogButton
+        variant="ghost"
+        className="button-icon"
+        icon={Trash2}
+        aria-label={`Revoke ${name}`}
+        dialog={revoke}
+      />
     </div>
   );
 }
 
-function KeyName({ accessKey: { access_key, iam_user, disabled, root, expires } }: { accessKey: Key }) {
+function KeyName({ accessKey: { access_key, user, iam_user, disabled, root, expires } }: { accessKey: Key }) {
   return (
     <>
       <code>
         <Name className="people-key">{access_key}</Name>
       </code>
+      {!root && (
+        <Name className="muted small people-key phone-only">
+          {user === ROOT_OWNER ? 'Root account' : user}
+        </Name>
+      )}
       {iam_user && <Name className="muted small people-key">{`IAM user ${iam_user}`}</Name>}
-      {root && <p className="muted small">Root key{expires && `, until ${formatDateTime(Date.parse(expires))}`}</p>}
+      {root && (
+        <p className="muted small">Root key{expires && `, until ${formatDateTime(Date.parse(expires))}`}</p>
+      )}
       {disabled && <Status tone="warning">Disabled</Status>}
     </>
   );
 }
 
-const ACCOUNT: Column<Key> = { title: 'Account', cell: ({ user }) => <OwnerLink owner={user} />, desktopOnly: true };
+const ACCOUNT: Column<Key> = {
+  title: 'Account',
+  cell: ({ user }) => <OwnerLink owner={user} />,
+  desktopOnly: true,
+};
 
 const COLUMNS: Column<Key>[] = [
   { title: 'Access key', cell: (key) => <KeyName accessKey={key} /> },
@@ -84,7 +123,9 @@ export function KeysPage() {
   const query = useAdminQuery('/v1/keys', {});
   return (
     <Page title="S3 keys" description="The keys of all users and IAM users. Create one on a user’s page.">
-      <Loaded query={query}>{(keys) => <KeyTable label="S3 keys" keys={keys} empty="There are no keys." showAccount searchable />}</Loaded>
+      <Loaded query={query}>
+        {(keys) => <KeyTable label="S3 keys" keys={keys} empty="There are no keys." showAccount searchable />}
+      </Loaded>
     </Page>
   );
 }

@@ -6,7 +6,18 @@ import { ownerLabel, unwrap, type AdminSchemas } from '../../../api';
 import type { paths } from '../../../api/admin-schema';
 import { joinPath } from '../../../lib/paths';
 import { displayName, Name, Page } from '../../../ui';
-import { admin, adminQuery, ChangeDialog, ConfirmChange, DialogButton, ListTable, Loaded, PagedTable, Status, type Column } from '../shared';
+import {
+  admin,
+  adminQuery,
+  ChangeDialog,
+  ConfirmChange,
+  DialogButton,
+  ListTable,
+  Loaded,
+  PagedTable,
+  Status,
+  type Column,
+} from '../shared';
 import { NameField } from './NameField';
 import { OwnerLink, type DialogProps } from './parts';
 
@@ -25,14 +36,23 @@ function AdoptDialog({ share, onClose }: DialogProps & { share: Share }) {
     <ChangeDialog
       title="Adopt this share?"
       submitLabel="Adopt"
-      onSubmit={() => admin.POST('/v1/shares/adopt', { body: { ...nameOf(share), issuer: issuer.trim() || null } })}
+      onSubmit={() =>
+        admin.POST('/v1/shares/adopt', { body: { ...nameOf(share), issuer: issuer.trim() || null } })
+      }
       done="The share is adopted."
       onClose={onClose}
     >
       <p>
-        {ownerLabel(share.issuer)} gave this share and can no longer share here. Adopting it gives {ownerLabel(share.guest)} {share.role} access to “{displayName(target(share))}” again.
+        {ownerLabel(share.issuer)} gave this share and can no longer share here. Adopting it gives{' '}
+        {ownerLabel(share.guest)} {share.role} access to “{displayName(target(share))}” again.
       </p>
-      <NameField kind="user" label="In the name of (optional)" placeholder="The owner or team" value={issuer} onChange={setIssuer} />
+      <NameField
+        kind="user"
+        label="In the name of (optional)"
+        placeholder="The owner or team"
+        value={issuer}
+        onChange={setIssuer}
+      />
     </ChangeDialog>
   );
 }
@@ -40,18 +60,33 @@ function AdoptDialog({ share, onClose }: DialogProps & { share: Share }) {
 function Actions({ share }: { share: Share }) {
   const [what, who] = [displayName(target(share)), ownerLabel(share.guest)];
   const remove = (onClose: () => void) => (
-    <ConfirmChange title="Remove this share?" confirmLabel="Remove" onConfirm={() => admin.POST('/v1/shares/remove', { body: nameOf(share) })} done="The share is removed." onClose={onClose}>
+    <ConfirmChange
+      title="Remove this share?"
+      confirmLabel="Remove"
+      onConfirm={() => admin.POST('/v1/shares/remove', { body: nameOf(share) })}
+      done="The share is removed."
+      onClose={onClose}
+    >
       “{what}” is no longer shared with {who}. The files stay.
     </ConfirmChange>
   );
   return (
     <div className="row">
       {share.suspended && (
-        <DialogButton aria-label={`Adopt the share of ${what} with ${who}`} dialog={(onClose) => <AdoptDialog share={share} onClose={onClose} />}>
+        <DialogButton
+          aria-label={`Adopt the share of ${what} with ${who}`}
+          dialog={(onClose) => <AdoptDialog share={share} onClose={onClose} />}
+        >
           Adopt
         </DialogButton>
       )}
-      <DialogButton variant="ghost" className="button-icon" icon={Trash2} aria-label={`Remove the share of ${what} with ${who}`} dialog={remove} />
+      <DialogButton
+        variant="ghost"
+        className="button-icon"
+        icon={Trash2}
+        aria-label={`Remove the share of ${what} with ${who}`}
+        dialog={remove}
+      />
     </div>
   );
 }
@@ -62,12 +97,14 @@ const COLUMNS: Column<Share>[] = [
     cell: (share) => (
       <>
         <Name className="people-path">{target(share)}</Name>
+        <Name className="people-path muted small phone-only">{`${ownerLabel(share.guest)}, ${share.role}`}</Name>
         {share.suspended && <Status tone="warning">Suspended</Status>}
       </>
     ),
   },
   {
     title: 'Shared with',
+    desktopOnly: true,
     cell: ({ guest, role }) => (
       <>
         <OwnerLink owner={guest} />
@@ -95,7 +132,9 @@ async function sharesWith(guests: string[]): Promise<Share[]> {
   for (const guest of guests) {
     let after: string | undefined;
     do {
-      const page: Share[] = await unwrap(admin.GET('/v1/shares', { params: { query: { guest, after, limit: PAGE_MAX } } }));
+      const page: Share[] = await unwrap(
+        admin.GET('/v1/shares', { params: { query: { guest, after, limit: PAGE_MAX } } }),
+      );
       shares.push(...page);
       after = page[PAGE_MAX - 1]?.position;
     } while (after !== undefined);
@@ -105,17 +144,31 @@ async function sharesWith(guests: string[]): Promise<Share[]> {
 
 /** The shares with any of `guests`. */
 export function ReceivedShares({ guests, empty }: { guests: string[]; empty: string }) {
-  const query = useQuery({ queryKey: ['admin', 'received-shares', guests], queryFn: () => sharesWith(guests) });
+  const query = useQuery({
+    queryKey: ['admin', 'received-shares', guests],
+    queryFn: () => sharesWith(guests),
+  });
   return (
     <Loaded query={query} rows={1}>
-      {(rows) => <ListTable label="Received shares" columns={COLUMNS} rows={rows} rowKey={({ position }) => position} empty={empty} />}
+      {(rows) => (
+        <ListTable
+          label="Received shares"
+          columns={COLUMNS}
+          rows={rows}
+          rowKey={({ position }) => position}
+          empty={empty}
+        />
+      )}
     </Loaded>
   );
 }
 
 export function SharesPage() {
   return (
-    <Page title="Shares" description="Files and folders that are shared with users and groups. A share is suspended while whoever gave it is disabled, deleted or no longer in the team.">
+    <Page
+      title="Shares"
+      description="Files and folders that are shared with users and groups. A share is suspended while whoever gave it is disabled, deleted or no longer in the team."
+    >
       <ShareTable label="Shares" empty="Nothing is shared." />
     </Page>
   );

@@ -7,7 +7,7 @@ interface CountFieldProps {
   min?: number;
   /** Null or undefined for an empty field. */
   value: number | null | undefined;
-  onChange: (value: number | undefined) => void;
+  onChange: (value: number | null) => void;
 }
 
 /** Takes a whole number, or nothing. */
@@ -21,7 +21,7 @@ export function CountField({ value, onChange, min = 0, ...props }: CountFieldPro
       validate={(text) => (text !== '' && Number(text) < min ? `Enter at least ${min}.` : null)}
       onChange={(text) => {
         // Longer numbers would be rounded.
-        if (/^\d{0,15}$/.test(text)) onChange(text === '' ? undefined : Number(text));
+        if (/^\d{0,15}$/.test(text)) onChange(text === '' ? null : Number(text));
       }}
     />
   );

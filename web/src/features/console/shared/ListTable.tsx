@@ -18,7 +18,11 @@ export function ListTable<T>({ rows, search, empty, ...table }: ListTableProps<T
   return (
     <div className="stack">
       {search && <SearchField label={search.label} value={typed} onChange={setTyped} />}
-      <Table {...table} rows={found.slice(start, end)} empty={wanted ? 'Nothing matches this search.' : empty} />
+      <Table
+        {...table}
+        rows={found.slice(start, end)}
+        empty={wanted ? 'Nothing matches this search.' : empty}
+      />
       <Pager paging={paging} next={end < found.length ? String(end) : undefined} isLoading={false} />
     </div>
   );

@@ -19,7 +19,11 @@ export function DirectoryCheck() {
   async function run(force: boolean) {
     setResult(await unwrap(admin.POST('/v1/sign-on/check', { body: { force } })));
   }
-  const check = useMutation({ mutationFn: () => run(false), onMutate: () => setResult(undefined), onSettled: refreshConsole });
+  const check = useMutation({
+    mutationFn: () => run(false),
+    onMutate: () => setResult(undefined),
+    onSettled: refreshConsole,
+  });
   const heldBack = result?.held_back ?? [];
   return (
     <Section
@@ -36,11 +40,18 @@ export function DirectoryCheck() {
         <div role="status">
           <Notice tone={heldBack.length > 0 ? 'warning' : 'accent'}>
             <p>
-              Checked {formatCount(result.checked, 'user')}.{result.removed.length + result.updated.length + heldBack.length === 0 && ' Nothing has changed.'}
+              Checked {formatCount(result.checked, 'user')}.
+              {result.removed.length + result.updated.length + heldBack.length === 0 &&
+                ' Nothing has changed.'}
             </p>
             {result.removed.length > 0 && <p>Lost access: {names(result.removed)}.</p>}
             {result.updated.length > 0 && <p>Changed groups or role: {names(result.updated)}.</p>}
-            {heldBack.length > 0 && <p>Held back: {names(heldBack)}. So many would lose their access or all their groups that the settings may be wrong.</p>}
+            {heldBack.length > 0 && (
+              <p>
+                Held back: {names(heldBack)}. So many would lose their access or all their groups that the
+                settings may be wrong.
+              </p>
+            )}
           </Notice>
         </div>
       )}
@@ -50,9 +61,17 @@ export function DirectoryCheck() {
         </div>
       )}
       {isConfirming && (
-        <ConfirmChange title={`Apply the check to ${formatCount(heldBack.length, 'user')}?`} confirmLabel="Apply" onConfirm={() => run(true)} onClose={() => setIsConfirming(false)}>
+        <ConfirmChange
+          title={`Apply the check to ${formatCount(heldBack.length, 'user')}?`}
+          confirmLabel="Apply"
+          onConfirm={() => run(true)}
+          onClose={() => setIsConfirming(false)}
+        >
           <p>These users lose their access or all their groups: {names(heldBack)}.</p>
-          <p>Their ended devices, keys and app passwords do not come back. Check the base DN, the user filter and the mappings first.</p>
+          <p>
+            Their ended devices, keys and app passwords do not come back. Check the base DN, the user filter
+            and the mappings first.
+          </p>
         </ConfirmChange>
       )}
     </Section>

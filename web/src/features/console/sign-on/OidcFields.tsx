@@ -83,7 +83,7 @@ export function OidcFields({ value, saved, onChange }: OidcFieldsProps) {
         label="Allowed domains"
         placeholder="example.org"
         hint="Separated by spaces. Only their accounts can sign in. Google needs this; * allows all."
-        value={(value.allowed_domains ?? []).join(' ')}
+        value={value.allowed_domains.join(' ')}
         onChange={(text) => onChange({ ...value, allowed_domains: text.split(/[\s,]/) })}
       />
       <CountField

@@ -5,14 +5,30 @@ import { formatWhen } from '../../../lib/format';
 import { CopyField, displayName, Name, TextField } from '../../../ui';
 import { SecretDialog } from '../../account/parts';
 import { Issuer } from '../people/parts';
-import { admin, ChangeDialog, ConfirmChange, DialogButton, Loaded, Section, Status, Table, useAdminQuery, type Column } from '../shared';
+import {
+  admin,
+  ChangeDialog,
+  ConfirmChange,
+  DialogButton,
+  Loaded,
+  Section,
+  Status,
+  Table,
+  useAdminQuery,
+  type Column,
+} from '../shared';
 
 type Token = AdminSchemas['ScimToken'];
 type Created = AdminSchemas['CreatedScimToken'];
 
 function RevokeButton({ name }: { name: string }) {
   const dialog = (onClose: () => void) => (
-    <ConfirmChange title={`Revoke “${displayName(name)}”?`} confirmLabel="Revoke" onConfirm={() => admin.DELETE('/v1/scim-tokens/{name}', { params: { path: { name } } })} onClose={onClose}>
+    <ConfirmChange
+      title={`Revoke “${displayName(name)}”?`}
+      confirmLabel="Revoke"
+      onConfirm={() => admin.DELETE('/v1/scim-tokens/{name}', { params: { path: { name } } })}
+      onClose={onClose}
+    >
       The provider can no longer create, change or remove users with it. This cannot be undone.
     </ConfirmChange>
   );
@@ -43,7 +59,13 @@ const COLUMNS: Column<Token>[] = [
   { title: 'Actions', kind: 'actions', cell: ({ name }) => <RevokeButton name={name} /> },
 ];
 
-function NewTokenDialog({ onCreated, onClose }: { onCreated: (token: Created) => void; onClose: () => void }) {
+function NewTokenDialog({
+  onCreated,
+  onClose,
+}: {
+  onCreated: (token: Created) => void;
+  onClose: () => void;
+}) {
   const [name, setName] = useState('');
   async function create() {
     const token = await unwrap(admin.POST('/v1/scim-tokens', { body: { name: name.trim() } }));
@@ -53,7 +75,15 @@ function NewTokenDialog({ onCreated, onClose }: { onCreated: (token: Created) =>
   return (
     <ChangeDialog title="New SCIM token" submitLabel="Create" onSubmit={create} onClose={onClose}>
       <p>The token works only while you are an enabled administrator.</p>
-      <TextField label="Name" placeholder="entra" autoComplete="off" value={name} onChange={setName} isRequired autoFocus />
+      <TextField
+        label="Name"
+        placeholder="entra"
+        autoComplete="off"
+        value={name}
+        onChange={setName}
+        isRequired
+        autoFocus
+      />
     </ChangeDialog>
   );
 }
@@ -67,13 +97,25 @@ export function ScimTokens({ hasProvider }: { hasProvider: boolean }) {
       title="SCIM tokens"
       description="With a token, the OpenID Connect provider creates users and groups here, and removes people who leave."
       actions={
-        <DialogButton icon={Plus} isDisabled={!hasProvider} dialog={(onClose) => <NewTokenDialog onCreated={setCreated} onClose={onClose} />}>
+        <DialogButton
+          icon={Plus}
+          isDisabled={!hasProvider}
+          dialog={(onClose) => <NewTokenDialog onCreated={setCreated} onClose={onClose} />}
+        >
           New SCIM token
         </DialogButton>
       }
     >
       <Loaded query={query} rows={1}>
-        {(rows) => <Table label="SCIM tokens" columns={COLUMNS} rows={rows} rowKey={({ name }) => name} empty="There are no SCIM tokens." />}
+        {(rows) => (
+          <Table
+            label="SCIM tokens"
+            columns={COLUMNS}
+            rows={rows}
+            rowKey={({ name }) => name}
+            empty="There are no SCIM tokens."
+          />
+        )}
       </Loaded>
       {created && (
         <SecretDialog title="Your SCIM token" onClose={() => setCreated(undefined)}>

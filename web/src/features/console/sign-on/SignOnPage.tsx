@@ -20,7 +20,7 @@ import { LdapFields } from './LdapFields';
 import { Mappings } from './Mappings';
 import { OidcFields } from './OidcFields';
 import { ScimTokens } from './ScimTokens';
-import { effectsOf, NEW_LDAP, NEW_OIDC, withoutBlanks, type Settings } from './settings';
+import { effectsOf, NEW_LDAP, NEW_OIDC, withDefaults, withoutBlanks, type Settings } from './settings';
 import './sign-on.css';
 
 export function SignOnPage() {
@@ -31,7 +31,13 @@ export function SignOnPage() {
       description="Local accounts always keep their passwords, so a provider that is down cannot lock them out."
     >
       <Loaded query={query} rows={6}>
-        {(saved) => (<><SettingsForm saved={saved} />{saved.ldap && <DirectoryCheck />}<ScimTokens hasProvider={!!saved.oidc} /></>)}
+        {(saved) => (
+          <>
+            <SettingsForm saved={withDefaults(saved)} />
+            {saved.ldap && <DirectoryCheck />}
+            <ScimTokens hasProvider={!!saved.oidc} />
+          </>
+        )}
       </Loaded>
     </Page>
   );
@@ -89,7 +95,9 @@ function SettingsForm({ saved }: { saved: Settings }) {
           )}
           {test.data?.warnings.map((warning) => (
             <div key={warning} role="status">
-              <Notice tone="warning"><strong>If you save:</strong> <ServerMessage>{warning}</ServerMessage></Notice>
+              <Notice tone="warning">
+                <strong>If you save:</strong> <ServerMessage>{warning}</ServerMessage>
+              </Notice>
             </div>
           ))}
           <ErrorNotice error={save.error ?? test.error} />

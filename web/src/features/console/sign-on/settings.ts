@@ -16,6 +16,9 @@ export const NEW_OIDC: Oidc = {
   scopes: 'openid profile email',
   username_claim: 'preferred_username',
   groups_claim: 'groups',
+  subject_claim: '',
+  allowed_domains: [],
+  credential_days: null,
 };
 
 export const NEW_LDAP: Ldap = {
@@ -27,12 +30,19 @@ export const NEW_LDAP: Ldap = {
   user_filter: '(uid={user})',
   id_attribute: 'entryUUID',
   group_base_dn: '',
+  check_minutes: null,
 };
+
+/** The server omits some settings while they are unset. */
+export function withDefaults(settings: Settings): Settings {
+  const { oidc, ldap } = settings;
+  return { ...settings, oidc: oidc && { ...NEW_OIDC, ...oidc }, ldap: ldap && { ...NEW_LDAP, ...ldap } };
+}
 
 /** Binds a text field to one of a provider's settings. */
 export function fieldsOf<T extends Oidc | Ldap>(settings: T, onChange: (settings: T) => void) {
   return (key: keyof T) => ({
-    value: String(settings[key] ?? ''),
+    value: String(settings[key]),
     onChange: (value: string) => onChange({ ...settings, [key]: value }),
   });
 }
@@ -43,20 +53,21 @@ export const CHECK_MINUTES = 15;
 /** While the domains are typed, their list has an empty entry after each separator. */
 export function withoutBlanks(settings: Settings): Settings {
   const { oidc } = settings;
-  if (!oidc?.allowed_domains) return settings;
+  if (!oidc) return settings;
   return { ...settings, oidc: { ...oidc, allowed_domains: oidc.allowed_domains.filter(Boolean) } };
 }
 
-const domains = (oidc: Oidc) => (oidc.allowed_domains ?? []).join(' ');
+const domains = (oidc: Oidc) => oidc.allowed_domains.join(' ');
 const lapseDays = (oidc: Oidc) => (oidc.credential_days ?? CREDENTIAL_DAYS) || Infinity;
 
 function oidcEffects(saved: Oidc, next: Oidc) {
   return [
     saved.client_id !== next.client_id &&
       'Some providers identify people differently for each client ID. Those people then get new, empty accounts.',
-    (saved.subject_claim ?? '') !== (next.subject_claim ?? '') &&
+    saved.subject_claim !== next.subject_claim &&
       'Accounts are bound to the subject claim. People who are not recognized by the new one get new, empty accounts.',
-    domains(saved) !== domains(next) && !['', '*'].includes(domains(next)) &&
+    domains(saved) !== domains(next) &&
+      !['', '*'].includes(domains(next)) &&
       'People outside the allowed domains can no longer sign in.',
     lapseDays(next) < lapseDays(saved) &&
       `The devices, keys, app passwords, shares and links of people who have not signed in for ${formatCount(lapseDays(next), 'day')} stop working.`,
