@@ -8,7 +8,7 @@ use holdfast_gateway_bucket::{
 };
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{
-    current,
+    Identities, current,
     link_policy::{LinkPolicy, LinkPolicyChange, change_cluster, require_support},
 };
 use holdfast_meta_raft_machine::{
@@ -42,7 +42,13 @@ pub struct LinkShown {
 }
 
 impl LinkShown {
-    fn new(PublicLink { position, bucket, id, is_upload, link }: PublicLink, active: bool) -> Self {
+    fn new(
+        PublicLink { position, bucket, id, is_upload, link }: PublicLink,
+        identities: &Identities,
+        view: Option<&BucketView>,
+    ) -> Self {
+        let active = view.is_some_and(|view| link_is_active(identities, view, &link, unix_ms()));
+        let expires_ms = view.map_or(link.until_ms, |view| link_policy(identities, view).expiry_ms(&link));
         Self {
             position: hex::encode(position),
             id: hex::encode(id),
@@ -51,7 +57,7 @@ impl LinkShown {
             kind: if is_upload { "upload" } else { "download" },
             creator: link.creator,
             created_ms: link.created_ms,
-            expires_ms: link.until_ms,
+            expires_ms,
             has_password: link.password.is_some(),
             downloads_left: link.downloads,
             active,
@@ -207,10 +213,7 @@ impl Admin {
                         view => Some(view?),
                     };
                 }
-                let active = last_view
-                    .as_ref()
-                    .is_some_and(|view| link_is_active(&identities, view, &found.link, unix_ms()));
-                links.push(LinkShown::new(found, active));
+                links.push(LinkShown::new(found, &identities, last_view.as_ref()));
             }
         }
         Ok(links)
