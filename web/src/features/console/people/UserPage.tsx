@@ -6,6 +6,7 @@ import { BackLink, DialogButton, Facts, Loaded, Section, useAdminQuery } from '.
 import { Caps } from './Caps';
 import type { Invitation } from './invitations';
 import { groupUrl, ROLE_LABELS, setUserQuota, type User } from './model';
+import { ProviderNotice } from './ProviderNotice';
 import { RoleDialog } from './RoleDialog';
 import { Storage } from './Storage';
 import { UserAccess, UserGrants } from './UserAccess';
@@ -32,6 +33,7 @@ export function UserPage({ name, onInvited }: { name: string; onInvited: (invita
                 This user is disabled. Their sign-in, devices, keys, shares and links do not work.
               </Notice>
             )}
+            <ProviderNotice user={user} />
             <div className="people-columns">
               <Account user={user} />
               <UserSignIn user={user} onInvited={onInvited} />

@@ -5,7 +5,7 @@ import { routes, useLocation } from '../../../lib/router';
 import { Name, Page, Tabs } from '../../../ui';
 import { adminQuery, DialogButton, PagedTable, Status, type Column } from '../shared';
 import { InvitationDialog, type Invitation } from './invitations';
-import { ROLE_LABELS, signInMethod, usageText, type User } from './model';
+import { PROVIDER_STATES, ROLE_LABELS, signInMethod, usageText, type User } from './model';
 import { NewUserDialog } from './NewUserDialog';
 import { UserLink } from './parts';
 import { SharedPolicies } from './SharedPolicies';
@@ -15,8 +15,11 @@ const COLUMNS: Column<User>[] = [
   { title: 'User', cell: (user) => <UserLink user={user} /> },
   {
     title: 'Role',
-    cell: ({ disabled, role }) =>
-      disabled ? <Status tone="warning">Disabled</Status> : role ? ROLE_LABELS[role] : 'User',
+    cell: ({ disabled, role, provider_status }) => {
+      const state = disabled ? 'Disabled' : provider_status && PROVIDER_STATES[provider_status.state];
+      if (state) return <Status tone="warning">{state}</Status>;
+      return role ? ROLE_LABELS[role] : 'User';
+    },
   },
   { title: 'Sign-in', cell: signInMethod, desktopOnly: true },
   {

@@ -16,6 +16,12 @@ export const ROLE_LABELS: Record<AdminRole, string> = {
   read_only: 'Read-only administrator',
 };
 
+export const PROVIDER_STATES: Record<AdminSchemas['ProviderState'], string> = {
+  suspended: 'Suspended',
+  removed: 'Removed',
+  lapsed: 'Lapsed',
+};
+
 export const ROLE_OPTIONS = [
   { value: '', label: 'User' },
   { value: 'read_only', label: ROLE_LABELS.read_only },

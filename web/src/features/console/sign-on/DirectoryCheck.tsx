@@ -28,7 +28,7 @@ export function DirectoryCheck() {
   return (
     <Section
       title="Directory check"
-      description="Users who are gone, disabled or no longer mapped lose their sessions, devices and keys. It uses the saved settings."
+      description="Users who are gone, disabled or no longer mapped lose their access. It uses the saved settings."
       actions={
         <ChangeButton isPending={check.isPending} onPress={() => check.mutate()}>
           Check now
@@ -69,8 +69,9 @@ export function DirectoryCheck() {
         >
           <p>These users lose their access or all their groups: {names(heldBack)}.</p>
           <p>
-            Their ended devices, keys and app passwords do not come back. Check the base DN, the user filter
-            and the mappings first.
+            The devices, keys and app passwords of users without access are deleted after seven days, or at
+            once if their directory entry is disabled. Check the base DN, the user filter and the mappings
+            first.
           </p>
         </ConfirmChange>
       )}
