@@ -58,7 +58,7 @@ pub async fn login(home: &Home, server: &str, options: LoginOptions) -> Result<(
     say!("The server's fingerprint is {}", account.fingerprint()?);
     if let Some(old) = earlier {
         say!(
-            "The previous login of this computer ({}) is still valid. To end it, run \"hf devices revoke {}\"",
+            "The previous login of this computer ({}) stays valid unless it was revoked. To end it, run \"hf devices revoke {}\"",
             old.name,
             old.device
         );

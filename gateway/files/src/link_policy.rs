@@ -81,10 +81,14 @@ impl Space {
         let created_ms = policy.creation_ms(unix_ms());
         let latest = policy.latest_expiry_ms(created_ms);
         if until_ms.zip(latest).is_some_and(|(until, latest)| until > latest.saturating_add(CLOCK_SKEW_MS)) {
-            let hours = policy.max_lifetime_seconds.unwrap_or_default() as f64 / 3600.0;
-            let text = format!(
-                "links in this space can last at most {hours:.1} hours: choose an earlier expiry time"
-            );
+            let longest = match policy.max_lifetime_seconds.unwrap_or_default() {
+                seconds @ 172_800.. => format!("{} days", seconds / 86_400),
+                seconds @ 7200.. => format!("{} hours", seconds / 3600),
+                seconds @ 120.. => format!("{} minutes", seconds / 60),
+                seconds => format!("{seconds} seconds"),
+            };
+            let text =
+                format!("links in this space can last at most {longest}: choose an earlier expiry time");
             return fail(ErrorKind::Invalid, text);
         }
         Ok((created_ms, until_ms.into_iter().chain(latest).min()))

@@ -67,9 +67,9 @@ impl Files {
         let missing = || {
             let message = match parse_pinned(name) {
                 Some((name, _)) if shared_file.is_some() || name.ends_with('/') => {
-                    "the file or folder was deleted, or is no longer shared with you".to_owned()
+                    "the file or folder was deleted, or is no longer shared with you, or its share is suspended".to_owned()
                 }
-                Some((name, _)) => format!("the folder {name} was deleted, or is no longer shared with you"),
+                Some((name, _)) => format!("the folder {name} was deleted, or is no longer shared with you, or its share is suspended"),
                 None => format!(
                     "the space {name} does not exist, or you have no access to it: check the name, \
                      and that it is still shared with you or your group"

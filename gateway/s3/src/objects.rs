@@ -464,6 +464,10 @@ impl<S: Stream<Item = Result<Bytes, EngineError>>> Stream for Sized<S> {
                     self.left = self.left.saturating_sub(piece.len() as u64);
                     Ok(piece)
                 }
+                Err(EngineError::Body(error)) => {
+                    tracing::info!(%error, "download aborted: the caller has lost access");
+                    Err(error)
+                }
                 Err(error) => {
                     tracing::error!(%error, "download aborted: cannot read the object");
                     Err(error.into())

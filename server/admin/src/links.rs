@@ -22,6 +22,9 @@ use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+/// The part of a link's ID that the web app, `hf` and the file log show.
+const SHORT_ID_BYTES: usize = 6;
+
 /// A link without its secret, which is not stored.
 #[derive(Serialize, ToSchema)]
 pub struct LinkShown {
@@ -219,12 +222,20 @@ impl Admin {
         Ok(links)
     }
 
-    /// Revokes a public link.
+    /// Revokes a public link, by its ID or by the first digits of it that users see.
     pub async fn delete_public_link(&self, bucket: String, id: String) -> Result<(), AdminError> {
         let meta = self.metadata();
         let missing = || AdminError::new(Code::NotFound, "there is no such link");
-        let id = hex::decode(id).ok().and_then(|id| id.try_into().ok()).ok_or_else(missing)?;
-        let remove = Command::RemoveLink { bucket: find(&meta, &bucket).await?.bucket.id, id };
+        let prefix = hex::decode(id).ok().filter(|id| id.len() >= SHORT_ID_BYTES).ok_or_else(missing)?;
+        let bucket = find(&meta, &bucket).await?.bucket.id;
+        let id = match <[u8; 32]>::try_from(prefix.as_slice()) {
+            Ok(id) => id,
+            Err(_) => {
+                let mut ids = links_of(&meta, bucket).await?.into_iter().map(|(id, _)| id);
+                ids.find(|id| id.starts_with(&prefix)).ok_or_else(missing)?
+            }
+        };
+        let remove = Command::RemoveLink { bucket, id };
         meta.request(Request::idempotent(remove)).await?.accepted().map(drop).map_err(|_| missing())
     }
 }

@@ -425,9 +425,13 @@ impl Admin {
                 user = change::attach_policy(&meta, &name, policy, attach).await?;
             }
         }
-        let warnings =
+        let mut warnings =
             if wanted.disabled.is_some() { ambiguity_warnings(&identities, &name) } else { Vec::new() };
-        Ok(UserShown { warnings, ..UserShown::of(&meta, user).await? })
+        let shown = UserShown::of(&meta, user).await?;
+        if let Some(status) = shown.provider_status.as_ref().filter(|_| wanted.disabled == Some(false)) {
+            warnings.push(format!("{name} still has no access: {}", status.reason));
+        }
+        Ok(UserShown { warnings, ..shown })
     }
 
     /// Makes a code by which one device of a user's can be paired.

@@ -23,6 +23,20 @@ fn months(text: &str) -> Option<String> {
     })
 }
 
+/// Parses the longest lifetime of links, in seconds. `none` and 0 mean no limit, and give 0.
+///
+/// # Errors
+/// If the text is not a duration, or is below an hour. That is more likely a mistake, and it would end links for good.
+pub fn link_lifetime(text: &str) -> Result<u64, String> {
+    let lifetime = if text == "none" { Duration::ZERO } else { duration(text)? };
+    if !lifetime.is_zero() && lifetime.as_secs() < 3600 {
+        return Err(format!(
+            "a lifetime of {text} would end nearly all links: give at least 1h, or \"none\". The unit m means minutes"
+        ));
+    }
+    Ok(lifetime.as_secs())
+}
+
 /// Parses the duration of a flag, and warns on standard error about the unit `M`.
 ///
 /// # Errors

@@ -1,7 +1,6 @@
 //! The arguments of `holdfast share` and `holdfast link`.
 
 use clap::{Args, Subcommand};
-use std::time::Duration;
 
 #[derive(Debug, Args)]
 pub struct ShareArgs {
@@ -68,9 +67,9 @@ pub enum LinkCommand {
         /// Require a password for every link
         #[arg(long, value_name = "BOOL")]
         require_password: Option<bool>,
-        /// Longest lifetime of a link, such as 30d
-        #[arg(long, value_name = "DURATION", value_parser = holdfast_server_config::values::duration_flag)]
-        max_lifetime: Option<Duration>,
+        /// Longest lifetime of a link, such as 30d; at least 1h, or none
+        #[arg(long, value_name = "DURATION", value_parser = holdfast_server_config::values::link_lifetime)]
+        max_lifetime: Option<u64>,
         /// Remove the longest lifetime
         #[arg(long, conflicts_with = "max_lifetime")]
         no_max_lifetime: bool,

@@ -60,8 +60,7 @@ impl Connection {
                 self.print_field("message", "removed the link");
             }
             LinkCommand::Policy { bucket, enabled, require_password, max_lifetime, no_max_lifetime } => {
-                let seconds =
-                    max_lifetime.map(|lifetime| lifetime.as_secs().max(1)).or(no_max_lifetime.then_some(0));
+                let seconds = max_lifetime.or(no_max_lifetime.then_some(0));
                 let is_change = enabled.is_some() || require_password.is_some() || seconds.is_some();
                 let method = if is_change { Method::PATCH } else { Method::GET };
                 let change = json!({ "enabled": enabled, "require_password": require_password, "max_lifetime_seconds": seconds });

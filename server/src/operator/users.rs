@@ -117,6 +117,9 @@ fn show_access(access: &Value) {
         &["name", "disabled", "role", "groups", "has_password", "totp", "issuer"],
         access["user"].clone(),
     );
+    if let Some(reason) = access["user"]["provider_status"]["reason"].as_str() {
+        say(format!("\nThis user has no access: {reason}."));
+    }
     show_section(
         "Devices, sessions and app passwords",
         &["id", "kind", "name", "created_ms"],
@@ -131,6 +134,25 @@ fn show_access(access: &Value) {
     if access["download_links_expire_ms"].is_u64() {
         say("\nDownload links that this user created in the console are still valid.");
     }
+}
+
+/// Prints the first of the shares and links that a user received and gave.
+async fn show_grants(client: &AdminClient, name: &str) -> Result<(), SystemError> {
+    const ROWS: usize = 100;
+    let share: &[&str] = &["bucket", "path", "guest", "role", "issuer", "suspended"];
+    for (title, noun, filter, columns) in [
+        ("Shares received", "share", "guest", share),
+        ("Shares given", "share", "issuer", share),
+        ("Public links", "link", "creator", &["bucket", "path", "kind", "active", "id"]),
+    ] {
+        let path = format!("/v1/{noun}s?{filter}={}&limit={ROWS}", encoded(name));
+        let rows: Value = client.send(Method::GET, &path, &()).await?;
+        show_section(title, columns, &rows);
+        if rows[ROWS - 1].is_object() {
+            say(format!("\"holdfast {noun} list --{filter} {name}\" lists all of them."));
+        }
+    }
+    Ok(())
 }
 
 /// A password from the first line of standard input.
@@ -182,7 +204,7 @@ async fn user(client: &AdminClient, json: bool, command: UserCommand) -> Result<
                 client.send(Method::GET, &format!("/v1/users/{}/access", encoded(&name)), &()).await?;
             if !json {
                 show_access(&access);
-                return Ok(());
+                return show_grants(client, &name).await;
             }
             access
         }

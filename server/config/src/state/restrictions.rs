@@ -16,14 +16,10 @@ pub struct Limit {
 
 /// Reads the link policy of the cluster at the top of the file, or of a bucket in its table.
 pub(super) fn link_policy(table: &mut File<'_>) -> LinkPolicyChange {
-    let lifetime = |text: &str| match text {
-        "none" => Ok(0),
-        _ => crate::duration(text).map(|lifetime| lifetime.as_secs().max(1)),
-    };
     LinkPolicyChange {
         enabled: table.boolean("links_enabled"),
         require_password: table.boolean("links_require_password"),
-        max_lifetime_seconds: table.parsed("links_max_lifetime", lifetime),
+        max_lifetime_seconds: table.parsed("links_max_lifetime", crate::values::link_lifetime),
     }
 }
 
@@ -77,5 +73,20 @@ mod tests {
         assert_eq!((state.links.max_lifetime_seconds, state.links.enabled), (Some(7200), None));
         assert_eq!(bucket.links.enabled, Some(false));
         assert_eq!(state.limits[0].rates.bytes_per_second, Some(10_000_000));
+    }
+
+    #[test]
+    fn a_link_lifetime_of_zero_is_no_limit_and_one_of_minutes_is_refused() {
+        for (lifetime, expected) in [
+            ("0", Some(0)),
+            ("0s", Some(0)),
+            ("none", Some(0)),
+            ("1h", Some(3600)),
+            ("6m", None),
+            ("1ms", None),
+        ] {
+            let state = State::from_text("f", &format!("links_max_lifetime = '{lifetime}'"), Path::new(""));
+            assert_eq!(state.ok().and_then(|state| state.links.max_lifetime_seconds), expected, "{lifetime}");
+        }
     }
 }

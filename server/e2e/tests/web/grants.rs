@@ -73,3 +73,39 @@ fn s3_transfers_end_when_a_policy_takes_access_away() {
     let _ended = upload.write_all(&vec![7; 18 * MIB]).and_then(|()| copy(&mut upload, &mut sink()));
     assert_eq!(world.client().request("HEAD", "/docs/new", &[], b"").status, 404);
 }
+
+#[test]
+fn an_administrator_finds_and_ends_a_users_grants_by_command() {
+    let world = World::new();
+    let (alice, _bob) = (Web::alice(&world), Web::new_user(&world, "bob"));
+    alice.put("docs", "plans/first", b"text");
+    ok(alice.json(
+        "PUT",
+        "/shares",
+        json!({ "space": "docs", "path": "plans", "user": "bob", "role": "viewer" }),
+    ));
+    let link = ok(alice.json(
+        "POST",
+        "/links",
+        json!({ "space": "docs", "path": "plans/first", "kind": "download" }),
+    ));
+    let [id, path] = ["id", "url_path"].map(|field| link[field].as_str().expect("text"));
+    let visit = || Web::stranger(world.web()).raw("HEAD", path, b"").status;
+    let access = |user: &str| {
+        let mut command = std::process::Command::new(holdfast_e2e::holdfast());
+        let output =
+            command.args(["user", "access", user, "--data"]).arg(world.data()).output().expect("it runs");
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8(output.stdout).expect("text")
+    };
+    assert!(access("alice").contains(id) && access("alice").contains("Shares given"));
+    assert!(access("bob").contains("plans/"));
+
+    world.operate(&["link", "policy", "--max-lifetime", "0"]);
+    assert_eq!(ok(alice.get("/links", &[("space", "docs")]))[0]["expires_ms"], json!(null));
+    assert_eq!(visit(), 200);
+    world.operate(&["link", "remove", "docs", id]);
+    assert_eq!(visit(), 404);
+    world.operate(&["share", "remove", "docs", "bob", "plans/"]);
+    assert!(!access("bob").contains("plans/"));
+}
