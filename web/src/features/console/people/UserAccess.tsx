@@ -97,7 +97,7 @@ export function UserAccess({ user }: { user: User }) {
 export function UserGrants({ name }: { name: string }) {
   const access = useAccess(name).data;
   return (
-    <Section title="Given to others" description="Shares and links stop working while this user is disabled.">
+    <Section title="Given to others" description="Disabling a user suspends their shares and links.">
       <h3>Shares</h3>
       <ShareTable label="Given shares" filter={{ issuer: name }} empty="This user has shared nothing." />
       <h3>Public links</h3>
