@@ -6,14 +6,15 @@
 mod client;
 
 use client::{Web, ok, url};
-use holdfast_e2e::{Client, client::exchange, devices::World, memory_mib, noise};
+use holdfast_e2e::{Client, devices::World, memory_mib, noise};
 use serde_json::json;
 use std::{
     fs,
-    io::Write,
+    io::{self, Read, Write},
     net::TcpStream,
     path::{Path, PathBuf},
-    sync::atomic::{AtomicBool, Ordering},
+    process::Command,
+    sync::atomic::{AtomicBool, AtomicU64, Ordering},
     thread,
     time::{Duration, Instant},
 };
@@ -51,14 +52,20 @@ impl Cgroup {
         cgroup
     }
 
-    /// Starts a server inside the group. The clients stay outside.
+    /// Starts a server inside the group, on half of the cores. The clients stay outside, on the other half.
     fn start(&self) -> World {
         let enter = |group: &Path| {
             fs::write(group.join("cgroup.procs"), std::process::id().to_string()).expect("the process moves")
         };
+        let cores = thread::available_parallelism().map_or(1, usize::from);
+        assert!(cores >= 2, "the server and its clients need a core each");
+        let pin =
+            |first: usize, last: usize| run_on_this_thread("taskset", &["-pc", &format!("{first}-{last}")]);
         enter(&self.limited);
+        pin(0, cores / 2 - 1);
         let world = World::with(OPTIONS);
         enter(&self.own);
+        pin(cores / 2, cores - 1);
         world
     }
 }
@@ -69,6 +76,25 @@ impl Drop for Cgroup {
             eprintln!("cannot remove {}: {error}", self.limited.display());
         }
     }
+}
+
+/// Runs a program that takes a thread's ID as its last argument.
+fn run_on_this_thread(program: &str, arguments: &[&str]) {
+    let thread = fs::read_link("/proc/thread-self").expect("the thread's directory");
+    let output =
+        Command::new(program).args(arguments).args(thread.file_name()).output().expect("it is installed");
+    assert!(output.status.success(), "{program}: {}", String::from_utf8_lossy(&output.stderr));
+}
+
+/// Sends a request and discards the response. Returns whether it succeeded.
+fn send(address: &str, head: &str, body: &[u8]) -> io::Result<bool> {
+    let mut socket = TcpStream::connect(address)?;
+    socket.write_all(head.as_bytes())?;
+    socket.write_all(body)?;
+    let (mut status, mut buffer) = ([0; 10], vec![0; 256 << 10]);
+    socket.read_exact(&mut status)?;
+    while socket.read(&mut buffer)? > 0 {}
+    Ok(status == *b"HTTP/1.1 2")
 }
 
 /// A grey progressive JPEG of four components: a small file that takes much memory to decode.
@@ -109,6 +135,8 @@ fn main() {
     let world = cgroup.start();
     let server = world.server.as_ref().expect("it runs");
     let (alice, bob) = (Web::alice(&world), Web::new_user(&world, "bob"));
+    // Repeated sign-ins end a user's oldest sessions, so they need a user of their own.
+    Web::new_user(&world, "carol");
     ok(bob.json("POST", "/spaces", json!({ "name": "quiet" })));
     for number in 0..200 {
         alice.put("docs", &format!("many/file-{number}"), b"x");
@@ -124,7 +152,7 @@ fn main() {
     let s3 = Client::with_keys(&server.s3, text("access_key"), text("secret_key"));
     let (list, sign_in, get) = (
         || drop(bob.names("quiet", "")),
-        || drop(Web::sign_in(&bob.address, "bob")),
+        || drop(Web::sign_in(&bob.address, "carol")),
         || drop(s3.get("/quiet/object")),
     );
     let probes: [(&str, &dyn Fn()); 3] = [("listing", &list), ("sign-in", &sign_in), ("S3 GET", &get)];
@@ -147,6 +175,7 @@ fn main() {
         (&dav, "PUT", "/dav/docs/upload".to_owned(), &large),
     ];
     let (stop, deadline) = (AtomicBool::new(false), Instant::now() + 3 * MEASURE_FOR);
+    let served = AtomicU64::new(0);
     let during = thread::scope(|scope| {
         let spaces = vec![b' '; (1 << 20) - 1];
         let unfinished: Vec<TcpStream> = (0..400)
@@ -161,13 +190,15 @@ fn main() {
             })
             .collect();
         for (web, method, target, body) in heavy.iter().flat_map(|request| [request; CLIENTS]) {
-            let stop = &stop;
+            let (stop, served) = (&stop, &served);
             scope.spawn(move || {
+                // On another machine, these clients would not delay the probes.
+                run_on_this_thread("renice", &["-n", "19", "-p"]);
                 let head = web.head(method, target, body.len());
                 while !stop.load(Ordering::Relaxed) && Instant::now() < deadline {
-                    let answer = exchange(&web.address, head.as_bytes(), body, false);
-                    if !answer.is_ok_and(|answer| answer.status < 300) {
-                        thread::sleep(Duration::from_secs(1));
+                    match send(&web.address, &head, body) {
+                        Ok(true) => drop(served.fetch_add(1, Ordering::Relaxed)),
+                        Ok(false) | Err(_) => thread::sleep(Duration::from_secs(1)),
                     }
                 }
             });
@@ -186,5 +217,6 @@ fn main() {
             |at: usize| format!("{:>8.1} {:>8.1} {:>8.1}", before[at], during[at], during[at] / before[at]);
         println!("{name:<10} {} {}", column(0), column(1));
     }
+    println!("heavy requests served: {}", served.into_inner());
     println!("goal: ratios of at most 3; peak memory: {:.0} MiB of 1024", memory_mib(server.pid(), "VmHWM"));
 }
