@@ -3,10 +3,9 @@
 use crate::fail;
 use holdfast_core::seats::Seats;
 use holdfast_gateway_bucket::{ErrorKind, Result};
-use holdfast_gateway_common::turns::Turns;
+use holdfast_gateway_common::budget::Budget;
 use holdfast_gateway_identity::devices;
 use holdfast_gateway_pipeline::EngineError;
-use std::sync::Arc;
 use tokio::sync::Semaphore;
 
 /// Passwords that wait to be hashed, of one user and of all. Each takes tens of milliseconds.
@@ -17,8 +16,7 @@ const QUEUED: usize = 256;
 pub(crate) struct LinkHashes {
     queued_by_user: Seats<String>,
     queued: Semaphore,
-    turns: Turns<String>,
-    hashing: Arc<Semaphore>,
+    hashing: Budget<String>,
 }
 
 impl LinkHashes {
@@ -26,8 +24,7 @@ impl LinkHashes {
         Self {
             queued_by_user: Seats::new(QUEUED_PER_USER),
             queued: Semaphore::new(QUEUED),
-            turns: Turns::new(1),
-            hashing: Arc::new(Semaphore::new(1)),
+            hashing: Budget::new(1, Some(1)),
         }
     }
 
@@ -40,10 +37,10 @@ impl LinkHashes {
                 "too many links with passwords are being created: try again in a moment",
             );
         };
-        // The permits move into the task, which goes on even if the caller disconnects.
-        let permits = (self.turns.take(user.to_owned()).await, self.hashing.clone().acquire_owned().await);
+        // The reservation moves into the task, which goes on even if the caller disconnects.
+        let turn = self.hashing.reserve(&user.to_owned(), 1).await;
         let hash = move || {
-            let _permits = permits;
+            let _turn = turn;
             devices::hash(&password)
         };
         Ok(tokio::task::spawn_blocking(hash).await.map_err(|_| EngineError::ShuttingDown)??)

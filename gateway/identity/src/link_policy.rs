@@ -3,6 +3,7 @@
 use crate::{
     IdentityError, Records,
     change::{change, invalid},
+    revocation::require_version,
 };
 use holdfast_meta_raft_machine::{cluster_version::SHARE_ISSUERS, records::Link};
 use holdfast_meta_raft_server::Meta;
@@ -125,10 +126,7 @@ impl LinkPolicy {
 /// # Errors
 /// During a rolling upgrade.
 pub async fn require_support(meta: &Meta) -> Result<(), IdentityError> {
-    if meta.has_version(SHARE_ISSUERS).await? {
-        return Ok(());
-    }
-    Err(IdentityError::Busy("the cluster is being upgraded: try again after all hosts are upgraded"))
+    require_version(meta, SHARE_ISSUERS).await
 }
 
 /// Changes the cluster's policy.

@@ -4,6 +4,7 @@ use crate::{
     IdentityError,
     change::{change_indexed, invalid, write},
     groups,
+    revocation::require_version,
 };
 use holdfast_meta_raft_machine::cluster_version::RATE_LIMITS;
 use holdfast_meta_raft_server::Meta;
@@ -23,7 +24,7 @@ pub enum LimitKind {
     Group,
     /// Each member of a group separately.
     Members,
-    /// A bucket, whoever uses it.
+    /// A bucket, for all of its users together.
     Bucket,
 }
 
@@ -74,10 +75,8 @@ impl RateLimit {
 pub async fn set(meta: &Meta, kind: LimitKind, name: &str, limit: RateLimit) -> Result<(), IdentityError> {
     limit.check()?;
     let is_removal = limit == RateLimit::default();
-    if !is_removal && !meta.has_version(RATE_LIMITS).await? {
-        return Err(IdentityError::Busy(
-            "the cluster is being upgraded: try again after all hosts are upgraded",
-        ));
+    if !is_removal {
+        require_version(meta, RATE_LIMITS).await?;
     }
     let record = format!("limit/{}", kind.key(name));
     change_indexed(meta, |records, identities| {
