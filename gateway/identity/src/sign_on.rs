@@ -79,7 +79,7 @@ pub struct Oidc {
     pub username_claim: String,
     /// Default: `groups`. Dots lead into nested claims.
     pub groups_claim: String,
-    /// The claim that identifies a person for good. Default: `oid` for Entra ID, otherwise `sub`.
+    /// The claim that identifies a person permanently. Default: `oid` for Entra ID, otherwise `sub`.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub subject_claim: String,
     /// Only accounts of these domains can sign in: Google's `hd` claim, or else the verified e-mail address. `*` allows all.

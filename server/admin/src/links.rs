@@ -176,7 +176,7 @@ impl Admin {
         Ok(LinkPolicyShown { configured: configured.into(), effective: effective.into() })
     }
 
-    /// Changes the link policy of the cluster or of a bucket. Existing links that break it end for good.
+    /// Changes the link policy of the cluster or of a bucket. Existing links that break it end permanently.
     pub async fn change_link_policy(
         &self,
         scope: LinkPolicyScope,

@@ -56,7 +56,7 @@ pub enum LinkCommand {
         /// Link ID, from "holdfast link list"
         id: String,
     },
-    /// Show or change the rules for public links; existing links that break them end for good
+    /// Show or change the rules for public links; existing links that break them end permanently
     Policy {
         /// Bucket whose rules to show or change [default: the cluster's rules]
         #[arg(long)]

@@ -191,7 +191,7 @@ struct LinkRulesChange {
 
 /// Change the owner's rules for public links
 ///
-/// Omitted fields keep their values. Existing links that break the rules end for good.
+/// Omitted fields keep their values. Existing links that break the rules end permanently.
 #[utoipa::path(put, path = "/link-policy", request_body = LinkRulesChange, responses((status = 204)))]
 async fn change_link_policy(user: User, Json(change): Json<LinkRulesChange>) -> ApiResult<StatusCode> {
     let LinkRulesChange { space, enabled, require_password, max_lifetime_seconds } = change;

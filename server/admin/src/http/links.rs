@@ -39,7 +39,7 @@ async fn link_policy(
     admin.link_policy(scope).await.map(Json)
 }
 
-/// Changes the rules for public links. Existing links that break them end for good.
+/// Changes the rules for public links. Existing links that break them end permanently.
 #[utoipa::path(patch, path = "/v1/link-policy", params(LinkPolicyScope), request_body = LinkRulesChange,
     responses((status = 200, body = LinkPolicyShown), (status = 400, body = Problem), (status = 404, body = Problem)))]
 async fn change_link_policy(

@@ -42,7 +42,7 @@ async fn test_sign_on(State(admin): State<Admin>, Json(settings): Json<SignOn>) 
     admin.test_sign_on(settings).await.map(Json)
 }
 
-/// Checks all directory users now. Those who are gone, disabled or no longer mapped lose their credentials.
+/// Checks all directory users now. Those who are gone, disabled or no longer mapped lose their access.
 #[utoipa::path(post, path = "/v1/sign-on/check", request_body = CheckDirectory,
     responses((status = 200, body = DirectoryCheck), (status = 400, body = Problem)))]
 async fn check_directory(
