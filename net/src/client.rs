@@ -242,7 +242,13 @@ impl Remote {
         if slot.retry_at.is_some_and(|at| at > Instant::now()) {
             return Err(unreachable("the last connection attempt failed a moment ago".to_owned()));
         }
-        match self.connect(&mut slot.lookup).await {
+        // The socket and its tasks serve every caller, so they belong to the client's runtime and not to this caller's.
+        let mut connecting = Box::pin(self.connect(&mut slot.lookup));
+        let connected = std::future::poll_fn(move |context| {
+            let _entered = self.inner.runtime.enter();
+            connecting.as_mut().poll(context)
+        });
+        match connected.await {
             Ok(connection) => {
                 *slot = Slot { open: Some(connection.clone()), ..Slot::default() };
                 self.inner.down.store(false, Ordering::Release);

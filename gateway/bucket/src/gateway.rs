@@ -5,6 +5,7 @@ use crate::{
     settings::Buckets,
 };
 use async_recursion::async_recursion as boxed;
+use holdfast_gateway_common::priority::Callers;
 use holdfast_gateway_identity::{Authenticator, Credentials, OWNER_ACCOUNT};
 use holdfast_gateway_pipeline::Engine;
 use holdfast_meta_raft_machine::{
@@ -32,6 +33,7 @@ pub struct Gateway {
     buckets: Arc<Buckets>,
     pub(crate) budgets: Arc<Budgets>,
     pub(crate) rates: Arc<Rates>,
+    pub callers: Arc<Callers>,
     /// Whether buckets without an encryption setting encrypt with the system's key.
     encrypts_by_default: bool,
     /// The highest cluster version seen so far. The version never falls.
@@ -45,6 +47,7 @@ impl Gateway {
             identities: Authenticator::new(engine.meta(), owner),
             budgets: Arc::new(Budgets::new(engine.config())),
             rates: Arc::default(),
+            callers: Arc::default(),
             engine,
             buckets: Arc::default(),
             encrypts_by_default: false,

@@ -16,7 +16,7 @@ const BURST: Duration = Duration::from_secs(1);
 const DEBT_MAX: Duration = Duration::from_secs(300);
 
 /// Whose allowance a request uses.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Hash)]
 pub enum Payer<'a> {
     /// An authenticated user. IAM users and sessions count as their account's user.
     User(&'a str),
@@ -119,6 +119,9 @@ impl Gateway {
     /// # Errors
     /// If a request limit is still reached then.
     pub async fn charge_within(&self, payer: Payer<'_>, patience: Duration) -> Result<(), Throttled> {
+        if !matches!(payer, Payer::Bucket(_)) {
+            self.callers.enter(payer).await;
+        }
         let identities = self.identities.directory.now();
         if identities.rate_limits.is_empty() {
             return Ok(());

@@ -46,6 +46,11 @@ impl Share {
         Reservation { _own: own, _whole: whole }
     }
 
+    /// The units that the owner holds.
+    pub fn used(&self) -> u32 {
+        self.units.saturating_sub(self.own.available_permits() as u32)
+    }
+
     /// Whether the owner's next request would wait.
     pub fn is_used_up(&self) -> bool {
         self.own.available_permits() == 0

@@ -5,13 +5,13 @@ pub mod clock;
 pub mod guesses;
 pub mod meter;
 pub mod outbound;
+pub mod priority;
 pub mod proxy;
 mod request;
 pub mod s3_client;
 pub mod seal;
 pub mod signing;
 pub mod text;
-pub mod turns;
 
 pub use request::{Operation, Peer, RequestIds, Tls};
 

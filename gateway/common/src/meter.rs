@@ -3,7 +3,10 @@
 //! A listener runs each request in the [`Meter::scope`] of a new meter. The service layer adds to it once it knows the
 //! caller.
 
-use crate::budget::{Reservation, Share};
+use crate::{
+    budget::{Reservation, Share},
+    priority::Running,
+};
 use bytes::Bytes;
 use hyper::body::{Body, Frame, SizeHint};
 use std::{
@@ -42,6 +45,7 @@ struct State {
     reservations: Vec<Reservation>,
     /// The caller's shares of the download memory: without a bandwidth limit, and with one.
     download_shares: Option<(Share, Share)>,
+    counted: Option<Arc<Running>>,
 }
 
 /// Clones are the same meter.
@@ -70,6 +74,19 @@ impl Meter {
             state.charged.push(name.to_owned());
         }
         is_first
+    }
+
+    pub(crate) fn is_counted(&self) -> bool {
+        self.state().counted.is_some()
+    }
+
+    pub(crate) fn set_counted(&self, request: Option<Arc<Running>>) {
+        self.state().counted = request;
+    }
+
+    /// Marks a request that only waits for changes. It does not make its caller busy.
+    pub fn set_idle(&self) {
+        self.set_counted(None);
     }
 
     pub fn add_pacer(&self, pacer: Pacer) {

@@ -2,6 +2,7 @@
 //! only those.
 
 use holdfast_core::ids::BucketId;
+use holdfast_gateway_common::priority::spawn_shared;
 use holdfast_meta_raft_machine::{
     ask::{JournalHeads, UsageOf},
     changes::ChangeCursor,
@@ -57,7 +58,7 @@ impl Heads {
         followed.heads.insert(bucket, head);
         followed.new.push(bucket);
         if !std::mem::replace(&mut followed.looks, true) {
-            tokio::spawn(self.clone().look());
+            spawn_shared(self.clone().look());
         }
         receiver
     }

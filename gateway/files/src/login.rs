@@ -166,6 +166,7 @@ impl Files {
         let Some(seat) = self.0.logins.take(address_of(peer.address)) else {
             return Err(LoginError::TooManyAttempts(Duration::from_secs(1)));
         };
+        self.gateway().callers.notice("sign-in");
         let (files, name, password) = (self.clone(), name.to_owned(), password.to_owned());
         // In a task of its own, so that a client cannot avoid the count by disconnecting.
         let attempt = tokio::spawn(async move {

@@ -16,6 +16,7 @@ use holdfast_core::{
     ids::{ChunkId, DomainId},
     limits::PACK_BYTES,
 };
+use holdfast_gateway_common::priority::spawn_shared;
 use holdfast_gateway_object::PackBuilder;
 use holdfast_meta_raft_machine::command::{Command, Outcome, Rejection, Request};
 use holdfast_meta_raft_server::MetaError;
@@ -84,7 +85,7 @@ impl Packer {
         let mut queues = self.queues.lock().unwrap_or_else(PoisonError::into_inner);
         let start = || {
             let (queue, jobs) = mpsc::channel(QUEUE);
-            tokio::spawn(run(self.shared.clone(), domain, jobs));
+            spawn_shared(run(self.shared.clone(), domain, jobs));
             queue
         };
         queues.entry(domain).or_insert_with(start).clone()

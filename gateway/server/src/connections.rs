@@ -15,6 +15,7 @@ use holdfast_core::seats::{Seats, address_of};
 use holdfast_gateway_common::{
     Operation, Peer, Tls,
     meter::{Meter, Paced},
+    priority::prioritized,
     proxy::{Proxies, read_proxy_header},
 };
 use holdfast_gateway_dav::Dav;
@@ -30,7 +31,7 @@ use hyper::{
     service::service_fn,
 };
 use hyper_util::{
-    rt::{TokioExecutor, TokioIo, TokioTimer},
+    rt::{TokioIo, TokioTimer},
     server::graceful::{GracefulShutdown, Watcher},
 };
 use rustls::ProtocolVersion;
@@ -158,10 +159,10 @@ pub async fn serve(
         let Some((stream, address)) = usable(accepted).await else { continue };
         let (server, tls, watcher) = (Connections { web, ..server.clone() }, tls.clone(), graceful.watcher());
         let of_address = of_address.clone();
-        tasks.spawn(async move {
+        tasks.spawn(prioritized(Box::pin(async move {
             server.open(stream, address, tls, &of_address, watcher).await;
             drop(permit);
-        });
+        })));
     }
     drop((listener, web));
     if timeout(DRAIN, graceful.shutdown()).await.is_err() {
@@ -189,6 +190,16 @@ struct Connections {
     streams: Streams,
     proxies: Proxies,
     idle_timeout: Duration,
+}
+
+/// Runs each stream of an HTTP/2 connection at the priority of its caller.
+#[derive(Clone)]
+struct StreamExecutor;
+
+impl<F: Future<Output = ()> + Send + 'static> hyper::rt::Executor<F> for StreamExecutor {
+    fn execute(&self, stream: F) {
+        tokio::spawn(prioritized(Box::pin(stream)));
+    }
 }
 
 /// The other end of a connection, after any PROXY protocol header.
@@ -272,7 +283,7 @@ impl Connections {
         let (timer, stream) = HeadTimer::over(Box::pin(stream), header_timeout, origin.is_proxy);
         let stream = TokioIo::new(stream);
         let ended = if let Some(streams) = streams {
-            let mut server = http2::Builder::new(TokioExecutor::new());
+            let mut server = http2::Builder::new(StreamExecutor);
             server
                 .timer(TokioTimer::new())
                 .keep_alive_interval(PING_EVERY)

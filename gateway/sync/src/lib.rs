@@ -40,6 +40,7 @@ use holdfast_gateway_common::{
     Tls,
     guesses::Guesses,
     meter::Meter,
+    priority::prioritized,
     proxy::{Proxies, read_proxy_header},
 };
 use holdfast_gateway_files::{Caller, ErrorKind, Files, GatewayError, Space, VersionRef, parse_pinned};
@@ -351,7 +352,7 @@ impl SyncDoor {
         let mut calls = JoinSet::new();
         while let Some(stream) = peer.stream().await {
             while calls.try_join_next().is_some() {}
-            calls.spawn(session.clone().stream(stream));
+            calls.spawn(prioritized(session.clone().stream(stream)));
         }
     }
 }

@@ -214,7 +214,5 @@ impl AdminClient {
 /// # Errors
 /// If the text is no size.
 pub fn parse_size(text: &str) -> Result<u64, String> {
-    text.parse::<bytesize::ByteSize>()
-        .map(|size| size.as_u64())
-        .map_err(|_| "write a size such as 500MiB".to_owned())
+    holdfast_core::size::parse(text, 1)
 }

@@ -6,7 +6,7 @@ use bytes::{Bytes, BytesMut};
 use futures::{TryStreamExt, stream};
 use holdfast_core::seats::address_of;
 use holdfast_gateway_bucket::xml_input::normalize;
-use holdfast_gateway_common::{Peer, meter::PROMPT_BODY, turns::Turns};
+use holdfast_gateway_common::{Peer, budget::Budget, meter::PROMPT_BODY};
 use http_body_util::{BodyDataStream, StreamBody};
 use hyper::{
     Request,
@@ -30,7 +30,7 @@ const DOCUMENT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Documents that are read at once of which more than so many bytes have come, and how long each may take for the rest: strangers
 /// must not fill the memory with them, nor keep others waiting.
 static LARGE: Semaphore = Semaphore::const_new(64);
-static LARGE_OF_ONE: LazyLock<Turns<IpAddr>> = LazyLock::new(|| Turns::new(16));
+static LARGE_OF_ONE: LazyLock<Budget<IpAddr>> = LazyLock::new(|| Budget::new(16, None));
 const LARGE_BYTES: usize = 64 << 10;
 const LARGE_TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -115,7 +115,7 @@ where
     if read.len() > LARGE_BYTES {
         let turns = async {
             let own = match from {
-                Some(from) => LARGE_OF_ONE.take(from).await,
+                Some(from) => Some(LARGE_OF_ONE.reserve(&from, 1).await),
                 None => None,
             };
             (own, LARGE.acquire().await)

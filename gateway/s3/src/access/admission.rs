@@ -52,7 +52,14 @@ fn work_of(scene: &Scene, operation: &str) -> Option<Work> {
 impl S3Door {
     /// Charges an authenticated request to its user, whether it is allowed or not.
     pub(super) async fn charge_user(&self, who: &Who) -> S3Result<()> {
-        let Who::User(principal) = who else { return Ok(()) };
+        let principal = match who {
+            Who::User(principal) => principal,
+            Who::Owner => {
+                self.gateway.callers.notice("root key");
+                return Ok(());
+            }
+            Who::Anonymous => return Ok(()),
+        };
         // First, so that an IAM user above its own limit uses none of its account's allowance.
         if let Some(name) = iam_user_name(principal) {
             self.gateway.charge(Payer::User(&name)).await.map_err(slow_down)?;
