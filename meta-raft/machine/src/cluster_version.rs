@@ -25,7 +25,7 @@
 //! 5. Add a row to `docs/formats/cluster-versions.md` and an entry to `CHANGELOG.md`.
 
 /// The newest cluster version that this binary can apply.
-pub const CLUSTER_VERSION: u32 = 23;
+pub const CLUSTER_VERSION: u32 = 24;
 
 /// The version of an empty state: buckets, objects, multipart uploads, packs, leases and garbage collection.
 pub const INITIAL: u32 = 1;
@@ -204,3 +204,15 @@ pub const RATE_LIMITS: u32 = 23;
 
 /// `Command::FileLog` keeps the log of file access through the web app, WebDAV, sync and links.
 pub const FILE_LOG: u32 = 23;
+
+/// Files and folders can be found by id, and folders have totals and a tag.
+pub const NODE_INDEX: u32 = 24;
+
+/// Tree changes record who made them. A deleted folder keeps its id, shares and links, and can be restored.
+pub const RESTORABLE_DELETES: u32 = 24;
+
+/// Gateways treat a save by rename as a new version, and enforce locks in every front end for people.
+pub const SAVES_AND_LOCKS: u32 = 24;
+
+/// Spaces have display names, and every person has a personal space.
+pub const PERSONAL_SPACES: u32 = 24;

@@ -108,6 +108,10 @@ pub enum Table {
     Quota = b'+',
     /// The file log and its indexes: see [`crate::file_log`].
     FileLog = b'#',
+    /// The place of each file and folder by its id, and folders' totals: see [`crate::nodes`].
+    Node = b'@',
+    /// Deleted folders: see [`crate::trash`].
+    Trash = b'%',
 }
 
 /// A tree of names. Each has directories of its own; a name with versions is in one of them.
