@@ -31,6 +31,12 @@ pub enum TreeChange {
     Redescribe { path: Vec<u8>, on: (NodeId, VersionId), was: Option<String>, text: Option<String> },
     /// Says when a directory was modified, in nanoseconds since 1970.
     TouchDirectory { node: NodeId, path: Vec<u8>, mtime_ns: i64 },
+    /// Removes the delete markers above the newest real version of the deleted file `node`, so that the same file is back
+    /// with its links and shares. The deleted folders that it was in come back too.
+    Undelete { path: Vec<u8>, node: NodeId },
+    /// Removes a temporary file without a trace in the trash, if nothing is lost: each non-empty version of it has the
+    /// content of a version of the file `kept`, and none is locked. Otherwise it acts as `RemoveFile`.
+    Discard { path: Vec<u8>, on: (NodeId, VersionId), kept: Vec<u8> },
 }
 
 /// A change, and which directory the name that it makes must come to.
@@ -67,6 +73,8 @@ impl TreeChange {
             | Self::Redescribe { path, .. }
             | Self::RemoveFile { path, .. }
             | Self::TouchDirectory { path, .. }
+            | Self::Undelete { path, .. }
+            | Self::Discard { path, .. }
             | Self::RemoveDirectory { path, .. } => path,
         }
     }
