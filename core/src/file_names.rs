@@ -1,0 +1,93 @@
+//! File names that programs use for their own purposes: temporary files, backups and lock files.
+//!
+//! Each function takes one name, without a folder.
+
+/// The endings of temporary files and backups, in any case. Word's are `~WRD0001.tmp` and `~WRL0002.tmp`.
+const TEMPORARY_ENDINGS: [&[u8]; 11] = [
+    b"~",
+    b".tmp",
+    b".temp",
+    b".bak",
+    b".part",
+    b".partial",
+    b".crdownload",
+    b".crswap",
+    b".kate-swp",
+    b"___jb_tmp___",
+    b"___jb_old___",
+];
+
+/// The beginnings of temporary files: office programs, gedit and other GNOME programs, and macOS.
+const TEMPORARY_BEGINNINGS: [&[u8]; 3] = [b"~", b".goutputstream-", b".dat.nosync"];
+
+fn ends_with(name: &[u8], end: &[u8]) -> bool {
+    name.len() > end.len() && name[name.len() - end.len()..].eq_ignore_ascii_case(end)
+}
+
+/// Whether programs give this name to new content before they rename it, or to the old content as a backup.
+pub fn is_temporary(name: &[u8]) -> bool {
+    let is_excel = name.len() == 8 && name.iter().all(|byte| matches!(byte, b'0'..=b'9' | b'A'..=b'F'));
+    is_excel
+        || is_safe_save(name)
+        || TEMPORARY_ENDINGS.iter().any(|end| ends_with(name, end))
+        || TEMPORARY_BEGINNINGS.iter().any(|start| name.len() > start.len() && name.starts_with(start))
+}
+
+/// Whether this is a file or folder in which macOS prepares a save, such as `report.docx.sb-1a2b3c4d-AbCdEf`.
+pub fn is_safe_save(name: &[u8]) -> bool {
+    let has_suffix = name.len().checked_sub(19).is_some_and(|at| {
+        let suffix = &name[at..];
+        suffix.starts_with(b".sb-") && suffix[4..12].iter().all(u8::is_ascii_hexdigit) && suffix[12] == b'-'
+    });
+    has_suffix || name.starts_with(b"(A Document Being Saved By ")
+}
+
+/// Whether a program keeps this file beside a user's files, for itself: a lock file, a swap file or a folder's settings.
+pub fn is_program_litter(name: &[u8]) -> bool {
+    let is_vim_swap = name.starts_with(b".")
+        && [&b".swp"[..], b".swo", b".swn", b".swx", b".swpx"].iter().any(|end| ends_with(name, end));
+    is_vim_swap
+        || [&b"~$"[..], b"._", b".#"].iter().any(|start| name.len() > start.len() && name.starts_with(start))
+        || name.starts_with(b".~lock.") && name.ends_with(b"#")
+        // Vim writes and deletes `4913` to test whether it may create files.
+        || [&b".DS_Store"[..], b"Thumbs.db", b"4913"].contains(&name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_classified() {
+        // The name, whether it is temporary, and whether it is litter.
+        let cases = [
+            ("~WRD0001.tmp", true, false),
+            ("~WRL0002.TMP", true, false),
+            ("A1B2C3D4", true, false),
+            ("lu4021x9.tmp", true, false),
+            ("notes.txt~", true, false),
+            ("notes.txt.~1~", true, false),
+            ("plan.bak", true, false),
+            (".goutputstream-AB12CD", true, false),
+            ("report.docx.sb-1a2b3c4d-AbCdEf", true, false),
+            ("main.rs___jb_old___", true, false),
+            ("~$report.docx", true, true),
+            (".~lock.report.odt#", false, true),
+            (".DS_Store", false, true),
+            ("._report.docx", false, true),
+            (".notes.txt.swp", false, true),
+            ("report-old.docx", false, false),
+            ("a1b2c3d4", false, false),
+            ("A1B2C3D4.xlsx", false, false),
+            ("movie.swp", false, false),
+            ("report.sb-notes", false, false),
+            (".tmp", false, false),
+            ("~", false, false),
+            ("", false, false),
+        ];
+        for (name, temporary, litter) in cases {
+            let found = (is_temporary(name.as_bytes()), is_program_litter(name.as_bytes()));
+            assert_eq!(found, (temporary, litter), "{name}");
+        }
+    }
+}
