@@ -160,7 +160,9 @@ impl Device {
                 Ok(engine) => engine,
                 Err(error) => return Turn::Passed(Err(error)),
             };
-            engine.confirmed |= std::mem::take(&mut self.confirmed);
+            if std::mem::take(&mut self.confirmed) {
+                engine.confirm();
+            }
             engine.pace = self.pace;
             self.bell.set(false);
             self.pass = Some(

@@ -49,7 +49,7 @@ impl Work {
             Self::Confirm { undo: false } => {
                 // What is there by now counts.
                 engine.dirty = Dirty::All;
-                engine.confirmed = true;
+                engine.confirm();
                 Ok(Found::default())
             }
             Self::Conflicts => Ok(Found { conflicts: engine.conflicts()?, copies: engine.copies()? }),

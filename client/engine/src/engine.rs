@@ -36,6 +36,7 @@ mod decide;
 mod directory_times;
 mod dirty;
 mod fetch;
+mod groups;
 mod hear;
 mod heirs;
 mod ignoring;
@@ -57,6 +58,7 @@ mod vain;
 use age::recognize;
 pub use conflicts::{HELD, Keep};
 pub use dirty::{Called, Dirty, ITSELF};
+use groups::{DeleteGuard, Pass, RetryState};
 use left::bring_back;
 pub use left::recover_all;
 pub use memory::LEAST_MIB;
@@ -103,58 +105,27 @@ pub struct Engine {
     listed_to: u64,
     /// Known to be out of date: set by whoever watches, and by what failed.
     pub dirty: Dirty,
-    /// Somebody has said that so much may be deleted.
-    pub confirmed: bool,
     pub pace: Pace,
     driver: Arc<dyn Driver>,
     /// What is still to be synced.
     left: Left,
     transfers: Arc<Transfers>,
-    /// Nodes that wait for their large files in this pass.
-    late: BTreeSet<Id>,
-    /// This pass has changed something on either side.
-    has_changed: bool,
-    /// And by that a name may have become free.
-    has_freed: bool,
-    /// What files build on cannot be leant on: all is told of them.
-    whole: bool,
     /// The space keeps what others took the place of, as it said last.
     versioned: bool,
     /// What becomes of files that both sides change, as it said last.
     conflicts: Conflicts,
-    /// Files that are being written, and since when they are waited for.
-    written: BTreeMap<Id, i64>,
-    /// Contents that were found to be others, though as long: the local one, and the server's.
-    others: BTreeSet<([u8; 32], [u8; 32])>,
-    /// See [`Engine::is_in_vain`].
-    vain: vain::Vain,
-    /// When this pass had looked at what there is, and how long that took.
-    began_ns: i64,
-    looked_ns: u64,
-    /// How long it took then to count all that is open.
-    counted_ns: u64,
     /// Nothing was left to be done in the last pass but what large files on their way hold up.
     pub waits: bool,
     /// When the directory got older last, and whether it was changed since.
     grown_ns: i64,
     pub is_young: bool,
     in_force: ignoring::InForce,
-    /// Looks in a row that did not count.
-    taken_back: u32,
-    /// Directories that could not be made when that was tried last: nothing is fetched for them.
-    unmade: BTreeSet<Id>,
-    /// Files that the disk did not let another take the place of. They are removed first: to move the other to and fro would
-    /// call for another pass each time.
-    unreplaced: BTreeSet<Id>,
     /// Nodes that one merge may hold.
     merged_max: usize,
-    /// Changes are being made.
-    is_under_way: bool,
-    /// The question about a mass deletion that waits for an answer.
-    question: Option<Question>,
     recently_deleted: RecentlyDeleted,
-    /// See [`Engine::rename_git_copy`]: each path with its new one.
-    renamed_git_copies: BTreeSet<(Names, Option<Names>)>,
+    pass: Pass,
+    retries: RetryState,
+    guard: DeleteGuard,
 }
 
 /// The files that are not synced.
@@ -207,31 +178,17 @@ impl Engine {
             grown_ns: 0,
             is_young: false,
             dirty: Dirty::All,
-            confirmed: false,
             pace: Pace::default(),
             driver,
             left: Left::default(),
             transfers: Arc::default(),
-            late: BTreeSet::new(),
-            has_changed: false,
-            has_freed: false,
-            whole: false,
             versioned: false,
             conflicts: Conflicts::Copy,
-            written: BTreeMap::new(),
-            others: BTreeSet::new(),
-            vain: BTreeMap::new(),
-            began_ns: 0,
-            looked_ns: 0,
-            counted_ns: 0,
-            taken_back: 0,
-            unmade: BTreeSet::new(),
-            unreplaced: BTreeSet::new(),
             merged_max: usize::MAX,
-            is_under_way: false,
-            question: None,
             recently_deleted: RecentlyDeleted::default(),
-            renamed_git_copies: BTreeSet::new(),
+            pass: Pass::default(),
+            retries: RetryState::default(),
+            guard: DeleteGuard::default(),
         })
     }
 
@@ -281,7 +238,7 @@ impl Engine {
 
     /// The question about a mass deletion, while it waits for an answer. Other changes are synced meanwhile.
     pub fn question(&self) -> Option<&Question> {
-        self.question.as_ref()
+        self.guard.question.as_ref()
     }
 
     /// What a node is called, on whichever side it is.
@@ -299,7 +256,7 @@ impl Engine {
     /// Where the database cannot be read.
     pub fn retry(&mut self, asked: bool) -> Result<()> {
         if asked {
-            self.vain.clear();
+            self.retries.vain.clear();
         }
         for (place, _) in self.store.skipped()? {
             let names = self.store.path(&place)?;
@@ -309,13 +266,18 @@ impl Engine {
         self.store.retry()
     }
 
+    /// Allows the deletions that are pending, however many they are.
+    pub fn confirm(&mut self) {
+        self.guard.confirmed = true;
+    }
+
     /// Has both sides be joined anew: what only one of them has comes to the other, and nothing is deleted.
     ///
     /// # Errors
     /// Where the database fails.
     pub fn unite(&mut self) -> Result<()> {
         self.begin_anew()?;
-        self.question = None;
+        self.guard.question = None;
         self.store.keep()
     }
 
@@ -330,7 +292,7 @@ impl Engine {
                 "the folder is missing or was replaced. Nothing was deleted. Check that its disk is mounted",
             );
         }
-        self.is_under_way = false;
+        self.pass.is_under_way = false;
         let transfers = self.transfers.clone();
         let passed = transfers.beside(self.agree()).await;
         if passed.is_err() {
@@ -342,10 +304,10 @@ impl Engine {
             self.let_go_of_read()?;
         }
         // What was confirmed is what was to be done then.
-        self.confirmed &= passed.is_ok();
+        self.guard.confirmed &= passed.is_ok();
         if passed.as_ref().is_err_and(Error::is_waited_for) {
             self.store.undo()?;
-            if self.is_under_way {
+            if self.pass.is_under_way {
                 self.start_over()?;
             }
         }
@@ -361,17 +323,17 @@ impl Engine {
         self.store.retry()?;
         self.dirty = Dirty::All;
         self.listed_to = 0;
-        self.written.clear();
-        self.unmade.clear();
-        self.unreplaced.clear();
+        self.retries.written.clear();
+        self.retries.unmade.clear();
+        self.retries.unreplaced.clear();
         self.store.keep()
     }
 
     async fn agree(&mut self) -> Result<Passed> {
         let awoke_ns = self.means.disk.now_ns();
         self.transfers.ways().grow_old();
-        self.late.clear();
-        self.has_changed = false;
+        self.pass.late.clear();
+        self.pass.has_changed = false;
         if recognize(&self.means.disk, &self.store)? {
             self.dirty = Dirty::All;
             bring_back(&self.means.disk, &self.store)?;
@@ -394,11 +356,11 @@ impl Engine {
             self.waits = false;
             return Ok(Passed::Again);
         }
-        self.began_ns = self.means.disk.now_ns();
-        self.looked_ns = self.began_ns.abs_diff(awoke_ns);
+        self.pass.began_ns = self.means.disk.now_ns();
+        self.pass.looked_ns = self.pass.began_ns.abs_diff(awoke_ns);
         self.withdraw()?;
         let (there, here) = self.brake()?;
-        if let Some(question) = self.question.clone() {
+        if let Some(question) = self.guard.question.clone() {
             return self.sync_while_asking(question).await;
         }
         self.grow()?;
@@ -417,7 +379,7 @@ impl Engine {
                 merged => merged?,
             }
         }
-        if std::mem::take(&mut self.has_freed) {
+        if std::mem::take(&mut self.pass.has_freed) {
             [local::TWIN, local::UNMADE].into_iter().try_for_each(|why| self.store.retry_for(why))?;
         }
         let is_awaited = |node| {
@@ -430,29 +392,30 @@ impl Engine {
         self.store.keep()?;
         if self.store.is_open()? {
             // Where nothing else is left to do, another pass is worth while when one of them has ended.
-            let open = self.store.due(pass + 1, self.late.len() + 1)?;
+            let open = self.store.due(pass + 1, self.pass.late.len() + 1)?;
             // What is being read may hold up others, too.
-            let reads = !self.has_changed && self.written.is_empty() && self.transfers.ways().reads();
-            let is_held_up = reads || open.iter().all(|id| self.late.contains(id));
+            let reads =
+                !self.pass.has_changed && self.retries.written.is_empty() && self.transfers.ways().reads();
+            let is_held_up = reads || open.iter().all(|id| self.pass.late.contains(id));
             self.waits = self.dirty == Dirty::Nothing && is_held_up;
             if self.waits {
                 select(pin!(self.transfers.wait()), self.driver.until_called()).await;
             }
             return Ok(Passed::Again);
         }
-        (self.whole, self.is_under_way) = (false, false);
+        (self.retries.whole, self.pass.is_under_way) = (false, false);
         self.set_left(Left::default());
         self.change_directory_times().await
     }
 
     /// Counts the open nodes before the first change of a pass. Returns the number of the pass.
     fn begin_changes(&mut self) -> Result<i64> {
-        self.is_under_way = true;
+        self.pass.is_under_way = true;
         let mut life = self.store.life()?;
         life.pass += 1;
         self.store.set_life(&life)?;
         self.set_left(self.store.to_do()?);
-        self.counted_ns = self.means.disk.now_ns().abs_diff(self.began_ns);
+        self.pass.counted_ns = self.means.disk.now_ns().abs_diff(self.pass.began_ns);
         let first = self.store.due(life.pass, 1)?.first().map(|id| self.called(*id));
         self.driver.pending(first.and_then(Result::ok).filter(|path| !path.is_empty()));
         Ok(life.pass)
@@ -538,7 +501,7 @@ impl Engine {
             return self.store.keep();
         }
         let deletes = there.iter().chain(&here).any(|step| matches!(step, Step::Remove { .. }));
-        if let Some(question) = self.question.clone().filter(|_| deletes) {
+        if let Some(question) = self.guard.question.clone().filter(|_| deletes) {
             self.state = State::default();
             return self.store.keep().and(Err(Error::Unconfirmed(question)));
         }
@@ -565,8 +528,8 @@ impl Engine {
         // What is written down as changed is so after a power cut, too.
         self.means.disk.settle().map_err(at(self.means.disk.path()))?;
         let State { trees, .. } = &self.state;
-        self.has_changed |= trees.remote != server || trees.local != before.local;
-        self.has_freed |= has_left(&server, &trees.remote) || has_left(&before.local, &trees.local);
+        self.pass.has_changed |= trees.remote != server || trees.local != before.local;
+        self.pass.has_freed |= has_left(&server, &trees.remote) || has_left(&before.local, &trees.local);
         ids.extend(trees.local.iter().chain(trees.remote.iter()).map(|(id, _)| id));
         if done.is_ok() {
             ids.iter().try_for_each(|id| self.store.answered(*id))?;

@@ -30,13 +30,13 @@ impl Engine {
             let was = self.store.brake(side)?;
             let is_emptied = now > 0 && self.store.is_emptied(side)?;
             let leftovers = if is_emptied { was.leftovers } else { 0 };
-            let asked = match self.confirmed || now <= leftovers {
+            let asked = match self.guard.confirmed || now <= leftovers {
                 true => None,
                 // To delete one name is ordinary work, though it be the last. Who leaves nothing of more may have lost them.
                 false => self.word_question(side, now, was.holds || is_emptied && now > 1)?,
             };
             // A confirmation lets go when it has been carried out.
-            let is = Brake { leftovers, holds: asked.is_some() || was.holds && self.confirmed };
+            let is = Brake { leftovers, holds: asked.is_some() || was.holds && self.guard.confirmed };
             if is != was {
                 self.store.set_brake(side, is)?;
             }
@@ -45,7 +45,7 @@ impl Engine {
         if question.is_some() {
             self.store.keep()?;
         }
-        self.question = question;
+        self.guard.question = question;
         Ok((there, here))
     }
 
@@ -63,15 +63,15 @@ impl Engine {
         let held = self.merge_beside_deletions(pass).await?;
         self.let_go_of_transfers()?;
         self.store.keep()?;
-        self.is_under_way = false;
+        self.pass.is_under_way = false;
         let mut open =
-            self.store.due_beside_deletions(pass + 1, Id::Root, held.len() + self.late.len() + 1)?;
+            self.store.due_beside_deletions(pass + 1, Id::Root, held.len() + self.pass.late.len() + 1)?;
         open.retain(|id| !held.contains(id));
         if self.dirty == Dirty::Nothing {
             if open.is_empty() {
                 return Err(Error::Unconfirmed(question));
             }
-            self.waits = open.iter().all(|id| self.late.contains(id));
+            self.waits = open.iter().all(|id| self.pass.late.contains(id));
         }
         if self.waits {
             select(pin!(self.transfers.wait()), self.driver.until_called()).await;
@@ -118,7 +118,7 @@ impl Engine {
 
     /// Takes note of what a pass has deleted, which was to delete so much on the server and here.
     pub(super) fn count_deleted(&mut self, (there, here): (i64, i64)) -> Result<()> {
-        let was_confirmed = std::mem::take(&mut self.confirmed);
+        let was_confirmed = std::mem::take(&mut self.guard.confirmed);
         if !was_confirmed && there + here == 0 {
             return Ok(());
         }

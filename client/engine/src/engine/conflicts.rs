@@ -127,7 +127,7 @@ impl Engine {
         let goal = |number| [above, &[git::reference_name(name, number)]].concat();
         let free = (1..NAMES_TRIED).map(goal).find(|goal| !self.means.disk.is_taken(goal));
         let tried = (path.clone(), free.clone());
-        let Some(goal) = free.filter(|_| self.renamed_git_copies.insert(tried)) else { return };
+        let Some(goal) = free.filter(|_| self.retries.renamed_git_copies.insert(tried)) else { return };
         match self.means.disk.relocate(&path, &goal) {
             Ok(_) => [path, goal].into_iter().for_each(|names| self.dirty.add(names)),
             Err(error) => {

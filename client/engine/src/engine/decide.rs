@@ -37,9 +37,9 @@ impl Engine {
     /// The chunks of what is read for it are added to `cut`.
     fn merge(&mut self, due: Vec<Id>, most: usize, cut: &mut BTreeMap<Id, Chunks>) -> Result<Merged> {
         let label = self.label();
-        let written = std::mem::take(&mut self.written);
+        let written = std::mem::take(&mut self.retries.written);
         let beside = (&*self.transfers, self.pace.slow_bytes);
-        let looked = Looked::new(&self.store, &self.means.disk, written, &self.others, beside);
+        let looked = Looked::new(&self.store, &self.means.disk, written, &self.retries.others, beside);
         looked.room.set(most);
         let life = self.store.life()?;
         // Where there are no versions, whoever wrote before would be nowhere.
@@ -61,7 +61,7 @@ impl Engine {
                 self.transfers.ways().cut.insert(*id, (content, chunks.clone()));
             }
         }
-        self.written = written.into_inner();
+        self.retries.written = written.into_inner();
         outdated.into_inner().into_iter().for_each(|names| self.dirty.add(names));
         cut.extend(read);
         let doubted = doubted.into_inner();
@@ -80,7 +80,7 @@ impl Engine {
         state.unread.extend(waited_for.into_inner());
         state.unread.extend(&coming);
         coming.iter().try_for_each(|id| self.store.call_for(*id))?;
-        self.late.extend(coming);
+        self.pass.late.extend(coming);
         for (id, why) in unread.into_inner() {
             state.unread.insert(id);
             state.problems.insert(id, why);
@@ -110,7 +110,7 @@ impl Engine {
     /// As long as files are being read, nobody knows what was copied, replaced or renamed: until then nothing leaves its name on
     /// the server, and nothing takes the name of what stays, or of what is being read.
     pub(super) fn hold_back(&mut self, there: &mut Vec<Step>, here: &mut Vec<Step>) -> Result<()> {
-        let (State { trees, unread, .. }, late) = (&self.state, &mut self.late);
+        let (State { trees, unread, .. }, late) = (&self.state, &mut self.pass.late);
         let leaves = |step: &Step| matches!(step, Step::Move { .. } | Step::Remove { .. });
         let mut stays = BTreeSet::new();
         if self.transfers.ways().reads() {
@@ -158,7 +158,7 @@ impl Engine {
                     let lengths: Vec<u32> = chunks.iter().map(|(_, length)| *length).collect();
                     self.store.put_cuts(there, &lengths)?;
                 }
-                Some(_) | None => drop(self.others.insert((here, there))),
+                Some(_) | None => drop(self.retries.others.insert((here, there))),
             }
         }
         Ok(())

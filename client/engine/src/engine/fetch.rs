@@ -126,7 +126,7 @@ impl Engine {
         if let Some(result) = ways.here.take(wanted.id) {
             return Some((result, wanted));
         }
-        self.late.insert(wanted.id);
+        self.pass.late.insert(wanted.id);
         if !ways.here.goes(wanted.id) && !ways.here.is_full() {
             let means = self.means.clone();
             ways.here.add(wanted.id, wanted.file, async move { means.fetch(&wanted).await }.boxed());
@@ -136,7 +136,7 @@ impl Engine {
 
     /// Whether there is no such directory here, as it could not be made when that was tried last.
     fn is_unmade(&self, directory: Id) -> bool {
-        self.unmade.contains(&directory) && !self.state.trees.local.contains(directory)
+        self.retries.unmade.contains(&directory) && !self.state.trees.local.contains(directory)
     }
 
     fn wanted(&self, steps: &[&Step], server: &Tree) -> Vec<Wanted> {

@@ -99,7 +99,7 @@ impl Engine {
     /// Another bucket of this name is another space, and perhaps somebody else's: nothing goes there before it is said that this
     /// is meant.
     fn check_same(&self, known: u64, found: u64) -> Result<()> {
-        match known == 0 || known == found || self.confirmed {
+        match known == 0 || known == found || self.guard.confirmed {
             true => Ok(()),
             false => Err(Error::Unconfirmed(Question {
                 kind: QuestionKind::SpaceReplaced,

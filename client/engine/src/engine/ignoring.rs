@@ -64,7 +64,7 @@ impl Engine {
         };
         if !self.in_force.may_become(&patterns, disk.now_ns()) {
             // Nobody has confirmed what is deleted until then.
-            self.confirmed = false;
+            self.guard.confirmed = false;
             return Ok(false);
         }
         let ignored = Ignored::new(patterns.rules);
@@ -104,7 +104,7 @@ impl Engine {
             Err(Error::OutOfMemory | Error::Unconfirmed(_)) => return Ok(false),
             merged => merged?,
         }
-        let has_come = due.iter().any(|id| !self.late.contains(id));
+        let has_come = due.iter().any(|id| !self.pass.late.contains(id));
         if has_come {
             self.dirty.add(vec![IGNORE_FILE.to_vec()]);
         }

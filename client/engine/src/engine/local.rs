@@ -118,7 +118,7 @@ impl Engine {
                 self.stay(id, heir)?;
                 continue;
             }
-            let is_known = self.late.contains(&id) || self.state.problems.contains_key(&id);
+            let is_known = self.pass.late.contains(&id) || self.state.problems.contains_key(&id);
             // Why it was not fetched is known.
             if is_known && needs_file(step) && !ready.contains_key(&id) {
                 continue;
@@ -129,20 +129,21 @@ impl Engine {
                 {
                     continue;
                 }
-                if !self.unreplaced.contains(&id) && heir.is_some_and(|heir| self.is_on_server(heir)) {
+                if !self.retries.unreplaced.contains(&id) && heir.is_some_and(|heir| self.is_on_server(heir))
+                {
                     // It goes by the next step, so that its name is never free.
                     replaced_next = Some(id);
                     continue;
                 }
             }
             match self.carry_out(step, replaced, ready.remove(&id)) {
-                Ok(()) => drop(self.unmade.remove(&id)),
+                Ok(()) => drop(self.retries.unmade.remove(&id)),
                 Err((names, error)) => {
                     self.give_up(Goes::Here, step, &error);
-                    self.unreplaced.extend(replaced.filter(|_| matches!(error, Error::File(..))));
+                    self.retries.unreplaced.extend(replaced.filter(|_| matches!(error, Error::File(..))));
                     replaced.into_iter().chain([id]).for_each(|id| self.note(id, &names, &error));
                     if matches!(step, Step::Create { node, .. } if node.kind.is_directory()) {
-                        self.unmade.insert(id);
+                        self.retries.unmade.insert(id);
                     }
                 }
             }
@@ -167,8 +168,8 @@ impl Engine {
 
     /// Has a file keep its name until the one is here that gets it.
     fn stay(&mut self, id: Id, heir: Id) -> Result<()> {
-        if self.late.contains(&heir) {
-            self.late.insert(id);
+        if self.pass.late.contains(&heir) {
+            self.pass.late.insert(id);
             self.store.call_for(heir)?;
         } else if let Some(why) = self.state.problems.get(&heir) {
             let why =

@@ -20,7 +20,7 @@ impl Engine {
             return Ok(false);
         }
         self.store.keep()?;
-        if self.taken_back > 0 {
+        if self.retries.taken_back > 0 {
             // Renames that happened while the server was asked would take this look back too.
             self.dirty.join(self.driver.touched());
         }
@@ -48,11 +48,11 @@ impl Engine {
             self.dirty = Dirty::All;
             return Ok(false);
         }
-        if can_wait && self.taken_back < TAKEN_BACK_MAX && self.may_be_elsewhere(&gone) {
-            self.taken_back += 1;
+        if can_wait && self.retries.taken_back < TAKEN_BACK_MAX && self.may_be_elsewhere(&gone) {
+            self.retries.taken_back += 1;
             return Ok(false);
         }
-        self.taken_back = 0;
+        self.retries.taken_back = 0;
         self.recently_deleted.add(deleted, disk.now_ns());
         git_copies.into_iter().for_each(|path| self.rename_git_copy(path));
         again.into_iter().for_each(|names| self.dirty.add(names));

@@ -171,13 +171,13 @@ impl Engine {
                 continue;
             }
             if let Step::Remove { id } = &step
-                && !self.confirmed
+                && !self.guard.confirmed
                 && !batch.aside.contains(id)
             {
                 let content = becoming.tree.get(*id).and_then(|node| node.kind.content());
                 is_kept |= content.is_some_and(|content| coming.contains(&content));
                 if is_kept {
-                    self.late.insert(*id);
+                    self.pass.late.insert(*id);
                     continue;
                 }
             }
@@ -221,7 +221,7 @@ impl Engine {
             if full && batch.aside.is_empty() && !self.flush(&mut batch, becoming).await? {
                 return Ok(());
             }
-            coming.extend(large.filter(|(id, _)| self.late.contains(id)).map(|(_, content)| content));
+            coming.extend(large.filter(|(id, _)| self.pass.late.contains(id)).map(|(_, content)| content));
         }
         self.flush(&mut batch, becoming).await.map(drop)
     }
@@ -245,7 +245,7 @@ impl Engine {
         let sizes = ways.there.sizes().chain([size]).map(|size| size.min(self.pace.staged.edited));
         let is_full = ways.there.is_full() || sizes.sum::<u64>() > UNDER_WAY_MAX;
         let goes = ways.there.goes(id) || !is_known && is_full;
-        self.late.extend(goes.then_some(id));
+        self.pass.late.extend(goes.then_some(id));
         goes
     }
 
@@ -441,7 +441,7 @@ impl Engine {
         tracing::debug!(%error, steps = ?batch.steps, "refused by the server");
         let Batch { steps, changes, .. } = batch;
         if error.code() == Some(Code::ChunksGone) {
-            self.whole = true;
+            self.retries.whole = true;
             return Ok(false);
         }
         // A server that is full takes deletions, which make room.

@@ -256,7 +256,7 @@ impl Engine {
         // Who has put it here is to say what becomes of it.
         let may_go = there.or(base).is_some() && !(self.is_wanted(id)? && self.is_moved(id, &local)?);
         if may_go && local.unread && !self.read_hidden(id, &mut local)? {
-            self.late.insert(id);
+            self.pass.late.insert(id);
             return Ok(());
         }
         if !may_go || local.unread || local.content.is_none() || ![there, base].contains(&local.content) {
@@ -279,7 +279,8 @@ impl Engine {
     /// Reads a file that no merge will: it may only have been touched. Whether that has ended, well or not.
     fn read_hidden(&self, id: Id, local: &mut Local) -> Result<bool> {
         let beside = (&*self.transfers, self.pace.slow_bytes);
-        let looked = Looked::new(&self.store, &self.means.disk, BTreeMap::new(), &self.others, beside);
+        let looked =
+            Looked::new(&self.store, &self.means.disk, BTreeMap::new(), &self.retries.others, beside);
         looked.read(id, local)?;
         Ok(looked.coming.into_inner().is_empty())
     }

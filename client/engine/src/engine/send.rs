@@ -81,7 +81,7 @@ impl Engine {
             // Where it is moved as well, the server knows it by its old path until then.
             let stays = |put: &Put| put.path == key(&self.state.trees.remote, id_of(step));
             asked.push(match &change.change {
-                Some(Change::Put(put)) if is_worth_it(put) && stays(put) && !self.whole => {
+                Some(Change::Put(put)) if is_worth_it(put) && stays(put) && !self.retries.whole => {
                     means.shortened(put).boxed()
                 }
                 _ => ready(Ok(None)).boxed(),
@@ -172,7 +172,7 @@ impl Engine {
         let work = async move { means.stage(source, &chunks, &alike, before).await }.boxed();
         let Some(what) = what else { return work.await.map(|()| true) };
         self.transfers.ways().there.add(id, what, work);
-        self.late.insert(id);
+        self.pass.late.insert(id);
         Ok(false)
     }
 
@@ -198,7 +198,7 @@ impl Engine {
         let means = self.means.clone();
         let work = async move { means.send(&missing, &places, deltas, 0).await }.boxed();
         self.transfers.ways().there.add(id, (content, Chunks::new(chunks)), work);
-        self.late.insert(id);
+        self.pass.late.insert(id);
     }
 
     /// A version on the server that holds what a file does by now.

@@ -54,7 +54,7 @@ impl Engine {
         if !self.clear_the_way(pass).await? {
             // What has no room in memory may be swept when the file has been read.
             let is_too_much = self.left.nodes > self.merged_max as u64;
-            return Ok(!(self.confirmed && is_too_much && self.transfers.ways().reads()));
+            return Ok(!(self.guard.confirmed && is_too_much && self.transfers.ways().reads()));
         }
         for side in [Side::Remote, Side::Local] {
             loop {
@@ -89,7 +89,7 @@ impl Engine {
 
     /// Merges all else, where deletions are confirmed. Whether nothing is left that they depend on.
     async fn clear_the_way(&mut self, pass: i64) -> Result<bool> {
-        if !self.confirmed {
+        if !self.guard.confirmed {
             return self.store.has_deletions_alone();
         }
         self.merge_beside_deletions(pass).await?;
@@ -136,7 +136,7 @@ impl Engine {
             Side::Local => self.change_disk(steps, &Tree::default()).await,
         };
         self.means.disk.settle().map_err(at(self.means.disk.path()))?;
-        (self.has_changed, self.has_freed) = (true, true);
+        (self.pass.has_changed, self.pass.has_freed) = (true, true);
         if done.is_ok() {
             due.iter().try_for_each(|id| self.store.answered(*id))?;
         }

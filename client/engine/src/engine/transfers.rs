@@ -42,7 +42,7 @@ impl Engine {
         };
         let large = database.filter(|(_, bytes)| *bytes >= self.pace.large_bytes);
         let waits = large.map_or(Ok(false), |(database, _)| self.store.is_marked(database))?;
-        self.late.extend(waits.then_some(id));
+        self.pass.late.extend(waits.then_some(id));
         Ok(waits)
     }
 }

@@ -55,8 +55,11 @@ impl Engine {
     pub(super) fn is_in_vain(&mut self, goes: Goes, step: &Step) -> bool {
         let Some(brought) = self.brought(step) else { return false };
         let (id, now) = (brought.0, self.means.disk.now_ns());
-        let known =
-            self.vain.get(&(goes, brought)).filter(|known| now.abs_diff(known.at_ns) < known.pause_ns);
+        let known = self
+            .retries
+            .vain
+            .get(&(goes, brought))
+            .filter(|known| now.abs_diff(known.at_ns) < known.pause_ns);
         let Some(Refusal { why, .. }) = known else { return false };
         self.state.problems.insert(id, why.clone());
         true
@@ -84,10 +87,13 @@ impl Engine {
             let for_size =
                 bytes.unwrap_or_default().saturating_mul(PAUSE_NS_PER_BYTE).min(PAUSE_LARGE_MAX_NS);
             let key = (goes, brought);
-            let doubled =
-                self.vain.get(&key).map_or(PAUSE_MIN_NS, |last| (last.pause_ns * 2).min(PAUSE_MAX_NS));
+            let doubled = self
+                .retries
+                .vain
+                .get(&key)
+                .map_or(PAUSE_MIN_NS, |last| (last.pause_ns * 2).min(PAUSE_MAX_NS));
             let (at_ns, pause_ns) = (self.means.disk.now_ns(), doubled.max(for_size));
-            self.vain.insert(key, Refusal { at_ns, pause_ns, why: error.to_string() });
+            self.retries.vain.insert(key, Refusal { at_ns, pause_ns, why: error.to_string() });
         }
     }
 
@@ -95,9 +101,10 @@ impl Engine {
     pub(super) fn is_late(&self) -> bool {
         // What is aside is on its way to somewhere.
         let is_aside = || self.state.trees.local.iter().any(|(_, node)| node.place.is_aside());
-        let worked_ns = self.means.disk.now_ns().abs_diff(self.began_ns);
-        let allowed_ns = self.pace.allowed_ns(self.driver.called(), self.looked_ns, self.counted_ns);
-        !self.confirmed && worked_ns > allowed_ns && !is_aside()
+        let worked_ns = self.means.disk.now_ns().abs_diff(self.pass.began_ns);
+        let allowed_ns =
+            self.pace.allowed_ns(self.driver.called(), self.pass.looked_ns, self.pass.counted_ns);
+        !self.guard.confirmed && worked_ns > allowed_ns && !is_aside()
     }
 }
 
