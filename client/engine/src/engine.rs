@@ -28,44 +28,28 @@ use std::{
 };
 
 mod activity;
-mod age;
-mod answers;
-mod brake;
-mod conflicts;
-mod decide;
-mod directory_times;
-mod dirty;
-mod fetch;
+mod apply;
 mod groups;
-mod hear;
-mod heirs;
-mod ignoring;
-mod left;
-mod local;
-mod looking;
 mod memory;
-mod notes;
 mod pace;
-mod remote;
-mod selection;
-mod send;
-mod sweep;
-mod times;
+mod plan;
+mod pull;
+mod push;
+mod scan;
 mod transfers;
-mod under_way;
 mod vain;
 
-use age::recognize;
-pub use conflicts::{HELD, Keep};
-pub use dirty::{Called, Dirty, ITSELF};
+use apply::left::bring_back;
+pub use apply::left::recover_all;
+pub use apply::under_way::put_down;
+use apply::under_way::take_up;
 use groups::{DeleteGuard, Pass, RetryState};
-use left::bring_back;
-pub use left::recover_all;
 pub use memory::LEAST_MIB;
 pub use pace::Pace;
+pub use plan::conflicts::{HELD, Keep};
+use scan::age::recognize;
+pub use scan::dirty::{Called, Dirty, ITSELF};
 pub(crate) use transfers::Transfers;
-pub use under_way::put_down;
-use under_way::take_up;
 
 /// What a pass came to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -119,7 +103,7 @@ pub struct Engine {
     /// When the directory got older last, and whether it was changed since.
     grown_ns: i64,
     pub is_young: bool,
-    in_force: ignoring::InForce,
+    in_force: scan::ignoring::InForce,
     /// Nodes that one merge may hold.
     merged_max: usize,
     recently_deleted: RecentlyDeleted,
@@ -164,12 +148,12 @@ impl Engine {
         recognize(&disk, &store)?;
         take_up(&disk, &store)?;
         bring_back(&disk, &store)?;
-        selection::reconcile(&disk, &store)?;
+        plan::selection::reconcile(&disk, &store)?;
         store.retry()?;
         let means = Means { api, disk: Arc::new(disk), space: root.space.clone() };
         Ok(Self {
             root,
-            in_force: ignoring::InForce::of(&store)?,
+            in_force: scan::ignoring::InForce::of(&store)?,
             store,
             state: State::default(),
             means,
@@ -219,13 +203,13 @@ impl Engine {
             for (id, why) in self.store.left()? {
                 let path = self.called(id)?;
                 let why = why.strip_prefix(&format!("{path}: ")).map_or(why.clone(), str::to_owned);
-                problems.held.extend((why == conflicts::HELD).then(|| path.clone()));
-                match why.ends_with(local::HOLDS_IGNORED) {
-                    true => problems.notes.insert(path, local::HOLDS_IGNORED.to_owned()),
+                problems.held.extend((why == plan::conflicts::HELD).then(|| path.clone()));
+                match why.ends_with(apply::local::HOLDS_IGNORED) {
+                    true => problems.notes.insert(path, apply::local::HOLDS_IGNORED.to_owned()),
                     false => problems.listed.insert(path, why),
                 };
             }
-            problems.count -= self.store.problems_with(local::HOLDS_IGNORED)?;
+            problems.count -= self.store.problems_with(apply::local::HOLDS_IGNORED)?;
         }
         for error in self.in_force.ignored.errors() {
             let path = shown(&[error.directory.as_slice(), &[IGNORE_FILE.to_vec()]].concat());
@@ -380,7 +364,9 @@ impl Engine {
             }
         }
         if std::mem::take(&mut self.pass.has_freed) {
-            [local::TWIN, local::UNMADE].into_iter().try_for_each(|why| self.store.retry_for(why))?;
+            [apply::local::TWIN, apply::local::UNMADE]
+                .into_iter()
+                .try_for_each(|why| self.store.retry_for(why))?;
         }
         let is_awaited = |node| {
             let id = Id::Known(NodeId(node));
@@ -494,7 +480,7 @@ impl Engine {
         let mut there = steps(Side::Remote, &self.state.trees.remote, &merged.tree, &merged.held);
         let mut here = steps(Side::Local, &self.state.trees.local, &merged.tree, &merged.held);
         for some in [&mut there, &mut here] {
-            some.retain(|step| !unread(&remote::id_of(step)));
+            some.retain(|step| !unread(&push::remote::id_of(step)));
         }
         if self.keep_secrets(&there, &merged.held)? {
             self.state = State::default();
@@ -509,11 +495,12 @@ impl Engine {
         self.spare_unseen(&mut here)?;
         // What has a problem is read no further; and what is being read may be no conflict any more.
         for id in merged.held.difference(&self.state.unread) {
-            self.state.problems.insert(*id, conflicts::HELD.to_owned());
+            self.state.problems.insert(*id, plan::conflicts::HELD.to_owned());
         }
         let done = match self.change_server(there).await {
             Ok(made) => {
-                let here: Vec<Step> = here.into_iter().map(|step| remote::renamed(step, &made)).collect();
+                let here: Vec<Step> =
+                    here.into_iter().map(|step| push::remote::renamed(step, &made)).collect();
                 // What comes back, and may come in part only for now, was not deleted here as far as the rest goes.
                 for step in &here {
                     if let Step::Create { id, .. } = step {

@@ -1,6 +1,6 @@
 //! Tells the driver which files a pass has changed, for the activity log.
 
-use super::{Engine, remote::id_of};
+use super::{Engine, push::remote::id_of};
 use crate::{
     driver::{Activity, ActivityKind},
     state::names_of,

@@ -1,6 +1,8 @@
 //! Changes that the server is to make: files are sent, then changes committed, some at a time, each time all or none.
 
-use super::{Engine, Keep, directory_times::stirred_by, key, node_of, server_name, server_names, vain::Goes};
+use crate::engine::{
+    Engine, Keep, apply::directory_times::stirred_by, key, node_of, server_name, server_names, vain::Goes,
+};
 use crate::{
     chunks,
     error::{Error, Result, at},
@@ -104,7 +106,10 @@ impl Becoming {
 
 impl Engine {
     /// What nodes are called that got the server's names.
-    pub(super) async fn change_server(&mut self, mut steps: Vec<Step>) -> Result<BTreeMap<Id, Id>> {
+    pub(in crate::engine) async fn change_server(
+        &mut self,
+        mut steps: Vec<Step>,
+    ) -> Result<BTreeMap<Id, Id>> {
         for step in &mut steps {
             if let Step::Move { to, .. } = step
                 && to.is_aside()
@@ -335,7 +340,7 @@ impl Engine {
     }
 
     /// The chunks of a local file, which are known from when it was looked at.
-    pub(super) fn cut(&self, id: Id, kind: &Kind) -> Result<Chunks> {
+    pub(in crate::engine) fn cut(&self, id: Id, kind: &Kind) -> Result<Chunks> {
         let names = disk_names(&self.state.trees.local, id);
         let same = self.state.trees.local.get(id).is_some_and(|node| node.kind == *kind);
         let changed = || Error::Changed(shown(&names));
@@ -620,7 +625,7 @@ fn apart(steps: Vec<Step>, changes: Vec<NameChange>) -> Vec<Batch> {
 }
 
 /// The node that a step is about.
-pub(super) fn id_of(step: &Step) -> Id {
+pub(in crate::engine) fn id_of(step: &Step) -> Id {
     match step {
         Step::Create { id, .. }
         | Step::Move { id, .. }
@@ -636,7 +641,7 @@ fn removed_key(tree: &Tree, id: Id, place_key: &dyn Fn(&Place, bool) -> Vec<u8>)
 }
 
 /// A step that was planned before nodes got the server's names.
-pub(super) fn renamed(step: Step, made: &BTreeMap<Id, Id>) -> Step {
+pub(in crate::engine) fn renamed(step: Step, made: &BTreeMap<Id, Id>) -> Step {
     let now = |id: Id| made.get(&id).copied().unwrap_or(id);
     let at = |place: Place| Place { parent: now(place.parent), ..place };
     match step {

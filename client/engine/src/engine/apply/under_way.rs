@@ -1,12 +1,12 @@
 //! Changes of the disk that are under way: whoever is stopped before they are written down must not take them for what the user
 //! did, and undo on the server what others have done since.
 
-use super::{
+use crate::engine::{
     Engine, Root,
-    directory_times::stirred_by,
-    left::{note_aside, put_back},
-    local::needs_file,
-    remote::id_of,
+    apply::directory_times::stirred_by,
+    apply::left::{note_aside, put_back},
+    apply::local::needs_file,
+    push::remote::id_of,
 };
 use crate::{
     disk::{Disk, Temporary},
@@ -25,7 +25,7 @@ use std::{
 
 impl Engine {
     /// Writes down what is about to be done.
-    pub(super) fn begin(&self, window: &[Step], ready: &BTreeMap<Id, Temporary>) -> Result<()> {
+    pub(in crate::engine) fn begin(&self, window: &[Step], ready: &BTreeMap<Id, Temporary>) -> Result<()> {
         let mut tree = self.state.trees.local.clone();
         let (mut doing, mut stirred) = (Vec::new(), BTreeSet::new());
         // The place that the step before has removed something from; and the files that have come so far.
@@ -68,7 +68,7 @@ fn removed_from(step: &Step, tree: &Tree) -> Option<Place> {
 }
 
 /// Writes down what has come of what was under way when somebody was stopped.
-pub(super) fn take_up(disk: &Disk, store: &Store) -> Result<()> {
+pub(in crate::engine) fn take_up(disk: &Disk, store: &Store) -> Result<()> {
     let aside = note_aside(disk, store)?;
     let (sought, goes): (Vec<_>, Vec<_>) = store.begun()?.into_iter().partition(|doing| doing.node.is_some());
     find_all(disk, store, sought)?;

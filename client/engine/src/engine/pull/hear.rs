@@ -1,6 +1,6 @@
 //! What the server's journal and its list of names say.
 
-use super::{Dirty, Engine, left::bring_back, strategy};
+use crate::engine::{Dirty, Engine, apply::left::bring_back, strategy};
 use crate::{
     error::{Error, Result},
     question::{Question, QuestionKind},
@@ -16,7 +16,7 @@ const TRASH_DAYS: i64 = 30;
 
 impl Engine {
     /// Takes over what the server has, as far as it changed.
-    pub(super) async fn hear(&mut self) -> Result<()> {
+    pub(in crate::engine) async fn hear(&mut self) -> Result<()> {
         let served = self.means.api.life().await?;
         if self.means.disk.hear_time(served.now_ms) {
             self.means.disk.empty_trash(TRASH_DAYS);
@@ -111,7 +111,7 @@ impl Engine {
         }
     }
 
-    pub(super) fn begin_anew(&mut self) -> Result<()> {
+    pub(in crate::engine) fn begin_anew(&mut self) -> Result<()> {
         self.dirty = Dirty::All;
         self.store.forget()?;
         // Who is stopped now must not read there of nodes that may be others.

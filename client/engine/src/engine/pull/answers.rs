@@ -3,7 +3,7 @@
 //! Where the server has what it was asked for, that is seen when it is heard of. Where somebody else has built on it already,
 //! what is heard of is that alone, and looks like a change on both sides; the file's versions tell that it is none.
 
-use super::{Engine, Means, key_of};
+use crate::engine::{Engine, Means, key_of};
 use crate::{error::Result, store::Unanswered};
 use holdfast_client_sync::{Content, Id};
 use holdfast_core::{ids::NodeId, manifest::content_of};
@@ -11,7 +11,7 @@ use holdfast_proto::sync::{Version, VersionOf};
 
 impl Engine {
     /// Finds out whether the server had what it was asked for, where it has something else now.
-    pub(super) async fn find_answers(&mut self) -> Result<()> {
+    pub(in crate::engine) async fn find_answers(&mut self) -> Result<()> {
         for unanswered in self.store.unanswered()? {
             let made = match self.store.remote_names(Id::Known(unanswered.node))? {
                 Some(names) => self.means.was_made(&unanswered, &key_of(&names, false)).await?,

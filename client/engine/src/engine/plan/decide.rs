@@ -1,6 +1,6 @@
 //! What is to be done so that both sides agree.
 
-use super::{Engine, remote::id_of};
+use crate::engine::{Engine, push::remote::id_of};
 use crate::{
     chunks,
     error::{Error, Result},
@@ -23,7 +23,7 @@ enum Merged {
 
 impl Engine {
     /// Merges the part of the trees that some nodes belong to, and takes it up; it may have `most` nodes.
-    pub(super) async fn decide(&mut self, due: Vec<Id>, most: usize) -> Result<Part> {
+    pub(in crate::engine) async fn decide(&mut self, due: Vec<Id>, most: usize) -> Result<Part> {
         let mut cut = BTreeMap::new();
         loop {
             match self.merge(due.clone(), most, &mut cut)? {
@@ -109,7 +109,7 @@ impl Engine {
 
     /// As long as files are being read, nobody knows what was copied, replaced or renamed: until then nothing leaves its name on
     /// the server, and nothing takes the name of what stays, or of what is being read.
-    pub(super) fn hold_back(&mut self, there: &mut Vec<Step>, here: &mut Vec<Step>) -> Result<()> {
+    pub(in crate::engine) fn hold_back(&mut self, there: &mut Vec<Step>, here: &mut Vec<Step>) -> Result<()> {
         let (State { trees, unread, .. }, late) = (&self.state, &mut self.pass.late);
         let leaves = |step: &Step| matches!(step, Step::Move { .. } | Step::Remove { .. });
         let mut stays = BTreeSet::new();
@@ -186,7 +186,7 @@ impl Engine {
 
     /// Has nothing removed that the server still has, though no directory can hold it as it is there: nobody deleted it. What is
     /// in another's way, or in a directory that goes, goes all the same.
-    pub(super) fn spare_unseen(&self, here: &mut Vec<Step>) -> Result<()> {
+    pub(in crate::engine) fn spare_unseen(&self, here: &mut Vec<Step>) -> Result<()> {
         let (mut spared, mut leaving) = (BTreeSet::new(), BTreeSet::new());
         for step in here.iter() {
             let id = id_of(step);

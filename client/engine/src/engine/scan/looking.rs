@@ -1,7 +1,7 @@
 //! When a look at the directory counts. People go on while it is looked at: a look is taken back, and made again, that may have seen
 //! the middle of a rename, or that went by other patterns than there are by now.
 
-use super::{Dirty, Engine, ITSELF};
+use crate::engine::{Dirty, Engine, ITSELF};
 use crate::{
     error::Result,
     ignored::has_patterns,
@@ -15,7 +15,7 @@ const TAKEN_BACK_MAX: u32 = 4;
 
 impl Engine {
     /// Looks at what is dirty. Whether that counts: else it is dirty still. Only who `can_wait` has it taken back for a rename.
-    pub(super) fn look(&mut self, can_wait: bool) -> Result<bool> {
+    pub(in crate::engine) fn look(&mut self, can_wait: bool) -> Result<bool> {
         if may_touch_patterns(&self.dirty) && !self.follow_patterns()? {
             return Ok(false);
         }

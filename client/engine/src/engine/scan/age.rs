@@ -1,7 +1,7 @@
 //! How a directory is told from a copy of it that was put back in its place: by when it was made, and by an age that is counted
 //! in it.
 
-use super::Engine;
+use crate::engine::Engine;
 use crate::{
     disk::Disk,
     error::{Result, at},
@@ -13,7 +13,7 @@ const GROWS_NS: u64 = 60 * 1_000_000_000;
 
 impl Engine {
     /// Has the directory be older than any copy of it that somebody may put back.
-    pub(super) fn grow(&mut self) -> Result<()> {
+    pub(in crate::engine) fn grow(&mut self) -> Result<()> {
         let now_ns = self.means.disk.now_ns();
         self.is_young |= self.store.is_open()?;
         if self.is_young && now_ns.abs_diff(self.grown_ns) >= GROWS_NS {
@@ -32,7 +32,7 @@ impl Engine {
 
 /// Finds out whether a directory is the one that is known, and not a copy that was put back in its place, of which nothing is
 /// known. Whether it is another one.
-pub(super) fn recognize(disk: &Disk, store: &Store) -> Result<bool> {
+pub(in crate::engine) fn recognize(disk: &Disk, store: &Store) -> Result<bool> {
     let born_ns = disk.born_ns().map_err(at(disk.path()))?;
     let age = disk.age().map_err(at(disk.path()))?;
     let is_another = store.is_of_another(born_ns, age)?;

@@ -4,7 +4,7 @@
 //! Before names are changed in one, that is written down ([`Store::stir`](crate::store::Store::stir)), so that whoever is stopped
 //! in between does not take its own doing for the user's.
 
-use super::{Engine, Passed};
+use crate::engine::{Engine, Passed};
 use crate::{
     disk::ALONE,
     error::{Result, at},
@@ -27,7 +27,11 @@ struct Due {
 }
 
 /// The directories of a tree whose times a step changes on a side. On a disk a file is edited by putting another in its place.
-pub(super) fn stirred_by(step: &Step, tree: &Tree, side: Side) -> impl Iterator<Item = Id> + use<> {
+pub(in crate::engine) fn stirred_by(
+    step: &Step,
+    tree: &Tree,
+    side: Side,
+) -> impl Iterator<Item = Id> + use<> {
     let above = |id: &Id| tree.get(*id).map(|node| node.place.parent);
     let stirred = match step {
         Step::Create { id, node } => [Some(node.place.parent), node.kind.is_directory().then_some(*id)],
@@ -41,7 +45,7 @@ pub(super) fn stirred_by(step: &Step, tree: &Tree, side: Side) -> impl Iterator<
 
 impl Engine {
     /// Gives directories the times that they have on the other side.
-    pub(super) async fn change_directory_times(&mut self) -> Result<Passed> {
+    pub(in crate::engine) async fn change_directory_times(&mut self) -> Result<Passed> {
         let mut after = Id::Root;
         loop {
             let due = self.store.directory_times_due(after, self.pace.commit)?;

@@ -1,7 +1,7 @@
 //! When patterns count. A new one does at once, also for what waits to be sent. One that is gone counts a little longer: a program
 //! that saves their file empties it first, or takes it away, and what is sent in that moment cannot be called back.
 
-use super::{Dirty, Engine, remote::id_of, server_names};
+use crate::engine::{Dirty, Engine, push::remote::id_of, server_names};
 use crate::{
     disk::Disk,
     error::{Error, Result},
@@ -18,7 +18,7 @@ const REMOVED_NS: u64 = 2_000_000_000;
 const WRITTEN_NS: u64 = 60_000_000_000;
 
 /// The patterns that count.
-pub(super) struct InForce {
+pub(in crate::engine) struct InForce {
     pub ignored: Ignored,
     pub files: PatternFiles,
     /// Those of them that their files lack, and since when.
@@ -54,7 +54,7 @@ impl InForce {
 
 impl Engine {
     /// Reads the patterns anew. Whether they count yet: nothing is to be looked at until they do.
-    pub(super) fn follow_patterns(&mut self) -> Result<bool> {
+    pub(in crate::engine) fn follow_patterns(&mut self) -> Result<bool> {
         let disk = &self.means.disk;
         disk.look_anew();
         self.in_force.files.refresh(disk, &self.in_force.ignored.rules)?;
@@ -77,7 +77,7 @@ impl Engine {
     }
 
     /// Whether the patterns are still those by which all was looked at. Else nothing more is to be committed until it is again.
-    pub(super) fn patterns_hold(&mut self) -> bool {
+    pub(in crate::engine) fn patterns_hold(&mut self) -> bool {
         let hold = matches!(self.in_force.others(&self.means.disk), Ok(None));
         if !hold {
             self.dirty.add(vec![IGNORE_FILE.to_vec()]);
@@ -87,7 +87,7 @@ impl Engine {
 
     /// Merges the files of patterns that the space has others of. They come first, and so count for all that this device brings.
     /// Whether any has come: all is to be looked at by it then.
-    pub(super) async fn merge_patterns(&mut self, pass: i64) -> Result<bool> {
+    pub(in crate::engine) async fn merge_patterns(&mut self, pass: i64) -> Result<bool> {
         let mut due = Vec::new();
         for id in self.store.open_ignore_files()? {
             let there =
@@ -118,7 +118,7 @@ impl Engine {
 
     /// Whether a change on the server must wait, because an ignore file above it cannot be understood. It is listed as a
     /// problem then.
-    pub(super) fn is_held_by_ignore_file(&mut self, step: &Step) -> bool {
+    pub(in crate::engine) fn is_held_by_ignore_file(&mut self, step: &Step) -> bool {
         let (id, trees) = (id_of(step), &self.state.trees);
         let is_above = |rule: &&Rule| {
             let is_inside =
@@ -134,7 +134,7 @@ impl Engine {
 
     /// Takes ignored files out of a merge that would bring their bytes to the server, or hold them until somebody decides: they
     /// were read before they were ignored, or because the server has changed them. Whether there were any: the merge is void then.
-    pub(super) fn keep_secrets(&self, there: &[Step], held: &BTreeSet<Id>) -> Result<bool> {
+    pub(in crate::engine) fn keep_secrets(&self, there: &[Step], held: &BTreeSet<Id>) -> Result<bool> {
         let brought = there.iter().filter_map(Step::brings).map(|(id, _)| id);
         let mut found = false;
         for id in brought.chain(held.difference(&self.state.unread).copied()) {
@@ -209,7 +209,7 @@ impl Engine {
 
     /// Whether something in a directory is ignored, and would be synced from where the directory is to go: by the patterns that
     /// count, or by those that are about to.
-    pub(super) fn would_show(&self, here: &Names, goal: &Names) -> bool {
+    pub(in crate::engine) fn would_show(&self, here: &Names, goal: &Names) -> bool {
         self.by_any_patterns(|ignored| {
             (ignored.by_path || ignored.has(here, true))
                 && shows(&self.means.disk, (ignored, here), (&ignored.after_move(here, goal), goal))
@@ -217,7 +217,7 @@ impl Engine {
     }
 
     /// The same of a file that has bytes of its own, or may have: what is ignored is not looked at.
-    pub(super) fn would_show_file(&self, id: Id, here: &Names, goal: &Names) -> bool {
+    pub(in crate::engine) fn would_show_file(&self, id: Id, here: &Names, goal: &Names) -> bool {
         let Trees { remote, local, synced, .. } = &self.state.trees;
         let kind = local.get(id).map(|node| &node.kind);
         let is_there = kind == remote.get(id).map(|node| &node.kind)
@@ -228,7 +228,7 @@ impl Engine {
 
     /// Whether a file is the ignore file of a subdirectory, and files there would be uploaded without it. Deleting a folder on
     /// another device must not have that effect.
-    pub(super) fn hides_files(&self, path: &Names) -> bool {
+    pub(in crate::engine) fn hides_files(&self, path: &Names) -> bool {
         let Some((_, directory)) =
             path.split_last().filter(|(name, above)| *name == IGNORE_FILE && !above.is_empty())
         else {

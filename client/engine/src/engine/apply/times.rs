@@ -2,7 +2,7 @@
 //!
 //! They are no part of the trees. When both sides agree about all else of a file, one takes the other's time.
 
-use super::{Engine, key};
+use crate::engine::{Engine, key};
 use crate::{
     error::{Error, Result},
     state::{Info, disk_names, shown},
@@ -15,7 +15,7 @@ use std::{collections::BTreeMap, io};
 
 /// What is to be done about a file's times.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Timing {
+pub(in crate::engine) enum Timing {
     /// Nothing: they are the same, or as near as they can be.
     Synced(Times),
     Outdated(Side, Times),
@@ -23,7 +23,7 @@ pub(super) enum Timing {
 
 impl Engine {
     /// How the times stand of the files that are worked on, and of which both sides agree about all else.
-    pub(super) fn timings(&self) -> Result<BTreeMap<Id, Timing>> {
+    pub(in crate::engine) fn timings(&self) -> Result<BTreeMap<Id, Timing>> {
         let (state, mut timings) = (&self.state, BTreeMap::new());
         for (id, node) in state.trees.local.iter() {
             let is_same = matches!(node.kind, Kind::File { .. }) && state.trees.remote.get(id) == Some(node);
@@ -43,7 +43,7 @@ impl Engine {
     }
 
     /// Gives files the times that they have on the other side.
-    pub(super) async fn change_times(&mut self) -> Result<()> {
+    pub(in crate::engine) async fn change_times(&mut self) -> Result<()> {
         let (mut here, mut there) = (Vec::new(), Vec::new());
         for (id, timing) in self.timings()? {
             match (id, timing) {

@@ -1,6 +1,6 @@
 //! Names that go from one file to another: none is free for longer than that takes.
 
-use super::remote::id_of;
+use crate::engine::push::remote::id_of;
 use holdfast_client_sync::{Id, Place, Step, Tree};
 use std::collections::{BTreeMap, BTreeSet};
 

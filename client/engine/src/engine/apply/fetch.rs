@@ -1,7 +1,7 @@
 //! The files that steps need, fetched side by side. What there is of one stays on the disk when the connection breaks or the
 //! daemon is killed: the next attempt asks for the rest.
 
-use super::{Engine, Means, remote::id_of, vain::Goes};
+use crate::engine::{Engine, Means, push::remote::id_of, vain::Goes};
 use crate::{
     chunks::{self, ZEROS},
     databases::check_closed,
@@ -42,7 +42,7 @@ struct Wanted {
 
 /// What became of files that were to be fetched.
 #[derive(Default)]
-pub(super) struct Fetched {
+pub(in crate::engine) struct Fetched {
     pub ready: BTreeMap<Id, Temporary>,
     /// What broke the connection.
     pub broken: Option<Error>,
@@ -58,7 +58,7 @@ impl Wanted {
 impl Engine {
     /// Fetches the files that steps need, as far as the connection goes: what is ready is durable. Large ones go on beside what
     /// comes after them, and are late until they are there.
-    pub(super) async fn fetch_all(&mut self, steps: &[Step], server: &Tree) -> Fetched {
+    pub(in crate::engine) async fn fetch_all(&mut self, steps: &[Step], server: &Tree) -> Fetched {
         let fetched = self.receive_all(steps, server).await;
         match self.means.disk.settle() {
             Ok(()) => fetched,

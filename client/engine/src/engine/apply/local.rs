@@ -1,6 +1,6 @@
 //! Changes of the directory: each is made only if what it changes is still what was seen.
 
-use super::{Engine, fetch::Fetched, heirs::close_up, remote::id_of, vain::Goes};
+use crate::engine::{Engine, apply::fetch::Fetched, apply::heirs::close_up, push::remote::id_of, vain::Goes};
 use crate::{
     databases::check_closed,
     disk::{ALONE, Temporary},
@@ -15,11 +15,11 @@ use holdfast_client_sync::{Content, Id, Node, Place, Side, Step, Tree, Trees};
 use std::{collections::BTreeMap, io};
 
 /// Why something does not come that is called like another, but for upper and lower case.
-pub(super) const TWIN: &str = "the name differs from another only in case or accent encoding, which this file \
+pub(in crate::engine) const TWIN: &str = "the name differs from another only in case or accent encoding, which this file \
     system ignores: rename one of them";
 
 /// Why nothing comes that is in a directory which does not.
-pub(super) const UNMADE: &str = "its parent folder cannot be created on this computer";
+pub(in crate::engine) const UNMADE: &str = "its parent folder cannot be created on this computer";
 
 /// Why something does not come to a memory card.
 const UNNAMEABLE: &str = "this file system allows only names that are valid on Windows: rename it in the web app or on another device";
@@ -30,13 +30,14 @@ const OCCUPIED: &str =
 
 /// Why a directory that was deleted on the server stays. The first is a problem, and the second is only a note.
 const HOLDS_UNSENT: &str = "deleted on the server, but kept here because it contains unsynced files";
-pub(super) const HOLDS_IGNORED: &str = "deleted on the server, but kept here because of ignored files";
+pub(in crate::engine) const HOLDS_IGNORED: &str =
+    "deleted on the server, but kept here because of ignored files";
 
 /// Bytes of files that are prepared together.
 const WINDOW_BYTES: u64 = 256 << 20;
 
 /// Whether a step is carried out with bytes that are fetched for it.
-pub(super) fn needs_file(step: &Step) -> bool {
+pub(in crate::engine) fn needs_file(step: &Step) -> bool {
     match step {
         Step::Create { node, .. } => !node.kind.is_directory(),
         Step::Edit { .. } => true,
@@ -46,7 +47,7 @@ pub(super) fn needs_file(step: &Step) -> bool {
 
 impl Engine {
     /// `server` is the server's tree as its versions are fetched from.
-    pub(super) async fn change_disk(&mut self, steps: Vec<Step>, server: &Tree) -> Result<()> {
+    pub(in crate::engine) async fn change_disk(&mut self, steps: Vec<Step>, server: &Tree) -> Result<()> {
         self.means.disk.together(steps.len() > ALONE);
         let (steps, heirs) = close_up(steps, &self.state.trees.local);
         let done = self.change_all(&steps, &heirs, server).await;
@@ -161,7 +162,7 @@ impl Engine {
     }
 
     /// What is known of a file, if it still is that. What is moved or marked is another by that: it is looked at just before.
-    pub(super) fn known(&self, id: Id, names: &Names) -> Option<Info> {
+    pub(in crate::engine) fn known(&self, id: Id, names: &Names) -> Option<Info> {
         let now = self.means.disk.stat(names).ok().flatten()?;
         self.state.infos.get(&id).copied().filter(|info| info.is(&now))
     }
@@ -180,7 +181,7 @@ impl Engine {
     }
 
     /// Whether something has a place that nobody knows of: nothing is fetched for it, until it is known what that is.
-    pub(super) fn is_taken(&self, place: &Place) -> bool {
+    pub(in crate::engine) fn is_taken(&self, place: &Place) -> bool {
         self.state.trees.local.at(place).is_none()
             && self.names(place).is_some_and(|names| self.means.disk.is_taken(&names))
     }

@@ -4,7 +4,7 @@
 //! it, goes there too, from the innermost on. What is left in the end is merged. So many that they would not fit into
 //! memory have been asked about: then all else is done first, but for what would take them into its merge.
 
-use super::Engine;
+use crate::engine::Engine;
 use crate::{
     error::{Error, Result, at},
     state::State,
@@ -22,7 +22,7 @@ const HALVINGS_WHILE_ASKING: usize = 512;
 impl Engine {
     /// Takes back the deletion of directories that the other side has moved, and of what they hold, as a merge would: it is all
     /// new on the side that has it, and goes to the other some at a time.
-    pub(super) fn spare_moved(&self) -> Result<()> {
+    pub(in crate::engine) fn spare_moved(&self) -> Result<()> {
         for side in [Side::Remote, Side::Local] {
             let mut after = Id::Root;
             while let Some(directory) = self.store.moved_and_deleted(side, after)? {
@@ -47,7 +47,7 @@ impl Engine {
     }
 
     /// Whether what is left is to be merged in this pass.
-    pub(super) async fn sweep(&mut self, pass: i64) -> Result<bool> {
+    pub(in crate::engine) async fn sweep(&mut self, pass: i64) -> Result<bool> {
         if self.left.nodes <= self.pace.deletions {
             return Ok(true);
         }
@@ -76,7 +76,7 @@ impl Engine {
     }
 
     /// Leaves out what is not selected. It was found while others were worked on, and is looked at in the next pass.
-    pub(super) fn without_hidden(&self, due: &[Id], pass: i64) -> Result<Vec<Id>> {
+    pub(in crate::engine) fn without_hidden(&self, due: &[Id], pass: i64) -> Result<Vec<Id>> {
         let mut shown = Vec::new();
         for &id in due {
             match self.store.is_hidden(id)? {
@@ -98,7 +98,7 @@ impl Engine {
     }
 
     /// Merges the open nodes that are more than deletions. Returns those that have to wait for the deletions.
-    pub(super) async fn merge_beside_deletions(&mut self, pass: i64) -> Result<BTreeSet<Id>> {
+    pub(in crate::engine) async fn merge_beside_deletions(&mut self, pass: i64) -> Result<BTreeSet<Id>> {
         let (mut after, mut halvings, mut held) = (Id::Root, 0, BTreeSet::new());
         loop {
             let others = self.store.due_beside_deletions(pass, after, self.pace.part)?;

@@ -1,6 +1,6 @@
 //! What is asked about before it is deleted.
 
-use super::{Dirty, Engine, Passed};
+use crate::engine::{Dirty, Engine, Passed};
 use crate::{
     error::{Error, Result},
     question::{Question, QuestionKind},
@@ -23,7 +23,7 @@ const BRAKE_ALL: i64 = 10;
 impl Engine {
     /// Holds all deletions until the user confirms them, if many or all files would be deleted, at once or gradually.
     /// Returns the number of deletions on the server and on this device.
-    pub(super) fn brake(&mut self) -> Result<(i64, i64)> {
+    pub(in crate::engine) fn brake(&mut self) -> Result<(i64, i64)> {
         let (there, here) = self.store.deletions()?;
         let mut question = None;
         for (side, now) in [(Side::Remote, there), (Side::Local, here)] {
@@ -50,7 +50,7 @@ impl Engine {
     }
 
     /// Syncs every change that needs no deletion. When none is left, the pass ends with the question.
-    pub(super) async fn sync_while_asking(&mut self, question: Question) -> Result<Passed> {
+    pub(in crate::engine) async fn sync_while_asking(&mut self, question: Question) -> Result<Passed> {
         self.waits = false;
         if self.store.has_deletions_alone()? {
             return Err(Error::Unconfirmed(question));
@@ -117,7 +117,7 @@ impl Engine {
     }
 
     /// Takes note of what a pass has deleted, which was to delete so much on the server and here.
-    pub(super) fn count_deleted(&mut self, (there, here): (i64, i64)) -> Result<()> {
+    pub(in crate::engine) fn count_deleted(&mut self, (there, here): (i64, i64)) -> Result<()> {
         let was_confirmed = std::mem::take(&mut self.guard.confirmed);
         if !was_confirmed && there + here == 0 {
             return Ok(());

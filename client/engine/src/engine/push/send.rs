@@ -1,7 +1,7 @@
 //! Sending what the server does not have of files: chunks, as deltas where that is less, and lists of chunks as runs of those
 //! that it has.
 
-use super::{Engine, Means, key, remote::id_of};
+use crate::engine::{Engine, Means, key, push::remote::id_of};
 use crate::{
     chunks,
     error::{Error, Result},
@@ -42,7 +42,7 @@ const TRIED: usize = 4;
 const VERSIONS_MAX: usize = 64;
 
 /// A change as the server is told of it.
-pub(super) struct Told {
+pub(in crate::engine) struct Told {
     pub change: NameChange,
     /// The version that its runs and deltas build on.
     base: Option<Base>,
@@ -73,7 +73,11 @@ type Deltas = BTreeMap<ChunkId, (Bytes, Piece)>;
 
 impl Engine {
     /// Tells of files that were edited what the server does not know of them.
-    pub(super) async fn shorten(&mut self, steps: &[Step], changes: &[NameChange]) -> Result<Vec<Told>> {
+    pub(in crate::engine) async fn shorten(
+        &mut self,
+        steps: &[Step],
+        changes: &[NameChange],
+    ) -> Result<Vec<Told>> {
         let (means, mut asked) = (&self.means, Vec::with_capacity(changes.len()));
         for (step, change) in steps.iter().zip(changes) {
             let is_worth_it =
@@ -116,7 +120,7 @@ impl Engine {
 
     /// Sends the chunks of files that the server does not have. Whether it has all of them then: much of a single file goes on
     /// beside what comes after it.
-    pub(super) async fn send(
+    pub(in crate::engine) async fn send(
         &mut self,
         steps: &[Step],
         changes: &[NameChange],

@@ -1,6 +1,6 @@
 //! What became of nodes that were worked on, written down.
 
-use super::{Engine, times::Timing};
+use crate::engine::{Engine, apply::times::Timing};
 use crate::{
     error::Result,
     state::{Local, State},
@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 
 impl Engine {
     /// Writes down what nodes are by now on both sides, and whether that is the same.
-    pub(super) fn take_note(&mut self, ids: BTreeSet<Id>, pass: i64) -> Result<()> {
+    pub(in crate::engine) fn take_note(&mut self, ids: BTreeSet<Id>, pass: i64) -> Result<()> {
         let timings = self.timings()?;
         let mut state = std::mem::take(&mut self.state);
         state.trees.agree();

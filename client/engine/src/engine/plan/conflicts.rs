@@ -1,6 +1,6 @@
 //! Conflicts that no merge decides: those that wait for somebody, and those that are too large.
 
-use super::Engine;
+use crate::engine::Engine;
 use crate::{
     error::{Error, Result, plain},
     git,
@@ -76,7 +76,7 @@ impl Engine {
     }
 
     /// Makes a copy of what is about to be replaced.
-    pub(super) fn set_aside(&mut self, names: &[Vec<u8>], keep: Keep) -> Result<()> {
+    pub(in crate::engine) fn set_aside(&mut self, names: &[Vec<u8>], keep: Keep) -> Result<()> {
         let failed = |error| Error::File(shown(names), error);
         match keep {
             Keep::Mine => Ok(()),
@@ -92,7 +92,7 @@ impl Engine {
 
     /// Has a large new directory be a conflicted copy that would become one with a directory that got its name elsewhere: to join
     /// them takes all that is in it into one merge. Whether there was one.
-    pub(super) fn keep_apart(&mut self) -> Result<bool> {
+    pub(in crate::engine) fn keep_apart(&mut self) -> Result<bool> {
         for moved in self.store.moved_there()? {
             let Some(names) = self.store.remote_names(moved)? else { continue };
             let Some(rival @ Id::Fresh(_)) = self.store.local_named(&names)? else { continue };
@@ -122,7 +122,7 @@ impl Engine {
 
     /// Gives the conflicted copy of a git reference a name that git accepts. Each path is tried once, because the server may
     /// refuse the rename, which takes it back.
-    pub(super) fn rename_git_copy(&mut self, path: Names) {
+    pub(in crate::engine) fn rename_git_copy(&mut self, path: Names) {
         let Some((name, above)) = path.split_last() else { return };
         let goal = |number| [above, &[git::reference_name(name, number)]].concat();
         let free = (1..NAMES_TRIED).map(goal).find(|goal| !self.means.disk.is_taken(goal));
@@ -150,7 +150,7 @@ impl Engine {
     }
 
     /// What the names of conflicted copies say of who made them.
-    pub(super) fn label(&self) -> String {
+    pub(in crate::engine) fn label(&self) -> String {
         format!("{}, {}", in_label(self.means.api.device_name()), self.means.disk.today())
     }
 }

@@ -1,6 +1,6 @@
 //! Directories that are not selected: what is in them is taken off the disk, and put back when they are selected again.
 
-use super::{Dirty, Engine};
+use crate::engine::{Dirty, Engine};
 use crate::{
     disk::{ALONE, Disk},
     error::{Error, Result, at, plain},
@@ -28,7 +28,7 @@ fn is_among(others: &Unselected, path: &[u8], node: Option<NodeId>) -> bool {
 
 /// Has the database know what is not selected, as the directory says it: one that is put back from a backup may be wrong, and
 /// would take for deleted what is not to be here.
-pub(super) fn reconcile(disk: &Disk, store: &Store) -> Result<()> {
+pub(in crate::engine) fn reconcile(disk: &Disk, store: &Store) -> Result<()> {
     let known = store.unselected()?;
     match disk.unselected().map_err(at(disk.path()))? {
         Some(kept) => {
@@ -95,7 +95,7 @@ impl Engine {
     }
 
     /// Has the directory say what the database says.
-    pub(super) fn keep_unselected(&self) -> Result<()> {
+    pub(in crate::engine) fn keep_unselected(&self) -> Result<()> {
         self.means.disk.keep_unselected(&self.store.unselected()?).map_err(at(self.means.disk.path()))
     }
 
@@ -119,7 +119,7 @@ impl Engine {
     }
 
     /// Takes what is not selected off the disk, as far as it is what the server has. The rest stays, and is listed.
-    pub(super) fn withdraw(&mut self) -> Result<()> {
+    pub(in crate::engine) fn withdraw(&mut self) -> Result<()> {
         let open: BTreeSet<Id> = self.store.hidden()?.into_iter().collect();
         if open.is_empty() {
             return Ok(());
@@ -202,7 +202,7 @@ impl Engine {
     }
 
     /// Whether a directory holds, however deep, what has stayed where nothing is selected: no merge sees that.
-    pub(super) fn has_leftovers(&self, directory: Id) -> Result<bool> {
+    pub(in crate::engine) fn has_leftovers(&self, directory: Id) -> Result<bool> {
         for id in self.store.inside(Side::Local, directory, b"")? {
             if self.store.is_hidden(id)? || self.has_leftovers(id)? {
                 return Ok(true);

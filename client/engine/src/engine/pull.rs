@@ -1,0 +1,4 @@
+//! Reads what the server has.
+
+pub(super) mod answers;
+pub(super) mod hear;

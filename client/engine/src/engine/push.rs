@@ -1,0 +1,4 @@
+//! Changes the server.
+
+pub(super) mod remote;
+pub(super) mod send;
