@@ -24,6 +24,7 @@ mod people;
 mod placement;
 mod quotas;
 mod share_issuers;
+mod trash;
 mod tree;
 pub(crate) use tree::{components, leaf, split};
 mod uploads;
@@ -88,6 +89,8 @@ struct Tx<'a, V: ?Sized> {
     index: u64,
     /// Of the command that is being applied.
     moved: ends::Moved,
+    /// Who gave the command that is being applied, if it says so.
+    acting: Option<crate::records::Acted>,
     audit_entries: Vec<AuditEntry>,
 }
 
@@ -144,7 +147,15 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             0 => wall_ms,
             clock_ms => clock_ms + entry.map_or(0, |entry| entry.elapsed_ms.min(CLOCK_STEP_MAX_MS)),
         };
-        Ok(Self { kv, header, wall_ms, index, moved: ends::Moved::default(), audit_entries: Vec::new() })
+        Ok(Self {
+            kv,
+            header,
+            wall_ms,
+            index,
+            moved: ends::Moved::default(),
+            acting: None,
+            audit_entries: Vec::new(),
+        })
     }
 
     /// One command, whose writes stay only if it is not rejected.
@@ -159,6 +170,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
         }
         self.kv.mark();
         self.moved = ends::Moved::default();
+        self.acting = None;
         let header = self.header.clone();
         let outcome = match self.command(request.command) {
             Ok(outcome) => outcome,
@@ -345,6 +357,10 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
                 self.move_content(bucket, &key, (version, judged), segments, document, (from, to))
             }
             Command::ChangeTree { bucket, owner, changes } => self.change_tree(bucket, &owner, changes),
+            Command::ChangeTreeAs { bucket, owner, changes, actor } => {
+                self.begin_action(bucket, actor)?;
+                self.change_tree(bucket, &owner, changes)
+            }
             Command::SetCaps { owner, caps } => self.set_caps(&owner, caps),
             Command::SetQuota { owner, bytes } => self.set_quota(&owner, bytes),
             Command::Share { bucket, path, user, writes } => self.share(bucket, path, &user, writes, None),

@@ -37,7 +37,7 @@ pub use audited::Audited;
 pub use file_log::FileLogChange;
 pub use outcome::{Collected, Committed, Outcome, Rejection, Removed};
 pub use pool::PoolChange;
-pub use tree::{Changed, Guarded, TreeChange, Within};
+pub use tree::{Actor, Changed, Guarded, TreeChange, Within};
 
 /// One raft entry: commands that share an fsync but not a fate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -686,5 +686,12 @@ pub enum Command {
     SetCaps {
         owner: String,
         caps: crate::records::Caps,
+    },
+    /// [`Command::ChangeTree`] that records who made the changes, and keeps removed folders in the trash.
+    ChangeTreeAs {
+        bucket: BucketId,
+        owner: String,
+        changes: Vec<Guarded>,
+        actor: Actor,
     },
 }

@@ -261,6 +261,7 @@ pub fn list_shares(view: &dyn View, filter: &ShareFilter) -> Result<Vec<ListedSh
             let issuer = issuer.unwrap_or_else(|| config.owner.clone());
             if position > filter.after && filter.issuer.as_ref().is_none_or(|wanted| *wanted == issuer) {
                 let (bucket, owner) = (bucket.name.clone(), config.owner.clone());
+                let path = crate::trash::labelled_path(&path);
                 page.push(ListedShare { position, bucket, owner, path, guest, writes, issuer });
             }
         }

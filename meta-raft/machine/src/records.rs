@@ -63,6 +63,7 @@ mod layout;
 mod people;
 mod quotas;
 mod settings;
+mod trash;
 mod versions;
 
 pub use archive::{Archive, ArchivedState, Keyring, LogStream};
@@ -80,6 +81,7 @@ pub use layout::{Layout, Retired};
 pub use people::{Account, FileShare, IssuedFileShare, IssuedShares, Link, Share, Shares};
 pub use quotas::{BucketCounts, BucketQuota, CUSTOM_PROPERTIES, Caps, OwnerCounts, QUOTA};
 pub use settings::{AdminToken, Job, Maintenance, Settings};
+pub use trash::{Acted, DeletedFolder, DeletedTotals, LastAction};
 pub use versions::{
     ACL, AUTHOR, BucketConfig, CONTENT, ENCRYPTION, ENDED_IN, EXPIRED, Extra, INITIATOR, LockMode, MADE,
     NOTIFICATION, PLAIN_CHUNK, READERS, REPLICATION, Retention, STORAGE_CLASS, UNCOPIED, VersionName,
@@ -447,6 +449,8 @@ enum StoredLine {
     V2(JournalRecord, NodeId),
     V3(JournalRecord, NodeId, Made),
     V4(JournalRecord, NodeId, Dated),
+    /// Of a command that names its actor.
+    V5(JournalRecord, NodeId, Option<Made>, Option<Dated>, Acted),
 }
 
 /// A line with the directory that its name is in, wherever that is moved.
@@ -458,6 +462,9 @@ pub struct JournalLine {
     /// No part of answers, whose shape is older; see [`crate::renames`].
     #[serde(skip)]
     pub dated: Option<Dated>,
+    /// No part of answers either; see [`crate::activity`].
+    #[serde(skip)]
+    pub acted: Option<Acted>,
 }
 
 impl Record for JournalLine {
@@ -465,6 +472,15 @@ impl Record for JournalLine {
 
     fn to_bytes(&self) -> Vec<u8> {
         let record = self.record.clone();
+        if let (Some(parent), Some(acted)) = (self.parent, self.acted.clone()) {
+            return codec::encode(&StoredLine::V5(
+                record,
+                parent,
+                self.made.clone(),
+                self.dated.clone(),
+                acted,
+            ));
+        }
         codec::encode(&match (self.parent, self.made.clone(), self.dated.clone()) {
             (Some(parent), _, Some(dated)) => StoredLine::V4(record, parent, dated),
             (Some(parent), Some(made), None) => StoredLine::V3(record, parent, made),
@@ -479,8 +495,11 @@ impl Record for JournalLine {
             StoredLine::V2(record, parent) => (record, Some(parent), None, None),
             StoredLine::V3(record, parent, made) => (record, Some(parent), Some(made), None),
             StoredLine::V4(record, parent, dated) => (record, Some(parent), None, Some(dated)),
+            StoredLine::V5(record, parent, made, dated, acted) => {
+                return Ok(Self { record, parent: Some(parent), made, dated, acted: Some(acted) });
+            }
         };
-        Ok(Self { record, parent, made, dated })
+        Ok(Self { record, parent, made, dated, acted: None })
     }
 }
 

@@ -67,7 +67,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
         made: Option<Made>,
     ) -> Step<()> {
         let record = JournalRecord { change, node, version, key: key.to_vec(), index: self.index };
-        self.append(bucket, JournalLine { record, parent: Some(parent), made, dated: None })
+        self.append(
+            bucket,
+            JournalLine { record, parent: Some(parent), made, dated: None, acted: self.acting.clone() },
+        )
     }
 
     /// The same of a name that changes without a version: it comes `from` another, or is a directory's that is made or removed.
@@ -82,7 +85,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let record = JournalRecord { change, node, version, key: key.to_vec(), index: self.index };
         let dated = (self.header.cluster_version >= cluster_version::RENAME_HISTORY)
             .then(|| Dated { at_ms: self.wall_ms, from: from.map(<[u8]>::to_vec) });
-        self.append(bucket, JournalLine { record, parent: Some(parent), made: None, dated })
+        self.append(
+            bucket,
+            JournalLine { record, parent: Some(parent), made: None, dated, acted: self.acting.clone() },
+        )
     }
 
     fn append(&mut self, bucket: BucketId, line: JournalLine) -> Step<()> {

@@ -6,7 +6,7 @@ use crate::{
     command::{Outcome, Rejection},
     keys::{self, LinkKey, Tree},
     query,
-    records::{Etag, FileShare, Link, Record, Version},
+    records::{Etag, FileShare, Link, Record, Shares, Version},
 };
 use holdfast_core::{
     ids::{BucketId, NodeId},
@@ -42,19 +42,24 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if !exists {
             return Err(Rejection::NoSuchKey.into());
         }
-        let mut count = 0;
+        let (mut count, mut suspended) = (0, None);
         for (key, value) in scan_prefix(&self.kv, &keys::links_of(bucket), usize::MAX)? {
             if is_file_share(&key) {
                 continue;
             }
-            match Link::from_bytes(&value)?.until_ms.is_some_and(|until| until <= self.wall_ms) {
+            let known = Link::from_bytes(&value)?;
+            if crate::trash::is_suspended(&known.path) {
+                suspended = Some(key.clone());
+            }
+            match known.until_ms.is_some_and(|until| until <= self.wall_ms) {
                 // Nobody can tell one that has ended from one that never was.
                 true => self.kv.delete(key),
                 false => count += 1,
             }
         }
         if count >= LINKS_MAX {
-            return Err(Rejection::TooLarge.into());
+            // A link of a folder in the trash makes room.
+            self.kv.delete(suspended.ok_or(Rejection::TooLarge)?);
         }
         if is_directory
             && !link.path.is_empty()
@@ -130,10 +135,15 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if self.header.cluster_version < cluster_version::REMOVE_LINKS_ON_KEY_REUSE || key.ends_with(b"/") {
             return Ok(());
         }
+        let folder = self.deleted_folder(bucket, super::leaf(key).0)?;
         let mut deleted_ms = self.wall_ms;
         for (_, value) in scan_prefix(&self.kv, &keys::versions_of(bucket, node), MARKERS_MAX)? {
             let version = Version::from_bytes(&value)?;
             if query::extra(&self.kv, bucket, node, version.id)?.marker {
+                // Its folder was deleted too, so the new file is in another one.
+                if folder.as_ref().is_some_and(|(_, folder)| version.id < folder.next_version) {
+                    break;
+                }
                 deleted_ms = version.modified_ms;
             } else if version.etag == etag || self.wall_ms.abs_diff(deleted_ms) < SAVED_WITHIN_MS {
                 return Ok(());
@@ -142,6 +152,35 @@ impl<V: View + ?Sized> Tx<'_, V> {
             }
         }
         self.move_links(bucket, key, None)
+    }
+
+    /// Gives the shares and links of folders the path that `moved` answers for theirs, if any.
+    pub(super) fn rewrite_folder_readers(
+        &mut self,
+        bucket: BucketId,
+        moved: &dyn Fn(&[u8]) -> Option<Vec<u8>>,
+    ) -> Step<()> {
+        for (key, value) in scan_prefix(&self.kv, &keys::links_of(bucket), usize::MAX)? {
+            if is_file_share(&key) {
+                continue;
+            }
+            let link = Link::from_bytes(&value)?;
+            if let Some(path) = moved(&link.path) {
+                self.write(key, &Link { path, ..link });
+            }
+        }
+        for (key, value) in scan_prefix(&self.kv, &keys::shares_of(bucket), usize::MAX)? {
+            let (mut shares, mut is_changed) = (Shares::from_bytes(&value)?, false);
+            for share in &mut shares.0 {
+                if let Some(path) = moved(&share.path) {
+                    (share.path, is_changed) = (path, true);
+                }
+            }
+            if is_changed {
+                self.write(key, &shares);
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn forget_links(&mut self, bucket: BucketId) -> Step<()> {

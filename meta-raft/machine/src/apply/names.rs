@@ -42,6 +42,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
             | other @ TreeChange::Redescribe { .. }
             | other @ TreeChange::TouchDirectory { .. }
             | other @ TreeChange::RemoveFile { .. }
+            | other @ TreeChange::Undelete { .. }
+            | other @ TreeChange::Discard { .. }
+            | other @ TreeChange::RestoreDirectory { .. }
+            | other @ TreeChange::PurgeDirectory { .. }
             | other @ TreeChange::RemoveDirectory { .. } => slashes(other.path()),
         };
         if changes.iter().map(|guarded| components(&guarded.change)).sum::<usize>() > COMPONENTS_MAX {
@@ -53,6 +57,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
             if let Some(within) = within {
                 self.check_within(bucket, change.path(), within, at as u32)?;
             }
+            self.set_restoring(matches!(
+                change,
+                TreeChange::Undelete { .. } | TreeChange::RestoreDirectory { .. }
+            ));
             done.push(self.change_name(bucket, owner, change, at as u32, &mut looks)?);
         }
         Ok(Outcome::Changed(done))
@@ -71,7 +79,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
     }
 
     /// Has the directory stay that a name is taken from: on devices it is there until somebody removes it.
-    fn keep_above(&mut self, bucket: BucketId, path: &[u8]) -> Step<()> {
+    pub(super) fn keep_above(&mut self, bucket: BucketId, path: &[u8]) -> Step<()> {
         let (parent, _) = split(path);
         let walk = self.walk(Tree::Live, bucket, parent)?;
         if walk.is_implicit(parent) { self.keep_directory(bucket, parent) } else { Ok(()) }
@@ -171,7 +179,36 @@ impl<V: View + ?Sized> Tx<'_, V> {
                     Change::Delete,
                     None,
                 )?;
+                self.count_deleted(bucket, &path, 1, walk.file.map_or(0, |(_, current)| current.bytes))?;
                 Ok(Changed { node: on.0, version: None })
+            }
+            TreeChange::Discard { path, on, kept } => {
+                self.check_on(&self.walk(Tree::Live, bucket, &path)?, on, overtaken)?;
+                if self.discard(bucket, &path, on.0, &kept)? {
+                    return Ok(Changed { node: on.0, version: None });
+                }
+                self.change_name(bucket, owner, TreeChange::RemoveFile { path, on }, at, looks)
+            }
+            TreeChange::Undelete { path, node } => {
+                let version = self.undelete(bucket, &path, node)?.ok_or(overtaken)?;
+                Ok(Changed { node, version: Some(version) })
+            }
+            TreeChange::RestoreDirectory { path, node } => {
+                let is_deleted =
+                    self.deleted_folder(bucket, &path)?.is_some_and(|(_, folder)| folder.node == node);
+                if !is_deleted || !self.restore_folders(bucket, &path)? {
+                    return Err(overtaken.into());
+                }
+                // The record is still there if another folder has the name.
+                self.drop_folder(bucket, &path)?;
+                Ok(Changed { node: self.walk(Tree::Live, bucket, &path)?.last(), version: None })
+            }
+            TreeChange::PurgeDirectory { path, node } => {
+                // It may have gone with its last file.
+                if self.deleted_folder(bucket, &path)?.is_some_and(|(_, folder)| folder.node == node) {
+                    self.drop_folder(bucket, &path)?;
+                }
+                Ok(Changed { node, version: None })
             }
             TreeChange::RemoveDirectory { node, path } => {
                 self.remove_directory(bucket, node, &path, overtaken)?;
@@ -186,7 +223,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
     }
 
     /// Whether a file or a directory has the name.
-    fn is_taken(&self, bucket: BucketId, path: &[u8]) -> Step<bool> {
+    pub(super) fn is_taken(&self, bucket: BucketId, path: &[u8]) -> Step<bool> {
         let bare = path.strip_suffix(b"/").unwrap_or(path);
         let file = self.walk(Tree::Live, bucket, bare)?.file.is_some();
         let directory = self.walk(Tree::Live, bucket, &[bare, b"/"].concat())?;
@@ -228,10 +265,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
             self.delete_object(bucket, path, Precondition::default(), String::new(), Change::Delete, None)?;
         }
         let Some((name, _)) = self.entry_in(Tree::Live, bucket, path)? else {
-            return if leaves_alone { self.move_readers(bucket, path, None) } else { Ok(()) };
+            return if leaves_alone { self.trash_folder(bucket, path, &walk) } else { Ok(()) };
         };
         self.detach(bucket, Tree::Live, path, &name)?;
-        self.move_readers(bucket, path, None)?;
+        self.trash_folder(bucket, path, &walk)?;
         self.journal_rename(bucket, Change::Vanish, (node, VersionId(0)), NodeId::ROOT, (None, path))
     }
 
@@ -362,7 +399,12 @@ impl<V: View + ?Sized> Tx<'_, V> {
     }
 
     /// The last component of a path, and the entry that is there.
-    fn entry_in(&self, tree: Tree, bucket: BucketId, path: &[u8]) -> Step<Option<(Vec<u8>, DirEntry)>> {
+    pub(super) fn entry_in(
+        &self,
+        tree: Tree,
+        bucket: BucketId,
+        path: &[u8],
+    ) -> Step<Option<(Vec<u8>, DirEntry)>> {
         let (parent, name) = split(path);
         let walk = self.walk(tree, bucket, parent)?;
         let Some((above, _)) = walk.directory(parent) else { return Ok(None) };
@@ -371,7 +413,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
     }
 
     /// Takes a name from its directory, and removes the directories that this leaves empty.
-    fn detach(&mut self, bucket: BucketId, tree: Tree, path: &[u8], name: &[u8]) -> Step<()> {
+    pub(super) fn detach(&mut self, bucket: BucketId, tree: Tree, path: &[u8], name: &[u8]) -> Step<()> {
         let (parent, _) = split(path);
         let walk = self.walk(tree, bucket, parent)?;
         let Some((above, _)) = walk.directory(parent) else { return Ok(()) };
@@ -380,7 +422,13 @@ impl<V: View + ?Sized> Tx<'_, V> {
     }
 
     /// Puts an entry where no name is, and makes the directories that lead there.
-    fn attach(&mut self, bucket: BucketId, tree: Tree, path: &[u8], entry: &DirEntry) -> Step<NodeId> {
+    pub(super) fn attach(
+        &mut self,
+        bucket: BucketId,
+        tree: Tree,
+        path: &[u8],
+        entry: &DirEntry,
+    ) -> Step<NodeId> {
         let (parent, name) = split(path);
         let walk = self.walk(tree, bucket, parent)?;
         let above = self.grow(bucket, parent, &walk)?;
@@ -438,7 +486,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         self.detach(bucket, Tree::Hidden, path, &name)?;
         self.attach(bucket, Tree::Hidden, &aside, &entry)?;
-        if self.header.cluster_version >= cluster_version::RENAME_HISTORY {
+        // An empty folder has no files that a restore to an earlier time must find.
+        let is_empty = matches!(entry, DirEntry::Kept { children: 0, .. });
+        if self.header.cluster_version >= cluster_version::RENAME_HISTORY && !is_empty {
             let node = (entry.node(), VersionId(0));
             self.journal_rename(bucket, Change::GiveWay, node, NodeId::ROOT, (Some(path), &aside))?;
         }

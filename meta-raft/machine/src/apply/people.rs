@@ -5,6 +5,7 @@ use crate::{
     command::{Outcome, Rejection},
     keys::{self, Table},
     records::{Account, BucketUsage, Part, Record, Share, Shares},
+    trash,
 };
 use holdfast_core::{
     ids::BucketId,
@@ -114,13 +115,24 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let is_new = known.is_none();
         let Shares(mut shares) = known.unwrap_or_default();
         let before = shares.len();
-        shares.retain(|share| share.path != path);
+        // A suspended share is removed by the path that its folder had, or by the one that administrators see.
+        let is_revoked = |known: &[u8]| {
+            writes.is_none()
+                && (trash::former_path(known) == Some(path.as_slice()) || trash::labelled_path(known) == path)
+        };
+        shares.retain(|share| share.path != path && !is_revoked(&share.path));
         match writes {
             Some(writes) => {
                 if !path.is_empty() {
                     self.keep_directory(bucket, &path)?;
                 }
                 let with = scan_prefix(&self.kv, &keys::shares_of(bucket), SHARED_WITH_MAX)?.len();
+                // A share of a folder in the trash makes room.
+                if shares.len() >= SHARES_MAX
+                    && let Some(at) = shares.iter().position(|share| trash::is_suspended(&share.path))
+                {
+                    shares.remove(at);
+                }
                 if shares.len() >= SHARES_MAX || is_new && with == SHARED_WITH_MAX {
                     return Err(Rejection::TooLarge.into());
                 }

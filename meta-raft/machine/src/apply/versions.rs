@@ -296,6 +296,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             owner,
             documents: by_rule
                 .into_iter()
+                .chain(self.actor_documents())
                 .chain(import.map(|import| (IMPORTED.to_owned(), import.id.clone())))
                 .collect(),
             ..Extra::default()

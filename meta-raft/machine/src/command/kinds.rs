@@ -31,7 +31,7 @@ impl Command {
     /// Whether it has the metadata grow for somebody who could do without: where room is short, what removes things and what
     /// keeps them safe goes on alone.
     pub fn adds_data(&self) -> bool {
-        if let Self::ChangeTree { changes, .. } = self {
+        if let Self::ChangeTree { changes, .. } | Self::ChangeTreeAs { changes, .. } = self {
             let adds =
                 |of: &Guarded| matches!(of.change, TreeChange::Put { .. } | TreeChange::MakeDirectory { .. });
             return changes.iter().any(adds);
@@ -143,6 +143,15 @@ impl Command {
             Self::ShareFile { .. } => cluster_version::FILE_SHARES,
             Self::SetMaintenance { .. } => cluster_version::MAINTENANCE_MODE,
             Self::KeepSegments { .. } => cluster_version::STAGED_SEGMENTS,
+            Self::ChangeTreeAs { .. } => cluster_version::RESTORABLE_DELETES,
+            Self::ChangeTree { changes, .. } if changes.iter().any(|of| of.change.uses_trash_records()) => {
+                cluster_version::RESTORABLE_DELETES
+            }
+            Self::ConfigureBucket { change: ConfigChange::Document(name, Some(_)), .. }
+                if name == crate::trash::PURGE_RESERVED =>
+            {
+                cluster_version::RESTORABLE_DELETES
+            }
             Self::ChangeTree { changes, .. }
                 if changes.iter().any(|of| matches!(of.change, TreeChange::TouchDirectory { .. })) =>
             {

@@ -37,6 +37,20 @@ pub enum TreeChange {
     /// Removes a temporary file without a trace in the trash, if nothing is lost: each non-empty version of it has the
     /// content of a version of the file `kept`, and none is locked. Otherwise it acts as `RemoveFile`.
     Discard { path: Vec<u8>, on: (NodeId, VersionId), kept: Vec<u8> },
+    /// Brings back the deleted folder `node`, still empty, with its shares and links. If another folder is at its path,
+    /// that one takes its place and the shares and links end.
+    RestoreDirectory { path: Vec<u8>, node: NodeId },
+    /// Removes the deleted folder `node` from the trash, and ends its shares and links. Deleted files in it stay.
+    PurgeDirectory { path: Vec<u8>, node: NodeId },
+}
+
+/// Who makes a tree change.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Actor {
+    /// An [`AUTHOR`](crate::records::AUTHOR) document.
+    pub author: String,
+    /// The same for all commands of one action. Without it, an author's commands in close succession are one action.
+    pub action: Option<u64>,
 }
 
 /// A change, and which directory the name that it makes must come to.
@@ -63,6 +77,17 @@ impl From<TreeChange> for Guarded {
 }
 
 impl TreeChange {
+    /// Whether it needs [`RESTORABLE_DELETES`](crate::cluster_version::RESTORABLE_DELETES).
+    pub(super) fn uses_trash_records(&self) -> bool {
+        matches!(
+            self,
+            Self::Undelete { .. }
+                | Self::Discard { .. }
+                | Self::RestoreDirectory { .. }
+                | Self::PurgeDirectory { .. }
+        )
+    }
+
     /// The path that it is about; of a move, the one that it leads to.
     pub fn path(&self) -> &[u8] {
         match self {
@@ -75,6 +100,8 @@ impl TreeChange {
             | Self::TouchDirectory { path, .. }
             | Self::Undelete { path, .. }
             | Self::Discard { path, .. }
+            | Self::RestoreDirectory { path, .. }
+            | Self::PurgeDirectory { path, .. }
             | Self::RemoveDirectory { path, .. } => path,
         }
     }
