@@ -6,7 +6,7 @@
 
 use crate::{
     Caller, Files, OnConflict, Operation, Placed, Placement, Space, fail,
-    paths::{explain, first_change, lost_race},
+    paths::{ATTEMPTS, explain, first_change, kept_changing, lost_race},
     write::StoredFile,
 };
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
@@ -19,6 +19,7 @@ use holdfast_gateway_bucket::{
 use holdfast_gateway_pipeline::{digest::BodyDigest, engine::new_upload_id, upload::BoxError};
 use holdfast_meta_raft_machine::{
     ask::{PartsOf, UploadWith},
+    cluster_version::ATOMIC_UPLOAD_COMMITS,
     command::{Command, NewContent, Outcome, Rejection, Request},
     quotas::Limit,
     records::{Attributes, Etag, Extra, Part, Versioning},
@@ -231,7 +232,7 @@ impl Upload {
     /// Creates the file from its pieces, and ends the upload.
     ///
     /// # Errors
-    /// If a piece is missing, or the file cannot be written. If its name is taken or a quota refuses it, the upload stays open.
+    /// If a piece is missing, or the file cannot be written. The upload then stays open.
     pub async fn complete(&self) -> Result<Placed> {
         let parts = self.parts().await?;
         let (received, pieces) = (parts.len() as u64, self.pieces());
@@ -261,9 +262,28 @@ impl Upload {
         Ok(placed)
     }
 
-    /// Completes an upload that fits into the quota only once. The pieces are released and the file is committed in one
-    /// submission, so their chunks are not collected in between.
+    /// Completes an upload that fits into the quota only once. The pieces are released only if the file is committed.
     async fn exchange(&self, file: &StoredFile, content: &NewContent) -> Result<Placed> {
+        let (space, placement) = (&self.space, self.plan.file.placement());
+        if space.gateway().is_before(ATOMIC_UPLOAD_COMMITS).await? {
+            return self.exchange_in_two_commands(file, content).await;
+        }
+        for _ in 0..ATTEMPTS {
+            let destination = space.destination(&self.path, placement, false).await?;
+            let pending = space.prepare_file(file, destination, placement).await?;
+            let put = pending.command(space, content.clone());
+            let command = Command::commit_upload(space.bucket.bucket.id, self.key.clone(), self.id, &put);
+            match space.run_logged(space.pending_events(&put), command).await {
+                Err(error) if lost_race(&error) => {}
+                outcome => return Ok(pending.placed(first_change(outcome?)?)),
+            }
+        }
+        Err(kept_changing())
+    }
+
+    /// [`exchange`](Self::exchange) during a rolling upgrade. Both commands are in one submission, so the pieces' chunks
+    /// are not collected in between.
+    async fn exchange_in_two_commands(&self, file: &StoredFile, content: &NewContent) -> Result<Placed> {
         let (space, placement) = (&self.space, self.plan.file.placement());
         space.room_for(0, None).await?;
         space.require_bucket_growth(0).await?;
