@@ -109,7 +109,7 @@ fn test_column(site: &Site, column: usize, event: Event) -> Vec<String> {
     let mut finished = Vec::new();
     let mut finish =
         |transfer: Transfer| finished.push((transfer.credential, transfer.name, transfer.finish(site)));
-    running.iter_mut().for_each(Transfer::advance);
+    running.iter_mut().for_each(|transfer| transfer.advance(site));
     if !is_cut_by_bytes {
         running.drain(..).for_each(&mut finish);
     }

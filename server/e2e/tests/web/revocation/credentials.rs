@@ -55,11 +55,11 @@ pub struct Credentials<'a> {
     pub iam_key: Key,
     pub link: Value,
     pub upload_link: Value,
+    pub device: Device,
     sts_session: Key,
     presigned_urls: [String; 2],
     download_links: [String; 2],
     password_token: String,
-    device: Device,
     /// `None` once it was accepted.
     pairing_code: Option<String>,
     event_streams: [BufReader<TcpStream>; 2],

@@ -1,10 +1,10 @@
 //! A sync device, which keeps a connection to each gateway.
 
 use super::site::{FIRST, OTHER, Site};
-use holdfast_client_link::{Connection, LinkError};
+use holdfast_client_link::{Connection, LinkError, Stream};
 use holdfast_e2e::{SOON, door};
 use holdfast_proto::sync::{
-    Call, ListNames, Pair, SignIn, call::Call as Request, failure::Code, reply::Reply,
+    Call, Fetch, ListNames, Pair, Range, SignIn, call::Call as Request, failure::Code, reply::Reply,
 };
 
 pub struct Device {
@@ -22,6 +22,12 @@ async fn call(connection: &Connection, request: Request) -> Result<Option<Reply>
     stream.send(&Call { call: Some(request) }).await?;
     stream.finish().await?;
     stream.reply(SOON).await
+}
+
+/// The size of a download's next chunk, or `None` if the download has ended or was cut.
+pub async fn next_chunk(stream: &mut Stream) -> Option<usize> {
+    let Ok(Some(Reply::Chunk(chunk))) = stream.reply(SOON).await else { return None };
+    Some(chunk.data.len())
 }
 
 /// The reply, or `None` for a refusal. Any other failure is an error.
@@ -55,6 +61,18 @@ impl Device {
             })
         });
         Self { sign_in, connections }
+    }
+
+    /// Begins to download `bytes` of a file through the other gateway. Returns the call, and the bytes received so far.
+    pub fn fetch(&self, site: &Site, space: &str, path: &str, bytes: usize) -> (Stream, usize) {
+        let ranges = vec![Range { start: 0, end: bytes as u64 }];
+        let fetch = Fetch { space: space.into(), path: path.to_owned().into(), ranges, ..Fetch::default() };
+        site.runtime.block_on(async {
+            let mut stream = door::begin(&self.connections[OTHER], Request::Fetch(fetch)).await;
+            stream.finish().await.expect("the call is sent");
+            let received = next_chunk(&mut stream).await.expect("the download begins");
+            (stream, received)
+        })
     }
 
     /// Whether the device can list `space`, on its open connection or on a new one.

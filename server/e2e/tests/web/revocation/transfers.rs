@@ -2,9 +2,11 @@
 
 use super::{
     credentials::{Credential, Credentials},
+    device::next_chunk,
     site::{MIB, OTHER, Site, text},
 };
 use crate::client::Web;
+use holdfast_client_link::Stream;
 use holdfast_e2e::{SOON, noise};
 use std::{
     io::{BufRead, BufReader, Read, Write},
@@ -23,10 +25,16 @@ const S3_WRITE_AGE: Duration = Duration::from_millis(1100);
 
 enum Progress {
     Download {
+        stream: BufReader<TcpStream>,
+        received: usize,
+    },
+    SyncDownload {
+        stream: Box<Stream>,
         received: usize,
     },
     /// `middle` is the number of bytes between the first piece and the last.
     Upload {
+        stream: BufReader<TcpStream>,
         bucket: String,
         file: &'static str,
         middle: usize,
@@ -37,7 +45,6 @@ enum Progress {
 pub struct Transfer {
     pub credential: Credential,
     pub name: &'static str,
-    stream: BufReader<TcpStream>,
     progress: Progress,
 }
 
@@ -63,7 +70,7 @@ pub fn expect_status(stream: TcpStream, status: u16, name: &str) -> BufReader<Tc
 
 /// Begins the transfers of the `wanted` credentials. With `long_uploads`, uploads are longer than [`LIMIT`].
 pub fn begin(held: &Credentials, wanted: impl Fn(Credential) -> bool, long_uploads: bool) -> Vec<Transfer> {
-    use Credential::{AccessKey, AppPassword, GivenShare, Link, PresignedUrl, Session, UploadLink};
+    use Credential::{AccessKey, AppPassword, Device, GivenShare, Link, PresignedUrl, Session, UploadLink};
     let (site, space) = (held.site, &held.person.space);
     let [session, program, guest] =
         [&held.session, &held.app_password, &site.colleague].map(|web| site.at(OTHER, web));
@@ -74,7 +81,7 @@ pub fn begin(held: &Credentials, wanted: impl Fn(Credential) -> bool, long_uploa
 
     let mut download = |credential, name: &'static str, stream: TcpStream| {
         let stream = expect_status(stream, 200, name);
-        transfers.push(Transfer { credential, name, stream, progress: Progress::Download { received: 0 } });
+        transfers.push(Transfer { credential, name, progress: Progress::Download { stream, received: 0 } });
     };
     if wanted(AccessKey) {
         let stream = held.key.client(&s3.address).open(&format!("/{space}/files/large"));
@@ -93,6 +100,12 @@ pub fn begin(held: &Credentials, wanted: impl Fn(Credential) -> bool, long_uploa
         }
     }
 
+    if wanted(Device) {
+        let (stream, received) = held.device.fetch(site, space, "files/large", 32 * MIB);
+        let progress = Progress::SyncDownload { stream: Box::new(stream), received };
+        transfers.push(Transfer { credential: Device, name: "sync download", progress });
+    }
+
     let middle = if long_uploads { LIMIT } else { 0 };
     let presigned = held.key.presign(&s3.address, "PUT", &format!("/{space}/inbox/by-s3"));
     for (credential, name, web, target, file) in [
@@ -106,8 +119,9 @@ pub fn begin(held: &Credentials, wanted: impl Fn(Credential) -> bool, long_uploa
             let stream = send_head(&web.with("expect", "100-continue"), "PUT", &target, middle + 2 * PIECE);
             let mut stream = expect_status(stream, 100, name);
             stream.get_mut().write_all(&noise(2, PIECE)).expect("the first piece is sent");
-            let progress = Progress::Upload { bucket: space.clone(), file, middle, began: Instant::now() };
-            transfers.push(Transfer { credential, name, stream, progress });
+            let progress =
+                Progress::Upload { stream, bucket: space.clone(), file, middle, began: Instant::now() };
+            transfers.push(Transfer { credential, name, progress });
         }
     }
     transfers
@@ -115,32 +129,43 @@ pub fn begin(held: &Credentials, wanted: impl Fn(Credential) -> bool, long_uploa
 
 impl Transfer {
     /// Receives up to [`LIMIT`] bytes, or sends all but the last piece. The gateway may reset the connection.
-    pub fn advance(&mut self) {
+    pub fn advance(&mut self, site: &Site) {
         match &mut self.progress {
-            Progress::Download { received } => {
+            Progress::Download { stream, received } => {
                 let mut buffer = vec![0; MIB];
                 while *received < LIMIT
-                    && let Ok(count @ 1..) = self.stream.read(&mut buffer)
+                    && let Ok(count @ 1..) = stream.read(&mut buffer)
                 {
                     *received += count;
                 }
             }
-            Progress::Upload { middle, .. } => {
-                let _cut = self.stream.get_mut().write_all(&noise(2, PIECE).repeat(*middle / PIECE));
+            Progress::SyncDownload { stream, received } => {
+                while *received < LIMIT
+                    && let Some(count) = site.runtime.block_on(next_chunk(stream))
+                {
+                    *received += count;
+                }
+            }
+            Progress::Upload { stream, middle, .. } => {
+                let _cut = stream.get_mut().write_all(&noise(2, PIECE).repeat(*middle / PIECE));
             }
         }
     }
 
     /// Whether a download has reached [`LIMIT`], or an upload is stored after its last piece.
-    pub fn finish(mut self, site: &Site) -> bool {
+    pub fn finish(self, site: &Site) -> bool {
         match self.progress {
-            Progress::Download { received } => received >= LIMIT,
-            Progress::Upload { bucket, file, began, .. } => {
+            Progress::Download { received, .. } => received >= LIMIT,
+            Progress::SyncDownload { stream, received } => {
+                site.runtime.block_on(async move { drop(stream) });
+                received >= LIMIT
+            }
+            Progress::Upload { mut stream, bucket, file, began, .. } => {
                 while began.elapsed() < S3_WRITE_AGE {
                     std::thread::park_timeout(Duration::from_millis(50));
                 }
-                let _cut = self.stream.get_mut().write_all(&noise(3, PIECE));
-                let _cut = self.stream.read_line(&mut String::new());
+                let _cut = stream.get_mut().write_all(&noise(3, PIECE));
+                let _cut = stream.read_line(&mut String::new());
                 site.root.list(&bucket, "inbox/").iter().any(|key| key.contains(file))
             }
         }
