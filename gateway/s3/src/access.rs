@@ -12,7 +12,7 @@ mod signature;
 pub use actions::Target;
 pub use facts::Named;
 pub use holdfast_gateway_s3_wire::Query;
-pub use recheck::Transfer;
+pub use recheck::{Transfer, unless_revoked};
 pub use sender::Guard;
 
 use super::{

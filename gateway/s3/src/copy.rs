@@ -2,7 +2,7 @@
 
 use super::{
     S3Door,
-    access::{Named, Scene, Transfer, scene},
+    access::{Named, Scene, Transfer, scene, unless_revoked},
     attributes::{attribute_fields, attributes, checksum_type, etag, parse_algorithm, second, set_checksum},
     conditions::{ReadConditions, check_demand, write_condition},
     digest::{Expected, Verified},
@@ -18,7 +18,8 @@ use super::{
 use futures::StreamExt;
 use holdfast_core::limits::PUT_BYTES_MAX;
 use holdfast_gateway_bucket::{
-    Action, BucketView, classes::class_of, encryption::Encryption, properties, versions::show,
+    Action, BucketView, classes::class_of, encryption::Encryption, properties, recheck::RECHECK_AFTER,
+    versions::show,
 };
 use holdfast_gateway_pipeline::{engine::EngineError, upload::Incoming};
 use holdfast_gateway_workers::access_log::{self, Note, Noted};
@@ -194,6 +195,7 @@ pub async fn copy_object(
             ));
         }
         let opening = encryption::of_source(door, &source.scene, &headers, &object.extra).await?;
+        let authorize = || source.recheck(door, &scene, &input.key);
         // Of a checksum of parts the copy has one of the whole.
         let kept = algorithm.or(version.checksum.as_ref().map(|checksum| checksum.algorithm));
         let known = kept.and_then(|algorithm| upload_checksums::of_copy(version, algorithm));
@@ -203,7 +205,8 @@ pub async fn copy_object(
             Some(algorithm) => {
                 let (bucket, seal) =
                     (source.bucket.bucket.id, opening.as_ref().map(|opening| opening.seal.clone()));
-                match door.engine.checksum(bucket, version, seal, algorithm).await {
+                let computing = door.engine.checksum(bucket, version, seal, algorithm);
+                match unless_revoked(computing, RECHECK_AFTER, authorize).await? {
                     Err(EngineError::Gone) => continue,
                     computed => Some(computed.map_err(error::engine)?),
                 }
@@ -242,7 +245,8 @@ pub async fn copy_object(
         } else {
             let (from, bucket) = (opening.map(|opening| opening.seal), source.bucket.bucket.id);
             let to = encryption.as_ref().map(|encryption| &encryption.seal);
-            match door.engine.rewritten(bucket, version, from, to, pool, target.bucket.chunker).await {
+            let rewriting = door.engine.rewritten(bucket, version, from, to, pool, target.bucket.chunker);
+            match unless_revoked(rewriting, RECHECK_AFTER, authorize).await? {
                 Ok(ingested) => {
                     source.recheck(door, &scene, &input.key).await?;
                     copy.record_content(&ingested);
@@ -386,7 +390,9 @@ pub async fn upload_part_copy(
         pool: door.engine.pool_for(class_of(&extra)),
         chunker: bucket.chunker,
     };
-    let ingested = door.engine.ingest(incoming, false).await.map_err(error::engine)?;
+    let ingesting = Box::pin(door.engine.ingest(incoming, false));
+    let authorize = || source.recheck(door, &scene, &input.key);
+    let ingested = unless_revoked(ingesting, RECHECK_AFTER, authorize).await?.map_err(error::engine)?;
     let Verified { md5, kept: checksum, .. } = expected.verify(digest).await?;
     source.recheck(door, &scene, &input.key).await?;
     put_part(

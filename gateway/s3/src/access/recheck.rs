@@ -7,8 +7,8 @@ use futures::{FutureExt, Stream};
 use holdfast_gateway_bucket::recheck::{Authorization, Guarded, Recheck};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{Who, session};
-use s3s::{S3ErrorCode, S3Result};
-use std::sync::Arc;
+use s3s::{S3Error, S3ErrorCode, S3Result};
+use std::{sync::Arc, time::Duration};
 
 /// A write that is older than this is authorized again before its commit. Faster ones need no further metadata read.
 const COMMIT_RECHECK_MS: u64 = 1000;
@@ -18,6 +18,37 @@ const COMMIT_RECHECK_MS: u64 = 1000;
 pub enum Transfer {
     Read { names_version: bool },
     Write,
+}
+
+/// Whether a failed authorization says that access has ended, and not that the metadata service is down.
+fn is_refusal(failed: &S3Error) -> bool {
+    !failed.status_code().is_some_and(|status| status.is_server_error())
+}
+
+/// Runs `work`, which sends nothing to the client, and calls `authorize` at each `interval` meanwhile.
+///
+/// # Errors
+/// If the caller loses access. The work is then cancelled.
+pub async fn unless_revoked<T, F>(
+    work: impl Future<Output = T>,
+    interval: Duration,
+    authorize: impl Fn() -> F,
+) -> S3Result<T>
+where
+    F: Future<Output = S3Result<()>>,
+{
+    let refusal = async move {
+        loop {
+            tokio::time::sleep(interval).await;
+            if let Some(failed) = authorize().await.err().filter(is_refusal) {
+                return failed;
+            }
+        }
+    };
+    tokio::select! {
+        done = work => Ok(done),
+        failed = refusal => Err(failed),
+    }
 }
 
 impl S3Door {
@@ -79,13 +110,35 @@ impl S3Door {
             let request = request.clone();
             async move {
                 match request.0.reauthorize(&request.1, &request.2, transfer).await {
-                    Err(failed) if !failed.status_code().is_some_and(|status| status.is_server_error()) => {
-                        Err(revoked(error::Revoked(failed)))
-                    }
+                    Err(failed) if is_refusal(&failed) => Err(revoked(error::Revoked(failed))),
                     Ok(()) | Err(_) => Ok(()),
                 }
             }
             .boxed()
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures::future;
+    use std::cell::Cell;
+
+    #[tokio::test]
+    async fn a_refusal_cancels_work_and_an_outage_does_not() {
+        let (interval, checks) = (Duration::from_millis(1), Cell::new(0));
+        let authorize = || {
+            checks.set(checks.get() + 1);
+            future::ready(match checks.get() {
+                1 => Ok(()),
+                2 => Err(S3Error::new(S3ErrorCode::ServiceUnavailable)),
+                _ => Err(S3Error::new(S3ErrorCode::AccessDenied)),
+            })
+        };
+        let ended = unless_revoked(future::pending::<()>(), interval, authorize).await;
+        assert_eq!(*ended.expect_err("access has ended").code(), S3ErrorCode::AccessDenied);
+        assert_eq!(checks.get(), 3);
+        assert_eq!(unless_revoked(future::ready(7), Duration::from_secs(60), authorize).await.ok(), Some(7));
     }
 }
