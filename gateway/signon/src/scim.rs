@@ -34,6 +34,12 @@ const NAME_MAX: usize = 512;
 /// Attributes of a user that the service sets itself, or never stores.
 const NOT_STORED: [&str; 6] = ["id", "meta", "schemas", "groups", "password", "active"];
 
+/// The body of an error response (RFC 7644, section 3.12).
+pub fn error_body(status: u16, detail: &str) -> Value {
+    let schemas = ["urn:ietf:params:scim:api:messages:2.0:Error"];
+    json!({ "schemas": schemas, "status": status.to_string(), "detail": detail })
+}
+
 /// An error response.
 #[derive(Debug)]
 struct Problem {
@@ -246,8 +252,7 @@ impl Service<'_> {
     #[boxed]
     pub async fn answer(&self, method: &str, target: &str, body: &[u8]) -> (u16, Value) {
         self.route(method, target, body).await.unwrap_or_else(|Problem { status, scim_type, detail }| {
-            let schemas = ["urn:ietf:params:scim:api:messages:2.0:Error"];
-            let mut body = json!({ "schemas": schemas, "status": status.to_string(), "detail": detail });
+            let mut body = error_body(status, &detail);
             if let Some(scim_type) = scim_type {
                 body["scimType"] = json!(scim_type);
             }

@@ -1,19 +1,18 @@
 //! The public links of all users, and the policies for them.
 
 use crate::{Admin, AdminError, Code, buckets::find, submit, users::Search};
-use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
     BucketView,
     grants::{ADMIN_LINK_POLICY, link_is_active, link_policy, stored_link_policy},
 };
 use holdfast_gateway_common::clock::unix_ms;
+use holdfast_gateway_files::stored_links;
 use holdfast_gateway_identity::{
     Identities, current,
     link_policy::{LinkPolicy, LinkPolicyChange, change_cluster, require_support},
 };
 use holdfast_meta_raft_machine::{
-    ask::{LinksAfter, LinksOf, UploadLinksOf},
-    cluster_version::UPLOAD_LINKS,
+    ask::LinksAfter,
     command::{Command, ConfigChange, Request},
     people::PublicLink,
     records::Link,
@@ -119,25 +118,16 @@ pub struct LinkRulesChange {
     pub max_lifetime_seconds: Option<u64>,
 }
 
-/// The download links and the upload links of a bucket.
-pub(super) async fn links_of(meta: &Meta, bucket: BucketId) -> Result<Vec<([u8; 32], Link)>, AdminError> {
-    let mut links = meta.ask(LinksOf { bucket }).await?;
-    if meta.has_version(UPLOAD_LINKS).await? {
-        links.extend(meta.ask(UploadLinksOf { bucket }).await?);
-    }
-    Ok(links)
-}
-
 /// The links through which a stranger can reach a bucket now.
 pub(super) async fn count_active(meta: &Meta, view: &BucketView) -> Result<usize, AdminError> {
-    let links = links_of(meta, view.bucket.id).await?;
+    let links = stored_links(meta, view.bucket.id).await?;
     if links.is_empty() {
         return Ok(0);
     }
     let identities = current(meta).await?;
     let is_live =
         |link: &Link| link.downloads != Some(0) && link_is_active(&identities, view, link, unix_ms());
-    Ok(links.iter().filter(|(_, link)| is_live(link)).count())
+    Ok(links.iter().filter(|(_, _, link)| is_live(link)).count())
 }
 
 /// Changes the link policy of a bucket, or without one of the cluster.
@@ -231,7 +221,7 @@ impl Admin {
         let id = match <[u8; 32]>::try_from(prefix.as_slice()) {
             Ok(id) => id,
             Err(_) => {
-                let mut ids = links_of(&meta, bucket).await?.into_iter().map(|(id, _)| id);
+                let mut ids = stored_links(&meta, bucket).await?.into_iter().map(|(_, id, _)| id);
                 ids.find(|id| id.starts_with(&prefix)).ok_or_else(missing)?
             }
         };

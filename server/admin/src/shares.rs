@@ -1,8 +1,9 @@
 //! The shares of all users: list, adopt and remove, and what a hand-over does to them.
 
-use crate::{Admin, AdminError, Code, buckets::find, links::links_of, submit};
+use crate::{Admin, AdminError, Code, buckets::find, submit};
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::grants::may_issue;
+use holdfast_gateway_files::stored_links;
 use holdfast_gateway_identity::{current, shown};
 use holdfast_meta_raft_machine::{
     ask::{BucketById, ShareListing},
@@ -93,7 +94,7 @@ pub(super) async fn prepare_hand_over(meta: &Meta, bucket: BucketId, to: &str) -
     if owner == to {
         return Ok(());
     }
-    for (id, link) in links_of(meta, bucket).await? {
+    for (_, id, link) in stored_links(meta, bucket).await? {
         if !may_issue(&identities, &owner, &link.creator) {
             // The only rejection is for a link that is already gone.
             let _outcome = meta.request(Request::idempotent(Command::RemoveLink { bucket, id })).await?;

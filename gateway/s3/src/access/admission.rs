@@ -21,10 +21,10 @@ fn party_of(principal: &Principal) -> Party {
     Party::User(if principal.canonical.is_empty() { own } else { &principal.canonical }.clone())
 }
 
-/// `OWNER:NAME`, under which an IAM user's own limit is set.
-fn iam_user_name(principal: &Principal) -> Option<String> {
+/// The owner and the name of an IAM user.
+fn iam_user_name(principal: &Principal) -> Option<(&str, &str)> {
     let owner = if principal.canonical.is_empty() { OWNER } else { principal.canonical.as_str() };
-    (principal.kind == PrincipalKind::User).then(|| format!("{owner}:{}", principal.name))
+    (principal.kind == PrincipalKind::User).then_some((owner, principal.name.as_str()))
 }
 
 fn work_of(scene: &Scene, operation: &str) -> Option<Work> {
@@ -61,8 +61,8 @@ impl S3Door {
             Who::Anonymous => return Ok(()),
         };
         // First, so that an IAM user above its own limit uses none of its account's allowance.
-        if let Some(name) = iam_user_name(principal) {
-            self.gateway.charge(Payer::User(&name)).await.map_err(slow_down)?;
+        if let Some((owner, name)) = iam_user_name(principal) {
+            self.gateway.charge(Payer::IamUser { owner, name }).await.map_err(slow_down)?;
         }
         self.gateway.charge(Payer::User(&principal.canonical)).await.map_err(slow_down)
     }
@@ -98,11 +98,11 @@ mod tests {
 
     #[test]
     fn an_iam_user_is_limited_under_its_owners_name() {
-        for (canonical, expected) in [("ann", "ann:backup"), ("", "holdfast:backup")] {
+        for (canonical, expected) in [("ann", "ann"), ("", "holdfast")] {
             let mut principal = Principal::account(canonical, "000000000000", Vec::new());
             assert_eq!(iam_user_name(&principal), None);
             (principal.kind, principal.name) = (PrincipalKind::User, "backup".to_owned());
-            assert_eq!(iam_user_name(&principal).as_deref(), Some(expected));
+            assert_eq!(iam_user_name(&principal), Some((expected, "backup")));
         }
     }
 

@@ -9,9 +9,9 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use holdfast_gateway_common::Peer;
-use holdfast_gateway_files::{ErrorKind, GatewayError};
+use holdfast_gateway_files::{ErrorKind, GatewayError, scim_error_body};
 use holdfast_gateway_identity::sign_on::SCIM_PATH;
-use serde_json::{Value, json};
+use serde_json::Value;
 use std::time::Duration;
 use tokio::sync::Semaphore;
 
@@ -24,8 +24,7 @@ const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 static REQUESTS: Semaphore = Semaphore::const_new(4);
 
 fn problem(status: u16, detail: &str) -> (u16, Value) {
-    let schemas = ["urn:ietf:params:scim:api:messages:2.0:Error"];
-    (status, json!({ "schemas": schemas, "status": status.to_string(), "detail": detail }))
+    (status, scim_error_body(status, detail))
 }
 
 fn refusal(error: &GatewayError) -> (u16, Value) {
