@@ -211,7 +211,7 @@ pub enum OperatorCommand {
         after_help = "Examples:\n  holdfast quota bucket photos --size 500GB --objects 1000000\n  holdfast quota caps ann --buckets 5000"
     )]
     Quota(QuotaCommand),
-    /// Check users against the LDAP directory
+    /// Check users against the LDAP directory, and manage SCIM tokens
     #[command(subcommand)]
     SignOn(SignOnCommand),
     /// Inspect placement groups
@@ -268,6 +268,25 @@ pub enum SignOnCommand {
         /// Also remove the users that a check holds back because so many are missing at once
         #[arg(long)]
         force: bool,
+    },
+    /// Manage the tokens with which an identity provider calls the SCIM service
+    #[command(subcommand)]
+    ScimToken(ScimTokenCommand),
+}
+
+#[derive(Debug, Subcommand)]
+pub enum ScimTokenCommand {
+    /// Create a token; it is printed only once
+    Create {
+        /// Name of the token in the audit log
+        name: String,
+    },
+    /// List the tokens
+    List,
+    /// Revoke a token
+    Revoke {
+        /// Name of the token
+        name: String,
     },
 }
 

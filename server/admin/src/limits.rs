@@ -2,7 +2,7 @@
 
 use crate::{Admin, AdminError, buckets::find};
 pub use holdfast_gateway_identity::rate_limits::{LimitKind, RateLimit};
-use holdfast_gateway_identity::{current, rate_limits};
+use holdfast_gateway_identity::{current, groups, rate_limits};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -35,7 +35,7 @@ impl Admin {
         Ok(shown.collect())
     }
 
-    /// Replaces a limit. One without rates is removed.
+    /// Replaces a limit. One without rates is removed. A group is `NAME` or `group:NAME`.
     pub async fn set_rate_limit(
         &self,
         kind: LimitKind,
@@ -43,6 +43,8 @@ impl Admin {
         limit: RateLimit,
     ) -> Result<LimitShown, AdminError> {
         let meta = self.metadata();
+        let group = groups::name_of(&name).filter(|_| matches!(kind, LimitKind::Group | LimitKind::Members));
+        let name = group.unwrap_or(&name).to_owned();
         if kind == LimitKind::Bucket {
             // The limit of a deleted bucket can still be removed.
             let is_stored = current(&meta).await?.rate_limits.contains_key(&kind.key(&name));

@@ -1,4 +1,5 @@
-//! The parts of the `holdfast` command that depend on nothing else in the binary: `migrate`, and the examples in the help.
+//! The parts of the `holdfast` command that depend on nothing else in the binary: `migrate`, units, and the examples in the help.
 
 pub mod examples;
 pub mod migrate;
+pub mod units;

@@ -106,6 +106,11 @@ pub enum UserCommand {
         /// User name, or an IAM user as NAME or OWNER:NAME
         name: String,
     },
+    /// Let a user whom SCIM has deactivated or deleted sign in again; this deletes the SCIM user
+    Readmit {
+        /// User name
+        name: String,
+    },
     /// Delete a user with all keys and logins; the buckets stay, and the name cannot be reused
     Delete {
         /// User name

@@ -1,6 +1,6 @@
 //! `holdfast audit`, and the audit log entries of the operator's own commands.
 
-use super::show::{say, show_rows};
+use super::show::{say, show_rows, show_with_units};
 use crate::args::{Args, AuditCommand, subcommand};
 use clap::{ArgMatches, CommandFactory, parser::ValueSource};
 use holdfast_meta_raft_server::audit_log::{Action, details_text};
@@ -12,7 +12,6 @@ use holdfast_server_admin::{
 use holdfast_server_node::system::SystemError;
 use hyper::Method;
 use serde_json::{Value, json};
-use std::time::Duration;
 
 /// The subcommands and arguments of this process, as an entry of the audit log.
 pub(super) fn command_line_action(matches: &ArgMatches) -> Option<Action> {
@@ -65,24 +64,15 @@ pub(super) async fn run(client: &AdminClient, json: bool, command: AuditCommand)
             let change = FileLogSettingsChange { enabled, max_age_seconds, max_bytes };
             let settings = json!(client.file_log_settings(change).await?);
             let columns = ["enabled", "max_age_seconds", "max_bytes", "bytes", "entries"];
-            if json { say(settings) } else { show_rows(&columns, &[settings]) }
+            if json { say(settings) } else { show_with_units(&columns, vec![settings]) }
         }
         AuditCommand::Retention { max_age, max_entries } => {
             let method = if max_age.is_some() || max_entries.is_some() { Method::PATCH } else { Method::GET };
             let change =
                 AuditRetentionChange { max_age_seconds: max_age.map(|age| age.as_secs()), max_entries };
-            let mut answer: Value = client.send(method, "/v1/audit/retention", &change).await?;
-            if json {
-                say(answer);
-                return Ok(());
-            }
-            let (seconds, day) = (answer["max_age_seconds"].as_u64().unwrap_or_default(), 24 * 60 * 60);
-            answer["max_age"] = match seconds % day {
-                0 => format!("{}d", seconds / day),
-                _ => humantime::format_duration(Duration::from_secs(seconds)).to_string(),
-            }
-            .into();
-            show_rows(&["max_age", "max_entries", "entries"], &[answer]);
+            let answer: Value = client.send(method, "/v1/audit/retention", &change).await?;
+            let columns = ["max_age_seconds", "max_entries", "entries"];
+            if json { say(answer) } else { show_with_units(&columns, vec![answer]) }
         }
     }
     Ok(())

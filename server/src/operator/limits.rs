@@ -13,7 +13,7 @@ pub struct Limited {
     /// "group" limits all members of a group together, and "members" limits each of them
     #[arg(value_parser = ["user", "group", "members", "bucket"])]
     kind: String,
-    /// Name of the user, group or bucket
+    /// Name of the user, group or bucket; a group can also be group:NAME
     name: String,
 }
 

@@ -6,6 +6,7 @@ use holdfast_server_admin::{
     client::encoded,
     quotas::{BucketQuotaChange, CapsChange},
 };
+use holdfast_server_commands::units;
 use holdfast_server_node::system::SystemError;
 use hyper::Method;
 use serde_json::{Map, Value, json};
@@ -25,8 +26,13 @@ impl Connection {
         };
         let method = if is_change { Method::PATCH } else { Method::GET };
         let shown: Map<String, Value> = self.client.send(method, &path, &change).await?;
-        let rows =
-            shown.iter().map(|(kind, of)| json!({ "kind": kind, "used": of["used"], "limit": of["limit"] }));
+        let rows = shown.iter().map(|(kind, of)| {
+            let amount = |field: &str| match of[field].as_u64() {
+                Some(bytes) if !self.json && kind.ends_with("bytes") => json!(units::size(bytes)),
+                Some(_) | None => of[field].clone(),
+            };
+            json!({ "kind": kind, "used": amount("used"), "limit": amount("limit") })
+        });
         self.print(&["kind", "used", "limit"], rows.collect());
         Ok(())
     }

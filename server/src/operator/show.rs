@@ -5,6 +5,7 @@ use bytesize::ByteSize;
 use comfy_table::{Table, presets};
 use holdfast_core::text::in_one_line;
 use holdfast_server_admin::overview::Overview;
+use holdfast_server_commands::units;
 use holdfast_server_health::model::{GroupDetail, Plan, Pool};
 use holdfast_server_node::system::SystemError;
 use serde::Serialize;
@@ -48,6 +49,12 @@ pub fn show_rows(columns: &[&str], rows: &[Value]) {
     table(columns, rows);
 }
 
+/// Prints rows with readable sizes, durations and times.
+pub fn show_with_units(columns: &[&str], mut rows: Vec<Value>) {
+    let columns = units::format_columns(columns, &mut rows);
+    table(&columns, &rows);
+}
+
 /// Makes numbers of bytes and seconds readable.
 fn readable(rows: &mut [Value]) {
     for row in rows {
@@ -80,7 +87,7 @@ impl Connection {
             say(format!("{:#}", Value::Array(rows)));
         } else {
             readable(&mut rows);
-            table(columns, &rows);
+            show_with_units(columns, rows);
         }
     }
 

@@ -1,6 +1,6 @@
 //! `holdfast user`, `key`, `policy`, `kms`, `remote` and `webhook`.
 
-use super::show::{say, show_rows};
+use super::show::{say, show_rows, show_with_units};
 use crate::args::{
     self, KeyCommand, KmsCommand, KmsKeyCommand, PolicyCommand, RemoteCommand, UserCommand, UsersCommand,
     WebhookCommand,
@@ -64,7 +64,7 @@ fn show(json: bool, columns: &[&str], answer: Value) {
 fn show_section(title: &str, columns: &[&str], rows: &Value) {
     if let Some(rows) = rows.as_array().filter(|rows| !rows.is_empty()) {
         say(format!("\n{title}:"));
-        show_rows(columns, rows);
+        show_with_units(columns, rows.clone());
     }
 }
 
@@ -137,7 +137,7 @@ fn show_access(access: &Value) {
 }
 
 /// Prints the first of the shares and links that a user received and gave.
-async fn show_grants(client: &AdminClient, name: &str) -> Result<(), SystemError> {
+async fn show_grants(client: &AdminClient, name: &str) {
     const ROWS: usize = 100;
     let share: &[&str] = &["bucket", "path", "guest", "role", "issuer", "suspended"];
     for (title, noun, filter, columns) in [
@@ -146,12 +146,37 @@ async fn show_grants(client: &AdminClient, name: &str) -> Result<(), SystemError
         ("Public links", "link", "creator", &["bucket", "path", "kind", "active", "id"]),
     ] {
         let path = format!("/v1/{noun}s?{filter}={}&limit={ROWS}", encoded(name));
-        let rows: Value = client.send(Method::GET, &path, &()).await?;
-        show_section(title, columns, &rows);
-        if rows[ROWS - 1].is_object() {
+        let mut rows: Vec<Value> = match client.get(&path).await {
+            Ok(rows) => rows,
+            Err(error) => {
+                eprintln!("warning: cannot list {}: {error}", title.to_lowercase());
+                continue;
+            }
+        };
+        let is_full = rows.len() >= ROWS;
+        // A server of an older release does not filter links.
+        rows.retain(|row| filter != "creator" || row["creator"] == name);
+        show_section(title, columns, &Value::Array(rows));
+        if is_full {
             say(format!("\"holdfast {noun} list --{filter} {name}\" lists all of them."));
         }
     }
+}
+
+/// Prints what gives a user access. A server of an older release can list only a part of it.
+async fn print_access(client: &AdminClient, name: &str) -> Result<(), SystemError> {
+    let path = format!("/v1/users/{}", encoded(name));
+    let access: Value = match client.get(&format!("{path}/access")).await {
+        Ok(access) => access,
+        Err(error) => {
+            let user: Value = client.get(&path).await?;
+            let keys: Value = client.get(&format!("/v1/keys?user={}", encoded(name))).await?;
+            eprintln!("warning: cannot list credentials other than access keys: {error}");
+            json!({ "user": user, "keys": keys })
+        }
+    };
+    show_access(&access);
+    show_grants(client, name).await;
     Ok(())
 }
 
@@ -199,14 +224,12 @@ async fn user(client: &AdminClient, json: bool, command: UserCommand) -> Result<
             return list_with_iam(client, "users", [&USER_COLUMNS[..], &IAM_USER_COLUMNS[..]], json, iam)
                 .await;
         }
+        UserCommand::Access { name } if !json => return print_access(client, &name).await,
         UserCommand::Access { name } => {
-            let access: Value =
-                client.send(Method::GET, &format!("/v1/users/{}/access", encoded(&name)), &()).await?;
-            if !json {
-                show_access(&access);
-                return show_grants(client, &name).await;
-            }
-            access
+            client.send(Method::GET, &format!("/v1/users/{}/access", encoded(&name)), &()).await?
+        }
+        UserCommand::Readmit { name } => {
+            change(&name, UserChange { readmit: true, ..UserChange::default() }).await?
         }
         UserCommand::SignOut { name } => {
             let answer: Value =
