@@ -272,6 +272,7 @@ impl Upload {
             let destination = space.destination(&self.path, placement, false).await?;
             let pending = space.prepare_file(file, destination, placement).await?;
             let put = pending.command(space, content.clone());
+            space.check_locks(&put).await?;
             let command = Command::commit_upload(space.bucket.bucket.id, self.key.clone(), self.id, &put);
             match space.run_logged(space.pending_events(&put), command).await {
                 Err(error) if lost_race(&error) => {}
@@ -297,6 +298,7 @@ impl Upload {
         let pending = space.prepare_file(file, destination, placement).await?;
         let id = Some(space.gateway().engine.new_request_id().await?);
         let put = Request { id, command: pending.command(space, content.clone()) };
+        space.check_locks(&put.command).await?;
         let events = space.pending_events(&put.command);
         let mut outcomes = space.meta().submit(vec![Request::idempotent(self.abort_command()), put]).await?;
         let outcome = outcomes.pop().unwrap_or(Outcome::Done).accepted().map_err(GatewayError::from);
