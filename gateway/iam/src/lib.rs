@@ -10,7 +10,8 @@ use actions::{Call, Params, Records};
 use answer::{Refusal, Xml};
 use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
-use holdfast_gateway_common::{Peer, clock::unix_ms};
+use holdfast_core::seats::{Seat, Seats, address_of};
+use holdfast_gateway_common::{Peer, SMALL_BODY, clock::unix_ms};
 use holdfast_gateway_identity::{
     AuthenticationError, Authenticator, Global, PrincipalKind, Who,
     change::{IdentityError, change},
@@ -26,6 +27,9 @@ use std::{net::IpAddr, sync::Arc};
 /// The largest form, in bytes.
 pub const FORM_BYTES_MAX: usize = 256 << 10;
 
+/// Forms above [`SMALL_BODY`] that one address can have in progress. They stay in memory while they wait for their change.
+const LARGE_FORMS_PER_ADDRESS: usize = 16;
+
 const IAM: &str = "https://iam.amazonaws.com/doc/2010-05-08/";
 const STS: &str = "https://sts.amazonaws.com/doc/2011-06-15/";
 
@@ -35,6 +39,7 @@ pub struct Iam {
     meta: Meta,
     identities: Authenticator,
     providers: Arc<oidc::Providers>,
+    large_forms: Seats<IpAddr>,
 }
 
 /// A question to policies about an action of IAM.
@@ -94,6 +99,18 @@ fn params(body: &[u8]) -> Result<Params, Refusal> {
     Ok(params)
 }
 
+/// Counts a large form until the result is dropped. One too many is refused, because it would keep its memory in a queue.
+fn admit(large_forms: &Seats<IpAddr>, from: IpAddr, bytes: usize) -> Result<Option<Seat<IpAddr>>, Refusal> {
+    if bytes <= SMALL_BODY {
+        return Ok(None);
+    }
+    let message = "Too many large requests from this address are in progress. Send fewer at once.";
+    large_forms
+        .take(from)
+        .map(Some)
+        .ok_or_else(|| Refusal::new(StatusCode::BAD_REQUEST, "Throttling", message))
+}
+
 fn unknown_token() -> Refusal {
     Refusal::new(
         StatusCode::FORBIDDEN,
@@ -107,7 +124,7 @@ struct Answered(StatusCode, String);
 
 impl Iam {
     pub fn new(meta: Meta, identities: Authenticator) -> Self {
-        Self { meta, identities, providers: Arc::default() }
+        Self { meta, identities, providers: Arc::default(), large_forms: Seats::new(LARGE_FORMS_PER_ADDRESS) }
     }
 
     /// Answers a form.
@@ -142,6 +159,7 @@ impl Iam {
         body: &[u8],
         peer: Peer,
     ) -> Result<(String, Xml), Refusal> {
+        let _seat = admit(&self.large_forms, address_of(peer.address), body.len())?;
         let params = params(body)?;
         let action = params.get("Action").cloned().unwrap_or_default();
         if !action.bytes().all(|byte| byte.is_ascii_alphanumeric()) || action.is_empty() {
@@ -333,4 +351,22 @@ pub fn is_form(method: &hyper::Method, path: &str, headers: &HeaderMap) -> bool 
     let kind = headers.get(header::CONTENT_TYPE).map(|kind| kind.as_bytes());
     let form = b"application/x-www-form-urlencoded";
     method == hyper::Method::POST && path == "/" && kind.is_some_and(|kind| kind.starts_with(form))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_large_forms_of_the_same_address_count_together() {
+        let seats = Seats::new(1);
+        let send = |host: u8, bytes| {
+            admit(&seats, IpAddr::from([192, 0, 2, host]), bytes).map_err(|refusal| refusal.code)
+        };
+        let held = send(1, FORM_BYTES_MAX);
+        assert!(held.is_ok() && send(1, SMALL_BODY).is_ok() && send(2, FORM_BYTES_MAX).is_ok());
+        assert_eq!(send(1, SMALL_BODY + 1).err(), Some("Throttling"));
+        drop(held);
+        assert!(send(1, FORM_BYTES_MAX).is_ok());
+    }
 }
