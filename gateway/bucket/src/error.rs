@@ -20,6 +20,8 @@ pub enum ErrorKind {
     Exists,
     /// Another change came first. Read the current state and decide again.
     Conflict,
+    /// A WebDAV client holds a lock on the file.
+    Locked,
     /// Chunks that the request refers to are not stored. Upload them again.
     ChunksGone,
     /// The owner's quota is used up.
@@ -39,6 +41,9 @@ pub enum GatewayError {
     /// An error that the service layer found itself. The message is for the user.
     #[error("{message}")]
     Request { kind: ErrorKind, message: String },
+    /// `user` holds a lock that ends at `until_ms`, unless it is extended.
+    #[error("{message}")]
+    Locked { user: String, until_ms: u64, message: String },
     /// The bucket's settings would pass their size limit.
     #[error("The bucket's configuration would be too large")]
     ConfigurationTooLarge,
@@ -63,6 +68,7 @@ impl GatewayError {
     pub fn kind(&self) -> ErrorKind {
         match self {
             Self::Request { kind, .. } => *kind,
+            Self::Locked { .. } => ErrorKind::Locked,
             Self::ConfigurationTooLarge | Self::TooManyShares => ErrorKind::Invalid,
             Self::Engine(error) => engine_kind(error),
             Self::Identity(IdentityError::Exists(_)) => ErrorKind::Exists,

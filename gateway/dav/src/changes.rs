@@ -117,8 +117,8 @@ pub(crate) async fn copy_or_move(session: &Session, headers: &HeaderMap) -> Answ
         true => precondition_failed(error.to_string()),
         false => error.into(),
     })?;
-    if is_move {
-        release_locks(&source, from).await;
+    if is_move && let Err(error) = source.update_locks_after_move(&from.path, &placed).await {
+        tracing::warn!(%error, "could not update the WebDAV locks of a moved path");
     }
     Ok(created_or_replaced(placed.replaced))
 }

@@ -28,6 +28,7 @@ impl From<GatewayError> for Failure {
             ErrorKind::NotFound => StatusCode::NOT_FOUND,
             ErrorKind::Exists => StatusCode::METHOD_NOT_ALLOWED,
             ErrorKind::Conflict => StatusCode::CONFLICT,
+            ErrorKind::Locked => StatusCode::LOCKED,
             ErrorKind::Quota | ErrorKind::Full => StatusCode::INSUFFICIENT_STORAGE,
             ErrorKind::Busy | ErrorKind::ChunksGone => StatusCode::SERVICE_UNAVAILABLE,
             ErrorKind::Internal => {

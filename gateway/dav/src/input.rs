@@ -80,6 +80,13 @@ pub(crate) fn check_conditions(headers: &HeaderMap) -> Result<()> {
     Ok(())
 }
 
+/// The lock tokens that a request presents. The URLs of the If header are among them, and match no lock.
+pub(crate) fn lock_tokens(headers: &HeaderMap) -> Vec<String> {
+    let values = headers.get_all("if").iter().filter_map(|value| value.to_str().ok());
+    let bracketed = values.flat_map(|value| value.split('<').skip(1)).filter_map(|rest| rest.split_once('>'));
+    bracketed.map(|(token, _)| token.to_owned()).collect()
+}
+
 /// Whether each `<` and `[` of an If header has its closing bracket outside quotes.
 fn brackets_close(value: &[u8]) -> bool {
     let (mut closer, mut quoted) = (None, false);

@@ -112,6 +112,7 @@ impl Dav {
             self.authenticate(&head.headers, peer).await?;
         }
         let session = Session::new(self.files.clone(), caller, asked);
+        session.cache().lock_tokens = input::lock_tokens(&head.headers);
         if !session.asked.target.is_root() {
             let space = session.space(&session.asked.target).await?;
             gateway.charge(Payer::Bucket(&space.bucket().bucket.name)).await?;

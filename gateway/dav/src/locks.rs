@@ -64,6 +64,8 @@ impl LockSystem {
     async fn take(&self, path: &DavPath, new: NewLock) -> Result<Option<DavLock>> {
         let at = Location::of(path)?;
         let lock = self.0.space(&at).await?.lock(&at.path, new).await?;
+        // Locking a new name goes on to create the file.
+        self.0.cache().lock_tokens.extend(lock.iter().map(|lock| lock.token.clone()));
         Ok(lock.map(|lock| shown(&lock, path.clone())))
     }
 

@@ -89,6 +89,8 @@ pub(crate) struct Cache {
     locks: HashMap<String, Arc<Locks>>,
     /// The properties of the entries in the page that is being listed.
     pub properties: HashMap<Location, CustomProperties>,
+    /// The tokens that the request presents, and that of a lock which it has taken.
+    pub lock_tokens: Vec<String>,
     failure: Option<Failure>,
 }
 
@@ -132,8 +134,9 @@ impl Session {
 
     #[boxed]
     pub async fn space(&self, at: &Location) -> Result<Space> {
+        let tokens = self.cache().lock_tokens.clone();
         if let Some(space) = self.cache().spaces.get(&at.space) {
-            return Ok(space.clone());
+            return Ok(space.clone().with_lock_tokens(tokens));
         }
         let mut id = at.space.clone();
         if id.ends_with(')') {
@@ -141,7 +144,7 @@ impl Session {
         }
         let space = self.files.open(&self.caller, &id).await?;
         self.cache().spaces.insert(at.space.clone(), space.clone());
-        Ok(space)
+        Ok(space.with_lock_tokens(tokens))
     }
 
     /// The entry at a path inside a space, as this request first saw it.

@@ -148,6 +148,7 @@ impl Space {
     }
 
     /// The command that applies authorized changes atomically, for a front end that submits it together with new content.
+    /// That front end must also call [`check_locks`](Self::check_locks).
     ///
     /// # Errors
     /// If the changes together would move deleted files out of the reach of a policy.
@@ -162,12 +163,16 @@ impl Space {
 
     /// Runs a command, and logs `events` if it is applied.
     pub(crate) async fn run_logged(&self, events: PendingEvents, command: Command) -> Result<Outcome> {
+        if let Err(error) = self.check_locks(&command).await {
+            events.discard();
+            return Err(error);
+        }
         let outcome = self.gateway().engine.run(command).await.map_err(GatewayError::from);
         events.settle(&outcome);
         outcome
     }
 
-    async fn run_batch(&self, command: Command) -> Result<Vec<Changed>> {
+    pub(crate) async fn run_batch(&self, command: Command) -> Result<Vec<Changed>> {
         self.run_batch_as(self.pending_events(&command), command).await
     }
 

@@ -1,12 +1,20 @@
 //! Write locks for WebDAV clients. All gateways share them, in one expiring record per bucket.
 //!
 //! A lock is on a key of the bucket, so it also holds for users who reach the file through a share.
-//! Locks are advisory: S3, sync and the web app do not check them.
+//! Every change through the file service checks them, also those of the lock's own user in another front end. S3 does not.
 
-use crate::{Operation, Space, fail, paths::Node};
+use crate::{
+    Operation, Placed, Space, Via, check_path, fail,
+    paths::{Node, quoted},
+    save::makes_backup,
+};
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result};
 use holdfast_gateway_common::clock::unix_ms;
-use holdfast_meta_raft_machine::{cluster_version::EXPIRING_RECORDS, expiring::VALUE_BYTES_MAX};
+use holdfast_meta_raft_machine::{
+    cluster_version::{EXPIRING_RECORDS, SAVES_AND_LOCKS},
+    command::{Command, TreeChange},
+    expiring::VALUE_BYTES_MAX,
+};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -29,7 +37,11 @@ pub struct Lock {
     pub shared: bool,
     /// It covers everything in a folder.
     pub deep: bool,
-    until_ms: u64,
+    pub until_ms: u64,
+    /// Its file was renamed to a backup name during a save. WebDAV says that this ends a lock, so the user's client may
+    /// have forgotten the token, and does not need it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    outlived_move: bool,
     /// The key with a slash at its end, also for a file. Empty for the whole bucket.
     prefix: String,
 }
@@ -57,6 +69,17 @@ impl Lock {
         self.prefix == prefix || self.deep && prefix.starts_with(&self.prefix)
     }
 
+    fn refusal(&self, key: &[u8]) -> GatewayError {
+        // The locked folder can be outside the caller's share, so the message names what the caller asked for.
+        let what = quoted(key.strip_suffix(b"/").unwrap_or(key));
+        let (user, minutes) = (self.user.clone(), self.time_left().as_secs().div_ceil(60).max(1));
+        let message = format!(
+            "cannot change {what} because {user} holds a lock in another program: try again \
+             after the file is closed. The lock ends in {minutes} min unless that program extends it"
+        );
+        GatewayError::Locked { user, until_ms: self.until_ms, message }
+    }
+
     fn conflicts_with(&self, other: &Self) -> bool {
         !(self.shared && other.shared) && (self.covers(&other.prefix) || other.covers(&self.prefix))
     }
@@ -69,6 +92,15 @@ impl Locks {
         self.all.iter().filter(move |lock| lock.covers(&prefix))
     }
 
+    /// The lock to show for a path. Of shared locks, it is the one that lasts longest.
+    pub fn holder(&self, path: &[u8]) -> Option<&Lock> {
+        if self.all.is_empty() {
+            return None;
+        }
+        let prefix = self.space.lock_prefix(path);
+        self.all.iter().filter(|lock| lock.covers(&prefix)).max_by_key(|lock| lock.until_ms)
+    }
+
     /// The path that a lock was taken on. A lock on a folder above the space shows as one on its root.
     pub fn root_of(&self, lock: &Lock) -> Vec<u8> {
         self.space.to_path(lock.prefix.trim_end_matches('/').into())
@@ -76,16 +108,49 @@ impl Locks {
 
     /// Whether the caller, who presents `tokens`, may change a path, and with `deep` everything below it.
     pub fn allow(&self, path: &[u8], deep: bool, tokens: &[String]) -> bool {
-        let is_held = |lock: &&Lock| lock.user == self.space.caller.user && tokens.contains(&lock.token);
-        // The locks that cover one path are all shared, or there is only one. Holding any of them is enough.
-        let is_free = |prefix: &str| {
-            let mut covering = self.all.iter().filter(|lock| lock.covers(prefix)).peekable();
-            covering.peek().is_none() || covering.any(|lock| is_held(&lock))
-        };
-        let prefix = self.space.lock_prefix(path);
-        let mut below = self.all.iter().filter(|lock| deep && lock.prefix.starts_with(&prefix));
-        is_free(&prefix) && below.all(|lock| is_free(&lock.prefix))
+        self.obstacle(&self.space.lock_prefix(path), deep, tokens).is_none()
     }
+
+    /// The lock that keeps the caller from changing a prefix.
+    fn obstacle(&self, prefix: &str, deep: bool, tokens: &[String]) -> Option<&Lock> {
+        let caller = &self.space.caller;
+        let is_held = |lock: &Lock| {
+            lock.user == caller.user
+                && (tokens.contains(&lock.token) || lock.outlived_move && caller.via == Via::WebDav)
+        };
+        // The locks that cover one path are all shared, or there is only one. Holding any of them is enough.
+        let holds = |prefix: &str| self.all.iter().any(|lock| lock.covers(prefix) && is_held(lock));
+        self.all.iter().find(|lock| {
+            lock.covers(prefix) && !holds(prefix)
+                || deep && lock.prefix.starts_with(prefix) && !holds(&lock.prefix)
+        })
+    }
+}
+
+/// The form in which a lock stores a key.
+fn prefix_of(key: &[u8]) -> String {
+    let slash = if key.is_empty() || key.ends_with(b"/") { "" } else { "/" };
+    format!("{}{slash}", String::from_utf8_lossy(key))
+}
+
+/// The keys that a command changes. A folder's key ends with a slash.
+fn changed_keys(command: &Command) -> Vec<&[u8]> {
+    let mut keys = Vec::new();
+    if let Command::DeleteVersion { key, .. } = command {
+        keys.push(key.as_slice());
+    }
+    if let Command::ChangeTree { changes, .. } = command {
+        for change in changes.iter().map(|guarded| &guarded.change) {
+            if let TreeChange::Move { from, .. } = change {
+                keys.push(from.as_slice());
+            }
+            // A folder's time is not part of any file in it.
+            if !matches!(change, TreeChange::TouchDirectory { .. }) {
+                keys.push(change.path());
+            }
+        }
+    }
+    keys
 }
 
 fn parse(record: Option<&[u8]>) -> Vec<Lock> {
@@ -121,6 +186,62 @@ impl Space {
         Ok(Locks { space: self.clone(), all: parse(record.as_deref()) })
     }
 
+    /// The space for a WebDAV request that presents these tokens.
+    #[must_use]
+    pub fn with_lock_tokens(self, lock_tokens: Vec<String>) -> Self {
+        Self { lock_tokens, ..self }
+    }
+
+    /// Refuses a command that changes what is locked, with one read of the metadata.
+    ///
+    /// # Errors
+    /// `Locked`, unless the caller holds the lock and presents its token.
+    pub async fn check_locks(&self, command: &Command) -> Result<()> {
+        self.require_all_unlocked(&changed_keys(command)).await
+    }
+
+    /// Refuses a change at or below `key` before work on it begins.
+    pub(crate) async fn require_unlocked(&self, key: &[u8]) -> Result<()> {
+        self.require_all_unlocked(&[key]).await
+    }
+
+    async fn require_all_unlocked(&self, keys: &[&[u8]]) -> Result<()> {
+        if keys.is_empty() || self.gateway().is_before(SAVES_AND_LOCKS).await? {
+            return Ok(());
+        }
+        let locks = self.locks().await?;
+        for key in keys {
+            if let Some(lock) = locks.obstacle(&prefix_of(key), true, &self.lock_tokens) {
+                return Err(lock.refusal(key));
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes the locks that cover a path, without their tokens.
+    ///
+    /// # Errors
+    /// `Denied` unless the caller owns the space or all of these locks.
+    pub async fn break_locks(&self, path: &[u8]) -> Result<()> {
+        check_path(path)?;
+        let (prefix, is_owner) = (self.lock_prefix(path), self.require_owner().is_ok());
+        let holders: Vec<String> = self.locks().await?.covering(path).map(|lock| lock.user.clone()).collect();
+        if holders.is_empty() {
+            return Ok(());
+        }
+        let remove = self.change_locks(|locks| {
+            if !is_owner && locks.iter().any(|lock| lock.covers(&prefix) && lock.user != self.caller.user) {
+                let message = "only the user who holds a lock, or the owner of the space, can break it";
+                return fail(ErrorKind::Denied, message);
+            }
+            locks.retain(|lock| !lock.covers(&prefix));
+            Ok(())
+        });
+        let details =
+            vec![("path", String::from_utf8_lossy(path).into_owned()), ("holder", holders.join(", "))];
+        self.audited("lock.break", details, remove).await
+    }
+
     /// Locks a path, which need not exist. Returns `None` if another lock is in the way.
     ///
     /// # Errors
@@ -135,11 +256,15 @@ impl Space {
             );
         }
         let (user, prefix) = (self.caller.user.clone(), self.lock_prefix(path));
-        let lock = Lock { token: new_token(), user, note, shared, deep, until_ms: end_of(lifetime), prefix };
+        let (token, until_ms) = (new_token(), end_of(lifetime));
+        let lock = Lock { token, user, note, shared, deep, until_ms, outlived_move: false, prefix };
+        let is_replaced =
+            |old: &Lock| old.outlived_move && old.user == lock.user && old.prefix == lock.prefix;
         self.change_locks(|locks| {
-            if locks.iter().any(|other| other.conflicts_with(&lock)) {
+            if locks.iter().any(|other| !is_replaced(other) && other.conflicts_with(&lock)) {
                 return Ok(None);
             }
+            locks.retain(|other| !is_replaced(other));
             let held = locks.iter().filter(|other| other.user == lock.user).count();
             if locks.len() >= LOCKS_PER_BUCKET || held >= LOCKS_PER_USER {
                 return Err(too_many());
@@ -164,6 +289,7 @@ impl Space {
         self.change_locks(|locks| {
             Ok(self.own_lock(locks, path, token).map(|at| {
                 locks[at].until_ms = end_of(lifetime);
+                locks[at].outlived_move = false;
                 locks[at].clone()
             }))
         })
@@ -196,6 +322,24 @@ impl Space {
         .await
     }
 
+    /// Releases the locks of a path that the caller has just moved away. During a save, the lock stays on the name.
+    ///
+    /// # Errors
+    /// If the metadata service does not answer.
+    pub async fn update_locks_after_move(&self, from: &[u8], to: &Placed) -> Result<()> {
+        if to.entry.file.is_none() || !makes_backup(from, &to.path) || !self.recognizes_saves().await? {
+            return self.release_locks(from).await;
+        }
+        let prefix = self.lock_prefix(from);
+        self.change_locks(|locks| {
+            for lock in locks.iter_mut().filter(|lock| lock.prefix == prefix) {
+                lock.outlived_move = true;
+            }
+            Ok(())
+        })
+        .await
+    }
+
     async fn require_writer(&self, path: &[u8]) -> Result<()> {
         let key = match self.node_at(path).await? {
             Some(Node::Folder(_)) => self.lock_prefix(path).into_bytes(),
@@ -206,9 +350,9 @@ impl Space {
 
     fn own_lock(&self, locks: &[Lock], path: &[u8], token: &str) -> Option<usize> {
         let prefix = self.lock_prefix(path);
-        locks
-            .iter()
-            .position(|lock| lock.token == token && lock.user == self.caller.user && lock.covers(&prefix))
+        // After a move, a client can take the lock to be on the backup.
+        let is_here = |lock: &Lock| lock.outlived_move || lock.covers(&prefix);
+        locks.iter().position(|lock| lock.token == token && lock.user == self.caller.user && is_here(lock))
     }
 
     fn lock_prefix(&self, path: &[u8]) -> String {

@@ -9,6 +9,7 @@ use crate::{
     delete::BATCH,
     fail,
     paths::{ATTEMPTS, Destination, Node, explain, kept_changing, lost_race, not_found, quoted, with_slash},
+    save::{Arrival, inherit, is_new_content, is_only_about_save, makes_backup, mark_backup},
     walk::{Step, Walk},
 };
 use holdfast_core::{
@@ -65,7 +66,7 @@ impl Space {
     }
 
     /// The change that writes a readable version of `source` to `key`, and whether its bytes were stored again.
-    async fn copy_of(
+    pub(crate) async fn copy_of(
         &self,
         source: &Self,
         (version, described): (Version, Extra),
@@ -120,10 +121,26 @@ impl Transfer<'_> {
             let destination = self.target.destination(self.to, self.placement, is_folder).await?;
             replaced |= destination.existing.is_some();
             let renames = self.is_move && self.is_same_bucket();
+            // A transfer of several commits must not meet a lock halfway.
+            if self.is_move && (!renames || is_folder && destination.existing.is_some()) {
+                self.source.require_unlocked(&key).await?;
+            }
             if destination.existing.is_some() || (self.is_move && !renames) {
                 self.check_content(&key, &node, &destination.key, renames).await?;
             }
+            let sets_aside = renames
+                && makes_backup(&key, &destination.key)
+                && !self.source.bucket.config.object_lock
+                && self.target.is_allowed(Operation::Delete, Some(&destination.key))
+                && self.source.recognizes_saves().await?;
             let done = match (&node, &destination.existing) {
+                (Node::File(_), Some(Node::File(_))) if sets_aside => {
+                    // The original must keep its identity, so the backup of the previous save makes way.
+                    self.source.may_move(&key, &destination.key).await?;
+                    self.source.require_unlocked(&key).await?;
+                    self.target.delete(&[destination.path]).await?;
+                    continue;
+                }
                 (Node::File(file), Some(Node::File(_))) => self.copy_file(&key, file, &destination).await,
                 (_, Some(_)) => {
                     if renames && is_folder {
@@ -223,23 +240,65 @@ impl Transfer<'_> {
     }
 
     async fn rename(&self, key: &[u8], node: &Node, destination: &Destination) -> Result<()> {
-        let (node, from, to) = match node {
+        let (id, from, to) = match node {
             Node::File(file) => (file.version.node, key.to_vec(), destination.key.clone()),
             Node::Folder(node) => (*node, with_slash(key), with_slash(&destination.key)),
         };
         self.source.may_move(&from, &to).await?;
-        let change = self.placement.guard(TreeChange::Move { node, from, to });
+        if let Node::File(file) = node {
+            if self.complete_save(key, file, destination).await? {
+                return Ok(());
+            }
+            self.source.remember_backup(key, file, &to).await?;
+        }
+        let change = self.placement.guard(TreeChange::Move { node: id, from, to });
         self.target.commit_guarded(vec![change]).await.map(drop)
+    }
+
+    /// Makes a temporary file the next version of the file that the caller has just taken from the destination, if any.
+    async fn complete_save(&self, key: &[u8], file: &Object, destination: &Destination) -> Result<bool> {
+        if !is_new_content(key, file, &destination.key) {
+            return Ok(false);
+        }
+        let original = self.target.original_at(destination, Arrival::Rename).await?;
+        // A program that gives up renames the original back.
+        let Some(original) = original.filter(|original| original.file.version.node != file.version.node)
+        else {
+            return Ok(false);
+        };
+        let mut content = self.source.for_copy(key, (file.version.clone(), file.extra.clone()));
+        inherit(&mut content.1, &original.file.extra);
+        let copied = self.target.copy_of(self.source, content, &destination.key, Some(&original.file)).await;
+        let put = match copied {
+            Ok((put, _)) => put,
+            Err(error) if is_only_about_save(&error) => return Ok(false),
+            Err(error) => return Err(error),
+        };
+        let on = (file.version.node, file.version.id);
+        let discard = TreeChange::Discard { path: key.to_vec(), on, kept: destination.key.clone() };
+        Ok(self.target.commit_save(&original, put, Some(discard)).await?.is_some())
     }
 
     async fn copy_file(&self, key: &[u8], file: &Object, destination: &Destination) -> Result<()> {
         self.source.recorder().read(FileAction::Copy, key, file.version.id);
-        let original = self.source.for_copy(key, (file.version.clone(), file.extra.clone()));
+        let mut original = self.source.for_copy(key, (file.version.clone(), file.extra.clone()));
         let replaced = destination.replaced_file()?;
-        let (put, _) = self.target.copy_of(self.source, original, &destination.key, replaced).await?;
+        let may_be_save = self.is_same_bucket() && self.target.recognizes_saves().await?;
+        let saved =
+            replaced.filter(|_| may_be_save && self.is_move && is_new_content(key, file, &destination.key));
+        if let Some(saved) = saved {
+            inherit(&mut original.1, &saved.extra);
+        }
+        let (mut put, _) = self.target.copy_of(self.source, original, &destination.key, replaced).await?;
+        if may_be_save && !self.is_move && makes_backup(key, &destination.key) {
+            mark_backup(&mut put, key);
+        }
         let mut changes = vec![self.placement.guard(put)];
         let on = (file.version.node, file.version.id);
-        let mut removal = self.is_move.then(|| TreeChange::RemoveFile { path: key.to_vec(), on });
+        let mut removal = self.is_move.then(|| match saved {
+            Some(_) => TreeChange::Discard { path: key.to_vec(), on, kept: destination.key.clone() },
+            None => TreeChange::RemoveFile { path: key.to_vec(), on },
+        });
         changes.extend(removal.take_if(|_| self.is_same_bucket()).map(Guarded::from));
         self.target.commit_guarded(changes).await?;
         if let Some(removal) = removal {

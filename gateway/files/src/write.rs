@@ -4,8 +4,11 @@ use crate::{
     Entry, FileInfo, Operation, Placed, Placement, Properties, Space,
     custom_properties::CUSTOM_PROPERTIES,
     fail,
-    paths::{ATTEMPTS, Destination, explain, first_change, kept_changing, lost_race, quota_exceeded, split},
+    paths::{
+        ATTEMPTS, Destination, Node, explain, first_change, kept_changing, lost_race, quota_exceeded, split,
+    },
     read::customer_key,
+    save::{Arrival, Original},
 };
 use bytes::Bytes;
 use futures::{FutureExt, Stream};
@@ -24,7 +27,7 @@ use holdfast_gateway_pipeline::{
 };
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, Object},
-    command::{Changed, Command, NewContent, NewObject},
+    command::{Changed, Command, NewContent, NewObject, TreeChange},
     records::{Attributes, ENCRYPTION, Etag, Extra, FILE, FileAction, Versioning},
 };
 use std::sync::OnceLock;
@@ -59,12 +62,16 @@ pub(crate) struct PendingFile<'a> {
 
 impl PendingFile<'_> {
     pub(crate) fn command(&self, space: &Space, content: NewContent) -> Command {
+        space.tree_command(vec![self.placement.guard(self.change(content))])
+    }
+
+    fn change(&self, content: NewContent) -> TreeChange {
         let StoredFile { bytes, etag, .. } = *self.file;
         let attributes = Attributes::default();
         let object = NewObject { bytes, etag, content, attributes, checksum: None, parts: Vec::new() };
         let replaced = self.destination.replaced_file().ok().flatten();
         let on = replaced.map(|replaced| (replaced.version.node, replaced.version.id));
-        space.tree_command(vec![self.placement.guard(self.version.clone().tree_change(on, object))])
+        self.version.clone().tree_change(on, object)
     }
 
     pub(crate) fn placed(self, changed: Changed) -> Placed {
@@ -101,8 +108,14 @@ impl Space {
         let engine = &self.gateway().engine;
         let destination = self.destination(path, placement, false).await?;
         let replaced = destination.replaced_file()?;
-        let room = self.room_for(length.unwrap_or(0), replaced).await?;
-        let encryption = self.encryption_over(replaced).await?;
+        // A save is recognized now, because the upload can take longer than a save's steps may be apart.
+        let (room, (), original) = futures::try_join!(
+            self.room_for(length.unwrap_or(0), replaced),
+            self.require_unlocked(&destination.key),
+            self.original_at(&destination, Arrival::Upload),
+        )?;
+        let previous = replaced.or(original.as_ref().map(|original| &original.file));
+        let encryption = self.encryption_over(previous).await?;
 
         let mut digest = BodyDigest::new(&engine.shared.md5, length, [None, None]);
         let mut body = self.while_writable(&destination.path, body);
@@ -114,7 +127,16 @@ impl Space {
         let file = StoredFile { bytes: ingested.bytes, etag: Etag::Md5(md5), mtime_ns, encryption, extra };
 
         let space = self.reopen().await?;
-        let destination = space.destination(path, placement, false).await?;
+        if original.is_some() {
+            let content = engine.register(ingested).await?;
+            return space.commit_content(path, placement, &file, &content, original).await.map_err(explain);
+        }
+        let checked = destination.key;
+        let (destination, ()) =
+            futures::try_join!(space.destination(path, placement, false), space.require_unlocked(&checked))?;
+        if destination.key != checked {
+            space.require_unlocked(&destination.key).await?;
+        }
         let pending = space.prepare_file(&file, destination, placement).await?;
         // The first attempt also registers the content, which further attempts then refer to.
         let registered = OnceLock::<NewContent>::new();
@@ -184,8 +206,34 @@ impl Space {
         file: &StoredFile,
         content: &NewContent,
     ) -> Result<Placed> {
+        let destination = self.destination(path, placement, false).await?;
+        let original = self.original_at(&destination, Arrival::Upload).await?;
+        self.commit_content(path, placement, file, content, original).await
+    }
+
+    /// [`commit_file`](Self::commit_file) for content that is the next version of `original`, if its name is still free.
+    async fn commit_content(
+        &self,
+        path: &[u8],
+        placement: Placement,
+        file: &StoredFile,
+        content: &NewContent,
+        mut original: Option<Original>,
+    ) -> Result<Placed> {
         for _ in 0..ATTEMPTS {
-            let destination = self.destination(path, placement, false).await?;
+            let mut destination = self.destination(path, placement, false).await?;
+            if let Some(original) = original.take()
+                && destination.existing.is_none()
+                && destination.key == original.key
+                && (file.encryption.is_some() || !original.file.extra.documents.contains_key(ENCRYPTION))
+            {
+                destination.existing = Some(Node::File(Box::new(original.file.clone())));
+                let pending = self.prepare_file(file, destination, placement).await?;
+                match self.commit_save(&original, pending.change(content.clone()), None).await? {
+                    Some(changed) => return Ok(Placed { replaced: false, ..pending.placed(changed) }),
+                    None => continue,
+                }
+            }
             let pending = self.prepare_file(file, destination, placement).await?;
             let command = pending.command(self, content.clone());
             match self.run_logged(self.pending_events(&command), command).await {

@@ -219,7 +219,9 @@ impl Session {
         changes: Vec<Guarded>,
     ) -> Result<Vec<Changed>, Refused> {
         let (sent, named) = (self.door.sent.by(&at.who), changes.iter().flat_map(segments_of).collect());
-        match self.submit(at, shelf, segments, &at.batch(changes).await?).await {
+        let command = at.batch(changes).await?;
+        at.check_locks(&command).await?;
+        match self.submit(at, shelf, segments, &command).await {
             Ok(Outcome::Changed(changed)) => {
                 sent.staged.forget(named);
                 Ok(changed)

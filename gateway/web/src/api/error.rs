@@ -15,7 +15,7 @@ pub(crate) type ApiResult<T> = Result<T, ApiError>;
 /// The body of every error response.
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Problem {
-    /// One of unauthenticated, denied, not_found, exists, conflict, no_trash, invalid, too_large, quota,
+    /// One of unauthenticated, denied, not_found, exists, conflict, locked, no_trash, invalid, too_large, quota,
     /// too_many_attempts, busy (try again) and internal.
     #[schema(value_type = String)]
     code: &'static str,
@@ -90,6 +90,7 @@ impl From<GatewayError> for ApiError {
                 "conflict",
                 own_or("the file or folder was just changed by another user or device: try again"),
             ),
+            ErrorKind::Locked => (StatusCode::LOCKED, "locked", error.to_string()),
             ErrorKind::Quota => {
                 let text =
                     "the quota is used up: delete files and empty the trash, or ask for a larger quota";
