@@ -39,7 +39,9 @@ async fn run(space: &Space, folder: &str, steps: &str) -> Result<()> {
             ["cp", from, to] => {
                 drop(space.copy_to(path(from).as_bytes(), space, path(to).as_bytes(), REPLACE).await?)
             }
-            ["rm", name] => drop(space.delete(&[path(name).into_bytes()]).await?),
+            ["rm", name] => {
+                space.delete(&[path(name).into_bytes()]).await?;
+            }
             _ => panic!("unknown step {step}"),
         }
     }
