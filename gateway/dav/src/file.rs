@@ -16,8 +16,9 @@ pub(crate) struct Metadata {
     /// For a folder, dav-server reports this as the used part of the quota.
     pub bytes: u64,
     pub modified: SystemTime,
-    /// `None` for a folder.
+    /// `None` for a folder that has no tag.
     pub etag: Option<String>,
+    pub is_folder: bool,
 }
 
 pub(crate) fn version_of(entry: &Entry) -> Option<VersionRef> {
@@ -36,16 +37,15 @@ fn time(ms: i64) -> SystemTime {
 impl Metadata {
     /// A folder without a time of its own counts as just modified, so that no client keeps an old listing of it.
     pub fn folder() -> Self {
-        Self { bytes: 0, modified: SystemTime::now(), etag: None }
+        Self { bytes: 0, modified: SystemTime::now(), etag: None, is_folder: true }
     }
 
     pub fn of(entry: &Entry) -> Self {
+        let modified = entry.modified_ms().map_or_else(SystemTime::now, time);
         let Some(file) = &entry.file else {
-            let modified = entry.mtime_ns.map_or_else(SystemTime::now, |ns| time(ns / 1_000_000));
-            return Self { modified, ..Self::folder() };
+            return Self { modified, etag: entry.folder.map(|folder| folder.tag_text()), ..Self::folder() };
         };
-        let modified = time(file.properties.mtime_ns.map_or(file.modified_ms as i64, |ns| ns / 1_000_000));
-        Self { bytes: file.bytes, modified, etag: version_of(entry).map(etag) }
+        Self { bytes: file.bytes, modified, etag: version_of(entry).map(etag), is_folder: false }
     }
 }
 
@@ -63,7 +63,7 @@ impl DavMetaData for Metadata {
     }
 
     fn is_dir(&self) -> bool {
-        self.etag.is_none()
+        self.is_folder
     }
 
     fn etag(&self) -> Option<String> {
@@ -136,7 +136,12 @@ impl DavFile for Reader {
     fn metadata(&mut self) -> FsFuture<'_, Box<dyn DavMetaData>> {
         let metadata = self.file.as_ref().map(|file| {
             let etag = Some(etag((file.version.node, file.version.id)));
-            Box::new(Metadata { bytes: file.version.bytes, modified: time(file.modified_ms()), etag }) as _
+            Box::new(Metadata {
+                bytes: file.version.bytes,
+                modified: time(file.modified_ms()),
+                etag,
+                is_folder: false,
+            }) as _
         });
         ready(metadata.ok_or(FsError::NotFound)).boxed()
     }

@@ -40,10 +40,12 @@ impl FileSystem {
 
     /// Adapts metadata to the way in which dav-server writes properties.
     fn shown(&self, mut metadata: Metadata) -> Metadata {
-        match &metadata.etag {
-            Some(etag) if self.0.asked.method == "PROPFIND" => metadata.etag = Some(format!("\"{etag}\"")),
-            Some(_) => {}
-            None => metadata.bytes = self.0.asked.quota.map_or(0, |(used, _)| used),
+        if self.0.asked.method == "PROPFIND" {
+            metadata.etag = metadata.etag.map(|etag| format!("\"{etag}\""));
+        }
+        // dav-server subtracts this from the quota to report the free space, so it cannot be the folder's own size.
+        if metadata.is_folder {
+            metadata.bytes = self.0.asked.quota.map_or(0, |(used, _)| used);
         }
         metadata
     }
@@ -53,18 +55,42 @@ impl FileSystem {
         if at.is_root() {
             return Ok(Some(Metadata::folder()));
         }
-        if at.path.is_empty() {
-            return self.0.space(&at).await.map(|_| Some(Metadata::folder()));
+        // Only the request's own target needs a folder's tag. The parent of an upload does not.
+        let entry = if at == self.0.asked.target {
+            properties::entry_with_totals(&self.0, &at).await?
+        } else if at.path.is_empty() {
+            self.0.space(&at).await?;
+            None
+        } else {
+            self.0.entry(&at).await?
+        };
+        Ok(entry.as_ref().map(Metadata::of).or_else(|| at.path.is_empty().then(Metadata::folder)))
+    }
+
+    /// The caller's spaces, each with the time and the tag of its root.
+    #[boxed]
+    async fn list_spaces(&self) -> Result<Vec<Listed>> {
+        let (mut listed, mut properties) = (Vec::new(), HashMap::new());
+        for (name, id) in self.0.spaces().await? {
+            let root = match self.0.files.open(&self.0.caller, &id).await {
+                Ok(space) => space.stat_with_totals(b"").await?,
+                Err(error) if error.kind() == ErrorKind::NotFound => None,
+                Err(error) => return Err(error.into()),
+            };
+            let at = Location { space: name.clone(), path: Vec::new() };
+            properties.insert(at, root.as_ref().map(properties::live).unwrap_or_default());
+            let metadata = root.as_ref().map_or_else(Metadata::folder, Metadata::of);
+            listed.push(Listed(name.into_bytes(), self.shown(metadata)));
         }
-        Ok(self.0.entry(&at).await?.as_ref().map(Metadata::of))
+        self.0.cache().properties = properties;
+        Ok(listed)
     }
 
     /// One page of a folder, and where the next one starts.
     #[boxed]
     async fn page(&self, at: &Location, after: Vec<u8>) -> Result<(Vec<Listed>, Option<Vec<u8>>)> {
         if at.is_root() {
-            let listed = |(name, _): (String, _)| Listed(name.into_bytes(), self.shown(Metadata::folder()));
-            return Ok((self.0.spaces().await?.into_iter().map(listed).collect(), None));
+            return Ok((self.list_spaces().await?, None));
         }
         let mut space = self.0.space(at).await?;
         if !after.is_empty() {
@@ -78,13 +104,15 @@ impl FileSystem {
         for entry in &page.entries {
             let slash: &[u8] = if at.path.is_empty() { b"" } else { b"/" };
             let path = [&at.path, slash, &entry.name].concat();
-            match version_of(entry) {
-                Some(version) => files.push((path, version)),
-                None => drop(properties.insert(located(path), Default::default())),
-            }
+            files.extend(version_of(entry).map(|version| (path.clone(), version)));
+            properties.insert(located(path), properties::live(entry));
         }
         let found = space.custom_properties(&files).await?;
-        properties.extend(files.into_iter().map(|(path, _)| located(path)).zip(found));
+        for ((path, _), mut stored) in files.into_iter().zip(found) {
+            let at = located(path);
+            stored.extend(properties.remove(&at).unwrap_or_default());
+            properties.insert(at, stored);
+        }
         self.0.cache().properties = properties;
         let listed =
             page.entries.iter().map(|entry| Listed(entry.name.clone(), self.shown(Metadata::of(entry))));

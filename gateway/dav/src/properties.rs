@@ -1,4 +1,4 @@
-//! Dead properties, and the modification time that Windows sets with PROPPATCH.
+//! Dead properties, Holdfast's own live properties, and the modification time that Windows sets with PROPPATCH.
 
 use crate::{
     error::Result,
@@ -7,12 +7,37 @@ use crate::{
 };
 use async_recursion::async_recursion as boxed;
 use dav_server::{davpath::DavPath, fs::DavProp};
-use holdfast_gateway_files::{Change, CustomProperties};
+use holdfast_gateway_files::{Change, CustomProperties, Entry};
 use hyper::StatusCode;
 use std::time::UNIX_EPOCH;
 use xmltree::{Element, XMLNode};
 
 const MICROSOFT: &str = "urn:schemas-microsoft-com:";
+
+/// The namespace of the read-only properties `fileid` and `size`.
+const HOLDFAST: &str = "urn:holdfast:dav";
+
+/// An entry's id and a folder's size, in the form of stored properties. The root of a whole space has no id.
+pub(crate) fn live(entry: &Entry) -> CustomProperties {
+    let id = (entry.node.0 != 0).then_some(("fileid", entry.node.0));
+    let size = entry.folder.map(|folder| ("size", folder.bytes));
+    let property = |(name, value): (&str, u64)| {
+        (format!("{{{HOLDFAST}}}{name}"), format!("<H:{name} xmlns:H=\"{HOLDFAST}\">{value}</H:{name}>"))
+    };
+    id.into_iter().chain(size).map(property).collect()
+}
+
+/// The entry at a location inside a space or at its root, with a folder's totals.
+#[boxed]
+pub(crate) async fn entry_with_totals(session: &Session, at: &Location) -> Result<Option<Entry>> {
+    if !at.path.is_empty() {
+        let entry = session.entry(at).await?;
+        if entry.as_ref().is_none_or(|entry| entry.file.is_some()) {
+            return Ok(entry);
+        }
+    }
+    Ok(session.space(at).await?.stat_with_totals(&at.path).await?)
+}
 
 /// The name under which a property is stored. Its value is the whole XML element.
 fn stored_name(property: &DavProp) -> String {
@@ -22,16 +47,17 @@ fn stored_name(property: &DavProp) -> String {
 #[boxed]
 async fn stored(session: &Session, path: &DavPath) -> Result<CustomProperties> {
     let at = Location::of(path)?;
-    if at.path.is_empty() {
+    if at.is_root() {
         return Ok(CustomProperties::new());
     }
     if let Some(properties) = session.cache().properties.get(&at) {
         return Ok(properties.clone());
     }
-    let file =
-        session.entry(&at).await?.as_ref().and_then(version_of).map(|version| (at.path.clone(), version));
-    let properties =
+    let entry = entry_with_totals(session, &at).await?;
+    let file = entry.as_ref().and_then(version_of).map(|version| (at.path.clone(), version));
+    let mut properties =
         session.space(&at).await?.custom_properties(file.as_slice()).await?.pop().unwrap_or_default();
+    properties.extend(entry.as_ref().map(live).unwrap_or_default());
     session.cache().properties.insert(at, properties.clone());
     Ok(properties)
 }
@@ -49,7 +75,14 @@ pub(crate) async fn all(session: &Session, path: &DavPath) -> Result<Vec<DavProp
         let name = name.rsplit('}').next().unwrap_or_default().to_owned();
         DavProp { name, prefix: None, namespace: None, xml: Some(xml.into_bytes()) }
     };
-    Ok(stored(session, path).await?.into_iter().map(property).collect())
+    // A client that copies all properties to another file must not try to set the read-only ones.
+    let own = format!("{{{HOLDFAST}}}");
+    Ok(stored(session, path)
+        .await?
+        .into_iter()
+        .filter(|(name, _)| !name.starts_with(&own))
+        .map(property)
+        .collect())
 }
 
 /// Only files have dead properties.
@@ -61,7 +94,9 @@ pub(crate) async fn patch(
 ) -> Result<Vec<(StatusCode, DavProp)>> {
     let at = Location::of(path)?;
     let is_file = session.entry(&at).await?.is_some_and(|entry| entry.file.is_some());
-    if is_file {
+    let is_read_only = |property: &DavProp| property.namespace.as_deref() == Some(HOLDFAST);
+    let is_allowed = is_file && !patch.iter().any(|(_, property)| is_read_only(property));
+    if is_allowed {
         let change = |(set, property): &(bool, DavProp)| {
             let xml = property.xml.as_ref().filter(|_| *set);
             (stored_name(property), xml.map(|xml| String::from_utf8_lossy(xml).into_owned()))
@@ -69,8 +104,19 @@ pub(crate) async fn patch(
         let changes = patch.iter().map(change).collect();
         session.space(&at).await?.change_custom_properties(&at.path, changes).await?;
     }
-    let status = if is_file { StatusCode::OK } else { StatusCode::FORBIDDEN };
-    Ok(patch.into_iter().map(|(_, property)| (status, DavProp { xml: None, ..property })).collect())
+    let status = |property: &DavProp| {
+        if is_allowed {
+            StatusCode::OK
+        } else if is_file && !is_read_only(property) {
+            StatusCode::FAILED_DEPENDENCY
+        } else {
+            StatusCode::FORBIDDEN
+        }
+    };
+    Ok(patch
+        .into_iter()
+        .map(|(_, property)| (status(&property), DavProp { xml: None, ..property }))
+        .collect())
 }
 
 fn children<'a>(parent: &'a Element, name: &'a str) -> impl Iterator<Item = &'a Element> {

@@ -1,6 +1,6 @@
 //! Lists the names in a space, and follows their changes through the journal.
 
-use crate::{Properties, Space, fail, spaces::CONFLICTS};
+use crate::{FolderInfo, Properties, Space, fail, folder_info::Folders, spaces::CONFLICTS};
 use holdfast_core::ids::{NodeId, VersionId};
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_gateway_common::meter::Meter;
@@ -10,7 +10,7 @@ use holdfast_meta_raft_machine::{
     names::{FileShown, NameChange, Named, NamesPage},
     records::JournalRecord,
 };
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 use tokio::time::timeout;
 
 /// Names or changes in one page.
@@ -25,7 +25,7 @@ const DIRECTORY_GONE: &str =
 /// A file or a directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
-    /// Stays the same when the entry is renamed or moved.
+    /// The id that [`Files::locate`](crate::Files::locate) takes. Stays the same when the entry is renamed or moved.
     pub node: NodeId,
     /// `None` if the entry is directly in the listed directory.
     pub parent: Option<NodeId>,
@@ -34,6 +34,8 @@ pub struct Entry {
     pub file: Option<FileInfo>,
     /// A directory's modification time in nanoseconds since 1970, if a device has set one.
     pub mtime_ns: Option<i64>,
+    /// A directory's totals and tag. `None` until its bucket is indexed, and from [`Space::stat`].
+    pub folder: Option<FolderInfo>,
 }
 
 /// A version of a file.
@@ -94,13 +96,11 @@ pub struct ChangePage {
     pub root: Option<NodeId>,
 }
 
-/// Modification times of directories, in nanoseconds since 1970.
-type Times = BTreeMap<NodeId, i64>;
-
-pub(crate) fn entry(named: Named, listed: Option<NodeId>, times: &Times) -> Entry {
+pub(crate) fn entry(named: Named, listed: Option<NodeId>, folders: &Folders) -> Entry {
     let Named { node, parent, name, file } = named;
     let parent = Some(parent).filter(|parent| Some(*parent) != listed);
-    Entry { node, parent, name, file: file.map(FileInfo::from), mtime_ns: times.get(&node).copied() }
+    let (mtime_ns, folder) = folders.get(&node).copied().unwrap_or_default();
+    Entry { node, parent, name, file: file.map(FileInfo::from), mtime_ns, folder }
 }
 
 impl Space {
@@ -169,11 +169,11 @@ impl Space {
             NameChange::Is(named) | NameChange::Moved(named) => Some(named),
             NameChange::Gone(_) | NameChange::Passed(_) | NameChange::Left(_) => None,
         });
-        let times = self.directory_times(named.collect()).await?;
+        let folders = self.folders_among(named.collect()).await?;
         let convert = |change| match change {
-            NameChange::Is(named) => EntryChange::Updated(entry(named, page.base, &times)),
+            NameChange::Is(named) => EntryChange::Updated(entry(named, page.base, &folders)),
             NameChange::Gone(node) => EntryChange::Removed(node),
-            NameChange::Moved(named) => EntryChange::Moved(entry(named, page.base, &times)),
+            NameChange::Moved(named) => EntryChange::Moved(entry(named, page.base, &folders)),
             NameChange::Passed(node) => EntryChange::MovedAgain(node),
             NameChange::Left(node) => EntryChange::Left(node),
         };
@@ -195,19 +195,22 @@ impl Space {
 
     async fn listing(&self, page: NamesPage, if_missing: &str) -> Result<Listing> {
         let Some(directory) = page.base else { return fail(ErrorKind::NotFound, if_missing) };
-        let times = self.directory_times(page.names.iter().collect()).await?;
-        let entries = page.names.into_iter().map(|named| entry(named, page.base, &times)).collect();
+        let folders = self.folders_among(page.names.iter().collect()).await?;
+        let entries = page.names.into_iter().map(|named| entry(named, page.base, &folders)).collect();
         Ok(Listing { entries, after: page.after, cursor: page.journal, directory })
     }
 
-    /// The times of the directories among `names`. A time can be newer than the names; the journal then repeats it.
-    async fn directory_times(&self, names: Vec<&Named>) -> Result<Times> {
+    /// The times and totals of the directories among `names`. A time can be newer than the names; the journal then repeats it.
+    async fn folders_among(&self, names: Vec<&Named>) -> Result<Folders> {
         let wanted: Vec<Named> = names.into_iter().filter(|named| named.file.is_none()).cloned().collect();
-        if wanted.is_empty() || self.gateway().is_before(Command::DIRECTORY_TIMES_SINCE).await? {
-            return Ok(Times::new());
-        }
         let nodes: Vec<NodeId> = wanted.iter().map(|named| named.node).collect();
+        if let Some(folders) = self.indexed_folders(nodes.clone()).await? {
+            return Ok(folders);
+        }
+        if self.gateway().is_before(Command::DIRECTORY_TIMES_SINCE).await? {
+            return Ok(Folders::new());
+        }
         let times = self.meta().ask(DirectoryTimes { bucket: self.bucket.bucket.id, wanted }).await?;
-        Ok(nodes.into_iter().zip(times).filter_map(|(node, time)| Some((node, time?))).collect())
+        Ok(nodes.into_iter().zip(times).map(|(node, time)| (node, (time, None))).collect())
     }
 }

@@ -2,10 +2,11 @@
 
 use crate::{Answer, At, Refused, Session, say};
 use holdfast_client_link::Stream;
-use holdfast_gateway_files::{Entry, EntryChange, FileInfo, Listing, Properties};
+use holdfast_gateway_files::{Entry, EntryChange, FileInfo, FolderInfo, Listing, Properties};
 use holdfast_meta_raft_machine::records::Versioning;
 use holdfast_proto::sync::{
-    Change, Changes, File, ListDirectory, ListNames, Name, Names, ReadChanges, change, reply::Reply,
+    Change, Changes, File, FolderTotals, ListDirectory, ListNames, Name, Names, ReadChanges, change,
+    reply::Reply,
 };
 use std::time::Duration;
 
@@ -24,14 +25,28 @@ pub(super) fn encode_file(file: FileInfo) -> File {
 }
 
 fn encode_entry(entry: Entry) -> Name {
-    let Entry { node, parent, name, file, mtime_ns } = entry;
+    let Entry { node, parent, name, file, mtime_ns, .. } = entry;
     Name {
         node: node.0,
         parent: parent.map_or(0, |parent| parent.0),
         name,
         file: file.map(encode_file),
         mtime_ns,
+        totals: None,
     }
+}
+
+/// Syncing needs no totals, so only a listing of one directory has them.
+fn encode_with_totals(entry: Entry) -> Name {
+    let encode = |FolderInfo { bytes, files, folders, changed_ms, tag }| FolderTotals {
+        bytes,
+        files,
+        folders,
+        changed_ms,
+        tag,
+    };
+    let totals = entry.folder.map(encode);
+    Name { totals, ..encode_entry(entry) }
 }
 
 fn encode_change(changed: EntryChange) -> Change {
@@ -58,7 +73,7 @@ impl Session {
         let at = self.at(&call.space).await?;
         let Listing { entries, after, directory, .. } =
             at.list_directory(&call.path, call.after, call.limit).await?;
-        let names = entries.into_iter().map(encode_entry).collect();
+        let names = entries.into_iter().map(encode_with_totals).collect();
         say(stream, Reply::Names(Names { names, after, node: directory.0, ..Names::default() })).await
     }
 

@@ -15,7 +15,7 @@ use crate::{
     layout::{self, Rewrite},
     list::{self, ListRequest, Page, VersionPage},
     names::{self, ChangesPage, Named, NamesPage},
-    people,
+    nodes, people,
     prefetch::{Prefetched, prefetch},
     query,
     queues::{self, Queue},
@@ -622,6 +622,14 @@ questions! {
     };
     /// See [`quotas::cap_status`].
     false CapsOf { owner: String } => quotas::CapStatus: |question, view| quotas::cap_status(view, &question.owner);
+    /// See [`nodes::is_complete`].
+    true NodesIndexed {} => bool: |_question, view| nodes::is_complete(view);
+    /// See [`nodes::stats`].
+    false FolderStatsOf { bucket: BucketId, nodes: Vec<NodeId> } => Option<Vec<Option<nodes::FolderStats>>>:
+        |question, view| nodes::stats(view, question.bucket, &question.nodes);
+    /// [`nodes::key_of`], and whether the index is complete.
+    false KeyOfNode { node: NodeId } => (Option<(BucketId, Vec<u8>)>, bool):
+        |question, view| Ok((nodes::key_of(view, question.node)?, nodes::is_complete(view)?));
 }
 
 #[cfg(test)]

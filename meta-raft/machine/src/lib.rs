@@ -24,6 +24,7 @@ mod keys;
 pub mod layout;
 pub mod list;
 pub mod names;
+pub mod nodes;
 pub mod people;
 pub mod prefetch;
 pub mod query;

@@ -1,6 +1,6 @@
 //! Garbage collection's clock, and the auditor that may stop it.
 
-use crate::{MetaError, MetaHandle, paced::Paced};
+use crate::{MetaError, MetaHandle, backfill, paced::Paced};
 use async_recursion::async_recursion as boxed;
 use holdfast_core::limits::COLLECT_STEPS_MAX;
 use holdfast_meta_raft_machine::{
@@ -38,7 +38,7 @@ impl Collector {
         Self { meta, config }
     }
 
-    /// Collects and audits for ever. The first audit begins as soon as the member leads.
+    /// Collects and audits for ever. The first audit begins as soon as the member leads. It also completes the node index.
     ///
     /// # Errors
     /// Where the metadata service stops, or its store is damaged.
@@ -67,6 +67,8 @@ impl Collector {
         tokio::select! {
             ended = collecting => ended,
             ended = auditing => ended,
+            // The other two go on when this one has finished.
+            Err(error) = backfill::index_nodes(&self.meta) => Err(error),
         }
     }
 

@@ -5,6 +5,7 @@
 //! says, and a restart applies the rest again.
 
 pub mod audit_log;
+mod backfill;
 mod beats;
 mod changes;
 mod collector;

@@ -237,6 +237,7 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::ReassignPg { .. }
         | Command::RestoreDevice { .. }
         | Command::Collect { .. }
+        | Command::BackfillNodes(_)
         | Command::PutDevice { .. }
         | Command::CreatePool { .. }
         | Command::RaiseClusterVersion { .. } => false,
@@ -266,6 +267,9 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::SegmentOf(_)
         | Ask::OwnersOf(_)
         | Ask::RenamesSince(_)
+        | Ask::NodesIndexed(_)
+        | Ask::FolderStatsOf(_)
+        | Ask::KeyOfNode(_)
         | Ask::PlainChunksOf(_)
         | Ask::UsedByOwners(_)
         | Ask::ChunksOf(_)

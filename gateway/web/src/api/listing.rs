@@ -1,11 +1,12 @@
-//! Lists a folder, and searches a space.
+//! Lists a folder, searches a space, and finds a file by its id.
 
 use super::{
-    error::ApiResult,
+    error::{ApiError, ApiResult},
     extract::{Json, Query, User},
-    model::{Entry, Found, page_token, parse_page_token, path_text},
+    model::{Entry, Found, page_token, parse_page_token, path_text, text},
 };
 use crate::app::App;
+use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::admission::Work;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -15,7 +16,7 @@ const PAGE_DEFAULT: u32 = 1000;
 const PAGE_MAX: u32 = 10_000;
 
 pub(super) fn routes() -> OpenApiRouter<App> {
-    OpenApiRouter::new().routes(routes!(list_folder)).routes(routes!(search))
+    OpenApiRouter::new().routes(routes!(list_folder)).routes(routes!(search)).routes(routes!(find_by_id))
 }
 
 #[derive(Deserialize, IntoParams)]
@@ -94,4 +95,32 @@ async fn search(user: User, Query(query): Query<SearchQuery>) -> ApiResult<Json<
     let results =
         page.found.into_iter().map(|(path, entry)| Found { path: path_text(path), entry: entry.into() });
     Ok(Json(SearchPage { results: results.collect(), next: page_token(page.after) }))
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct IdQuery {
+    /// The `id` of a file or folder.
+    id: String,
+}
+
+/// Where the signed-in user finds a file or folder.
+#[derive(Serialize, ToSchema)]
+struct Located {
+    /// The id of one of the user's spaces.
+    space: String,
+    /// Empty for a shared folder itself.
+    path: String,
+    entry: Entry,
+}
+
+/// Find a file or folder by its id
+#[utoipa::path(get, path = "/files/by-id", params(IdQuery), responses((status = 200, body = Located)))]
+async fn find_by_id(user: User, Query(query): Query<IdQuery>) -> ApiResult<Json<Located>> {
+    let invalid =
+        |_| ApiError::invalid("the id must be the number that a listing shows for a file or folder");
+    let id = query.id.parse().map(NodeId).map_err(invalid)?;
+    let _turn = user.reserve(Work::Listing).await?;
+    let found = user.files.locate(&user.caller, id).await?;
+    Ok(Json(Located { space: found.space, path: text(found.path), entry: found.entry.into() }))
 }

@@ -17,29 +17,41 @@ pub(crate) enum EntryKind {
 /// A file or a folder.
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Entry {
-    /// Stays the same when the entry is renamed or moved.
+    /// The same for every user, and after a rename or a move within the space. /files/by-id takes it.
     pub id: String,
     pub name: String,
     pub kind: EntryKind,
+    /// For a folder, the size of all files below it; 0 while `tag` is absent.
     pub bytes: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub modified_ms: Option<i64>,
     /// The current version of a file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
+    /// The number of files below a folder, at any depth.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub files: Option<u64>,
+    /// The number of folders below a folder, at any depth.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub folders: Option<u64>,
+    /// Changes whenever anything below a folder changes. The tag and the counts are absent in the answer to a change, and
+    /// while the space is being indexed after an upgrade.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub tag: Option<String>,
 }
 
 impl From<files::Entry> for Entry {
     fn from(entry: files::Entry) -> Self {
-        let file = entry.file.as_ref();
-        let mtime_ns = file.map_or(entry.mtime_ns, |file| file.properties.mtime_ns);
-        let stored_ms = file.map(|file| file.modified_ms.cast_signed());
+        let (file, folder) = (entry.file.as_ref(), entry.folder);
         Self {
             id: entry.node.to_string(),
             kind: if file.is_some() { EntryKind::File } else { EntryKind::Folder },
-            bytes: file.map_or(0, |file| file.bytes),
-            modified_ms: mtime_ns.map(|ns| ns.div_euclid(1_000_000)).or(stored_ms),
+            bytes: file.map(|file| file.bytes).or(folder.map(|folder| folder.bytes)).unwrap_or(0),
+            modified_ms: entry.modified_ms(),
             version: file.map(|file| file.version.to_string()),
+            files: folder.map(|folder| folder.files),
+            folders: folder.map(|folder| folder.folders),
+            tag: folder.map(|folder| folder.tag_text()),
             name: text(entry.name),
         }
     }
