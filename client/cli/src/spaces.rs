@@ -18,9 +18,22 @@ use serde_json::json;
 pub async fn run(api: &Api, command: Option<SpacesCommand>, json: bool) -> Result<()> {
     match command {
         None | Some(SpacesCommand::List) => return list(api, json).await,
-        Some(SpacesCommand::Create(CreateSpace { name, versions, days, spacing, encrypted, conflicts })) => {
-            api.make_space(MakeSpace { name: name.clone(), versions, days, spacing, encrypted, conflicts })
-                .await?;
+        Some(SpacesCommand::Create(new)) => {
+            let CreateSpace { name, display_name, versions, days, spacing, encrypted, conflicts } = new;
+            let (is_labelled, display_name) = (display_name.is_some(), display_name.unwrap_or_default());
+            api.make_space(MakeSpace {
+                name: name.clone(),
+                versions,
+                days,
+                spacing,
+                encrypted,
+                conflicts,
+                display_name,
+            })
+            .await?;
+            if is_labelled && api.spaces().await?.spaces.iter().all(|space| space.kind.is_empty()) {
+                confirm!("The server is too old for display names, so the space has none");
+            }
             confirm!("Created the space {name}. Sync it with \"hf sync add {name} LOCAL_FOLDER\"");
         }
         Some(SpacesCommand::Delete { name, with_files }) => {
@@ -39,19 +52,34 @@ pub fn usage(spaces: &Spaces) -> String {
 
 pub async fn list(api: &Api, json: bool) -> Result<()> {
     let spaces = api.spaces().await?;
-    let mut listing =
-        Listing::new(json, format!("{:<32} {:<8} {:>10} {:>10}", "NAME", "ROLE", "SIZE", "VERSIONS"));
-    for Space { name, role, bytes, files, .. } in &spaces.spaces {
+    let header =
+        format!("{:<32} {:<8} {:>10} {:>10}  {:<8} DISPLAY NAME", "NAME", "ROLE", "SIZE", "VERSIONS", "KIND");
+    let mut listing = Listing::new(json, header);
+    for Space { name, role, bytes, files, display_name, kind, owner, visible_to_others, .. } in &spaces.spaces
+    {
+        // An older server sends no kind, and none of the fields that came with it.
+        let is_known = !kind.is_empty();
+        let display_name = if is_known { display_name } else { name };
         // A shared folder counts for its owner.
         let [bytes, versions] = [bytes, files].map(|number| (role == "owner").then_some(*number));
         let shown = |number: Option<String>| number.unwrap_or_else(|| "-".to_owned());
         listing.row(
             &format!(
-                "{name:<32} {role:<8} {:>10} {:>10}",
+                "{name:<32} {role:<8} {:>10} {:>10}  {:<8} {display_name}",
                 shown(bytes.map(size)),
-                shown(versions.map(|count| count.to_string()))
+                shown(versions.map(|count| count.to_string())),
+                shown(is_known.then(|| kind.clone()))
             ),
-            json!({ "name": name, "role": role, "bytes": bytes, "versions": versions }),
+            json!({
+                "name": name,
+                "role": role,
+                "bytes": bytes,
+                "versions": versions,
+                "display_name": display_name,
+                "kind": is_known.then_some(kind),
+                "owner": is_known.then_some(owner),
+                "visible_to_others": is_known.then_some(visible_to_others),
+            }),
         );
     }
     listing.finish("You have no spaces. Make one with \"hf spaces create NAME\"");

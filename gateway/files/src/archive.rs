@@ -129,6 +129,7 @@ impl Space {
         path: &[u8],
         names: Vec<Vec<u8>>,
     ) -> Result<BoxStream<'static, Result<ArchiveItem>>> {
+        let path = &self.resolve(path).await?;
         match self.node_at(path).await?.ok_or_else(|| not_found(path))? {
             Node::Folder(_) => {}
             Node::File(_) => return fail(ErrorKind::Invalid, "this is a file, not a folder"),
@@ -136,9 +137,12 @@ impl Space {
         if names.iter().any(|name| name.is_empty() || name.contains(&b'/')) {
             return fail(ErrorKind::Invalid, "a selected name cannot be empty or contain a slash");
         }
-        let mut paths: BTreeSet<Vec<u8>> = names.iter().map(|name| join(path, name)).collect();
+        let mut paths = BTreeSet::new();
+        for name in &names {
+            paths.insert(self.resolve(&join(path, name)).await?);
+        }
         if paths.is_empty() {
-            paths.insert(path.to_vec());
+            paths.insert(path.clone());
         }
         let root_len = self.to_key(path).len() + usize::from(!path.is_empty());
         let selection = || Selection {

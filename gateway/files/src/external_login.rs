@@ -1,6 +1,6 @@
 //! Signing in through OpenID Connect or a directory, and requests from the provider through SCIM.
 
-use crate::{Files, LoginError, create_first_space};
+use crate::{Caller, Files, LoginError, Via};
 use async_recursion::async_recursion as boxed;
 use holdfast_core::seats::address_of;
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result};
@@ -212,7 +212,10 @@ impl Files {
         let provisioned =
             meta.audited(action, sign_on::provision(meta, profile, unix_ms()), ToString::to_string).await??;
         match &provisioned {
-            Ok((user, true)) => create_first_space(meta, &user.name).await,
+            Ok((user, true)) => {
+                let caller = Caller { user: user.name.clone(), device: None, peer, via: Via::Web };
+                self.provide_personal_space(&caller).await;
+            }
             Ok((_, false)) => {}
             Err(barred) => self.audit_failure(&profile.name, peer, "web.login", barred.cause()).await,
         }

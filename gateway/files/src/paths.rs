@@ -118,6 +118,19 @@ pub fn check_path(path: &[u8]) -> Result<()> {
     Ok(())
 }
 
+/// Refuses a new name that synced devices could not store.
+pub(crate) fn check_name_length(name: &[u8]) -> Result<()> {
+    if name.len() > NAME_BYTES_MAX {
+        let message = format!(
+            "a name must be at most {NAME_BYTES_MAX} bytes long, and this one has {}: shorten it (letters \
+             outside ASCII take 2 to 4 bytes each)",
+            name.len()
+        );
+        return fail(ErrorKind::Invalid, message);
+    }
+    Ok(())
+}
+
 /// The parent's path and the last name.
 pub(crate) fn split(path: &[u8]) -> (&[u8], &[u8]) {
     match path.iter().rposition(|byte| *byte == b'/') {
@@ -197,6 +210,7 @@ impl Space {
     /// # Errors
     /// If the path is invalid.
     pub async fn stat(&self, path: &[u8]) -> Result<Option<Entry>> {
+        let path = &self.resolve(path).await?;
         Ok(self.node_at(path).await?.map(|node| node.entry(path)))
     }
 
@@ -292,8 +306,11 @@ impl Space {
     ) -> Result<Destination> {
         let mut candidate = path.to_vec();
         for number in 2..=COPIES_MAX {
+            candidate = self.resolve(&candidate).await?;
             let key = self.entry_key(&candidate)?;
-            self.require(Operation::Write, Some(&if is_folder { with_slash(&key) } else { key.clone() }))?;
+            let written = if is_folder { with_slash(&key) } else { key.clone() };
+            self.require(Operation::Write, Some(&written))?;
+            self.require_no_denied_spelling(&written)?;
             let existing = self.node_at(&candidate).await?;
             let is_expected = |expected| matches!(&existing, Some(Node::File(file)) if (file.version.node, file.version.id) == expected);
             if !placement.expected.is_none_or(is_expected) {
@@ -307,7 +324,10 @@ impl Space {
                 continue;
             }
             match (&existing, placement.on_conflict) {
-                (None, _) => self.check_new(&candidate, placement.create_parents).await?,
+                (None, _) => {
+                    self.require_no_locked_spelling(&key).await?;
+                    self.check_new(&candidate, placement.create_parents).await?;
+                }
                 (Some(_), OnConflict::Replace) => {}
                 (Some(_), OnConflict::Fail) => break,
                 (Some(_), OnConflict::KeepBoth) => {
@@ -324,12 +344,7 @@ impl Space {
     async fn check_new(&self, mut path: &[u8], create_parents: bool) -> Result<()> {
         loop {
             let (parent, name) = split(path);
-            if name.len() > NAME_BYTES_MAX {
-                return fail(
-                    ErrorKind::Invalid,
-                    format!("a name must be at most {NAME_BYTES_MAX} bytes long"),
-                );
-            }
+            check_name_length(name)?;
             if parent.is_empty() || self.directory_at(&with_slash(&self.to_key(parent))).await?.is_some() {
                 return Ok(());
             }

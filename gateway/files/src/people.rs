@@ -83,7 +83,7 @@ impl Files {
         let caller = Caller { user: new.name.clone(), device: None, peer, via: crate::Via::Web };
         let create = administrators::create_first(self.gateway().meta(), token, &new);
         let user = self.audited(&caller, "web.setup", &[], create).await?;
-        create_first_space(self.gateway().meta(), &user.name).await;
+        create_first_space(self.gateway().meta(), &user).await;
         self.start_session(&user, browser, peer).await
     }
 

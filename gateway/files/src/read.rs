@@ -75,6 +75,10 @@ impl Space {
     /// # Errors
     /// If it does not exist, the caller may not read it, or only an S3 client has its key.
     pub async fn open_file(&self, path: &[u8], version: Option<VersionId>) -> Result<OpenFile> {
+        let path = &match version {
+            Some(_) => self.resolve_in_history(path).await?,
+            None => self.resolve(path).await?,
+        };
         let key = self.entry_key(path)?;
         let wanted = match version {
             Some(id) => Some((self.newest(&key).await?.version.node, id)),

@@ -30,7 +30,8 @@ pub struct SearchResults {
 }
 
 impl Space {
-    /// The files and directories whose names contain every word of `text`, ignoring case.
+    /// The files and directories whose names contain every word of `text`, ignoring case, accents and
+    /// Unicode form. A metadata leader of an earlier release ignores only case.
     ///
     /// # Errors
     /// If the text is empty or too long.

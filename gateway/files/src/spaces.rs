@@ -1,6 +1,9 @@
 //! Lists, creates and removes the spaces of a user.
 
-use crate::{Caller, Files, Operation, Role, Space, fail, paths::explain};
+use crate::{
+    Caller, DISPLAY_NAME, Files, Operation, Role, Space, SpaceKind, SpaceLabel, fail, parse_display_name,
+    paths::explain, personal_space::personal_among, space_label::bucket_stem,
+};
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
     Action, AuthContext, ErrorKind, Result, buckets,
@@ -12,11 +15,10 @@ use holdfast_gateway_identity::{Who, shown};
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, BucketOwners, GrantingBuckets, UsageOf},
-    cluster_version::BUCKET_INDEXES,
+    cluster_version::{BUCKET_INDEXES, PERSONAL_SPACES},
     command::Rejection,
     records::{Bucket, BucketConfig, BucketQuota, ENCRYPTION, Versioning},
 };
-use holdfast_meta_raft_server::Meta;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -27,6 +29,9 @@ const VERSIONS_MAX: u32 = KEPT_MAX as u32;
 
 /// Seconds that versions may be apart, at most.
 const SPACING_MAX: u32 = 3600;
+
+/// Numbered bucket names that are tried for a display name, before one with a random suffix.
+const NUMBERED_NAMES_MAX: u32 = 5;
 
 /// A space's ownership controls, as S3 writes them.
 pub const OWNERSHIP: &str = "<OwnershipControls><Rule><ObjectOwnership>BucketOwnerEnforced</ObjectOwnership></Rule>\
@@ -59,6 +64,8 @@ pub struct SpaceList {
     pub quota: Option<u64>,
     /// The quotas of the listed buckets, by name.
     pub bucket_quotas: BTreeMap<String, BucketQuota>,
+    /// The labels of whole spaces, by name. A shared folder has [`SpaceLabel::shared`].
+    pub labels: BTreeMap<String, SpaceLabel>,
 }
 
 /// The settings of a new space.
@@ -131,49 +138,63 @@ impl NewSpace {
     }
 }
 
-/// Gives a new user a space with their name. If that fails, the web app asks the user to create one.
-pub async fn create_first_space(meta: &Meta, user: &str) {
-    let stem = user.split('@').next().unwrap_or_default().to_ascii_lowercase();
-    let stem = stem.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
-    for name in [stem.clone(), format!("{stem}-files")] {
-        let config = NewSpace::named(name.clone()).config(user.to_owned());
-        if create_bucket(meta, NewBucket::new(name, config), Sender::Gateway(None)).await.is_ok() {
-            return;
-        }
-    }
-}
-
 impl Files {
-    /// The buckets that the caller may list, then the directories that are shared with it.
+    /// The caller's personal space, the other buckets that it may list, then the directories that are shared with it.
+    /// Every front end for people begins with this list, so a caller without a personal space gets one here.
     ///
     /// # Errors
     /// If the caller is no longer valid.
     pub async fn list_spaces(&self, caller: &Caller) -> Result<SpaceList> {
         let (who, meta) = (self.identify(caller).await?, self.gateway().meta());
-        let buckets = self.reachable_buckets(&who).await?;
+        let mut buckets = self.reachable_buckets(&who).await?;
+        if personal_among(&buckets, &caller.user).is_none()
+            && !self.gateway().is_before(PERSONAL_SPACES).await?
+            && self.provide_personal_space(caller).await
+        {
+            buckets = self.reachable_buckets(&who).await?;
+        }
+        let (personal, mut labels) = (personal_among(&buckets, &caller.user), BTreeMap::new());
+        buckets.sort_by_key(|(bucket, _)| Some(bucket.id) != personal);
         let (mut spaces, mut bucket_quotas) = (Vec::new(), BTreeMap::new());
         for (bucket, config) in buckets {
             let (id, name, owner) = (bucket.id, bucket.name.clone(), shown(&config.owner).to_owned());
             let quota = BucketQuota::of(&config);
             let view = Arc::new(self.gateway().view(bucket, config));
-            let auth = AuthContext::for_files(who.clone(), view, caller.peer);
+            let auth = AuthContext::for_files(who.clone(), view.clone(), caller.peer);
             if buckets::is_hidden(&name) || !Operation::List.is_allowed(&auth, None, None, false) {
                 continue;
             }
             let usage = meta.ask(UsageOf { bucket: id }).await?.unwrap_or_default();
-            let role = if auth.is_cross_account() && !auth.is_team_member() {
-                Role::of_guest(Operation::Write.is_allowed(&auth, Some(b"*"), None, false))
+            let (role, kind) = if auth.is_team_member() {
+                (Role::Owner, SpaceKind::Team)
+            } else if auth.is_cross_account() {
+                (
+                    Role::of_guest(Operation::Write.is_allowed(&auth, Some(b"*"), None, false)),
+                    SpaceKind::Shared,
+                )
+            } else if Some(id) == personal {
+                (Role::Owner, SpaceKind::Personal)
             } else {
-                Role::Owner
+                (Role::Owner, SpaceKind::Private)
             };
+            labels.insert(name.clone(), SpaceLabel::new(id, &name, &view.config, kind));
             bucket_quotas.insert(name.clone(), quota);
             spaces.push(SpaceInfo { name, id: id.0, owner, role, bytes: usage.bytes, files: usage.objects });
         }
-        spaces.extend(self.shared_with(&caller.user).await?);
+        for shared in self.shared_with(&caller.user).await? {
+            if !shared.name.contains('/')
+                && !labels.contains_key(&shared.name)
+                && let (Some(view), _) = self.gateway().lookup(&shared.name, None).await?
+            {
+                let label = SpaceLabel::new(view.bucket.id, &shared.name, &view.config, SpaceKind::Shared);
+                labels.insert(shared.name.clone(), label);
+            }
+            spaces.push(shared);
+        }
         let account = meta.ask(AccountOf { owner: who.canonical().unwrap_or_default().to_owned() }).await?;
         let stored = spaces.iter().filter(|space| space.owner == caller.user).map(|space| space.bytes).sum();
         let (used, quota) = account.map(|account| (account.used, account.quota)).unzip();
-        Ok(SpaceList { spaces, used: used.unwrap_or(stored), quota, bucket_quotas })
+        Ok(SpaceList { spaces, used: used.unwrap_or(stored), quota, bucket_quotas, labels })
     }
 
     /// The buckets that `who` may be able to list, by name: its account's, its groups', and those that have a policy or an
@@ -220,6 +241,52 @@ impl Files {
     /// # Errors
     /// If a setting is out of range, the name is taken, or the caller may not create buckets.
     pub async fn create_space(&self, caller: &Caller, new: NewSpace) -> Result<()> {
+        self.create_named_space(caller, new, "").await.map(drop)
+    }
+
+    /// [`create_space`](Self::create_space) with a display name, which may be blank. If `new` has no name, a free one is
+    /// derived from the display name. Returns the name.
+    ///
+    /// # Errors
+    /// As [`create_space`](Self::create_space), and see [`parse_display_name`].
+    pub async fn create_named_space(
+        &self,
+        caller: &Caller,
+        new: NewSpace,
+        display_name: &str,
+    ) -> Result<String> {
+        let display_name = parse_display_name(display_name)?;
+        if display_name.is_some() {
+            self.require_cluster_version(PERSONAL_SPACES).await?;
+        }
+        let mut name = new.name.clone();
+        if let Some(text) = display_name.as_deref().filter(|_| name.is_empty()) {
+            name = self.free_name(&bucket_stem(text)).await?;
+        }
+        self.create_space_bucket(caller, NewSpace { name: name.clone(), ..new }, display_name).await?;
+        Ok(name)
+    }
+
+    /// The first of `stem`, `stem-2` and so on that is valid and free.
+    async fn free_name(&self, stem: &str) -> Result<String> {
+        for number in 1..=NUMBERED_NAMES_MAX {
+            let name = if number == 1 { stem.to_owned() } else { format!("{stem}-{number}") };
+            if buckets::is_valid_name(&name)
+                && !buckets::is_reserved(&name)
+                && self.gateway().lookup(&name, None).await?.0.is_none()
+            {
+                return Ok(name);
+            }
+        }
+        Ok(format!("{stem}-{:08x}", rand::random::<u32>()))
+    }
+
+    async fn create_space_bucket(
+        &self,
+        caller: &Caller,
+        new: NewSpace,
+        display_name: Option<String>,
+    ) -> Result<()> {
         let who = self.identify(caller).await?;
         new.validate()?;
         let owner = who.canonical().unwrap_or_default().to_owned();
@@ -230,7 +297,8 @@ impl Files {
                 "you do not have permission to create spaces: ask an administrator",
             );
         }
-        let bucket = NewBucket::new(new.name.clone(), new.config(owner));
+        let mut bucket = NewBucket::new(new.name.clone(), new.config(owner));
+        bucket.config.documents.extend(display_name.map(|text| (DISPLAY_NAME.to_owned(), text)));
         let engine = &self.gateway().engine;
         match create_bucket(engine.meta(), bucket, Sender::Gateway(Some(engine.new_request_id().await?)))
             .await

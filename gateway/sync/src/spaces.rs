@@ -1,30 +1,44 @@
-//! The calls that list, create and remove spaces.
+//! The calls that list, create and remove spaces, and resolve paths in them.
 
 use crate::{Answer, Session, say, say_done};
 use holdfast_client_link::Stream;
-use holdfast_gateway_files::{NewSpace, SpaceInfo, SpaceList};
-use holdfast_proto::sync::{MakeSpace, RemoveSpace, Space, Spaces, reply::Reply};
+use holdfast_gateway_files::{NewSpace, SpaceInfo, SpaceLabel, SpaceList};
+use holdfast_proto::sync::{MakeSpace, RemoveSpace, ResolvePath, ResolvedPath, Space, Spaces, reply::Reply};
 
 impl Session {
     pub(super) async fn list_spaces(&self, stream: &mut Stream) -> Answer {
         let (_, caller) = self.caller()?;
-        let SpaceList { spaces, used, quota, .. } = self.door.files.list_spaces(&caller).await?;
-        let encode = |SpaceInfo { name, id, role, bytes, files, .. }| Space {
-            name,
-            id,
-            role: role.name().to_owned(),
-            bytes,
-            files,
-        };
-        say(stream, Reply::Spaces(Spaces { spaces: spaces.into_iter().map(encode).collect(), used, quota }))
-            .await
+        let SpaceList { spaces: listed, used, quota, labels, .. } =
+            self.door.files.list_spaces(&caller).await?;
+        let mut spaces = Vec::with_capacity(listed.len());
+        for SpaceInfo { name, id, owner, role, bytes, files } in listed {
+            let label = labels.get(&name).cloned().unwrap_or_else(|| SpaceLabel::shared(&name));
+            let visible_to_others = self.door.files.is_visible_to_others(&label).await?;
+            spaces.push(Space {
+                name,
+                id,
+                role: role.name().to_owned(),
+                bytes,
+                files,
+                display_name: label.display_name,
+                kind: label.kind.name().to_owned(),
+                owner,
+                visible_to_others,
+            });
+        }
+        say(stream, Reply::Spaces(Spaces { spaces, used, quota })).await
+    }
+
+    pub(super) async fn resolve_path(&self, stream: &mut Stream, call: ResolvePath) -> Answer {
+        let path = self.at(&call.space).await?.resolve(&call.path).await?;
+        say(stream, Reply::ResolvedPath(ResolvedPath { path })).await
     }
 
     pub(super) async fn make_space(&self, stream: &mut Stream, call: MakeSpace) -> Answer {
         let (_, caller) = self.caller()?;
-        let MakeSpace { name, versions, days, spacing, encrypted, conflicts } = call;
+        let MakeSpace { name, versions, days, spacing, encrypted, conflicts, display_name } = call;
         let new = NewSpace { name, versions, days, spacing_seconds: spacing, encrypted, conflicts };
-        self.door.files.create_space(&caller, new).await?;
+        self.door.files.create_named_space(&caller, new, &display_name).await?;
         say_done(stream).await
     }
 

@@ -1,12 +1,12 @@
 //! Streams files as a ZIP archive: stored without compression, and with ZIP64 where sizes need it.
 
+use crate::zip_names::EntryNames;
 use bytes::Bytes;
 use futures::{SinkExt, Stream, StreamExt, TryStreamExt, channel::mpsc, future, stream};
 use holdfast_gateway_files::{ARCHIVE_ENTRIES_MAX, ArchiveItem, Result};
 use holdfast_gateway_pipeline::upload::BoxError;
 use rawzip::{CompressionMethod, ZipArchiveWriter, time::UtcDateTime};
 use std::{
-    collections::HashSet,
     io::{self, Write},
     mem::take,
     pin::pin,
@@ -53,14 +53,13 @@ async fn write(
 ) -> Result<(), BoxError> {
     let buffer = Buffer::default();
     let (mut archive, mut items, mut count) = (ZipArchiveWriter::new(buffer.clone()), pin!(items), 0);
-    let mut used = HashSet::new();
+    let mut names = EntryNames::default();
     while let Some(ArchiveItem { path, file }) = items.try_next().await? {
         count += 1;
         if count > ARCHIVE_ENTRIES_MAX {
             return Err("the archive has too many entries".into());
         }
-        let name = entry_name(&path);
-        let name = if file.is_some() { unused_name(name, count, &mut used) } else { name };
+        let name = names.assign(&path, file.is_none());
         if let Some(file) = file {
             // A symbolic link becomes a regular file, so that no later entry can be extracted through it.
             let mode = if file.properties.executable { 0o100_755 } else { 0o100_644 };
@@ -84,43 +83,4 @@ async fn write(
     }
     archive.finish()?;
     Ok(sender.send(buffer.take()).await?)
-}
-
-/// Two paths can have the same safe name. The later one gets its number in the archive, so that both are extracted.
-fn unused_name(mut name: String, number: usize, used: &mut HashSet<blake3::Hash>) -> String {
-    while !used.insert(blake3::hash(name.as_bytes())) {
-        name.insert_str(name.rfind('/').map_or(0, |slash| slash + 1), &format!("{number}_"));
-    }
-    name
-}
-
-/// A relative path that stays inside the folder that it is extracted to, also on Windows.
-fn entry_name(path: &[u8]) -> String {
-    let safe = |name: &str| {
-        // Windows ignores dots and spaces at the end of a name.
-        if name.trim_end_matches(['.', ' ']).is_empty() {
-            return "_".repeat(name.len() + 1);
-        }
-        name.replace(|c: char| c.is_control() || matches!(c, '\\' | ':'), "_")
-    };
-    String::from_utf8_lossy(path).split('/').map(safe).collect::<Vec<_>>().join("/")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn entries_never_share_a_name() {
-        let mut used = HashSet::new();
-        let names = [b"x/a:b", b"x/a_b"].map(|path| unused_name(entry_name(path), 2, &mut used));
-        assert_eq!(names, ["x/a_b", "x/2_a_b"]);
-    }
-
-    #[test]
-    fn entry_names_cannot_leave_the_folder() {
-        assert_eq!(entry_name("a/Grüße.txt".as_bytes()), "a/Grüße.txt");
-        assert_eq!(entry_name(b"/../.. /./x"), "_/___/____/__/x");
-        assert_eq!(entry_name(b"C:\\..\\x\n\xff"), "C__.._x_\u{fffd}");
-    }
 }

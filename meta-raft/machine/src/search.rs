@@ -11,6 +11,7 @@ use holdfast_core::{
     ids::{BucketId, NodeId},
     kv::{KvError, View, prefix_end},
 };
+use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
 use serde::{Deserialize, Serialize};
 use std::ops::ControlFlow;
 
@@ -19,6 +20,9 @@ const BUDGET: usize = 100_000;
 
 /// Entering or leaving a directory needs a seek, which costs about as much as this many names.
 const SEEK_COST: usize = 10;
+
+/// Folding a name that is not ASCII costs about as much as this many names.
+const FOLD_COST: usize = 8;
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct SearchPage {
@@ -45,7 +49,37 @@ impl Level {
     }
 }
 
-/// Whether `name` contains all `words`, which are in lower case.
+/// Appends `text` in lower case, composed, and without accents. Marks that are part of a letter, as in Japanese or Hindi, stay.
+fn fold(text: &str, folded: &mut String) {
+    let mut plain = String::with_capacity(text.len());
+    for letter in
+        DecomposingNormalizerBorrowed::new_nfd().normalize(text).chars().flat_map(char::to_lowercase)
+    {
+        match letter {
+            '\u{300}'..='\u{36f}' => {}
+            // Unicode does not decompose these.
+            'ß' => plain.push_str("ss"),
+            'æ' => plain.push_str("ae"),
+            'œ' => plain.push_str("oe"),
+            'ø' => plain.push('o'),
+            'ł' => plain.push('l'),
+            'đ' => plain.push('d'),
+            'ı' => plain.push('i'),
+            'ς' => plain.push('σ'),
+            other => plain.push(other),
+        }
+    }
+    // Composed, so that a Korean syllable does not match the start of another.
+    folded.push_str(&ComposingNormalizerBorrowed::new_nfc().normalize(&plain));
+}
+
+fn folded(text: &str) -> String {
+    let mut folded = String::new();
+    fold(text, &mut folded);
+    folded
+}
+
+/// Whether `name` contains all `words`, which are folded.
 fn matches(name: &[u8], words: &[String], lowered: &mut String) -> bool {
     let name = String::from_utf8_lossy(name.strip_suffix(b"/").unwrap_or(name));
     lowered.clear();
@@ -53,12 +87,13 @@ fn matches(name: &[u8], words: &[String], lowered: &mut String) -> bool {
         lowered.push_str(&name);
         lowered.make_ascii_lowercase();
     } else {
-        lowered.extend(name.chars().flat_map(char::to_lowercase));
+        fold(&name, lowered);
     }
     words.iter().all(|word| lowered.contains(word.as_str()))
 }
 
-/// Up to `limit` names below the directory `base` that contain all `words`, ignoring case, in the order of their keys.
+/// Up to `limit` names below the directory `base` that contain all `words`, in the order of their keys. Case, accents
+/// and Unicode form are ignored.
 ///
 /// # Errors
 /// If the state cannot be read.
@@ -71,8 +106,7 @@ pub fn search<V: View + ?Sized>(
 ) -> Result<SearchPage, KvError> {
     let mut page = SearchPage::default();
     let Some(root) = query::directory(view, Tree::Live, bucket, base)? else { return Ok(page) };
-    let words: Vec<String> =
-        words.iter().map(|word| word.chars().flat_map(char::to_lowercase).collect()).collect();
+    let words: Vec<String> = words.iter().map(|word| folded(word)).collect();
     let mut levels = vec![Level::new(bucket, root, base.to_vec(), after)];
     let (mut spent, mut lowered) = (0, String::new());
     while let Some(level) = levels.last_mut() {
@@ -80,7 +114,7 @@ pub fn search<V: View + ?Sized>(
         let mut stop = None;
         view.scan(&level.start, &level.end, &mut |key, value| {
             let name = &key[keys::DIR_PREFIX_LEN..];
-            spent += 1;
+            spent += if name.is_ascii() { 1 } else { FOLD_COST };
             let is_match = !name.is_empty() && matches(name, &words, &mut lowered);
             if !is_match && !name.ends_with(b"/") && spent < BUDGET {
                 return ControlFlow::Continue(());
@@ -109,4 +143,30 @@ pub fn search<V: View + ?Sized>(
         }
     }
     Ok(page)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn case_accents_and_unicode_form_are_ignored() {
+        for (word, name, expected) in [
+            ("caf\u{e9}", "Cafe\u{301}.txt", true),
+            ("resume", "R\u{e9}sum\u{e9}.pdf", true),
+            ("r\u{e9}sum\u{e9}", "RESUME.pdf", true),
+            ("strasse", "Straße/", true),
+            ("lodz", "Łódź", true),
+            ("\u{bcf4}\u{ace0}", "\u{1107}\u{1169}\u{1100}\u{1169}.txt", true),
+            ("\u{bcf4}", "\u{1107}\u{1169}\u{11ab}", false),
+            ("\u{304b}", "\u{304b}\u{3099}", false),
+            ("resume", "r\u{e9}sum.pdf", false),
+        ] {
+            assert_eq!(
+                matches(name.as_bytes(), &[folded(word)], &mut String::new()),
+                expected,
+                "{word} {name}"
+            );
+        }
+    }
 }

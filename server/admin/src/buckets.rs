@@ -3,10 +3,11 @@
 use crate::{Admin, AdminError, Code, links, people::HandOver, shares, submit, users::Search};
 use holdfast_core::{chunker::ChunkerProfile, ids::BucketId};
 use holdfast_gateway_bucket::{BucketView, buckets, create, policy};
-use holdfast_gateway_files::{NewSpace, OWNERSHIP};
+use holdfast_gateway_files::{DISPLAY_NAME, NewSpace, OWNERSHIP, display_name_of, parse_display_name};
 use holdfast_gateway_identity::{change::check_policy, current, groups, root_key, shown};
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, BucketUsageAfter, LookAt, UsageOf},
+    cluster_version::PERSONAL_SPACES,
     command::{Command, ConfigChange},
     health::BUCKETS_MAX,
     records::{BucketConfig, BucketQuota, Versioning},
@@ -33,6 +34,8 @@ const SETTINGS: [&str; 10] = [
 #[derive(Serialize, ToSchema)]
 pub struct BucketShown {
     pub name: String,
+    /// The name that people see. The same as `name`, unless one was set.
+    pub display_name: String,
     /// A user, `group:NAME`, or `holdfast` for the root key.
     pub owner: String,
     pub created_ms: u64,
@@ -75,6 +78,7 @@ async fn show(meta: &Meta, name: &str) -> Result<BucketShown, AdminError> {
     let quota = BucketQuota::of(&view.config);
     Ok(BucketShown {
         name: name.to_owned(),
+        display_name: display_name_of(name, &view.config),
         owner: shown(&view.config.owner).to_owned(),
         created_ms: view.bucket.created_ms,
         objects: usage.objects,
@@ -111,6 +115,8 @@ pub struct OfOwner {
 #[serde(deny_unknown_fields)]
 pub struct NewBucket {
     pub name: String,
+    /// The name that people see: one line of at most 60 characters.
+    pub display_name: Option<String>,
     /// A user, or `group:NAME` for a team space. Without one, the bucket is the root key's.
     pub owner: Option<String>,
     /// With the settings of a space for people: versioning, and a rule that keeps 30 versions. A team space always has them.
@@ -123,6 +129,24 @@ pub struct NewBucket {
     pub object_lock: bool,
     /// `standard` (the default), or `large` for a fifth of the metadata in a bucket of large objects. It cannot be changed.
     pub chunk_size: Option<String>,
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BucketRename {
+    /// One line of at most 60 characters. Null or blank removes the display name.
+    pub display_name: Option<String>,
+}
+
+/// A display name as it is stored.
+async fn checked_display_name(meta: &Meta, text: Option<String>) -> Result<Option<String>, AdminError> {
+    let name = parse_display_name(&text.unwrap_or_default())
+        .map_err(|error| AdminError::invalid(error.to_string()))?;
+    if name.is_some() && !meta.has_version(PERSONAL_SPACES).await? {
+        let text = "display names need this release on every host: finish the upgrade first";
+        return Err(AdminError::new(Code::Conflict, text));
+    }
+    Ok(name)
 }
 
 pub(super) async fn check_owner(meta: &Meta, owner: &str) -> Result<(), AdminError> {
@@ -249,6 +273,8 @@ impl Admin {
             true => NewSpace::named(new.name.clone()).config(owner),
             false => BucketConfig { owner, ..BucketConfig::default() },
         };
+        let display_name = checked_display_name(&meta, new.display_name).await?;
+        config.documents.extend(display_name.map(|text| (DISPLAY_NAME.to_owned(), text)));
         config.object_lock = new.object_lock;
         if new.versioning || new.object_lock {
             config.versioning = Versioning::Enabled;
@@ -256,6 +282,16 @@ impl Admin {
         let bucket = create::NewBucket { name: new.name.clone(), chunker, config };
         create::create_bucket(&meta, bucket, create::Sender::Administrator).await?;
         show(&meta, &new.name).await
+    }
+
+    /// Changes the name that people see. The bucket's name and its URLs stay.
+    pub async fn rename_bucket(&self, name: String, rename: BucketRename) -> Result<BucketShown, AdminError> {
+        let meta = self.metadata();
+        let bucket = find(&meta, &name).await?.bucket.id;
+        let text = checked_display_name(&meta, rename.display_name).await?;
+        let change = ConfigChange::Document(DISPLAY_NAME.to_owned(), text);
+        submit(&meta, Command::ConfigureBucket { bucket, change }).await?;
+        show(&meta, &name).await
     }
 
     /// Deletes a bucket that holds no object and no version.
