@@ -1,9 +1,10 @@
 //! The activity feed of a space.
 
-use crate::{Author, Operation, Space};
+use crate::{Author, Operation, Space, activity_rows::rows};
+use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::Result;
 pub use holdfast_meta_raft_machine::activity::EventKind;
-use holdfast_meta_raft_machine::ask::RecentEvents;
+use holdfast_meta_raft_machine::ask::{DetailedEvents, RecentEvents};
 
 /// The cluster version from which every host knows the query.
 pub(crate) const ACTIVITY_SINCE: u32 = 21;
@@ -17,6 +18,12 @@ const QUERIES: usize = 20;
 /// Events of one query while those of earlier pages are skipped.
 const SKIPPED_EVENTS: usize = 1000;
 
+/// Journal records above a page that are read again, so that a folder's row on an earlier page still covers its files.
+const OVERLAP: u64 = 8192;
+
+/// Queries for one page of grouped events. An action with more records than they read can take several rows.
+const GROUPED_QUERIES: usize = 32;
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Activity {
     /// The position in the journal.
@@ -25,8 +32,16 @@ pub struct Activity {
     /// The path at that time.
     pub path: Vec<u8>,
     pub at_ms: Option<u64>,
-    /// Known for saved files.
+    /// Through S3, and before cluster version 24, it is known only for saved files.
     pub author: Option<Author>,
+    /// The file or folder. Unknown before cluster version 24.
+    pub node: Option<NodeId>,
+    /// The earlier path of a move, if that is in the space.
+    pub from: Option<Vec<u8>>,
+    /// The file or folder came back from the trash.
+    pub restored: bool,
+    /// The files that a folder's row stands for.
+    pub files: u64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,11 +52,55 @@ pub struct ActivityPage {
 }
 
 impl Space {
-    /// Recent changes, newest first.
+    /// Recent changes, newest first. One action on a folder is one row.
     ///
     /// # Errors
     /// If a policy denies listing versions.
     pub async fn activity(&self, before: Option<u64>) -> Result<ActivityPage> {
+        if self.action.is_none() || self.is_file() {
+            return self.ungrouped_activity(before).await;
+        }
+        self.require(Operation::ListHistory, None)?;
+        let end = before.unwrap_or(u64::MAX);
+        // A directory's feed is always read from the newest event on, for the reason given below.
+        let mut position =
+            before.filter(|_| self.base.is_empty()).map(|before| before.saturating_add(OVERLAP));
+        let (mut events, mut found) = (Vec::new(), Vec::new());
+        for _ in 0..GROUPED_QUERIES {
+            let question =
+                DetailedEvents { bucket: self.bucket.bucket.id, base: self.base.clone(), before: position };
+            let (page, next) = self.meta().ask(question).await?;
+            events.extend(page);
+            position = next;
+            found = rows(&events);
+            found.retain(|row| row.of.event.number < end);
+            // The oldest action may go on in records that are not read yet.
+            let open = events.last().and_then(|last| last.action);
+            let is_open = open.is_some() && found.iter().take(EVENTS).any(|row| row.of.action == open);
+            if position.is_none() || found.len() > EVENTS && !is_open {
+                break;
+            }
+        }
+        if found.len() > EVENTS {
+            found.truncate(EVENTS);
+            position = found.last().map(|row| row.of.event.number);
+        }
+        let events = found.into_iter().map(|row| Activity {
+            number: row.of.event.number,
+            kind: row.of.event.kind,
+            path: self.to_path(row.of.event.key),
+            at_ms: row.of.event.at_ms,
+            author: row.of.event.author.as_deref().and_then(Author::parse),
+            node: Some(row.of.node),
+            from: row.of.from.filter(|from| from.starts_with(&self.base)).map(|from| self.to_path(from)),
+            restored: row.of.restores,
+            files: row.files,
+        });
+        Ok(ActivityPage { events: events.collect(), before: position.filter(|position| *position < end) })
+    }
+
+    /// One row for each change, as hosts before cluster version 24 can answer.
+    pub(crate) async fn ungrouped_activity(&self, before: Option<u64>) -> Result<ActivityPage> {
         let mut events = Vec::new();
         if self.is_file() {
             return Ok(ActivityPage { events, before: None });
@@ -63,6 +122,10 @@ impl Space {
                 path: self.to_path(event.key),
                 at_ms: event.at_ms,
                 author: event.author.as_deref().and_then(Author::parse),
+                node: None,
+                from: None,
+                restored: false,
+                files: 0,
             }));
             position = page.before;
             if position.is_none() || events.len() >= EVENTS {

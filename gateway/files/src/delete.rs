@@ -44,9 +44,10 @@ impl Space {
     pub async fn delete(&self, paths: &[Vec<u8>]) -> Result<Deleted> {
         self.check_selection(paths)?;
         let mut deleted = Deleted { files: 0, deleted_ms: unix_ms() };
+        let space = self.new_action();
         'paths: for path in paths {
             for _ in 0..ATTEMPTS {
-                match self.delete_one(path, &mut deleted).await {
+                match space.delete_one(path, &mut deleted).await {
                     Ok(()) => continue 'paths,
                     Err(error) if lost_race(&error) => {}
                     Err(error) => return Err(explain(error)),
@@ -109,7 +110,7 @@ impl Space {
     }
 
     /// Restores the deleted files at or below the paths, optionally only those deleted since a time. Returns their number.
-    /// With a time, empty folders come back too, if the recent activity still shows them.
+    /// Without a time, a deleted folder comes back with what was deleted together with it.
     ///
     /// # Errors
     /// If the space has no trash, the caller may not write a file, or something else has taken its place.
@@ -121,6 +122,10 @@ impl Space {
                 "this space keeps no versions, so deleted files cannot be restored",
             );
         }
+        if self.action.is_some() {
+            return self.new_action().undelete_paths(paths, since_ms).await;
+        }
+        // Before cluster version 24, files come back as new versions and folders as new folders.
         let folders = match since_ms {
             Some(since_ms) if !self.gateway().is_before(ACTIVITY_SINCE).await? => {
                 self.folders_removed(paths, since_ms).await?
@@ -148,7 +153,7 @@ impl Space {
         let prefixes: Vec<Vec<u8>> = paths.iter().map(|path| with_slash(path)).collect();
         let (mut folders, mut before) = (Vec::new(), None);
         for _ in 0..ACTIVITY_PAGES_MAX {
-            let page = self.activity(before).await?;
+            let page = self.ungrouped_activity(before).await?;
             for mut event in page.events {
                 if event.at_ms.is_some_and(|at_ms| at_ms < since_ms) {
                     return Ok(folders);
@@ -198,7 +203,7 @@ impl Space {
         }
     }
 
-    fn check_selection(&self, paths: &[Vec<u8>]) -> Result<()> {
+    pub(crate) fn check_selection(&self, paths: &[Vec<u8>]) -> Result<()> {
         if paths.len() > PATHS_MAX {
             return fail(ErrorKind::Invalid, format!("one request can name at most {PATHS_MAX} paths"));
         }

@@ -120,9 +120,13 @@ fn event_of(change: &TreeChange) -> Option<FileEvent> {
         TreeChange::Move { from, to, .. } => {
             Some(FileEvent { to: Some(to.clone()), ..event(FileAction::Move, from) })
         }
-        TreeChange::RemoveFile { path, .. } | TreeChange::RemoveDirectory { path, .. } => {
-            Some(event(FileAction::Delete, path))
+        TreeChange::RemoveFile { path, .. }
+        | TreeChange::RemoveDirectory { path, .. }
+        | TreeChange::Discard { path, .. } => Some(event(FileAction::Delete, path)),
+        TreeChange::Undelete { path, .. } | TreeChange::RestoreDirectory { path, .. } => {
+            Some(event(FileAction::Restore, path))
         }
+        TreeChange::PurgeDirectory { path, .. } => Some(event(FileAction::Purge, path)),
         TreeChange::Describe { .. } | TreeChange::Redescribe { .. } | TreeChange::TouchDirectory { .. } => {
             None
         }
@@ -142,7 +146,7 @@ impl Space {
     /// The log entries for a command of [`batch`](Self::batch). Call it before the command is submitted.
     pub fn pending_events(&self, command: &Command) -> PendingEvents {
         let mut events = Vec::new();
-        if let Command::ChangeTree { changes, .. } = command {
+        if let Command::ChangeTree { changes, .. } | Command::ChangeTreeAs { changes, .. } = command {
             events.extend(changes.iter().filter_map(|guarded| event_of(&guarded.change)));
         }
         self.recorder().pending(events)

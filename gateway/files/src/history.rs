@@ -16,11 +16,11 @@ use holdfast_meta_raft_machine::{
 const PAGE: usize = 1000;
 
 /// The directories that are shared with a guest.
-struct Shared(Vec<NodeId>);
+pub(crate) struct Shared(Vec<NodeId>);
 
 impl Shared {
     /// Whether a version that ended so is no business of the guest's.
-    fn hides(&self, space: &Space, key: &[u8], object: &Extra, ended_in: Option<&String>) -> bool {
+    pub(crate) fn hides(&self, space: &Space, key: &[u8], object: &Extra, ended_in: Option<&String>) -> bool {
         let mut directories = ended_in.into_iter().flat_map(|numbers| numbers.split(' '));
         let is_shared = |number: &str| number.parse().is_ok_and(|node| self.0.contains(&NodeId(node)));
         !directories.any(is_shared)
@@ -41,7 +41,7 @@ impl Space {
     }
 
     /// `None` for whoever sees all.
-    async fn shared_in(&self) -> Result<Option<Shared>> {
+    pub(crate) async fn shared_in(&self) -> Result<Option<Shared>> {
         if !self.is_guest() {
             return Ok(None);
         }

@@ -187,7 +187,9 @@ impl Space {
         let identities = self.gateway().identities.directory.now();
         let policy = link_policy(&identities, &self.bucket);
         let is_listed = |link: &Link| {
-            link.path.starts_with(&self.base) && policy.expiry_ms(link).is_none_or(|until| unix_ms() < until)
+            link.path.starts_with(&self.base)
+                && !holdfast_meta_raft_machine::trash::is_suspended(&link.path)
+                && policy.expiry_ms(link).is_none_or(|until| unix_ms() < until)
         };
         let info = |(kind, id, link): (LinkKind, [u8; 32], Link)| LinkInfo {
             name: name_of(&id),

@@ -119,8 +119,8 @@ impl Then {
 
 impl Space {
     /// Writes a version once more, above all others: its bytes are where they are.
-    /// Without `version`, a deleted file gets its last content back. The result is empty if only the delete marker was
-    /// removed.
+    /// Without `version`, a deleted file comes back as it was, with no new version. Before cluster version 24, the result
+    /// is empty if only the delete marker was removed.
     ///
     /// # Errors
     /// If the version does not exist, or the caller may not read it or write the file.
@@ -131,9 +131,22 @@ impl Space {
             fail(ErrorKind::Exists, "the file is not deleted: choose the version to restore")?;
         }
         let id = self.find_version(&path, version).await?.id;
+        if newest.extra.marker
+            && let Some(entry) = self.deleted_file(&path).await?
+            && entry.version == Some(id)
+        {
+            return self.undelete_entries(&[entry]).await;
+        }
         let change = self.again(path.clone(), &newest, id, true).await?;
         let deleted = newest.extra.marker.then_some(id);
         self.bring_back(&Back { path, change, deleted }).await
+    }
+
+    /// Writes the current version of a file once more.
+    pub(crate) async fn rewrite_current(&self, key: &[u8]) -> Result<Vec<Changed>> {
+        let newest = self.newest(key).await?;
+        let change = self.again(key.to_vec(), &newest, newest.version.id, true).await?;
+        self.restore_changes(vec![change]).await
     }
 
     /// Brings one file back. Where its owner may store no more, the delete marker is taken away instead, if the very version that

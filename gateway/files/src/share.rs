@@ -16,6 +16,7 @@ use holdfast_meta_raft_machine::{
     cluster_version::{FILE_SHARES, SHARE_ISSUERS},
     command::{Command, Rejection, ShareChange},
     records::{Share, Shares},
+    trash::is_suspended,
 };
 
 /// Bytes of a user's name, or of `group:NAME`.
@@ -270,7 +271,9 @@ impl Space {
         let files = files.map(|(_, _, file)| {
             (file.user, Share { path: file.path, writes: file.writes, issuer: file.issuer })
         });
-        let inside = all.chain(files).filter(|(_, share)| share.path.starts_with(&self.base));
+        let inside = all
+            .chain(files)
+            .filter(|(_, share)| share.path.starts_with(&self.base) && !is_suspended(&share.path));
         let (identities, owner) =
             (self.gateway().identities.directory.now(), self.bucket.config.owner.as_str());
         let info = |(user, share): (String, Share)| ShareInfo {

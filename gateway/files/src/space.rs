@@ -16,7 +16,9 @@ use holdfast_gateway_bucket::{
 };
 use holdfast_meta_raft_machine::{
     ask::NamesAfter,
+    cluster_version::RESTORABLE_DELETES,
     records::{Extra, FileShare, Share},
+    trash::is_suspended,
 };
 use holdfast_meta_raft_server::{Meta, audit_log::Action as AuditAction};
 use std::sync::Arc;
@@ -49,6 +51,8 @@ pub struct Space {
     pub(crate) file: Option<FileShare>,
     /// Set if the holder of a link acts in the caller's name.
     pub(crate) link: Option<LinkAccess>,
+    /// Ties the changes made through this handle together in the trash and the activity. `None` before cluster version 24.
+    pub(crate) action: Option<u64>,
 }
 
 impl Files {
@@ -96,7 +100,11 @@ impl Files {
             let found =
                 futures::future::try_join_all(identities.subjects_of(&caller.user).into_iter().map(of))
                     .await?;
-            shares = found.into_iter().flat_map(|shares| shares.0).collect();
+            shares = found
+                .into_iter()
+                .flat_map(|shares| shares.0)
+                .filter(|share| !is_suspended(&share.path))
+                .collect();
             shares.retain(|share| issuers.admit(&identities, &bucket, caller.peer, &share.issuer));
         }
         let base = match directory {
@@ -119,6 +127,7 @@ impl Files {
             recheck: Recheck::default(),
             file,
             link: None,
+            action: (!self.gateway().is_before(RESTORABLE_DELETES).await?).then(rand::random::<u64>),
         };
         if space.is_allowed(Operation::List, None) { Ok(space) } else { Err(missing()) }
     }
@@ -136,7 +145,8 @@ impl Space {
     /// # Errors
     /// See [`Files::open`].
     pub async fn reopen(&self) -> Result<Self> {
-        let space = self.files.open(&self.caller, &self.name).await?;
+        let mut space = self.files.open(&self.caller, &self.name).await?;
+        space.action = self.action.or(space.action);
         match &self.link {
             Some(link) => {
                 link.check(&space).await?;

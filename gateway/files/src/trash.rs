@@ -1,13 +1,16 @@
 //! What was deleted from a space, and giving its room back.
 
-use crate::{Operation, Space, fail, file_events::event};
+use crate::{AdminRole, Operation, Space, fail, file_events::event};
+use holdfast_core::ids::VersionId;
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_meta_raft_machine::{
     ask::HeaderNow,
     command::{Command, Demand, Outcome, Precondition, Rejection, Request},
     list::VersionShown,
     records::{FileAction, VersionName},
+    trash::PURGE_RESERVED,
 };
+use std::collections::BTreeMap;
 
 /// Versions that one call removes, at least, where there are so many.
 const REMOVED: u32 = 5000;
@@ -55,12 +58,48 @@ impl Space {
         Ok(TrashPage { deleted: deleted.collect(), after })
     }
 
+    /// Whether only administrators may delete permanently in this space.
+    pub fn is_purge_reserved(&self) -> bool {
+        self.bucket.config.documents.contains_key(PURGE_RESERVED)
+    }
+
+    /// Whether the caller may empty the trash.
+    pub fn may_purge(&self) -> bool {
+        self.require_purge(&self.base).is_ok()
+    }
+
+    pub(crate) fn require_purge(&self, key: &[u8]) -> Result<()> {
+        self.require(Operation::Purge, Some(key))?;
+        let role = self.gateway().identities.directory.now().role_of(&self.caller.user);
+        if self.is_purge_reserved() && role != Some(AdminRole::Administrator) {
+            return fail(
+                ErrorKind::Denied,
+                "only administrators can delete files permanently in this space: ask an administrator",
+            );
+        }
+        Ok(())
+    }
+
     /// Permanently removes deleted files with all their versions, some thousands of versions in one call.
     ///
     /// # Errors
     /// If the caller may not delete versions.
-    pub async fn empty_trash(&self, mut after: Vec<u8>) -> Result<EmptyTrashReport> {
-        self.require(Operation::Purge, Some(&self.base))?;
+    pub async fn empty_trash(&self, after: Vec<u8>) -> Result<EmptyTrashReport> {
+        self.require_purge(&self.base)?;
+        let report = self.purge_files(&self.base, after, None).await?;
+        if report.after.is_none() && self.action.is_some() {
+            self.purge_folders(&self.base, None).await?;
+        }
+        Ok(report)
+    }
+
+    /// Purges the deleted files whose keys begin with `prefix`, or `only` those with these keys and delete markers.
+    pub(crate) async fn purge_files(
+        &self,
+        prefix: &[u8],
+        mut after: Vec<u8>,
+        only: Option<&BTreeMap<Vec<u8>, VersionId>>,
+    ) -> Result<EmptyTrashReport> {
         let known = self.meta().ask(HeaderNow {}).await?.map_or(0, |header| header.cluster_version);
         let knows_markers = known >= Demand::DELETED_SINCE;
         let mut marker = (!after.is_empty()).then_some(VersionName::BEHIND_ALL);
@@ -68,8 +107,12 @@ impl Space {
         // The marker under which a file's versions are, as long as there are more of them; and the key that was ended last.
         let (mut open, mut ended) = (None::<VersionShown>, None);
         loop {
-            let (shown, truncated) = self.history(&self.base, after, marker).await?;
-            let last = shown.last().filter(|_| truncated).map(|last| (last.key.clone(), Some(last.name)));
+            let (shown, truncated) = self.history(prefix, after, marker).await?;
+            let has_more = |last: &&VersionShown| {
+                truncated
+                    && only.is_none_or(|only| only.keys().next_back().is_some_and(|end| last.key <= *end))
+            };
+            let last = shown.last().filter(has_more).map(|last| (last.key.clone(), Some(last.name)));
             let mut removals = Vec::new();
             for version in shown {
                 if !version.latest {
@@ -86,7 +129,7 @@ impl Space {
                     ended = Some(marker.key.clone());
                     removals.push(last_marker(marker));
                 }
-                if version.marker {
+                if version.marker && only.is_none_or(|only| only.get(&version.key) == Some(&version.id)) {
                     if !self.is_allowed(Operation::Purge, Some(&version.key)) {
                         fail(ErrorKind::Denied, "only the owner of the space can delete files permanently")?;
                     }

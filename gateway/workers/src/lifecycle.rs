@@ -23,9 +23,13 @@ use holdfast_gateway_bucket::{
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_pipeline::engine::{Engine, EngineError};
 use holdfast_meta_raft_machine::{
-    ask::{BucketById, DocumentsOf, HeaderNow, LookAt, LookedUp, UploadWith, UploadsAfter, VersionListing},
+    ask::{
+        BucketById, DocumentsOf, HeaderNow, LookAt, LookedUp, TrashBelow, UploadWith, UploadsAfter,
+        VersionListing,
+    },
     changes::ChangeCursor,
-    command::{Command, Condition, Demand, Precondition, Rejection, Request, VersionChange},
+    cluster_version::RESTORABLE_DELETES,
+    command::{Command, Condition, Demand, Precondition, Rejection, Request, TreeChange, VersionChange},
     list::{ListRequest, VersionItem, VersionShown},
     records::{Bucket, BucketConfig, Content, VersionName},
 };
@@ -167,6 +171,7 @@ impl Lifecycle {
         let (rules, mut done) = (lifecycle_of(config), 0);
         if !rules.is_empty() {
             done += self.versions(bucket, config, &rules, Task::Remove, outlook).await?;
+            done += self.deleted_folders(bucket, config, &rules, outlook).await?;
         }
         // Apart, for moving takes long: meanwhile, tags may change by which rules are judged.
         if rules.iter().any(Rule::moves) {
@@ -175,6 +180,47 @@ impl Lifecycle {
             done += self.versions(bucket, config, &rules, Task::Move, outlook).await?;
         }
         Ok(done + self.uploads(bucket, config, &rules, outlook).await?)
+    }
+
+    /// Purges empty folders that have been in the trash for long enough. Other folders go with their last file.
+    async fn deleted_folders(
+        &self,
+        bucket: &Bucket,
+        config: &BucketConfig,
+        rules: &[Rule],
+        outlook: &mut Outlook,
+    ) -> Result<u64, MetaError> {
+        let version = self.meta.ask(HeaderNow {}).await?.map_or(0, |header| header.cluster_version);
+        let (mut done, mut next) = (0, (version >= RESTORABLE_DELETES).then(Vec::new));
+        while let Some(after) = next {
+            let page = self.meta.ask(TrashBelow { bucket: bucket.id, root: Vec::new(), after }).await?;
+            let mut purges = Vec::new();
+            for folder in page.entries.into_iter().filter(|entry| entry.is_empty) {
+                let times = rules
+                    .iter()
+                    .filter_map(|rule| rule.purges_folder_at(&folder.key, folder.deleted_ms, self.day));
+                let Some(due_ms) = times.min() else { continue };
+                outlook.add(1, |at_ms| due_ms <= at_ms);
+                if due_ms <= unix_ms() {
+                    let changes =
+                        vec![TreeChange::PurgeDirectory { path: folder.key, node: folder.node }.into()];
+                    purges.push(Request::idempotent(Command::ChangeTree {
+                        bucket: bucket.id,
+                        owner: String::new(),
+                        changes,
+                    }));
+                }
+            }
+            if !purges.is_empty() {
+                if !self.goes_on(bucket, config).await? {
+                    break;
+                }
+                let outcomes = self.meta.submit(purges).await?;
+                done += outcomes.into_iter().filter_map(|outcome| outcome.accepted().ok()).count() as u64;
+            }
+            next = page.after;
+        }
+        Ok(done)
     }
 
     /// Whether a bucket's rules are still those that were read, and this member still leads.

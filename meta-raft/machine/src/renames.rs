@@ -50,10 +50,14 @@ pub fn renames<V: View + ?Sized>(
     let is_cut = end > 0 && lines.first().is_none_or(|(number, _)| *number != start);
     let mut page =
         RenamesPage { renames: Vec::new(), before: (start > 0 && !is_cut).then_some(start), is_cut };
-    for (number, JournalLine { record, dated, .. }) in lines.into_iter().rev() {
+    for (number, JournalLine { record, dated, acted, .. }) in lines.into_iter().rev() {
         let Some(dated) = dated.filter(|_| number < end) else { continue };
         if dated.at_ms <= since_ms {
             return Ok(RenamesPage { before: None, is_cut: false, ..page });
+        }
+        // A restored folder is the one that was there before, so earlier renames in it can still be undone.
+        if acted.is_some_and(|acted| acted.restores) {
+            continue;
         }
         let rename = match dated.from {
             Some(from) => Rename::Moved { node: record.node, from, to: record.key },

@@ -202,6 +202,13 @@ impl Rule {
         config.rules.iter().filter(enabled).map(read).collect()
     }
 
+    /// When it removes an empty folder that was deleted at `deleted_ms` from the trash: when it would remove a file there.
+    pub fn purges_folder_at(&self, key: &[u8], deleted_ms: u64, day: Day) -> Option<u64> {
+        let (days, _) =
+            self.expire_noncurrent.filter(|(_, kept)| *kept == 0 && self.is_about(key, 0, &[]))?;
+        Some(day.after(deleted_ms, days))
+    }
+
     /// Whether it may have removed versions of a key, of which it has left `older` ones, that others replaced until `until_ms`.
     pub fn may_have_removed(&self, key: &[u8], older: usize, until_ms: u64, now_ms: u64) -> bool {
         self.expire_noncurrent.is_some_and(|(days, kept)| {

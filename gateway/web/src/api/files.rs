@@ -17,6 +17,8 @@ pub(super) fn routes() -> OpenApiRouter<App> {
         .routes(routes!(get_entry))
         .routes(routes!(create_folder))
         .routes(routes!(move_entry))
+        .routes(routes!(undo_move))
+        .routes(routes!(count_sharing))
         .routes(routes!(copy_entry))
         .routes(routes!(delete_entries))
         .routes(routes!(undelete_entries))
@@ -102,6 +104,51 @@ async fn move_entry(user: User, Json(transfer): Json<Transfer>) -> ApiResult<Jso
     let (source, target) = transfer.spaces(&user).await?;
     let (from, to) = (transfer.from.as_bytes(), transfer.to.as_bytes());
     Ok(Json(source.move_to(from, &target, to, placement(transfer.on_conflict)).await?.into()))
+}
+
+#[derive(Deserialize, ToSchema)]
+struct MoveUndo {
+    space: String,
+    /// The id of the file or folder that was moved.
+    id: String,
+    /// Its path before the move.
+    from: String,
+    /// Its path after the move.
+    to: String,
+}
+
+/// Undo a move or rename within a space
+#[utoipa::path(post, path = "/files/move/undo", request_body = MoveUndo, responses((status = 204)))]
+async fn undo_move(user: User, Json(undo): Json<MoveUndo>) -> ApiResult<StatusCode> {
+    let node = undo
+        .id
+        .parse()
+        .map(holdfast_core::ids::NodeId)
+        .map_err(|_| ApiError::invalid("the id must be that of a file or folder"))?;
+    user.open(&undo.space).await?.undo_move(node, undo.from.as_bytes(), undo.to.as_bytes()).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+#[derive(Deserialize, ToSchema)]
+struct SharingQuery {
+    space: String,
+    /// At most 1,000 files or folders.
+    paths: Vec<String>,
+}
+
+/// Both are 0 for guests, who cannot see shares and links.
+#[derive(Serialize, ToSchema)]
+struct SharingCounts {
+    shares: u64,
+    links: u64,
+}
+
+/// Count the shares and links that deleting files and folders would suspend
+#[utoipa::path(post, path = "/files/sharing-counts", request_body = SharingQuery, responses((status = 200, body = SharingCounts)))]
+async fn count_sharing(user: User, Json(query): Json<SharingQuery>) -> ApiResult<Json<SharingCounts>> {
+    let paths: Vec<_> = query.paths.into_iter().map(String::into_bytes).collect();
+    let files::SharingCounts { shares, links } = user.open(&query.space).await?.count_sharing(&paths).await?;
+    Ok(Json(SharingCounts { shares, links }))
 }
 
 /// Copy a file or folder

@@ -25,7 +25,7 @@ pub(super) fn routes() -> OpenApiRouter<App> {
 }
 
 /// The user and the device, where they are known.
-fn split(author: Option<Author>) -> (Option<String>, Option<String>) {
+pub(super) fn split(author: Option<Author>) -> (Option<String>, Option<String>) {
     let known = |text: String| Some(text).filter(|text| !text.is_empty());
     author.map_or((None, None), |author| (known(author.user), known(author.device)))
 }
@@ -185,6 +185,18 @@ struct Activity {
     id: String,
     kind: ActivityKind,
     path: String,
+    /// The id of the file or folder.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    entry_id: Option<String>,
+    /// The earlier path of a move, if that is in the space. /files/move/undo takes the move back.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    from: Option<String>,
+    /// The saved file or created folder came back from the trash.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    restored: Option<bool>,
+    /// The files that were added, restored or deleted with the folder.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    files: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     at_ms: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -218,6 +230,10 @@ async fn list_activity(user: User, Query(query): Query<ActivityQuery>) -> ApiRes
             id: event.number.to_string(),
             kind,
             path: path_text(event.path),
+            entry_id: event.node.map(|node| node.to_string()),
+            from: event.from.map(path_text),
+            restored: event.restored.then_some(true),
+            files: Some(event.files).filter(|files| *files > 0),
             at_ms: event.at_ms,
             author,
             device,

@@ -1,17 +1,24 @@
 //! Lists and empties the trash of a space.
 
 use super::{
-    error::ApiResult,
+    error::{ApiError, ApiResult},
     extract::{Json, Query, User},
-    model::{page_token, parse_page_token, text},
+    history::split,
+    model::{EntryKind, page_token, parse_page_token, text},
 };
 use crate::app::App;
+use holdfast_core::ids::NodeId;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 pub(super) fn routes() -> OpenApiRouter<App> {
-    OpenApiRouter::new().routes(routes!(list_trash)).routes(routes!(empty_trash))
+    OpenApiRouter::new()
+        .routes(routes!(list_trash))
+        .routes(routes!(empty_trash))
+        .routes(routes!(list_trash_items))
+        .routes(routes!(restore_trash_item))
+        .routes(routes!(purge_trash_item))
 }
 
 #[derive(Deserialize, IntoParams)]
@@ -77,4 +84,104 @@ async fn empty_trash(user: User, Json(request): Json<SpaceRef>) -> ApiResult<Jso
         next = report.after;
     }
     Ok(Json(emptied))
+}
+
+/// A file or folder that somebody deleted.
+#[derive(Serialize, ToSchema)]
+struct DeletedItem {
+    /// The id of the file or folder, which it keeps when it is restored.
+    id: String,
+    /// Opaque. Together with `id`, it names the item in requests.
+    location: String,
+    path: String,
+    kind: EntryKind,
+    deleted_ms: u64,
+    /// Unknown for deletions through S3 and by lifecycle rules.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    author: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    device: Option<String>,
+    files: u64,
+    bytes: u64,
+}
+
+/// A page can be empty and still have a `next`.
+#[derive(Serialize, ToSchema)]
+struct DeletedItems {
+    items: Vec<DeletedItem>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next: Option<String>,
+    /// The user may delete permanently.
+    may_purge: bool,
+    /// Only administrators may delete permanently.
+    purge_reserved: bool,
+    /// The space belongs to a team of the user's, so a purge also removes what colleagues deleted.
+    team: bool,
+}
+
+/// List the trash, with one item for each deleted file or folder
+#[utoipa::path(get, path = "/trash/items", params(TrashQuery), responses((status = 200, body = DeletedItems)))]
+async fn list_trash_items(user: User, Query(query): Query<TrashQuery>) -> ApiResult<Json<DeletedItems>> {
+    let space = user.open(&query.space).await?;
+    let page = space.list_trash_items(&parse_page_token(query.after.as_deref())?).await?;
+    let items = page.items.into_iter().map(|item| {
+        let (author, device) = split(item.author);
+        DeletedItem {
+            id: item.node.to_string(),
+            location: page_token(Some(item.location)).unwrap_or_default(),
+            path: text(item.path),
+            kind: if item.is_folder { EntryKind::Folder } else { EntryKind::File },
+            deleted_ms: item.deleted_ms,
+            author,
+            device,
+            files: item.files,
+            bytes: item.bytes,
+        }
+    });
+    Ok(Json(DeletedItems {
+        items: items.collect(),
+        next: page_token(page.after),
+        may_purge: space.may_purge(),
+        purge_reserved: space.is_purge_reserved(),
+        team: space.auth().is_team_member(),
+    }))
+}
+
+#[derive(Deserialize, ToSchema)]
+struct DeletedItemRef {
+    space: String,
+    id: String,
+    location: String,
+}
+
+impl DeletedItemRef {
+    fn parse(&self) -> ApiResult<(NodeId, Vec<u8>)> {
+        let parsed = self.id.parse().map(NodeId).ok().zip(parse_page_token(Some(&self.location)).ok());
+        parsed.ok_or_else(|| {
+            ApiError::invalid("the id and the location must be those of an item that /trash/items lists")
+        })
+    }
+}
+
+#[derive(Serialize, ToSchema)]
+struct RestoredItem {
+    /// Where it is now. If its name was taken, it has "(restored)" in its name.
+    path: String,
+    files: u64,
+}
+
+/// Restore one item of the trash, with its shares and links
+#[utoipa::path(post, path = "/trash/restore", request_body = DeletedItemRef, responses((status = 200, body = RestoredItem)))]
+async fn restore_trash_item(user: User, Json(item): Json<DeletedItemRef>) -> ApiResult<Json<RestoredItem>> {
+    let (node, location) = item.parse()?;
+    let restored = user.open(&item.space).await?.restore_item(node, &location).await?;
+    Ok(Json(RestoredItem { path: text(restored.path), files: restored.files }))
+}
+
+/// Remove one item of the trash permanently
+#[utoipa::path(post, path = "/trash/purge", request_body = DeletedItemRef, responses((status = 200, body = Emptied)))]
+async fn purge_trash_item(user: User, Json(item): Json<DeletedItemRef>) -> ApiResult<Json<Emptied>> {
+    let (node, location) = item.parse()?;
+    let report = user.open(&item.space).await?.purge_item(node, &location).await?;
+    Ok(Json(Emptied { removed: u64::from(report.removed), kept: u64::from(report.kept) }))
 }

@@ -368,6 +368,7 @@ fn a_removal_takes_only_what_it_demands() {
         | other @ Command::SwapExpiring { .. }
         | other @ Command::MakeUploadLink { .. }
         | other @ Command::ShareFile { .. }
+        | other @ Command::ChangeTreeAs { .. }
         | other @ Command::ChangeShares { .. }
         | other @ Command::SetCaps { .. }
         | other @ Command::ImportMarker { .. }
