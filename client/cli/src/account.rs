@@ -11,7 +11,7 @@ use holdfast_client_api::{Api, Secret, fingerprint_of};
 use holdfast_client_daemon::{control, home::Home};
 use holdfast_client_desktop::{
     browser,
-    login::{self, Endpoint, LoggedIn},
+    login::{self, Endpoint, LoggedIn, Proxy},
     tray,
 };
 use holdfast_client_engine::error::{Result, at, plain};
@@ -20,13 +20,27 @@ use holdfast_proto::sync::{Device, failure::Code};
 use serde_json::json;
 use std::io::IsTerminal;
 
+/// The value of `--proxy`. It is parsed here because clap would repeat an invalid one, with its password.
+pub fn given_proxy(options: &LoginOptions) -> Result<Option<Proxy>> {
+    options.proxy.as_deref().map(str::parse::<Proxy>).transpose().or_else(plain)
+}
+
+/// Stores `--proxy` for a computer that is logged in already. A running daemon uses it after a reload.
+pub fn store_proxy(home: &Home, options: &LoginOptions) -> Result<()> {
+    match (given_proxy(options)?, home.account()) {
+        (Some(proxy), Ok(account)) => home.keep(&account.with_proxy(&proxy)),
+        (None, _) | (_, Err(_)) => Ok(()),
+    }
+}
+
 pub async fn login(home: &Home, server: &str, options: LoginOptions) -> Result<()> {
     let device = options.device.clone().unwrap_or_else(process::host_name);
+    let proxy = login::proxy_setting(home, given_proxy(&options)?.as_ref());
     let (mut endpoint, user, secret) = match (&options.user, login::is_sync_address(server)) {
         (Some(user), is_sync_address) => {
             let mut endpoint = match is_sync_address {
-                true => Endpoint { address: server.to_owned(), fingerprint: None, web: None },
-                false => discover(home, server, &options).await?,
+                true => Endpoint { address: server.to_owned(), fingerprint: None, web: None, proxy },
+                false => discover(home, server, &options, &proxy).await?,
             };
             endpoint.fingerprint = options.fingerprint.clone().or(endpoint.fingerprint);
             let secret = read_secret(home, &mut endpoint, user, &options).await?;
@@ -37,7 +51,7 @@ pub async fn login(home: &Home, server: &str, options: LoginOptions) -> Result<(
                 say!("Open this address in a browser on this computer, and confirm there:\n  {url}")
             };
             let grant = browser::sign_in(&login::web_origin(server)?, &device, show).await?;
-            (grant.endpoint, grant.user, Secret::Code(grant.code))
+            (Endpoint { proxy, ..grant.endpoint }, grant.user, Secret::Code(grant.code))
         }
         (None, _) => {
             return plain(
@@ -56,6 +70,13 @@ pub async fn login(home: &Home, server: &str, options: LoginOptions) -> Result<(
     }
     say!("Logged in as {} on the device {}", account.user, account.name);
     say!("The server's fingerprint is {}", account.fingerprint()?);
+    let url = endpoint.web.clone().unwrap_or_else(|| format!("https://{}", endpoint.address));
+    if let (Proxy::Auto, Some(address)) = (&endpoint.proxy, endpoint.proxy.address_for(&url)) {
+        confirm!(
+            "The proxy {address} is set in this shell, but may not be when hf starts at login. To store it, run \
+             \"hf setup SERVER --proxy URL\""
+        );
+    }
     if let Some(old) = earlier {
         say!(
             "The previous login of this computer ({}) stays valid unless it was revoked. To end it, run \"hf devices revoke {}\"",
@@ -67,9 +88,9 @@ pub async fn login(home: &Home, server: &str, options: LoginOptions) -> Result<(
 }
 
 /// Finds the sync port of a web app. An answer over plain HTTP does not replace the fingerprint of an earlier login.
-async fn discover(home: &Home, server: &str, options: &LoginOptions) -> Result<Endpoint> {
+async fn discover(home: &Home, server: &str, options: &LoginOptions, proxy: &Proxy) -> Result<Endpoint> {
     let web = login::web_origin(server)?;
-    let mut endpoint = login::discover(&web).await?;
+    let mut endpoint = login::discover(&web, proxy).await?;
     let last = home.last_account().ok().flatten();
     let same = last.filter(|last| last.server == endpoint.address || last.web.as_ref() == Some(&web));
     if web.starts_with("http://") && options.fingerprint.is_none() {
@@ -92,7 +113,7 @@ async fn read_secret(
         return asking::line().map(Secret::Password);
     }
     if login::expected_fingerprint(home, endpoint)?.is_none() {
-        let shown = fingerprint_of(&endpoint.address)
+        let shown = fingerprint_of(&endpoint.route())
             .await
             .or_else(|error| plain(login::unreachable(&error, endpoint)))?;
         confirm!(
@@ -141,12 +162,13 @@ pub async fn whoami(home: &Home, json: bool) -> Result<()> {
     let account = home.account()?;
     let (spaces, fingerprint) =
         (Api::new(account.clone()).spaces().await, account.fingerprint()?.to_string());
+    let proxy = account.proxy()?;
     if json {
         let known = spaces.as_ref().ok();
         let value = json!({
             "user": account.user, "device": account.name, "device_id": account.device, "server": account.server,
             "web": account.web, "fingerprint": fingerprint, "used_bytes": known.map(|spaces| spaces.used),
-            "quota_bytes": known.and_then(|spaces| spaces.quota),
+            "quota_bytes": known.and_then(|spaces| spaces.quota), "proxy": proxy.to_string(),
         });
         say!("{value:#}");
     } else {
@@ -154,6 +176,9 @@ pub async fn whoami(home: &Home, json: bool) -> Result<()> {
         say!("Device       {} ({})", account.name, account.device);
         say!("Server       {}", account.server);
         account.web.iter().for_each(|web| say!("Web app      {web}"));
+        if proxy != Proxy::Auto {
+            say!("Proxy        {proxy}");
+        }
         say!("Fingerprint  {fingerprint}");
         spaces.iter().for_each(|spaces| say!("Storage      {}", spaces::usage(spaces)));
     }

@@ -4,10 +4,12 @@ use crate::request_error;
 use holdfast_client_api::{Account, Secret, pair};
 use holdfast_client_daemon::{control, database::Database, home::Home};
 use holdfast_client_engine::error::{Result, plain};
-use holdfast_client_link::Fingerprint;
+use holdfast_client_link::{Fingerprint, Route, describe_proxy_refusal};
 use serde::Deserialize;
 use std::{error::Error, time::Duration};
 use url::Url;
+
+pub use holdfast_client_link::Proxy;
 
 const DISCOVERY_TIMEOUT: Duration = Duration::from_secs(15);
 const DISCOVERY_BYTES_MAX: usize = 4096;
@@ -21,6 +23,19 @@ pub struct Endpoint {
     /// The origin of the web app.
     #[serde(skip)]
     pub web: Option<String>,
+    #[serde(skip)]
+    pub proxy: Proxy,
+}
+
+impl Endpoint {
+    pub fn route(&self) -> Route {
+        Route {
+            address: self.address.clone(),
+            web: self.web.clone(),
+            proxy: self.proxy.clone(),
+            needed_web: false,
+        }
+    }
 }
 
 /// The origin of a web address. Any page of the web app will do, and `https://` may be left out.
@@ -43,28 +58,60 @@ pub fn is_sync_address(server: &str) -> bool {
     !server.contains('/') && server.rsplit_once(':').is_some_and(|(_, port)| !port.ends_with(']'))
 }
 
-/// Asks the web app for the sync port.
+/// The proxy setting for a login: the `given` one, or the stored one.
+pub fn proxy_setting(home: &Home, given: Option<&Proxy>) -> Proxy {
+    given.cloned().or_else(|| home.last_account().ok()??.proxy().ok()).unwrap_or_default()
+}
+
+/// Asks the web app for the sync port. Like a sync connection, it tries without the proxy if that fails.
 ///
 /// # Errors
 /// If it does not answer, or is not Holdfast's.
-pub async fn discover(web: &str) -> Result<Endpoint> {
+pub async fn discover(web: &str, proxy: &Proxy) -> Result<Endpoint> {
+    let found = match proxy.address_for(web) {
+        None => ask_web_app(web, &Proxy::Direct).await,
+        Some(_) => match ask_web_app(web, proxy).await {
+            Ok(endpoint) => Ok(endpoint),
+            Err(error) => ask_web_app(web, &Proxy::Direct).await.map_err(|_| error),
+        },
+    };
+    Ok(Endpoint { web: Some(web.to_owned()), proxy: proxy.clone(), ..found? })
+}
+
+async fn ask_web_app(web: &str, proxy: &Proxy) -> Result<Endpoint> {
     let fetch = async {
-        let client = reqwest::Client::builder().timeout(DISCOVERY_TIMEOUT).build()?;
-        let mut response = client.get(format!("{web}/api/v1/sync")).send().await?;
+        let client = reqwest::Client::builder().timeout(DISCOVERY_TIMEOUT);
+        let client = match proxy {
+            Proxy::Auto => client,
+            Proxy::Direct => client.no_proxy(),
+            Proxy::Url(url) => client.proxy(reqwest::Proxy::all(url.as_str())?),
+        };
+        let mut response = client.build()?.get(format!("{web}/api/v1/sync")).send().await?;
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await?.filter(|_| body.len() < DISCOVERY_BYTES_MAX) {
             body.extend_from_slice(&chunk);
         }
-        Ok::<_, reqwest::Error>(body)
+        Ok::<_, reqwest::Error>((response.status().as_u16(), body))
     };
-    let body = fetch.await.or_else(|error| plain(request_error::describe(web, &error)))?;
-    match serde_json::from_slice::<Endpoint>(&body) {
-        Ok(endpoint) => Ok(Endpoint { web: Some(web.to_owned()), ..endpoint }),
-        Err(_) => plain(format!(
+    let (status, body) = match fetch.await {
+        Ok(answer) => answer,
+        // The HTTP library does not tell the status with which a proxy refused a tunnel.
+        Err(error) => {
+            return plain(match proxy.diagnose(web).await {
+                Some(reason) => format!("cannot reach {web}: {reason}"),
+                None => request_error::describe(web, &error),
+            });
+        }
+    };
+    if let (403 | 407 | 502..=504, Some(proxy)) = (status, proxy.address_for(web)) {
+        return plain(format!("cannot reach {web}: {}", describe_proxy_refusal(&proxy, status)));
+    }
+    serde_json::from_slice::<Endpoint>(&body).or_else(|_| {
+        plain(format!(
             "{web} is not a Holdfast web app with syncing turned on. Use the address at which you open Holdfast in a browser, \
              or run \"hf setup HOST:PORT --user NAME\" with the server's sync address"
-        )),
-    }
+        ))
+    })
 }
 
 /// The fingerprint that a server must have: the given one, or the one that it had at the last login.
@@ -104,7 +151,7 @@ pub async fn log_in(
     device: &str,
 ) -> Result<LoggedIn> {
     let mut account =
-        match pair(&endpoint.address, user, secret, device, expected_fingerprint(home, endpoint)?).await {
+        match pair(&endpoint.route(), user, secret, device, expected_fingerprint(home, endpoint)?).await {
             Err(error) if error.is_broken_link() => return plain(unreachable(&error, endpoint)),
             paired => paired?,
         };
@@ -122,11 +169,12 @@ pub async fn log_in(
     Ok(LoggedIn { account, is_paused, earlier: last.filter(|last| last.has_secret() && last.user == user) })
 }
 
-/// Explains a failed connection to the sync port.
+/// Explains a failed connection to the sync service.
 pub fn unreachable(error: &impl Error, endpoint: &Endpoint) -> String {
     match endpoint.web {
         Some(_) => format!(
-            "{error}. The server's sync port, {}, must be reachable from this computer",
+            "{error}. This computer must reach the server's sync port, {}, or open WebSocket connections to its web port. \
+             If your network needs a proxy, add --proxy URL",
             endpoint.address
         ),
         None => format!(

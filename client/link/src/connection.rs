@@ -1,11 +1,16 @@
 //! A client's connection to a gateway: over QUIC, and where that does not come through, over TLS and TCP.
 
-use crate::{Fingerprint, LinkError, Stream, quic, tcp::Connections};
+use crate::{
+    Fingerprint, LinkError, Stream,
+    dial::{Dial, NEXT_ADDRESS, resolve},
+    quic,
+    route::no_web_address,
+    tcp::Connections,
+};
 use holdfast_proto::sync::Call;
 use quinn::VarInt;
 use std::{io, net::SocketAddr, str::FromStr, sync::Arc, time::Duration};
 use tokio::{
-    net::lookup_host,
     task::JoinSet,
     time::{sleep, timeout},
 };
@@ -16,18 +21,14 @@ const HEAD_START: Duration = Duration::from_millis(700);
 /// How long QUIC is waited for still after TCP was refused.
 const AFTER_REFUSAL: Duration = Duration::from_secs(4);
 
-/// How long an address of several is waited for until the next one is tried beside it (RFC 8305, 5).
-const NEXT_ADDRESS: Duration = Duration::from_millis(250);
-
-/// Addresses that are tried.
-const ADDRESSES: usize = 8;
-
 /// What frames go over.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Transport {
     Quic,
     /// WebSocket over TLS.
     Tcp,
+    /// The same as `Tcp`, inside a WebSocket connection to the web port. It needs a [`crate::Route`].
+    Web,
 }
 
 impl FromStr for Transport {
@@ -37,7 +38,8 @@ impl FromStr for Transport {
         match text {
             "quic" => Ok(Self::Quic),
             "tcp" => Ok(Self::Tcp),
-            other => Err(format!("must be quic or tcp, not {other}")),
+            "web" => Ok(Self::Web),
+            other => Err(format!("must be quic, tcp or web, not {other}")),
         }
     }
 }
@@ -76,26 +78,15 @@ impl Connection {
         known: Option<Fingerprint>,
         by: Option<Transport>,
     ) -> Result<Self, LinkError> {
-        let found = lookup_host(address).await.map_err(|error| {
-            match error.kind() == io::ErrorKind::InvalidInput {
-                true => LinkError::BadAddress(address.to_owned()),
-                // The network is away, perhaps, and who knows names with it.
-                false => {
-                    tracing::debug!(%error, address, "DNS lookup failed");
-                    let text = format!(
-                        "cannot find {address} in DNS: check the host name and your network connection"
-                    );
-                    LinkError::Io(io::Error::new(error.kind(), text))
-                }
-            }
-        })?;
+        let found = resolve(address).await?;
         let mut attempts = JoinSet::new();
-        for (number, to) in (0..).zip(found.take(ADDRESSES)) {
+        for (number, to) in (0..).zip(found) {
             attempts.spawn(async move {
                 sleep(NEXT_ADDRESS * number).await;
                 match by {
                     Some(Transport::Quic) => Self::by_quic(to, known).await,
                     Some(Transport::Tcp) => Self::by_tcp(to, known).await,
+                    Some(Transport::Web) => Err(no_web_address()),
                     None => Self::by_either(to, known).await,
                 }
             });
@@ -116,6 +107,10 @@ impl Connection {
     }
 
     async fn by_tcp(to: SocketAddr, known: Option<Fingerprint>) -> Result<Self, LinkError> {
+        Self::by_dial(Dial::SyncPort(to), known).await
+    }
+
+    pub(crate) async fn by_dial(to: Dial, known: Option<Fingerprint>) -> Result<Self, LinkError> {
         let (connections, fingerprint) = Connections::open(to, known).await?;
         Ok(Self { way: Way::Tcp(Arc::new(connections)), fingerprint })
     }
@@ -165,8 +160,9 @@ impl Connection {
 
     /// What frames go over.
     pub fn transport(&self) -> Transport {
-        match self.way {
+        match &self.way {
             Way::Quic(_) => Transport::Quic,
+            Way::Tcp(connections) if matches!(connections.to, Dial::WebPort(..)) => Transport::Web,
             Way::Tcp(_) => Transport::Tcp,
         }
     }

@@ -2,17 +2,28 @@
 //!
 //! A frame is the length of a message in four bytes, little-endian, and the message. See docs/formats/sync-protocol.md.
 
+mod call;
 mod connection;
+mod dial;
 mod listener;
+mod proxy;
 mod quic;
+mod route;
+mod stall;
 mod tcp;
 mod tls;
+mod tunnel;
+mod web_tls;
 mod websocket;
 
 pub use connection::{Connection, Transport};
 pub use holdfast_proto::LinkError;
 pub use listener::{Arriving, Bound, Listener, Peer};
+pub use proxy::{Proxy, describe_proxy_refusal};
+pub use route::Route;
 pub use tls::{Fingerprint, Identity};
+pub use tunnel::{TUNNEL_PATH, TunnelSender, Upgrade, Wire};
+pub use web_tls::{CHECK_ADDRESS, describe_tls};
 
 use bytes::{BufMut, Bytes, BytesMut};
 use futures::{future::poll_fn, poll};

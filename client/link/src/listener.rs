@@ -3,6 +3,7 @@
 use crate::{
     Identity, LinkError, Stream, quic,
     tcp::{self, Door},
+    tunnel::{BACKLOG, TunnelSender, Upgrade},
     websocket::Served,
 };
 use quinn::{Endpoint, VarInt};
@@ -11,7 +12,11 @@ use std::{
     net::{SocketAddr, TcpListener, UdpSocket},
     time::Duration,
 };
-use tokio::{net::TcpStream, time::sleep};
+use tokio::{
+    net::TcpStream,
+    sync::{Mutex, mpsc},
+    time::sleep,
+};
 use tokio_rustls::TlsAcceptor;
 
 /// A pause after what the system could not do, such as open one more file.
@@ -21,6 +26,8 @@ const PAUSE: Duration = Duration::from_millis(100);
 pub struct Listener {
     endpoint: Endpoint,
     door: Door,
+    tunnel_sender: TunnelSender,
+    tunnels: Mutex<mpsc::Receiver<(SocketAddr, Upgrade)>>,
 }
 
 /// Binds one port of an address for both ways; with port 0 one that is free on both.
@@ -61,7 +68,14 @@ impl Listener {
     /// # Errors
     /// Where the identity is damaged.
     pub fn over(Bound(udp, tcp): Bound, identity: &Identity) -> Result<Self, LinkError> {
-        Ok(Self { endpoint: quic::listen(udp, identity)?, door: Door::over(tcp, identity)? })
+        let (endpoint, door) = (quic::listen(udp, identity)?, Door::over(tcp, identity)?);
+        let (sender, tunnels) = mpsc::channel(BACKLOG);
+        Ok(Self { endpoint, door, tunnel_sender: TunnelSender(sender), tunnels: Mutex::new(tunnels) })
+    }
+
+    /// Lets the web port add connections to those that [`Listener::accept`] returns.
+    pub fn tunnel_sender(&self) -> TunnelSender {
+        self.tunnel_sender.clone()
     }
 
     /// # Errors
@@ -72,8 +86,12 @@ impl Listener {
 
     /// The next client that knocks; `None` when the listener is closed.
     pub async fn accept(&self) -> Option<Arriving> {
+        let mut tunnels = self.tunnels.lock().await;
         loop {
             tokio::select! {
+                Some((address, upgrade)) = tunnels.recv() => {
+                    return Some(Arriving(Knock::Web(upgrade, self.door.acceptor.clone(), address)));
+                }
                 incoming = self.endpoint.accept() => return Some(Arriving(Knock::Quic(Box::new(incoming?)))),
                 accepted = self.door.accept() => match accepted {
                     Ok((socket, acceptor, address)) => {
@@ -100,20 +118,21 @@ pub struct Arriving(Knock);
 enum Knock {
     Quic(Box<quinn::Incoming>),
     Tcp(TcpStream, TlsAcceptor, SocketAddr),
+    Web(Upgrade, TlsAcceptor, SocketAddr),
 }
 
 impl Arriving {
     pub fn address(&self) -> SocketAddr {
         match &self.0 {
             Knock::Quic(incoming) => incoming.remote_address(),
-            Knock::Tcp(_, _, address) => *address,
+            Knock::Tcp(_, _, address) | Knock::Web(_, _, address) => *address,
         }
     }
 
     /// The socket of a TCP connection and its address, so that a server can read a proxy's header before TLS.
     pub fn tcp(&mut self) -> Option<(&mut TcpStream, &mut SocketAddr)> {
         match &mut self.0 {
-            Knock::Quic(_) => None,
+            Knock::Quic(_) | Knock::Web(..) => None,
             Knock::Tcp(socket, _, address) => Some((socket, address)),
         }
     }
@@ -128,7 +147,7 @@ impl Arriving {
                 let _sent = incoming.retry();
                 None
             }
-            knock @ Knock::Quic(_) | knock @ Knock::Tcp(..) => Some(Self(knock)),
+            knock @ Knock::Quic(_) | knock @ Knock::Tcp(..) | knock @ Knock::Web(..) => Some(Self(knock)),
         }
     }
 
@@ -142,6 +161,9 @@ impl Arriving {
             }
             Knock::Tcp(socket, acceptor, address) => {
                 Ok(Peer { address, way: Way::Tcp(tcp::shake(socket, acceptor).await?) })
+            }
+            Knock::Web(upgrade, acceptor, address) => {
+                Ok(Peer { address, way: Way::Tcp(tcp::shake_tunnel(upgrade, acceptor).await?) })
             }
         }
     }

@@ -93,7 +93,8 @@ pub(crate) fn late(to: SocketAddr) -> io::Error {
 }
 
 pub(crate) async fn stream(connection: &quinn::Connection) -> Result<Stream, LinkError> {
-    let (sink, source) = connection.open_bi().await.map_err(io::Error::from)?;
+    let opened = timeout(crate::PATIENCE, connection.open_bi()).await.map_err(|_| crate::stalled())?;
+    let (sink, source) = opened.map_err(io::Error::from)?;
     Ok(Stream::new(tokio::io::join(source, sink)))
 }
 

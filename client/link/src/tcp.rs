@@ -2,9 +2,12 @@
 
 use crate::{
     Fingerprint, Identity, LinkError, Stream, TRANSIT,
+    dial::Dial,
     tls::Pinned,
-    websocket::{Idle, Served, prepare},
+    tunnel::{Tunnel, Upgrade},
+    websocket::{Duplex, Idle, Served, prepare},
 };
+use futures::future::BoxFuture;
 use holdfast_proto::sync::Call;
 use std::{
     io,
@@ -19,13 +22,13 @@ use tokio::{
 use tokio_rustls::{TlsAcceptor, TlsConnector, client::TlsStream};
 
 /// The TLS library reads a few KiB at a time. This buffer turns that into few system calls.
-fn buffered(socket: TcpStream) -> BufReader<TcpStream> {
+fn buffered<S: Duplex>(socket: S) -> BufReader<S> {
     BufReader::with_capacity(64 << 10, socket)
 }
 
 /// A client's connections to a gateway, as many as calls go on at once.
 pub(crate) struct Connections {
-    to: SocketAddr,
+    pub to: Dial,
     pinned: Arc<Pinned>,
     /// The first one, on which nothing was said yet.
     first: Mutex<Option<Stream>>,
@@ -39,7 +42,7 @@ impl Connections {
     ///
     /// # Errors
     /// Where nobody answers there, or another than is known.
-    pub async fn open(to: SocketAddr, known: Option<Fingerprint>) -> Result<(Self, Fingerprint), LinkError> {
+    pub async fn open(to: Dial, known: Option<Fingerprint>) -> Result<(Self, Fingerprint), LinkError> {
         let (idle, greeting) = (Idle::default(), OnceLock::new());
         let mut opened = Self { to, pinned: Pinned::new(known), first: Mutex::default(), idle, greeting };
         let stream = opened.connect().await?;
@@ -55,11 +58,10 @@ impl Connections {
         self.in_time(async { self.idle.over(self.secured().await?).await }).await
     }
 
-    async fn secured(&self) -> Result<TlsStream<BufReader<TcpStream>>, LinkError> {
-        let socket = TcpStream::connect(self.to).await;
-        let socket =
-            socket.map_err(|error| io::Error::new(error.kind(), format!("{} (TCP): {error}", self.to)))?;
-        prepare(&socket)?;
+    async fn secured(&self) -> Result<TlsStream<BufReader<Box<dyn Duplex>>>, LinkError> {
+        // Boxed, because the handshakes of a proxy and the web port would enlarge every call's future.
+        let opening: BoxFuture<'_, io::Result<Box<dyn Duplex>>> = Box::pin(self.to.open());
+        let socket = opening.await?;
         let connector = TlsConnector::from(Arc::new(self.pinned.client(b"http/1.1")?));
         let name = "holdfast".try_into().map_err(|_| LinkError::Malformed("invalid TLS server name"))?;
         let connected = connector.connect(name, buffered(socket)).await;
@@ -72,15 +74,15 @@ impl Connections {
             return error;
         }
         tracing::debug!(%error, "TLS handshake failed");
-        io::Error::new(error.kind(), format!("{} (TCP) does not answer as a Holdfast sync port", self.to))
+        io::Error::new(error.kind(), format!("{} does not answer as a Holdfast sync port", self.to))
     }
 
     async fn in_time<T>(
         &self,
         connecting: impl Future<Output = Result<T, LinkError>>,
     ) -> Result<T, LinkError> {
-        let late = || io::Error::new(io::ErrorKind::TimedOut, format!("no answer from {} (TCP)", self.to));
-        timeout(TRANSIT, connecting).await.map_err(|_| late())?
+        let late = || io::Error::new(io::ErrorKind::TimedOut, format!("no answer from {}", self.to));
+        timeout(self.to.timeout(), connecting).await.map_err(|_| late())?
     }
 
     /// What is said on each connection from now on before anything else.
@@ -111,7 +113,7 @@ impl Connections {
 /// Where a gateway listens.
 pub(crate) struct Door {
     listener: TcpListener,
-    acceptor: TlsAcceptor,
+    pub acceptor: TlsAcceptor,
 }
 
 impl Door {
@@ -139,4 +141,18 @@ pub(crate) async fn shake(socket: TcpStream, acceptor: TlsAcceptor) -> Result<Se
         Served::over(acceptor.accept(buffered(socket)).await?).await
     };
     timeout(TRANSIT, shaking).await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))?
+}
+
+/// The same for a client of the web port.
+///
+/// # Errors
+/// If the client does not complete the handshakes in time.
+pub(crate) async fn shake_tunnel(upgrade: Upgrade, acceptor: TlsAcceptor) -> Result<Served, LinkError> {
+    let shaking = async {
+        let wire = upgrade.await?;
+        let tunnel = Tunnel::accept(wire).await;
+        let secured = acceptor.accept(tunnel).await?;
+        Served::over(secured).await
+    };
+    timeout(TRANSIT, Box::pin(shaking)).await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))?
 }

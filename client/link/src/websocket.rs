@@ -3,37 +3,35 @@
 //!
 //! A call's bytes go in binary messages, however they are cut; an empty one says that a side has said all.
 
-use crate::{LinkError, Stream, TRANSIT};
-use bytes::{Buf, Bytes};
-use futures::{FutureExt, Sink, SinkExt, StreamExt, ready};
-use socket2::{SockRef, TcpKeepalive};
-use std::{
-    io,
-    pin::Pin,
-    sync::Mutex,
-    task::{Context, Poll},
-    time::Duration,
+use crate::{
+    LinkError, Stream, TRANSIT,
+    call::Call,
+    stall::{self, Agreement},
 };
+use bytes::Bytes;
+use futures::{FutureExt, StreamExt};
+use socket2::{SockRef, TcpKeepalive};
+use std::{io, sync::Mutex, time::Duration};
 use tokio::{
-    io::{AsyncRead, AsyncWrite, ReadBuf},
+    io::{AsyncRead, AsyncWrite},
     net::TcpStream,
     sync::mpsc,
     time::{Instant, timeout},
 };
 use tokio_tungstenite::{
     WebSocketStream,
-    tungstenite::{self, Message, protocol::WebSocketConfig},
+    tungstenite::{self, Message, client::IntoClientRequest, protocol::WebSocketConfig},
 };
 
 /// Bytes in one message. Nobody has us hold more before it is known what they are.
-const MESSAGE: usize = 16 << 10;
+pub(crate) const MESSAGE: usize = 16 << 10;
 
 /// Bytes that are gathered until they are written.
 const BUFFERED: usize = 32 << 10;
 
-/// How long a connection may be idle until another call; clients let go of one sooner.
+/// How long a connection may be idle until another call; clients let go of one sooner, and before a reverse proxy's usual 60 s.
 const IDLE: Duration = Duration::from_secs(120);
-const IDLE_CLIENT: Duration = Duration::from_secs(60);
+const IDLE_CLIENT: Duration = Duration::from_secs(50);
 
 /// What a side still sends that is told no already: it is read, so that the other hears why.
 const DRAINED: usize = 160 << 20;
@@ -45,9 +43,9 @@ pub(crate) trait Duplex: AsyncRead + AsyncWrite + Send + Sync + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Sync + Unpin> Duplex for T {}
 
-type Socket = WebSocketStream<Box<dyn Duplex>>;
+pub(crate) type Socket = WebSocketStream<Box<dyn Duplex>>;
 
-fn config() -> WebSocketConfig {
+pub(crate) fn config() -> WebSocketConfig {
     WebSocketConfig::default()
         .max_message_size(Some(MESSAGE))
         .max_frame_size(Some(MESSAGE))
@@ -56,7 +54,7 @@ fn config() -> WebSocketConfig {
         .max_write_buffer_size(BUFFERED + 2 * MESSAGE)
 }
 
-fn failed(error: tungstenite::Error) -> io::Error {
+pub(crate) fn failed(error: tungstenite::Error) -> io::Error {
     match error {
         tungstenite::Error::Io(error) => error,
         other @ tungstenite::Error::ConnectionClosed
@@ -88,14 +86,20 @@ pub(crate) fn prepare(socket: &TcpStream) -> io::Result<()> {
 }
 
 /// A connection between two calls.
-struct Between {
-    socket: Socket,
+pub(crate) struct Between {
+    pub socket: Socket,
+    /// `None` if the other side sends no heartbeats.
+    pub stall_timeout: Option<Duration>,
     /// Whether the other side's end of the last call was read.
-    heard_all: bool,
-    since: Instant,
+    pub heard_all: bool,
+    pub since: Instant,
 }
 
 impl Between {
+    pub fn new(socket: Socket, stall_timeout: Option<Duration>) -> Self {
+        Self { socket, stall_timeout, heard_all: true, since: Instant::now() }
+    }
+
     /// Reads what is left of the last call. Whether that was little, and soon.
     async fn clear(&mut self, most: usize, patience: Duration) -> bool {
         let until = async {
@@ -117,96 +121,6 @@ impl Between {
     }
 }
 
-/// One call on a connection, which is given back when it is over.
-struct Call {
-    socket: Option<Socket>,
-    rest: Bytes,
-    heard_all: bool,
-    said_all: bool,
-    home: mpsc::UnboundedSender<Option<Between>>,
-}
-
-impl Call {
-    fn socket(&mut self) -> io::Result<&mut Socket> {
-        self.socket.as_mut().ok_or_else(|| io::ErrorKind::NotConnected.into())
-    }
-
-    fn start(&mut self, context: &mut Context<'_>, message: Message) -> Poll<io::Result<()>> {
-        let socket = self.socket()?;
-        ready!(socket.poll_ready_unpin(context)).map_err(failed)?;
-        Poll::Ready(socket.start_send_unpin(message).map_err(failed))
-    }
-}
-
-impl AsyncRead for Call {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        buffer: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
-        while self.rest.is_empty() && !self.heard_all {
-            match ready!(self.socket()?.poll_next_unpin(context)) {
-                Some(Ok(Message::Binary(bytes))) => {
-                    self.heard_all = bytes.is_empty();
-                    self.rest = bytes;
-                }
-                Some(Ok(Message::Ping(_) | Message::Pong(_))) => {}
-                Some(Ok(Message::Text(_) | Message::Frame(_))) => {
-                    return Poll::Ready(Err(io::ErrorKind::InvalidData.into()));
-                }
-                Some(Err(error)) => return Poll::Ready(Err(failed(error))),
-                Some(Ok(Message::Close(_))) | None => {
-                    return Poll::Ready(Err(io::ErrorKind::ConnectionAborted.into()));
-                }
-            }
-        }
-        let some = self.rest.len().min(buffer.remaining());
-        buffer.put_slice(&self.rest[..some]);
-        self.rest.advance(some);
-        Poll::Ready(Ok(()))
-    }
-}
-
-impl AsyncWrite for Call {
-    fn poll_write(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        bytes: &[u8],
-    ) -> Poll<io::Result<usize>> {
-        let some = bytes.len().min(MESSAGE);
-        if some == 0 {
-            return Poll::Ready(Ok(0));
-        }
-        let socket = self.socket()?;
-        ready!(socket.poll_ready_unpin(context)).map_err(failed)?;
-        let message = Message::Binary(Bytes::copy_from_slice(&bytes[..some]));
-        socket.start_send_unpin(message).map_err(failed)?;
-        Poll::Ready(Ok(some))
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(self.socket()?).poll_flush(context).map_err(failed)
-    }
-
-    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        if !self.said_all {
-            ready!(self.start(context, Message::Binary(Bytes::new())))?;
-            self.said_all = true;
-        }
-        self.poll_flush(context)
-    }
-}
-
-impl Drop for Call {
-    fn drop(&mut self) {
-        let heard_all = self.heard_all && self.rest.is_empty();
-        let socket = self.socket.take().filter(|_| self.said_all);
-        // Where nobody takes it back it is closed; whoever waits for it hears of it.
-        let back = socket.map(|socket| Between { socket, heard_all, since: Instant::now() });
-        let _closed = self.home.send(back);
-    }
-}
-
 /// A gateway's end of one connection.
 pub(crate) struct Served {
     home: mpsc::UnboundedSender<Option<Between>>,
@@ -218,10 +132,11 @@ impl Served {
     /// Where the client does not speak WebSocket.
     pub async fn over(stream: impl Duplex + 'static) -> Result<Self, LinkError> {
         let stream: Box<dyn Duplex> = Box::new(stream);
-        let socket =
-            tokio_tungstenite::accept_async_with_config(stream, Some(config())).await.map_err(failed)?;
+        let agreed = Agreement::default();
+        let shaken = tokio_tungstenite::accept_hdr_async_with_config(stream, agreed.clone(), Some(config()));
+        let socket = shaken.await.map_err(failed)?;
         let (home, back) = mpsc::unbounded_channel();
-        let _ours = home.send(Some(Between { socket, heard_all: true, since: Instant::now() }));
+        let _ours = home.send(Some(Between::new(socket, agreed.0.get().copied())));
         Ok(Self { home, back: tokio::sync::Mutex::new(back) })
     }
 
@@ -232,11 +147,10 @@ impl Served {
             return None;
         }
         loop {
-            return match timeout(IDLE, between.socket.next()).await.ok()?? {
+            let message = timeout(IDLE, between.socket.next()).await.ok()??;
+            return match message {
                 Ok(Message::Binary(bytes)) if !bytes.is_empty() => {
-                    let (socket, home) = (Some(between.socket), self.home.clone());
-                    let call = Call { socket, rest: bytes, heard_all: false, said_all: false, home };
-                    Some(Stream::new(call))
+                    Some(Stream::new(Call::new(between, bytes, self.home.clone())))
                 }
                 Ok(Message::Ping(_) | Message::Pong(_)) => continue,
                 Ok(_) | Err(_) => None,
@@ -276,27 +190,21 @@ impl Idle {
             if between.since.elapsed() < IDLE_CLIENT && between.clear(MESSAGE, END).await {
                 // What was asked long ago may have been answered long ago, and the connection closed since.
                 if between.socket.next().now_or_never().is_none() {
-                    return Some(self.call(between.socket));
+                    return Some(self.call(between));
                 }
             }
         }
     }
 
-    fn call(&self, socket: Socket) -> Stream {
-        let home = self.home.clone();
-        Stream::new(Call {
-            socket: Some(socket),
-            rest: Bytes::new(),
-            heard_all: false,
-            said_all: false,
-            home,
-        })
+    fn call(&self, connection: Between) -> Stream {
+        Stream::new(Call::new(connection, Bytes::new(), self.home.clone()))
     }
 
     /// A call on a connection that has just been greeted, by another call on it, of which `greeted` is the home.
     pub async fn after(&self, mut greeted: Greeted) -> Option<Stream> {
         let mut between = greeted.back.recv().await??;
-        between.clear(MESSAGE, TRANSIT).await.then(|| self.call(between.socket))
+        let is_clear = between.clear(MESSAGE, TRANSIT).await;
+        is_clear.then(|| self.call(between))
     }
 
     /// A call on a new connection by which it is greeted.
@@ -316,9 +224,10 @@ impl Idle {
     /// Where the other side does not speak WebSocket.
     pub async fn over(&self, stream: impl Duplex + 'static) -> Result<Stream, LinkError> {
         let stream: Box<dyn Duplex> = Box::new(stream);
-        let shaken =
-            tokio_tungstenite::client_async_with_config("wss://holdfast/sync", stream, Some(config()));
-        let (socket, _) = shaken.await.map_err(failed)?;
-        Ok(self.call(socket))
+        let mut request = "wss://holdfast/sync".into_client_request().map_err(failed)?;
+        stall::write(request.headers_mut(), stall::wanted());
+        let shaken = tokio_tungstenite::client_async_with_config(request, stream, Some(config()));
+        let (socket, response) = shaken.await.map_err(failed)?;
+        Ok(self.call(Between::new(socket, stall::read(response.headers()))))
     }
 }

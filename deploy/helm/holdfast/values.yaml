@@ -58,6 +58,7 @@ ingress:
   className: ""
   annotations: {}
   s3Host: ""
+  # hf can sync through this host if the controller passes on WebSocket connections to /-/sync.
   webHost: ""
   # A TLS Secret that covers both hosts.
   tlsSecret: ""

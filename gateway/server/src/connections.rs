@@ -11,6 +11,7 @@ use crate::{
 };
 use async_recursion::async_recursion as boxed;
 use futures::future::BoxFuture;
+use holdfast_client_link::TunnelSender;
 use holdfast_core::seats::{Seats, address_of};
 use holdfast_gateway_common::{
     Operation, Peer, Tls,
@@ -43,7 +44,7 @@ use std::{
 use tokio::{
     io::{AsyncRead, AsyncWrite},
     net::{TcpListener, TcpStream},
-    sync::Semaphore,
+    sync::{Semaphore, watch},
     task::JoinSet,
     time::timeout,
 };
@@ -90,12 +91,12 @@ pub struct Doorway {
     pub idle_timeout: Duration,
 }
 
-/// Serves S3, IAM and share links on `listener`, and the web app, WebDAV and share links on the listener of `web`.
+/// Serves S3, IAM and share links on `listener`, and the web app, WebDAV, share links and the sync tunnel on the listener of `web`.
 /// When `stop` ends, it lets requests finish.
 #[boxed]
 pub async fn serve(
     listener: TcpListener,
-    web: Option<(TcpListener, WebApp)>,
+    web: Option<(TcpListener, WebApp, Option<TunnelSender>)>,
     files: Files,
     doorway: Doorway,
     mut stop: BoxFuture<'static, ()>,
@@ -103,8 +104,9 @@ pub async fn serve(
     let Doorway { domains, tls, proxies, idle_timeout } = doorway;
     let gateway = files.gateway().clone();
     let (links, logged) = (Links::new(files.clone()), files.clone());
-    let web = web.map(|(listener, app)| {
-        (listener, Arc::new(WebRoutes { app, dav: Dav::new(files), links: links.clone() }))
+    let (start_draining, draining) = watch::channel(());
+    let web = web.map(|(listener, app, sync)| {
+        (listener, Arc::new(WebRoutes { app, dav: Dav::new(files), links: links.clone(), sync, draining }))
     });
     let routes = Routes { iam: Iam::new(gateway.meta().clone(), gateway.identities.clone()), links };
     let front = Front::new(gateway.clone(), domains, Arc::new(routes), (REQUESTS_MAX, REQUESTS_OF_ONE));
@@ -164,7 +166,7 @@ pub async fn serve(
             drop(permit);
         })));
     }
-    drop((listener, web));
+    drop((listener, web, start_draining));
     if timeout(DRAIN, graceful.shutdown()).await.is_err() {
         tracing::warn!("shutdown timed out: requests were still running and are aborted");
     }
@@ -273,6 +275,7 @@ impl Connections {
         let (header_timeout, write_timeout) =
             (header_timeout(&self.engine), self.engine.config().client_timeout);
         let (own, idle_timeout) = (streams.clone(), self.idle_timeout);
+        let draining = self.web.as_ref().map(|web| web.draining.clone());
         let answer = service_fn(move |request| self.clone().answer(origin, request, own.clone()));
         let mut stream = TimeoutStream::new(stream);
         stream.set_write_timeout(Some(write_timeout));
@@ -303,7 +306,23 @@ impl Connections {
                 .header_read_timeout(idle_timeout)
                 .max_buf_size(READ_BUFFER)
                 .max_headers(HEADER_LINES_MAX);
-            watcher.watch(server.serve_connection(stream, answer)).await
+            let connection = server.serve_connection(stream, answer);
+            match draining {
+                None => watcher.watch(connection).await,
+                // A watcher cannot watch an upgradable connection, but the shutdown waits until it is dropped.
+                Some(mut draining) => {
+                    let mut connection = Box::pin(connection.with_upgrades());
+                    let ended = tokio::select! {
+                        ended = connection.as_mut() => ended,
+                        _ = draining.changed() => {
+                            connection.as_mut().graceful_shutdown();
+                            connection.as_mut().await
+                        }
+                    };
+                    drop(watcher);
+                    ended
+                }
+            }
         };
         if let Err(error) = ended {
             tracing::debug!(%error, "connection closed with an error");

@@ -8,6 +8,7 @@ mod metrics_page;
 mod patience;
 mod routes;
 mod streams;
+mod sync_tunnel;
 mod tls;
 mod traces;
 mod web_routes;

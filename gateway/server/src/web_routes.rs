@@ -1,6 +1,8 @@
-//! The front ends that share the web port: the web app, WebDAV and share links.
+//! The front ends that share the web port: the web app, WebDAV, share links and the sync tunnel.
 
+use crate::sync_tunnel;
 use async_recursion::async_recursion as boxed;
+use holdfast_client_link::TunnelSender;
 use holdfast_gateway_common::{LINK_PREFIX, Operation, Peer};
 use holdfast_gateway_dav::Dav;
 use holdfast_gateway_s3::{RequestBody, slow_down};
@@ -10,16 +12,25 @@ use hyper::{
     body::Incoming,
     header::{self, HeaderValue},
 };
+use tokio::sync::watch;
 
 pub struct WebRoutes {
     pub app: WebApp,
     pub dav: Dav,
     pub links: Links,
+    /// `None` if the sync service is off.
+    pub sync: Option<TunnelSender>,
+    /// Its sender is dropped when the shutdown begins.
+    pub draining: watch::Receiver<()>,
 }
 
 impl WebRoutes {
     #[boxed]
     pub async fn answer(&self, peer: Peer, request: Request<Incoming>) -> Response<s3s::Body> {
+        if sync_tunnel::is_for_tunnel(&request) {
+            Operation::set(request.extensions(), "Web");
+            return sync_tunnel::answer(self.sync.as_ref(), peer, request);
+        }
         let (mut head, body) = request.into_parts();
         head.extensions.insert(peer);
         let (body, rest) = RequestBody::of(body, head.version, &head.headers);

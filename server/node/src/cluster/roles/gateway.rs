@@ -6,7 +6,7 @@ use crate::{
     system::{SystemError, io_at},
 };
 use futures::FutureExt;
-use holdfast_client_link::{Bound, Listener as SyncListener};
+use holdfast_client_link::{Bound, Listener as SyncListener, TunnelSender};
 use holdfast_gateway_bucket::Gateway;
 use holdfast_gateway_files::Files;
 use holdfast_gateway_pipeline::Engine;
@@ -49,8 +49,10 @@ pub(super) async fn start(
     let console = console::admin_api(host.admin.get().cloned(), host.remote.clone(), health);
     let files = Files::new(gateway, host.config.door.url(address));
     let mut endpoints = Endpoints { s3_url: host.config.door.url(address), sync: None };
+    let mut tunnels = None;
     if let Some(bound) = sync {
-        endpoints.sync = Some(start_sync(host, &files, bound, ready, duties).await?);
+        let (endpoint, sender) = start_sync(host, &files, bound, ready, duties).await?;
+        (endpoints.sync, tunnels) = (Some(endpoint), Some(sender));
     }
     if let Some(listener) = &web {
         let address = listener.local_addr().map_err(io_at("web"))?;
@@ -59,20 +61,21 @@ pub(super) async fn start(
             crate::cluster::web::announce(&files, &host.config, address).await
         ));
     }
-    let web =
-        web.map(|listener| (listener, WebApp::new(files.clone(), endpoints, console, host.stopped.clone())));
+    let web = web.map(|listener| {
+        (listener, WebApp::new(files.clone(), endpoints, console, host.stopped.clone()), tunnels)
+    });
     let (doorway, stop) = (host.config.door.open()?, Box::pin(until(host.stopped.clone())));
     Ok(tokio::spawn(serve(listener, web, files, doorway, stop)))
 }
 
-/// Returns the address and the fingerprint of the sync service.
+/// Returns the address and the fingerprint of the sync service, and the web port's way to it.
 async fn start_sync(
     host: &Host,
     files: &Files,
     bound: Bound,
     ready: &mut String,
     duties: &mut Duties,
-) -> Result<(SocketAddr, String), SystemError> {
+) -> Result<((SocketAddr, String), TunnelSender), SystemError> {
     let connections = ConnectionLimit::new(host.budgets.sync_connections);
     host.watch.monitor.report_sync_connections(connections.clone());
     let (sync, identity) = SyncDoor::new(files.clone(), connections).await?;
@@ -85,9 +88,10 @@ async fn start_sync(
     ready.push_str(&format!(" sync={}", listener.address().map_err(io_at("sync"))?));
     let endpoint = (listener.address().map_err(io_at("sync"))?, identity.fingerprint().to_string());
     let (proxies, stop) = (host.config.door.proxies.clone(), until(host.stopped.clone()));
+    let tunnels = listener.tunnel_sender();
     duties.spawn(async move {
         sync.serve(listener, proxies, stop).await;
         Ok(())
     });
-    Ok(endpoint)
+    Ok((endpoint, tunnels))
 }
