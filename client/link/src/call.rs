@@ -34,9 +34,13 @@ fn lock(shared: &Mutex<Shared>) -> MutexGuard<'_, Shared> {
     shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+fn stalled() -> io::Error {
+    io::Error::new(io::ErrorKind::TimedOut, "it stalled: nothing arrives from the other side")
+}
+
 impl Shared {
     fn socket(&mut self) -> io::Result<&mut Socket> {
-        self.socket.as_mut().ok_or_else(|| io::ErrorKind::NotConnected.into())
+        self.socket.as_mut().ok_or_else(stalled)
     }
 
     fn poll_start(
@@ -107,8 +111,7 @@ impl Call {
         let Some(timeout) = self.stall_timeout else { return Poll::Pending };
         ready!(self.silence.get_or_insert_with(|| Box::pin(sleep(timeout))).as_mut().poll(context));
         lock(&self.shared).socket = None;
-        let text = format!("it stalled, and nothing arrived for {} seconds", timeout.as_secs());
-        Poll::Ready(io::Error::new(io::ErrorKind::TimedOut, text))
+        Poll::Ready(stalled())
     }
 
     /// Receives one message.
