@@ -110,6 +110,7 @@ impl Call {
     fn poll_stalled(&mut self, context: &mut Context<'_>) -> Poll<io::Error> {
         let Some(timeout) = self.stall_timeout else { return Poll::Pending };
         ready!(self.silence.get_or_insert_with(|| Box::pin(sleep(timeout))).as_mut().poll(context));
+        tracing::info!(seconds = timeout.as_secs(), "sync connection stalled; closing it");
         lock(&self.shared).socket = None;
         Poll::Ready(stalled())
     }

@@ -107,7 +107,7 @@ fn an_upload_that_stalls_in_a_relay_goes_on_over_a_new_connection() {
     device.start_as(Command::new(hf()).arg("daemon").env("HF_STALL_SECONDS", "2"));
     eventually("the relay stalls", || passed.load(SeqCst) >= STALL_AFTER);
     eventually("the file arrives", || device.output(&["cat", "docs/film"]).stdout == film);
-    assert!(device.log().contains("it stalled"), "{}", device.log());
+    assert!(device.log().contains("connection stalled"), "{}", device.log());
 }
 
 #[test]
