@@ -14,6 +14,7 @@ pub mod moments;
 pub mod mysteries;
 mod paces;
 mod people;
+pub mod returns;
 pub mod saves;
 pub mod upheavals;
 
@@ -168,6 +169,7 @@ impl Device {
             self.pass = Some(
                 async move {
                     let passed = engine.pass().await;
+                    let passed = passed.and_then(|passed| engine.check_thoroughly(passed).map(|()| passed));
                     (engine, passed)
                 }
                 .boxed_local(),

@@ -18,12 +18,13 @@ use holdfast_client_engine::{
 use holdfast_client_link::{Connection, Fingerprint, LinkError, PATIENCE, Stream, Transport, failure};
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{
-    Call, ChangePassword, Changes, ChunkRef, Commit, CommitChunks, Device, Emptied, EmptyTrash, Fetch, Have,
-    KeepSegments, Link, ListDevices, ListDirectory, ListLinks, ListNames, ListShares, ListSpaces, ListTrash,
-    ListVersions, MadeLink, MakeCode, MakeLink, MakeSpace, Manifest, NameChange, NameVersion, NamedVersion,
-    Names, Outcome, Pair, Paired, PairingCode, Range, ReadChanges, ReadManifest, ReadSignatures, RemoveLink,
-    RemoveSpace, Restore, RestoreTo, Restored, RevokeDevice, Share, ShareFolder, SignIn, SignedIn, Spaces,
-    Stage, Trash, Version, VersionOf, call::Call as Asked, failure::Code, name_change, reply::Reply,
+    Call, ChangePassword, Changes, ChunkRef, Commit, CommitChunks, Device, Emptied, EmptyTrash, Fetch,
+    FindVersions, FoundVersion, Have, KeepSegments, Link, ListDevices, ListDirectory, ListLinks, ListNames,
+    ListShares, ListSpaces, ListTrash, ListVersions, MadeLink, MakeCode, MakeLink, MakeSpace, Manifest,
+    NameChange, NameVersion, NamedVersion, Names, Outcome, Pair, Paired, PairingCode, Range, ReadChanges,
+    ReadManifest, ReadSignatures, RemoveLink, RemoveSpace, Restore, RestoreTo, Restored, RevokeDevice, Share,
+    ShareFolder, SignIn, SignedIn, SoughtFile, Spaces, Stage, Trash, Version, VersionOf, call::Call as Asked,
+    failure::Code, name_change, reply::Reply,
 };
 use limits::Limits;
 pub use receipts::ReceiptStore;
@@ -527,6 +528,16 @@ impl Server for Api {
             return unexpected();
         };
         Ok(versions.versions)
+    }
+
+    async fn find_versions(&self, space: &str, files: Vec<SoughtFile>) -> Result<Vec<FoundVersion>> {
+        match self.call(Asked::FindVersions(FindVersions { space: space.to_owned(), files })).await {
+            Ok(Reply::FoundVersions(versions)) => Ok(versions.found),
+            Ok(_) => unexpected(),
+            // An older server does not know the call.
+            Err(error) if error.code() == Some(Code::Malformed) => Ok(Vec::new()),
+            Err(error) => Err(error),
+        }
     }
 
     async fn fetch(

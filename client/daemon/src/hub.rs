@@ -45,7 +45,7 @@ pub struct Found {
 impl Work {
     fn run(self, engine: &mut Engine) -> Result<Found> {
         match self {
-            Self::Confirm { undo: true } => engine.unite().map(|()| Found::default()),
+            Self::Confirm { undo: true } => engine.undo().map(|()| Found::default()),
             Self::Confirm { undo: false } => {
                 // What is there by now counts.
                 engine.dirty = Dirty::All;

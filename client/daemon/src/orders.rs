@@ -85,6 +85,11 @@ impl Shown {
         self.question.as_ref().is_some_and(|question| question.kind == QuestionKind::SpaceReplaced)
     }
 
+    /// Whether the folder asks before it sends the changes that were made without access.
+    pub fn is_access_restored(&self) -> bool {
+        self.question.as_ref().is_some_and(|question| question.kind == QuestionKind::AccessRestored)
+    }
+
     pub(crate) fn set_question(&mut self, question: Option<&Question>) {
         (self.asks, self.question) = (question.is_some(), question.cloned());
     }

@@ -8,7 +8,7 @@ use crate::{
     driver::Driver,
     error::{Error, Result, at, plain},
     ignored::IGNORE_FILE,
-    question::Question,
+    question::{Question, QuestionKind},
     scan::RecentlyDeleted,
     server::Server,
     sql::Database,
@@ -30,6 +30,7 @@ use std::{
 mod activity;
 mod apply;
 mod groups;
+mod invariants;
 mod memory;
 mod pace;
 mod plan;
@@ -250,9 +251,21 @@ impl Engine {
         self.store.retry()
     }
 
-    /// Allows the deletions that are pending, however many they are.
+    /// Answers the question with yes: sends the changes made without access, or else allows the pending deletions.
     pub fn confirm(&mut self) {
-        self.guard.confirmed = true;
+        match self.guard.asks_about_access {
+            true => self.guard.may_send = true,
+            false => self.guard.confirmed = true,
+        }
+    }
+
+    /// Answers the question with no: takes back the changes made without access, or else the pending deletions.
+    ///
+    /// # Errors
+    /// If the database fails, or a file cannot be moved.
+    pub fn undo(&mut self) -> Result<()> {
+        self.guard.may_send = false;
+        if self.guard.asks_about_access { self.keep_server_state() } else { self.unite() }
     }
 
     /// Has both sides be joined anew: what only one of them has comes to the other, and nothing is deleted.
@@ -295,6 +308,13 @@ impl Engine {
                 self.start_over()?;
             }
         }
+        match &passed {
+            Ok(passed) => self.check(*passed, false)?,
+            Err(Error::Unconfirmed(question)) => {
+                self.guard.asks_about_access = question.kind == QuestionKind::AccessRestored;
+            }
+            Err(_) => {}
+        }
         passed
     }
 
@@ -323,6 +343,7 @@ impl Engine {
             bring_back(&self.means.disk, &self.store)?;
         }
         if let Err(error) = self.hear().await {
+            self.note_lost_access(&error)?;
             // What happens here meanwhile is written down: there is less to do then.
             if error.is_passing() {
                 self.store.undo()?;
@@ -342,6 +363,11 @@ impl Engine {
         }
         self.pass.began_ns = self.means.disk.now_ns();
         self.pass.looked_ns = self.pass.began_ns.abs_diff(awoke_ns);
+        if !self.compare_with_history().await? {
+            self.waits = false;
+            return Ok(Passed::Again);
+        }
+        self.ask_about_lost_access().await?;
         self.withdraw()?;
         let (there, here) = self.brake()?;
         if let Some(question) = self.guard.question.clone() {

@@ -10,6 +10,8 @@ pub enum QuestionKind {
     MassDeletion,
     /// The name of the synced space now belongs to another space.
     SpaceReplaced,
+    /// Access was lost and has returned, and the folder has local changes.
+    AccessRestored,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

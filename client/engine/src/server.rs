@@ -5,8 +5,8 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{
-    self, Changes, ChunkRef, KeepSegments, NameChange, NamedVersion, Names, Outcome, Piece, Range, Version,
-    VersionOf,
+    self, Changes, ChunkRef, FoundVersion, KeepSegments, NameChange, NamedVersion, Names, Outcome, Piece,
+    Range, SoughtFile, Version, VersionOf,
 };
 use std::{sync::Arc, time::Duration};
 
@@ -46,6 +46,9 @@ pub trait Server: Send + Sync {
 
     /// The versions that a file has, from the newest to the oldest, as far as one answer goes.
     async fn versions(&self, space: &str, path: &[u8]) -> Result<Vec<Version>>;
+
+    /// Which of these files the space's history holds. A server that cannot tell finds none.
+    async fn find_versions(&self, space: &str, files: Vec<SoughtFile>) -> Result<Vec<FoundVersion>>;
 
     /// The bytes of ranges of a version, one behind another.
     async fn fetch(

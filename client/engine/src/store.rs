@@ -5,8 +5,10 @@
 mod deleted;
 mod directory_times;
 mod doing;
+mod invariants;
 mod open;
 mod patterns;
+mod reconnect;
 mod remote;
 mod schema;
 mod scratch;
@@ -545,7 +547,8 @@ impl Store {
         self.unselect_by_path()?;
         self.database.batch(
             "DELETE FROM synced; DELETE FROM local; DELETE FROM remote; DELETE FROM open; DELETE FROM skipped;
-            DELETE FROM asked; DELETE FROM doing; DELETE FROM linked; DELETE FROM directory_times; DELETE FROM brake;",
+            DELETE FROM asked; DELETE FROM doing; DELETE FROM linked; DELETE FROM directory_times; DELETE FROM brake;
+            DELETE FROM comparison;",
         )?;
         self.files.set(0);
         let life = self.life()?;

@@ -2,6 +2,7 @@
 //! answers.
 
 mod backups;
+mod matching;
 
 pub use backups::Backup;
 
@@ -32,8 +33,9 @@ use holdfast_meta_raft_machine::{
     records::{Attributes, BucketConfig, Content, Etag, FILE, Versioning},
 };
 use holdfast_proto::sync::{
-    self, Change, Changes, File, KeepSegments, Name, NameChange, NamedVersion, Names, Outcome as Told, Piece,
-    Properties, Range, Version, VersionOf, change, failure::Code, name_change,
+    self, Change, Changes, File, FoundVersion, KeepSegments, Name, NameChange, NamedVersion, Names,
+    Outcome as Told, Piece, Properties, Range, SoughtFile, Version, VersionOf, change, failure::Code,
+    name_change,
 };
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -59,6 +61,8 @@ pub struct Cluster {
     cut_off: BTreeSet<String>,
     /// Devices whose commits are refused, and as what.
     pub refused: BTreeMap<String, Code>,
+    /// Devices whose share has ended.
+    pub unshared: BTreeSet<String>,
     /// What devices have sent since the gateway was started.
     sent: HashMap<String, HashMap<ChunkId, Bytes>>,
     /// What they have staged, by device and name.
@@ -92,6 +96,7 @@ impl Cluster {
             lives: vec![1.to_string()],
             cut_off: BTreeSet::new(),
             refused: BTreeMap::new(),
+            unshared: BTreeSet::new(),
             sent: HashMap::new(),
             staged: HashMap::new(),
             contents: BTreeSet::new(),
@@ -430,6 +435,9 @@ impl Door {
     /// A call: others go on before it is heard and before it is answered, and it may get lost both ways.
     async fn call<T>(&self, what: impl FnOnce(&mut Cluster) -> Result<T>) -> Result<T> {
         self.on_its_way().await?;
+        if self.cluster().unshared.contains(&self.device) {
+            return Err(refused(Code::NotFound, "the folder is no longer shared with you"));
+        }
         let done = what(&mut self.cluster());
         self.on_its_way().await?;
         done
@@ -567,6 +575,10 @@ impl Server for Door {
             Ok(mine.collect())
         })
         .await
+    }
+
+    async fn find_versions(&self, _space: &str, files: Vec<SoughtFile>) -> Result<Vec<FoundVersion>> {
+        self.call(|cluster| Ok(cluster.find_versions(&files))).await
     }
 
     async fn fetch(

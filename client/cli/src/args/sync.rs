@@ -87,13 +87,13 @@ pub enum SyncCommand {
     Pause,
     /// Resume syncing of all folders
     Resume,
-    /// Confirm a pending mass deletion, or cancel it with --undo
+    /// Confirm a mass deletion or changes made without access, or cancel with --undo
     #[command(after_help = examples::SYNC_CONFIRM)]
     Confirm {
         /// Synced folder; required if more than one is waiting for confirmation
         #[arg(value_name = "LOCAL_FOLDER")]
         directory: Option<PathBuf>,
-        /// Cancel the deletion and restore the missing files from the side that still has them
+        /// Cancel the deletion or the changes, and restore the files from the side that still has them
         #[arg(long)]
         undo: bool,
     },

@@ -51,4 +51,8 @@ pub(super) struct DeleteGuard {
     pub confirmed: bool,
     /// The question about a mass deletion that waits for an answer.
     pub question: Option<Question>,
+    /// The last question was about changes made without access.
+    pub asks_about_access: bool,
+    /// The user has allowed those changes to be sent.
+    pub may_send: bool,
 }

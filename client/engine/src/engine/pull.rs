@@ -2,3 +2,4 @@
 
 pub(super) mod answers;
 pub(super) mod hear;
+pub(super) mod history;

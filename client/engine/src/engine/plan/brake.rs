@@ -24,6 +24,10 @@ impl Engine {
     /// Holds all deletions until the user confirms them, if many or all files would be deleted, at once or gradually.
     /// Returns the number of deletions on the server and on this device.
     pub(in crate::engine) fn brake(&mut self) -> Result<(i64, i64)> {
+        if self.store.brake(Side::Local)?.holds {
+            // Somebody may have put the files back.
+            self.store.relink_recreated()?;
+        }
         let (there, here) = self.store.deletions()?;
         let mut question = None;
         for (side, now) in [(Side::Remote, there), (Side::Local, here)] {
@@ -97,7 +101,13 @@ impl Engine {
         if !in_any_case && !is_much {
             return Ok(None);
         }
-        let summary = format!("{now} of {} files and folders would be deleted {place}", all - before);
+        let folders = match self.store.deleted_directories(side)?.as_slice() {
+            [] => String::new(),
+            [only] => format!(", including the folder {:?}", self.called(*only)?),
+            [first, ..] => format!(", including the folder {:?} and others", self.called(*first)?),
+        };
+        let summary =
+            format!("{now} of {} files and folders would be deleted {place}{folders}", all - before);
         let answers = "run \"hf sync confirm\" to delete them, or \"hf sync confirm --undo\" to restore them";
         let kept = match (self.versioned, side) {
             (true, _) => "\"hf trash\" lists them, and \"hf restore --at\" restores them",

@@ -143,6 +143,24 @@ impl Engine {
         Ok(())
     }
 
+    /// Reads those of these files whose content is not known, however large they are. Some may stay unread.
+    pub(in crate::engine) async fn read_now(&mut self, ids: &[Id]) -> Result<()> {
+        let doubted = {
+            let beside = (&*self.transfers, u64::MAX);
+            let looked =
+                Looked::new(&self.store, &self.means.disk, BTreeMap::new(), &self.retries.others, beside);
+            for &id in ids {
+                if let Some(mut local) = self.store.local(id)?.filter(|local| local.unread) {
+                    looked.read(id, &mut local)?;
+                    looked.cut.borrow_mut().clear();
+                }
+            }
+            looked.settle()?;
+            looked.doubted.into_inner()
+        };
+        self.compare(doubted, &mut BTreeMap::new()).await
+    }
+
     /// Finds out whether files here are what the server has and calls otherwise: what comes there in parts is cut at their ends,
     /// too, and the same bytes here are not.
     async fn compare(&mut self, pairs: Vec<(Id, Id)>, cut: &mut BTreeMap<Id, Chunks>) -> Result<()> {

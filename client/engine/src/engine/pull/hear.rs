@@ -132,6 +132,11 @@ impl Engine {
             if life.space != space {
                 self.begin_anew()?;
                 self.store.set_life(&Life { space, ..self.store.life()? })?;
+                // The user has agreed to sync with this space, or it is the first one.
+                self.store.set_access_lost(false)?;
+                if life.space == 0 {
+                    self.store.compare_after(Id::Root)?;
+                }
             }
             for name in page.names {
                 self.hear_name(name)?;

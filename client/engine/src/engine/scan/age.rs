@@ -7,6 +7,7 @@ use crate::{
     error::{Result, at},
     store::Store,
 };
+use holdfast_client_sync::Id;
 
 /// How long a directory is synced before it counts as older.
 const GROWS_NS: u64 = 60 * 1_000_000_000;
@@ -40,6 +41,7 @@ pub(in crate::engine) fn recognize(disk: &Disk, store: &Store) -> Result<bool> {
         // What it lacks was not deleted, and what is old in it is not the newest.
         tracing::warn!(path = %disk.path().display(), "folder was restored from a backup; merging it with the server");
         store.forget()?;
+        store.compare_after(Id::Root)?;
         store.grow(age)?;
     }
     store.know(born_ns, disk.device().map_err(at(disk.path()))?)?;

@@ -1,0 +1,167 @@
+//! Holds back what was changed locally while the server refused access, until the user has said what to do with it.
+
+use crate::{
+    disk::INTERNAL,
+    engine::{Dirty, Engine},
+    error::{Error, Result, at},
+    question::{Question, QuestionKind},
+    state::shown,
+    system::Names,
+};
+use holdfast_client_sync::{Base, Id};
+use holdfast_proto::sync::failure::Code;
+use std::io::ErrorKind;
+
+/// The directory in `.holdfast` for files that the user chose not to send. It is never emptied.
+const UNSENT: &[u8] = b"unsent";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum LocalChange {
+    New,
+    Edited,
+    /// Its place or its executable bit has changed.
+    Moved,
+    Deleted,
+}
+
+impl Engine {
+    /// Records durably that access is lost, if that is why the server's changes could not be read.
+    pub(in crate::engine) fn note_lost_access(&self, error: &Error) -> Result<()> {
+        if !matches!(error.code(), Some(Code::NotFound | Code::Denied)) {
+            return Ok(());
+        }
+        self.store.undo()?;
+        if self.store.life()?.space == 0 || self.store.was_access_lost()? {
+            return Ok(());
+        }
+        self.store.set_access_lost(true)?;
+        self.store.keep_durably()
+    }
+
+    /// Ends the pass with a question if access has returned and there are local changes.
+    pub(in crate::engine) async fn ask_about_lost_access(&mut self) -> Result<()> {
+        let may_send = std::mem::take(&mut self.guard.may_send);
+        if self.store.was_access_lost()? {
+            let question = if may_send { None } else { self.access_question().await? };
+            self.store.set_access_lost(question.is_some())?;
+            self.store.keep()?;
+            if let Some(question) = question {
+                self.guard.question = None;
+                return Err(Error::Unconfirmed(question));
+            }
+        }
+        self.guard.asks_about_access = false;
+        Ok(())
+    }
+
+    async fn access_question(&mut self) -> Result<Option<Question>> {
+        let (mut new, mut changed, mut deleted, mut after) = (0u64, 0u64, 0u64, Id::Root);
+        loop {
+            let page = self.store.open_after(after)?;
+            let Some(&last) = page.last() else { break };
+            after = last;
+            // A synced file may only have been touched.
+            let synced: Vec<Id> = page.iter().copied().filter(|id| matches!(id, Id::Known(_))).collect();
+            self.read_now(&synced).await?;
+            for id in page {
+                match self.local_change(id)? {
+                    Some(LocalChange::New) => new += 1,
+                    Some(LocalChange::Edited | LocalChange::Moved) => changed += 1,
+                    Some(LocalChange::Deleted) => deleted += 1,
+                    None => {}
+                }
+            }
+        }
+        Ok((new + changed + deleted > 0).then(|| Question {
+            kind: QuestionKind::AccessRestored,
+            summary: format!(
+                "you have access again, and this folder has unsent changes ({new} new, {changed} changed, {deleted} deleted)"
+            ),
+            advice: "run \"hf sync confirm\" to send them to everyone who has access, or \"hf sync confirm --undo\" to \
+                     keep the server's files. Your new and edited files then move to .holdfast/unsent in this folder"
+                .to_owned(),
+        }))
+    }
+
+    /// How a node differs locally from its last synced state.
+    fn local_change(&self, id: Id) -> Result<Option<LocalChange>> {
+        if self.store.is_hidden(id)? {
+            return Ok(None);
+        }
+        Ok(match (self.store.local(id)?, self.store.base(id)?) {
+            (None, None) => None,
+            (None, Some(_)) => self.store.remote(id)?.map(|_| LocalChange::Deleted),
+            (Some(_), None) => self.equal_counterpart(id)?.is_none().then_some(LocalChange::New),
+            (Some(local), Some(base)) if local.unread || local.node().map(|node| node.kind) != base.kind => {
+                Some(LocalChange::Edited)
+            }
+            (Some(local), Some(base)) => {
+                let is_in_place = local.place.is_aside() || base.place.as_ref() == Some(&local.place);
+                let has_same_mode = base.executable.is_none_or(|was| was == local.executable);
+                (!is_in_place || !has_same_mode).then_some(LocalChange::Moved)
+            }
+        })
+    }
+
+    /// Takes back all local changes. The loss of access stays recorded until a pass finds no change left, so an
+    /// interruption here leads to the question again.
+    pub(in crate::engine) fn keep_server_state(&mut self) -> Result<()> {
+        self.dirty = Dirty::All;
+        let (unsent, mut after) = (self.unsent_directory()?, Id::Root);
+        loop {
+            let page = self.store.open_after(after)?;
+            let Some(&last) = page.last() else { return self.store.keep() };
+            after = last;
+            for id in page {
+                match self.local_change(id)? {
+                    Some(LocalChange::New | LocalChange::Edited) => self.move_to_unsent(id, &unsent)?,
+                    Some(LocalChange::Moved) => {
+                        // It now looks as if the server had moved it.
+                        let here = self.store.local(id)?.and_then(|local| local.node());
+                        self.store.set_base(id, here.map(Base::from).as_ref())?;
+                    }
+                    Some(LocalChange::Deleted) => self.store.set_base(id, None)?,
+                    None => continue,
+                }
+                self.store.mark(id)?;
+            }
+        }
+    }
+
+    /// An unused directory for today's unsent files.
+    fn unsent_directory(&self) -> Result<Names> {
+        let (disk, mut number) = (&self.means.disk, 1u64);
+        loop {
+            let name = format!("{}-{number}", disk.today()).into_bytes();
+            let names = vec![INTERNAL.to_vec(), UNSENT.to_vec(), name];
+            if disk.stat(&names).map_err(at(disk.path()))?.is_none() {
+                return Ok(names);
+            }
+            number += 1;
+        }
+    }
+
+    /// Moves a node out of the synced tree, with the outermost new directory around it.
+    fn move_to_unsent(&self, mut id: Id, unsent: &Names) -> Result<()> {
+        let mut above = id;
+        while let Some(local) = self.store.local(above)? {
+            if self.local_change(above)? == Some(LocalChange::New) {
+                id = above;
+            }
+            above = local.place.parent;
+        }
+        let (disk, names) = (&self.means.disk, self.store.disk_names(id)?);
+        let goal = [unsent.as_slice(), names.as_slice()].concat();
+        let unless = |harmless: ErrorKind, error: std::io::Error| match error.kind() == harmless {
+            true => Ok(()),
+            false => Err(Error::File(shown(&names), error)),
+        };
+        for end in 2..goal.len() {
+            disk.make_directory(&goal[..end])
+                .map(drop)
+                .or_else(|error| unless(ErrorKind::AlreadyExists, error))?;
+        }
+        disk.relocate(&names, &goal).map(drop).or_else(|error| unless(ErrorKind::NotFound, error))?;
+        self.store.miss(id)
+    }
+}

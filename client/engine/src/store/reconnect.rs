@@ -1,0 +1,163 @@
+//! What is recorded and queried when a folder meets the server again: as an old copy, after a loss of access, or after
+//! deleted files were put back.
+
+use super::{PAGE, Store, id_of, number};
+use crate::{error::Result, params};
+use holdfast_client_sync::{Base, Id, Place, Side};
+use holdfast_core::ids::NodeId;
+
+/// Node numbers from here on are never the server's, which counts up from one.
+const UNUSED_NODES: u64 = 1 << 61;
+
+impl Store {
+    /// Records that the local files after this one are still to be compared with the server's history.
+    pub fn compare_after(&self, after: Id) -> Result<()> {
+        self.execute("INSERT OR REPLACE INTO comparison VALUES (1, ?)", params![number(after)]).map(drop)
+    }
+
+    /// How far that comparison has come; `None` if none is pending.
+    pub fn comparison(&self) -> Result<Option<Id>> {
+        Ok(self.ids("SELECT last FROM comparison", &[])?.pop())
+    }
+
+    pub fn end_comparison(&self) -> Result<()> {
+        self.execute("DELETE FROM comparison", &[]).map(drop)
+    }
+
+    /// Files and links that have never been synced, and have not changed since the folder was linked.
+    pub fn brought_along(&self, after: Id, limit: usize) -> Result<Vec<Id>> {
+        let sql = "SELECT id FROM local WHERE id > ? AND id & 1 = 1 AND class != 0
+            AND NOT EXISTS (SELECT 1 FROM linked WHERE at < ctime) ORDER BY id LIMIT ?";
+        self.ids(sql, params![number(after), limit])
+    }
+
+    /// The server's node that is a local node, or else has its place.
+    pub fn counterpart(&self, id: Id) -> Result<Option<Id>> {
+        let (mut names, mut at) = (Vec::new(), id);
+        while at != Id::Root && self.remote(at)?.is_none() {
+            let Some(local) = self.local(at)? else { return Ok(None) };
+            names.push(local.place.name);
+            at = local.place.parent;
+        }
+        for name in names.into_iter().rev() {
+            let Some(next) = self.remote_at(&Place { parent: at, name })? else { return Ok(None) };
+            at = next;
+        }
+        Ok(Some(at))
+    }
+
+    /// Whether the server has a directory for a local one.
+    pub fn has_remote_directory(&self, id: Id) -> Result<bool> {
+        let Some(other) = self.counterpart(id)? else { return Ok(false) };
+        Ok(self.remote(other)?.is_some_and(|remote| remote.file.is_none()))
+    }
+
+    /// Records that a local node was synced, as it is now, with the server's `node`.
+    pub fn adopt(&self, id: Id, node: Id) -> Result<()> {
+        let Some(here) = self.local(id)?.and_then(|local| local.node()) else { return Ok(()) };
+        self.call(id, node)?;
+        self.close(id)?;
+        self.set_base(node, Some(&Base::from(here)))
+    }
+
+    /// Treats the directories around adopted files as deleted on the server if it lacks them, and their subdirectories
+    /// too. A merge keeps those that still hold something.
+    pub fn adopt_deleted_directories(&self) -> Result<()> {
+        let adopt = |id: Id| match id {
+            Id::Fresh(fresh) => self.adopt(id, Id::Known(NodeId(UNUSED_NODES + fresh))),
+            Id::Root | Id::Known(_) => Ok(()),
+        };
+        let around = format!(
+            "SELECT id FROM local WHERE id > ? AND id & 1 = 1 AND class = 0
+            AND EXISTS (SELECT 1 FROM local AS inside WHERE inside.parent = local.id AND inside.id & 1 = 0)
+            ORDER BY id LIMIT {PAGE}"
+        );
+        let mut after = Id::Root;
+        loop {
+            let page = self.ids(&around, params![number(after)])?;
+            let Some(last) = page.last() else { break };
+            after = *last;
+            for mut at in page {
+                while matches!(at, Id::Fresh(_)) && !self.has_remote_directory(at)? && !self.is_hidden(at)? {
+                    let Some(local) = self.local(at)? else { break };
+                    adopt(at)?;
+                    at = local.place.parent;
+                }
+            }
+        }
+        let inside =
+            format!("SELECT id FROM local WHERE parent >= ? AND id & 1 = 1 AND class = 0 LIMIT {PAGE}");
+        loop {
+            let page = self.ids(&inside, params![number(Id::Known(NodeId(UNUSED_NODES)))])?;
+            if page.is_empty() {
+                return Ok(());
+            }
+            page.into_iter().try_for_each(adopt)?;
+        }
+    }
+
+    /// Whether the server has refused access since the folder was last synced.
+    pub fn was_access_lost(&self) -> Result<bool> {
+        self.database.value("SELECT EXISTS (SELECT 1 FROM access_lost)", &[])
+    }
+
+    pub fn set_access_lost(&self, is_lost: bool) -> Result<()> {
+        let sql =
+            if is_lost { "INSERT OR IGNORE INTO access_lost VALUES (1)" } else { "DELETE FROM access_lost" };
+        self.execute(sql, &[]).map(drop)
+    }
+
+    /// A page of all open nodes, in order.
+    pub fn open_after(&self, after: Id) -> Result<Vec<Id>> {
+        self.ids("SELECT id FROM open WHERE id > ? ORDER BY id LIMIT ?", params![number(after), PAGE])
+    }
+
+    /// Links the local nodes that the server has deleted to equal ones that it has in their places by now.
+    pub fn relink_recreated(&self) -> Result<()> {
+        let sql = format!(
+            "SELECT local.id, remote.id FROM open CROSS JOIN local ON local.id = open.id
+            CROSS JOIN synced ON synced.id = open.id
+            CROSS JOIN remote ON remote.parent = synced.parent AND remote.name = synced.name
+            WHERE open.id > ? AND open.id & 1 = 0 AND local.parent = synced.parent AND local.name = synced.name
+                AND remote.content IS synced.content
+                AND CASE WHEN remote.version IS NULL THEN 0 WHEN remote.link THEN 2 ELSE 1 END = synced.class
+                AND NOT EXISTS (SELECT 1 FROM remote AS old WHERE old.id = open.id)
+                AND NOT EXISTS (SELECT 1 FROM local AS taken WHERE taken.id = remote.id)
+                AND NOT EXISTS (SELECT 1 FROM synced AS known WHERE known.id = remote.id)
+            ORDER BY open.id LIMIT {PAGE}"
+        );
+        let (mut after, mut has_linked) = (Id::Root, false);
+        loop {
+            let pairs: Vec<(Id, Id)> = self
+                .database
+                .all(&sql, params![number(after)], |row| Ok((id_of(row.get(0)?), id_of(row.get(1)?))))?;
+            after = match pairs.last() {
+                Some((last, _)) => *last,
+                // The contents of a directory match only after the directory is linked.
+                None if std::mem::take(&mut has_linked) => Id::Root,
+                None => return Ok(()),
+            };
+            for (old, new) in pairs {
+                let is_seen = matches!(self.seen(new)?, Ok(Some(_))) && !self.is_hidden(new)?;
+                let Some(base) = self.base(old)?.filter(|_| is_seen) else { continue };
+                self.call(old, new)?;
+                self.set_base(old, None)?;
+                self.set_base(new, Some(&base))?;
+                self.close(old)?;
+                has_linked = true;
+            }
+        }
+    }
+
+    /// Up to two of the outermost directories that are about to be deleted from a side.
+    pub fn deleted_directories(&self, side: Side) -> Result<Vec<Id>> {
+        let (has, lacks) = if side == Side::Local { ("local", "remote") } else { ("remote", "local") };
+        let sql = format!(
+            "SELECT open.id FROM open CROSS JOIN synced ON synced.id = open.id CROSS JOIN {has} ON {has}.id = open.id
+            WHERE synced.class = 0 AND NOT EXISTS (SELECT 1 FROM {lacks} WHERE {lacks}.id = open.id)
+                AND ({has}.parent = 0 OR EXISTS (SELECT 1 FROM {lacks} WHERE {lacks}.id = {has}.parent))
+            ORDER BY open.id LIMIT 2"
+        );
+        self.ids(&sql, &[])
+    }
+}
