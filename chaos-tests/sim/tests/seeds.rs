@@ -156,8 +156,8 @@ fn devices_that_only_follow_change_nothing_and_directories_keep_their_nodes() {
 
 #[test]
 fn renewed_shares_ask_first_and_restored_folders_bring_nothing_back() {
-    // The first six seeds are one of each kind.
-    for seed in (0..6).chain(seeds(120).map(|seed| seed + 6)) {
+    let kinds = devices::returns::KINDS;
+    for seed in seeds(30).flat_map(|seed| seed * kinds..(seed + 1) * kinds) {
         let report = devices::returns::run(seed);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
         assert_eq!(report, devices::returns::run(seed), "seed {seed} is not deterministic");

@@ -217,6 +217,13 @@ impl Cluster {
         lines
     }
 
+    /// Restores a file from the trash, as the web app does. Whether the machine accepted that.
+    pub fn undelete(&mut self, path: &str, node: NodeId) -> bool {
+        let changes =
+            vec![Guarded { change: TreeChange::Undelete { path: path.into(), node }, within: None }];
+        self.run(Command::ChangeTree { bucket: BUCKET, owner: String::new(), changes }).accepted().is_ok()
+    }
+
     /// Which node has each path.
     pub fn nodes(&self) -> BTreeMap<String, NodeId> {
         self.paths().into_iter().map(|(path, named)| (path, named.node)).collect()

@@ -19,8 +19,8 @@ const FILES: [&str; 8] = ["one", "two", "a/one", "a/two", "a/deep/one", "b/one",
 
 const NOTE: &str = "a private note";
 
-/// Kinds of runs: three answers to a renewed share, and three states of a restored folder's database.
-const KINDS: u64 = 6;
+/// Kinds of runs: three answers to a renewed share, three states of a restored folder's database, and a restore from the trash.
+pub const KINDS: u64 = 7;
 
 impl World {
     fn write_text(&self, at: usize, path: &str, text: &str) {
@@ -120,6 +120,24 @@ impl World {
         }
     }
 
+    /// A deleted folder returns with the same nodes, while the device has applied none, some or all of the deletion.
+    fn restore_from_trash(&mut self) {
+        let before = self.cluster().tree();
+        let nodes = self.cluster().nodes();
+        self.devices[OWNER].files.state().remove(&names("a")).expect("a disk removes");
+        self.look(OWNER);
+        self.stumble();
+        for path in FILES.into_iter().filter(|path| path.starts_with("a/")) {
+            let is_back = self.cluster().undelete(path, nodes[path]);
+            if !is_back {
+                return self.violate(format!("{path} cannot be restored"));
+            }
+        }
+        self.stumble();
+        self.settle();
+        self.expect_server(&before, "after the restore from the trash");
+    }
+
     /// Restores the folder with new inodes. Its database stays current (0), is restored too (1), or is lost (2).
     fn restore_home(&mut self, database: u64) {
         let mut backup = seen(&self.devices[RETURNING].files.state());
@@ -187,7 +205,8 @@ pub fn run(seed: u64) -> Report {
         0 => world.renew_share(None),
         1 => world.renew_share(Some(false)),
         2 => world.renew_share(Some(true)),
-        kind => world.restore_home(kind - 3),
+        3 => world.restore_from_trash(),
+        kind => world.restore_home(kind - 4),
     }
     if world.report.violation.is_none() {
         world.check();
