@@ -148,7 +148,7 @@ impl Space {
     /// # Errors
     /// `Conflict` if it is no longer at `to`, or `from` is taken; or if the caller may not move it.
     pub async fn undo_move(&self, node: NodeId, from: &[u8], to: &[u8]) -> Result<()> {
-        self.entry_key(from)?;
+        self.require(Operation::Write, Some(&self.entry_key(from)?))?;
         self.entry_key(to)?;
         let change = match self.node_at(to).await? {
             Some(Node::File(file)) if file.version.node == node => {
