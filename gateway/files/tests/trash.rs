@@ -1,6 +1,6 @@
 //! Deleting, restoring and purging, and what the trash and the activity say about them.
 
-#[allow(dead_code, reason = "the other test files use the rest")]
+#[expect(dead_code, reason = "the other test binaries use the rest")]
 mod support;
 
 use holdfast_gateway_files::{Change, ErrorKind, EventKind, NewLink, Role, Space, TrashItem, Via};
