@@ -24,6 +24,7 @@ use holdfast_core::{
 use serde::{Deserialize, Serialize};
 
 mod audited;
+mod demand;
 mod file_log;
 mod kinds;
 mod shares;
@@ -34,6 +35,7 @@ mod pool;
 mod tree;
 
 pub use audited::Audited;
+pub use demand::Demand;
 pub use file_log::FileLogChange;
 pub use outcome::{Collected, Committed, Outcome, Rejection, Removed};
 pub use pool::PoolChange;
@@ -141,21 +143,6 @@ pub struct Precondition {
     pub modified_s: Option<u64>,
 }
 
-/// What a version must be to be removed for good.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, Default)]
-pub enum Demand {
-    #[default]
-    None,
-    /// This one, and another has taken its place.
-    Noncurrent(VersionId),
-    /// This delete marker, and nothing is under it.
-    LastMarker(VersionId),
-    /// What its key names now: a rule gives it up.
-    Current,
-    /// This one, as long as what it is of is deleted by this marker.
-    Deleted(VersionId, VersionId),
-}
-
 /// Uploads in progress that go with a bucket that is deleted, since this cluster version. Of more, the others are ended before.
 pub const UPLOADS_ENDED_MAX: u64 = 32;
 pub const ENDS_UPLOADS_SINCE: u32 = cluster_version::BUCKET_DELETE_ABORTS_UPLOADS;
@@ -163,13 +150,6 @@ pub const ENDS_UPLOADS_SINCE: u32 = cluster_version::BUCKET_DELETE_ABORTS_UPLOAD
 /// Where the cursor is of whoever does not read a journal any more, since this cluster version.
 pub const FORGOTTEN: u64 = u64::MAX;
 pub const FORGETS_SINCE: u32 = cluster_version::CURSOR_REMOVAL;
-
-impl Demand {
-    /// The first cluster version that knows [`Demand::Current`].
-    pub const CURRENT_SINCE: u32 = cluster_version::LIFECYCLE_EXPIRATION;
-    /// And [`Demand::Deleted`].
-    pub const DELETED_SINCE: u32 = cluster_version::DELETE_MARKER_PRECONDITION;
-}
 
 /// What of a version may change after it was written.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
