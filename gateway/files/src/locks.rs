@@ -144,8 +144,8 @@ fn changed_keys(command: &Command) -> Vec<&[u8]> {
             if let TreeChange::Move { from, .. } = change {
                 keys.push(from.as_slice());
             }
-            // A folder's time is not part of any file in it.
-            if !matches!(change, TreeChange::TouchDirectory { .. }) {
+            // A folder's time and the trash are not part of any file.
+            if !matches!(change, TreeChange::TouchDirectory { .. } | TreeChange::PurgeDirectory { .. }) {
                 keys.push(change.path());
             }
         }

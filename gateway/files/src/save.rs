@@ -12,14 +12,17 @@ use crate::{
     walk::{Step, Walk},
 };
 use async_recursion::async_recursion as boxed;
-use holdfast_core::file_names::{is_safe_save, is_temporary};
+use holdfast_core::{
+    file_names::{is_safe_save, is_temporary},
+    ids::NodeId,
+};
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, encryption::Encryption};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_machine::{
     ask::{LookedUp, Object, VersionsOf},
     cluster_version::SAVES_AND_LOCKS,
-    command::{Changed, Guarded, TreeChange},
-    records::{AUTHOR, Extra, FILE},
+    command::{Changed, Guarded, TreeChange, Within},
+    records::{AUTHOR, ENDED_IN, Extra, FILE},
 };
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -190,22 +193,28 @@ impl Space {
         keeps_backup: bool,
     ) -> Result<Option<Changed>> {
         let node = file.version.node;
-        let mut changes = Vec::new();
+        let mut changes: Vec<Guarded> = Vec::new();
         match backup {
-            None => changes.push(TreeChange::Undelete { path: key.clone(), node }),
+            None => {
+                // If its folder was deleted too, this is no save, and the folder stays in the trash.
+                let folders = file.extra.documents.get(ENDED_IN);
+                let parent = folders.and_then(|folders| folders.rsplit(' ').next()?.parse().ok());
+                let within = Some(parent.map_or(Within::There, |parent| Within::Node(NodeId(parent))));
+                changes.push(Guarded { change: TreeChange::Undelete { path: key.clone(), node }, within });
+            }
             Some(backup) => {
                 self.may_move(backup, key).await?;
-                changes.push(TreeChange::Move { node, from: backup.clone(), to: key.clone() });
+                changes.push(TreeChange::Move { node, from: backup.clone(), to: key.clone() }.into());
                 // Before the new version, which releases the old content in a space without versions.
                 if keeps_backup {
-                    changes.push(self.backup_copy(key, file, backup).await?);
+                    changes.push(self.backup_copy(key, file, backup).await?.into());
                 }
             }
         }
         let position = changes.len();
-        changes.push(version.clone());
-        changes.extend(discard.cloned());
-        let command = self.batch(changes.into_iter().map(Guarded::from).collect()).await?;
+        changes.push(version.clone().into());
+        changes.extend(discard.cloned().map(Guarded::from));
+        let command = self.batch(changes).await?;
         Ok(self.run_batch(command).await?.get(position).copied())
     }
 

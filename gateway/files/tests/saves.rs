@@ -144,6 +144,23 @@ async fn other_renames_leave_two_files() {
 }
 
 #[tokio::test]
+async fn a_new_file_does_not_inherit_the_links_of_a_deleted_one() {
+    let service = Service::start().await;
+    let docs = service.docs().await;
+    docs.share(b"", "bob", Role::Editor).await.expect("a share");
+    for (folder, deletion, user) in [("another-person", "rm f/a", "bob"), ("another-folder", "rm f", "alice")]
+    {
+        let path = format!("{folder}/f/a");
+        write(&docs, &path, "old").await.expect("the file is written");
+        docs.create_link(NewLink { path: path.clone().into(), ..NewLink::default() }).await.expect("a link");
+        run(&docs, folder, deletion).await.expect(folder);
+        run(&over_webdav(&service, user).await, folder, "put f/a new").await.expect(folder);
+        let links = docs.list_links().await.expect(folder);
+        assert!(!links.iter().any(|link| link.path == path.as_bytes()), "{folder}");
+    }
+}
+
+#[tokio::test]
 async fn a_save_needs_no_room_for_its_backup() {
     let service = Service::start().await;
     let quota = BucketQuota { bytes: Some(10), objects: None };
