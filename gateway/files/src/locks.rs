@@ -221,9 +221,10 @@ impl Space {
     /// Removes the locks that cover a path, without their tokens.
     ///
     /// # Errors
-    /// `Denied` unless the caller owns the space or all of these locks.
+    /// `Denied` unless the caller may write, and owns the space or all of these locks.
     pub async fn break_locks(&self, path: &[u8]) -> Result<()> {
         check_path(path)?;
+        self.require_write_access()?;
         let (prefix, is_owner) = (self.lock_prefix(path), self.require_owner().is_ok());
         let holders: Vec<String> = self.locks().await?.covering(path).map(|lock| lock.user.clone()).collect();
         if holders.is_empty() {
