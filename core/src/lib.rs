@@ -6,6 +6,7 @@
 pub mod buffer;
 pub mod chunker;
 pub mod codec;
+pub mod file_names;
 pub mod ids;
 pub mod kv;
 pub mod limits;

@@ -211,6 +211,15 @@ pub enum OperatorCommand {
         after_help = "Examples:\n  holdfast quota bucket photos --size 500GB --objects 1000000\n  holdfast quota caps ann --buckets 5000"
     )]
     Quota(QuotaCommand),
+    /// Show or change who may delete files permanently in a bucket or space
+    #[command(after_help = "Examples:\n  holdfast purge-policy marketing --administrators-only true")]
+    PurgePolicy {
+        /// Bucket name
+        bucket: String,
+        /// Reserve purging the trash for administrators
+        #[arg(long, value_name = "BOOL")]
+        administrators_only: Option<bool>,
+    },
     /// Check users against the LDAP directory, and manage SCIM tokens
     #[command(subcommand)]
     SignOn(SignOnCommand),

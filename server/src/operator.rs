@@ -4,6 +4,7 @@ mod apply;
 mod audit;
 mod health;
 pub mod limits;
+mod purging;
 mod quotas;
 mod sharing;
 mod show;
@@ -66,6 +67,9 @@ impl Connection {
             OperatorCommand::Share(command) => self.share_command(command).await,
             OperatorCommand::Limit(command) => self.limit_command(command).await,
             OperatorCommand::Link(command) => self.link_command(command).await,
+            OperatorCommand::PurgePolicy { bucket, administrators_only } => {
+                self.purge_policy(&bucket, administrators_only).await
+            }
             OperatorCommand::Quota(command) => self.quota_command(command).await,
             OperatorCommand::SignOn(command) => self.sign_on_command(command).await,
             OperatorCommand::Job(command) => self.job(command).await,

@@ -168,7 +168,7 @@ fn listing_cost_us(run: &Run, host: &Host) -> Result<f64> {
     let _context = runtime.enter();
     cpu_per_request_us(host.pid(), || {
         match runtime.block_on(call(&connection, Call::ListSpaces(ListSpaces {})))? {
-            Some(Reply::Spaces(list)) if list.spaces.len() == PERSON_SPACES + 1 => Ok(()),
+            Some(Reply::Spaces(list)) if list.spaces.len() == PERSON_SPACES + 2 => Ok(()),
             other => Err(format!("unexpected list of spaces: {other:?}").into()),
         }
     })

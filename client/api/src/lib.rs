@@ -5,6 +5,7 @@ mod bulk;
 mod downward;
 pub mod limits;
 mod receipts;
+mod trash;
 mod upward;
 
 pub use account::Account;
@@ -15,6 +16,7 @@ use holdfast_client_engine::{
     error::{Result, plain},
     server::{Life, Listed, Receiving, Sending, Server, reference},
 };
+use holdfast_client_link::Route;
 use holdfast_client_link::{Connection, Fingerprint, LinkError, PATIENCE, Stream, Transport, failure};
 use holdfast_core::ids::ChunkId;
 use holdfast_proto::sync::{
@@ -120,8 +122,8 @@ fn transport() -> Result<Option<Transport>> {
 ///
 /// # Errors
 /// If the server cannot be reached.
-pub async fn fingerprint_of(server: &str) -> Result<Fingerprint> {
-    let connection = Connection::open(server, None, transport()?).await?;
+pub async fn fingerprint_of(route: &Route) -> Result<Fingerprint> {
+    let connection = route.connect(None, transport()?).await?;
     connection.close();
     Ok(connection.fingerprint)
 }
@@ -131,13 +133,13 @@ pub async fn fingerprint_of(server: &str) -> Result<Fingerprint> {
 /// # Errors
 /// Where the server does not know the user or its password.
 pub async fn pair(
-    server: &str,
+    route: &Route,
     user: &str,
     secret: Secret,
     name: &str,
     known: Option<Fingerprint>,
 ) -> Result<Account> {
-    let connection = Connection::open(server, known, transport()?).await?;
+    let connection = route.connect(known, transport()?).await?;
     let (password, code) = match secret {
         Secret::Password(password) => (password, String::new()),
         Secret::Code(code) => (String::new(), code),
@@ -148,7 +150,8 @@ pub async fn pair(
         return unexpected();
     };
     connection.close();
-    Ok(Account::new(server, user, name, device, &secret, connection.fingerprint))
+    let account = Account::new(&route.address, user, name, device, &secret, connection.fingerprint);
+    Ok(account.reached_by(route, connection.transport()))
 }
 
 impl Api {
@@ -178,8 +181,7 @@ impl Api {
         if let Some(open) = open.as_ref() {
             return Ok((open.connection.clone(), open.life()));
         }
-        let known = Some(self.account.fingerprint()?);
-        let connection = Connection::open(&self.account.server, known, transport()?).await?;
+        let connection = self.account.connect(transport()?).await?;
         tracing::info!(transport = ?connection.transport(), "connected");
         let SignedIn { epoch, lives, now_ms, gateway } = self.sign_in(&connection, None).await?;
         let life = Life::new(epoch, lives, now_ms);
@@ -271,6 +273,21 @@ impl Api {
                 plain("the server is too old to delete spaces: ask your administrator to upgrade it")
             }
             done => done.map(drop),
+        }
+    }
+
+    /// The Unicode form in which a path is stored. The path stays as it is if the server is too old or has no such space.
+    pub async fn resolve_path(&self, space: &str, path: String) -> Result<String> {
+        if path.is_ascii() {
+            return Ok(path);
+        }
+        let call =
+            holdfast_proto::sync::ResolvePath { space: space.to_owned(), path: path.clone().into_bytes() };
+        match self.call(Asked::ResolvePath(call)).await {
+            Ok(Reply::ResolvedPath(resolved)) => Ok(String::from_utf8(resolved.path).unwrap_or(path)),
+            Ok(_) => unexpected(),
+            Err(error) if matches!(error.code(), Some(Code::Malformed | Code::NotFound)) => Ok(path),
+            Err(error) => Err(error),
         }
     }
 

@@ -290,6 +290,9 @@ pub enum SpacesCommand {
 pub struct CreateSpace {
     /// Name of the space, unique on the server: 3 to 63 lowercase letters, digits, hyphens and dots
     pub name: String,
+    /// Name that people see, such as "Marketing Team" (at most 60 characters)
+    #[arg(long, value_name = "TEXT")]
+    pub display_name: Option<String>,
     /// Number of versions to keep of each file (1 to 10000)
     #[arg(long, default_value_t = 30, value_name = "COUNT")]
     pub versions: u32,

@@ -370,7 +370,13 @@ async fn find(api: &Api, space: &str, path: &str) -> Result<(u64, Option<u64>)> 
 pub async fn rename(api: &Api, from: &str, to: &str) -> Result<()> {
     let old = Place::of(api, from).await?;
     let to = &named(to, old.path.rsplit('/').next().unwrap_or_default());
-    let new = Place::of(api, to).await?;
+    let mut new = Place::of(api, to).await?;
+    if new.path == old.path && !new.path.is_ascii() {
+        // The rename may change only the Unicode form of the name.
+        let typed = Place::as_typed(api, to).await?.path;
+        new.path.truncate(old.path.rfind('/').map_or(0, |slash| slash + 1));
+        new.path.push_str(typed.rsplit('/').next().unwrap_or_default());
+    }
     if old.space != new.space {
         return plain(
             "cannot move between spaces: copy with \"hf cp\", then delete the original with \"hf rm\"",

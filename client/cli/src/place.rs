@@ -48,6 +48,15 @@ impl Place {
     /// # Errors
     /// Where the server must be asked, and does not answer.
     pub async fn of_any(api: &Api, text: &str) -> Result<Self> {
+        let Self { space, path } = Self::as_typed(api, text).await?;
+        Ok(Self { path: api.resolve_path(&space, path).await?, space })
+    }
+
+    /// [`of_any`](Self::of_any) without changing the path to its stored Unicode form.
+    ///
+    /// # Errors
+    /// If the server does not answer.
+    pub async fn as_typed(api: &Api, text: &str) -> Result<Self> {
         let (mut space, mut path) = text.split_once(['/', ':']).unwrap_or((text, ""));
         if text.contains('/') {
             let spaces = api.spaces().await?.spaces;

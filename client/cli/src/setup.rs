@@ -20,10 +20,12 @@ use std::io::IsTerminal;
 
 pub async fn run(home: &Home, options: SetupOptions) -> Result<()> {
     let (autostart, tray) = (!options.no_autostart, !options.no_tray);
+    account::store_proxy(home, &options.login)?;
     let Some(server) = &options.server else {
+        let proxy = account::given_proxy(&options.login)?;
         let device = options.login.device.unwrap_or_else(process::host_name);
         let show = |url: &str| say!("Continue in a browser on this computer:\n  {url}");
-        page::run(home, page::Options { device, autostart, tray }, show).await?;
+        page::run(home, page::Options { device, autostart, tray, proxy }, show).await?;
         confirm!("This computer is set up. Check the progress with \"hf status\"");
         return Ok(());
     };

@@ -237,6 +237,7 @@ pub async fn fetch(api: &Api, from: &Place, to: &Path) -> Result<()> {
 pub async fn send(api: &Api, from: &Path, to: &Place) -> Result<()> {
     let (mut done, mut open) = (Done::new(), vec![(from.to_owned(), to.path.clone())]);
     while let Some((here, there)) = open.pop() {
+        let there = api.resolve_path(&to.space, there).await?;
         if !there.is_empty() {
             let path = format!("{there}/").into_bytes();
             let make = Change::MakeDirectory(MakeDirectory { path });
@@ -266,6 +267,7 @@ pub async fn send(api: &Api, from: &Path, to: &Place) -> Result<()> {
             }
         }
         let send = async |(path, there): (PathBuf, String)| {
+            let there = api.resolve_path(&to.space, there).await?;
             files::upload(api, &path, &Place { space: to.space.clone(), path: there }, false).await
         };
         done.all(files, send).await?;

@@ -43,6 +43,8 @@ const LINGER: Duration = Duration::from_secs(2);
 
 /// What the command line has chosen.
 pub struct Options {
+    /// The value of `--proxy`.
+    pub proxy: Option<login::Proxy>,
     pub device: String,
     pub autostart: bool,
     pub tray: bool,
@@ -202,7 +204,8 @@ async fn choose_server(State(page): Shared, body: String) -> Response {
         form_urlencoded::parse(body.as_bytes()).find(|(name, _)| name == "address").unwrap_or_default().1;
     let check = async {
         let web = login::web_origin(&address)?;
-        login::discover(&web).await.map(|_| web)
+        let proxy = login::proxy_setting(&page.home, page.options.proxy.as_ref());
+        login::discover(&web, &proxy).await.map(|_| web)
     };
     match check.await {
         Ok(web) => {
@@ -222,7 +225,8 @@ async fn return_from_sign_in(State(page): Shared, RawQuery(query): RawQuery) -> 
         pending.take_if(|_| grant.is_some());
         grant
     };
-    let Some(Grant { endpoint, user, code }) = grant else { return refusal() };
+    let Some(Grant { mut endpoint, user, code }) = grant else { return refusal() };
+    endpoint.proxy = login::proxy_setting(&page.home, page.options.proxy.as_ref());
     match login::log_in(&page.home, &endpoint, &user, Secret::Code(code), &page.options.device).await {
         Ok(_) => page.to_current_step(),
         Err(error) => page.server_form(endpoint.web.as_deref().unwrap_or_default(), Some(error.to_string())),

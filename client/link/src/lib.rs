@@ -237,7 +237,7 @@ pub fn decode<M: Message + Default>(body: Bytes) -> Result<M, LinkError> {
 
 /// A failure in words.
 pub fn failure(code: Code, message: impl Into<String>) -> Failure {
-    Failure { code: code.into(), message: message.into(), at: 0 }
+    Failure { code: code.into(), message: message.into(), ..Failure::default() }
 }
 
 #[cfg(test)]

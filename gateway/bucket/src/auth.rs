@@ -110,7 +110,13 @@ impl AuthContext {
         key: Option<&str>,
         object: Option<&Extra>,
     ) -> bool {
-        self.decide(action, grant, key, object, false)
+        // An access key says nothing of its user's role in the console, so only the root key counts as an administrator's.
+        let is_reserved = action == Action::DeleteObjectVersion
+            && !matches!(self.who, Who::Owner)
+            && self.bucket.as_ref().is_some_and(|bucket| {
+                bucket.config.documents.contains_key(holdfast_meta_raft_machine::trash::PURGE_RESERVED)
+            });
+        !is_reserved && self.decide(action, grant, key, object, false)
     }
 
     /// [`is_allowed`](Self::is_allowed) for file operations. If `shared`, a share covers the action, which counts like

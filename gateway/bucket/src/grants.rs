@@ -37,6 +37,7 @@ pub fn link_policy(identities: &Identities, bucket: &BucketView) -> LinkPolicy {
 pub fn link_is_active(identities: &Identities, bucket: &BucketView, link: &Link, at_ms: u64) -> bool {
     let policy = link_policy(identities, bucket);
     may_issue(identities, &bucket.config.owner, &link.creator)
+        && !holdfast_meta_raft_machine::trash::is_suspended(&link.path)
         && policy.allows(link)
         && policy.expiry_ms(link).is_none_or(|until| at_ms < until)
 }

@@ -20,6 +20,8 @@ const DEBT_MAX: Duration = Duration::from_secs(300);
 pub enum Payer<'a> {
     /// An authenticated user. IAM users and sessions count as their account's user.
     User(&'a str),
+    /// One IAM user, whose own limit is set under `OWNER:NAME`.
+    IamUser { owner: &'a str, name: &'a str },
     /// The visitors of a user's links. They have their own allowance, so they cannot use up the user's or a group's.
     Visitors(&'a str),
     /// A bucket, for a request that is authorized there.
@@ -48,6 +50,7 @@ fn limits_of(identities: &Identities, payer: Payer<'_>) -> Vec<Applied> {
     match payer {
         Payer::Bucket(name) => find(LimitKind::Bucket, name, "").into_iter().collect(),
         Payer::PublicBucket(name) => find(LimitKind::Bucket, name, "anonymous").into_iter().collect(),
+        Payer::IamUser { owner, name } => limits_of(identities, Payer::User(&format!("{owner}:{name}"))),
         Payer::Visitors(user) => {
             let mut limits = limits_of(identities, Payer::User(user));
             for limit in &mut limits {

@@ -11,6 +11,7 @@ mod locks;
 mod properties;
 mod propfind;
 mod session;
+mod spelling;
 
 use async_recursion::async_recursion as boxed;
 use base64::{Engine as _, prelude::BASE64_STANDARD};
@@ -111,15 +112,16 @@ impl Dav {
         if start.elapsed() > PROMPT_BODY {
             self.authenticate(&head.headers, peer).await?;
         }
-        let session = Session::new(self.files.clone(), caller, asked);
+        let mut session = Session::new(self.files.clone(), caller, asked);
         session.cache().lock_tokens = input::lock_tokens(&head.headers);
         if !session.asked.target.is_root() {
             let space = session.space(&session.asked.target).await?;
             gateway.charge(Payer::Bucket(&space.bucket().bucket.name)).await?;
         }
+        let sent = spelling::resolve(&mut session, &mut head).await?;
         match head.method.as_str() {
             "GET" | "HEAD" => download(Arc::new(session), head).await,
-            "PROPFIND" => find_properties(session, head, xml).await,
+            "PROPFIND" => Ok(spelling::answer_as_sent(find_properties(session, head, xml).await?, sent)),
             "PROPPATCH" | "LOCK" | "UNLOCK" if session.asked.target.is_root() => refuse_top_level(),
             "PROPPATCH" => patch_properties(Arc::new(session), head, xml).await,
             "LOCK" | "UNLOCK" => run(Arc::new(session), head, xml).await,

@@ -158,7 +158,11 @@ impl Space {
     }
 
     pub(crate) fn tree_command(&self, changes: Vec<Guarded>) -> Command {
-        Command::ChangeTree { bucket: self.bucket.bucket.id, owner: self.auth.writer(), changes }
+        let (bucket, owner) = (self.bucket.bucket.id, self.auth.writer());
+        match self.actor() {
+            Some(actor) => Command::ChangeTreeAs { bucket, owner, changes, actor },
+            None => Command::ChangeTree { bucket, owner, changes },
+        }
     }
 
     /// Runs a command, and logs `events` if it is applied.

@@ -46,6 +46,7 @@ impl Space {
         let mut deleted = Deleted { files: 0, deleted_ms: unix_ms() };
         let space = self.new_action();
         'paths: for path in paths {
+            let path = &self.resolve(path).await?;
             for _ in 0..ATTEMPTS {
                 match space.delete_one(path, &mut deleted).await {
                     Ok(()) => continue 'paths,
@@ -61,13 +62,22 @@ impl Space {
     async fn delete_one(&self, path: &[u8], deleted: &mut Deleted) -> Result<()> {
         let key = self.entry_key(path)?;
         self.require_unambiguous(path).await?;
-        match self.node_at(path).await? {
+        let node = self.node_at(path).await?;
+        if let Some(node) = &node {
+            let discarded = self.discard_backups(&key, node).await?;
+            deleted.files += discarded;
+            if discarded > 0 && matches!(node, Node::File(_)) {
+                return Ok(());
+            }
+        }
+        match node {
             None => self.require(Operation::Delete, Some(&key)),
             Some(Node::File(file)) => {
                 self.remove_steps(vec![Step::File(key, (file.version.node, file.version.id))], deleted).await
             }
             Some(Node::Folder(node)) => {
                 self.require_detach(&with_slash(&key))?;
+                self.require_unlocked(&key).await?;
                 let mut walk = Walk::new(with_slash(&key), node);
                 while let Some(steps) = walk.next(self).await? {
                     self.reopen_in_place().await?.remove_steps(steps, deleted).await?;
@@ -116,6 +126,11 @@ impl Space {
     /// If the space has no trash, the caller may not write a file, or something else has taken its place.
     pub async fn undelete(&self, paths: &[Vec<u8>], since_ms: Option<u64>) -> Result<u64> {
         self.check_selection(paths)?;
+        let mut resolved = Vec::with_capacity(paths.len());
+        for path in paths {
+            resolved.push(self.resolve_in_history(path).await?);
+        }
+        let paths = resolved.as_slice();
         if self.bucket.config.versioning == Versioning::Off {
             return fail(
                 ErrorKind::Invalid,

@@ -2,7 +2,7 @@
 
 use crate::{Operation, Space, fail};
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
-use holdfast_core::limits::KEY_BYTES_MAX;
+use holdfast_core::{ids::BucketId, limits::KEY_BYTES_MAX};
 use holdfast_gateway_bucket::{
     ErrorKind, Result,
     grants::{link_is_active, link_policy},
@@ -15,7 +15,7 @@ use holdfast_meta_raft_machine::{
     command::{Command, Rejection},
     records::Link,
 };
-use holdfast_meta_raft_server::audit_log::add_detail;
+use holdfast_meta_raft_server::{Meta, MetaError, audit_log::add_detail};
 
 /// Hexadecimal digits of a link's id that form its name.
 const NAME_DIGITS: usize = 12;
@@ -27,6 +27,23 @@ pub enum LinkKind {
     Download,
     /// Add files to a directory, and read nothing.
     Upload,
+}
+
+/// The download links and the upload links of a bucket, with their IDs. It checks no permission.
+///
+/// # Errors
+/// If the metadata service does not answer.
+pub async fn stored_links(
+    meta: &Meta,
+    bucket: BucketId,
+) -> Result<Vec<(LinkKind, [u8; 32], Link)>, MetaError> {
+    let downloads = meta.ask(LinksOf { bucket }).await?;
+    let mut links: Vec<_> = downloads.into_iter().map(|(id, link)| (LinkKind::Download, id, link)).collect();
+    if meta.has_version(UPLOAD_LINKS).await? {
+        let uploads = meta.ask(UploadLinksOf { bucket }).await?;
+        links.extend(uploads.into_iter().map(|(id, link)| (LinkKind::Upload, id, link)));
+    }
+    Ok(links)
 }
 
 /// A link to create.
@@ -99,6 +116,7 @@ impl Space {
     async fn store_link(&self, new: NewLink) -> Result<CreatedLink> {
         self.require_owner()?;
         let NewLink { path, kind, password, until_ms, downloads } = new;
+        let path = self.resolve(&path).await?;
         let key = match kind {
             LinkKind::Download => self.to_key(&path),
             LinkKind::Upload => self.upload_link_key(&path, downloads).await?,
@@ -166,15 +184,7 @@ impl Space {
     }
 
     async fn stored_links(&self) -> Result<Vec<(LinkKind, [u8; 32], Link)>> {
-        let bucket = self.bucket.bucket.id;
-        let downloads = self.meta().ask(LinksOf { bucket }).await?;
-        let mut links: Vec<_> =
-            downloads.into_iter().map(|(id, link)| (LinkKind::Download, id, link)).collect();
-        if !self.gateway().is_before(UPLOAD_LINKS).await? {
-            let uploads = self.meta().ask(UploadLinksOf { bucket }).await?;
-            links.extend(uploads.into_iter().map(|(id, link)| (LinkKind::Upload, id, link)));
-        }
-        Ok(links)
+        Ok(stored_links(self.meta(), self.bucket.bucket.id).await?)
     }
 
     /// The links into the space that have not expired.

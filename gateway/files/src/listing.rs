@@ -119,6 +119,7 @@ impl Space {
     /// # Errors
     /// If the directory does not exist.
     pub async fn list_directory(&self, path: &[u8], after: Vec<u8>, limit: u32) -> Result<Listing> {
+        let path: &[u8] = &self.resolve(path).await?;
         if let Some(share) = &self.file {
             return match path {
                 [] => self.list_shared_file(share).await,

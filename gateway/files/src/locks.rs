@@ -139,7 +139,7 @@ fn changed_keys(command: &Command) -> Vec<&[u8]> {
     if let Command::DeleteVersion { key, .. } = command {
         keys.push(key.as_slice());
     }
-    if let Command::ChangeTree { changes, .. } = command {
+    if let Command::ChangeTree { changes, .. } | Command::ChangeTreeAs { changes, .. } = command {
         for change in changes.iter().map(|guarded| &guarded.change) {
             if let TreeChange::Move { from, .. } = change {
                 keys.push(from.as_slice());
@@ -223,6 +223,7 @@ impl Space {
     /// # Errors
     /// `Denied` unless the caller may write, and owns the space or all of these locks.
     pub async fn break_locks(&self, path: &[u8]) -> Result<()> {
+        let path: &[u8] = &self.resolve(path).await?;
         check_path(path)?;
         self.require_write_access()?;
         let (prefix, is_owner) = (self.lock_prefix(path), self.require_owner().is_ok());

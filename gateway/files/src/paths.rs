@@ -76,7 +76,7 @@ impl Node {
                 (version.node, Some(file))
             }
         };
-        Entry { node, parent: None, name: split(path).1.to_vec(), file, mtime_ns: None }
+        Entry { node, parent: None, name: split(path).1.to_vec(), file, mtime_ns: None, folder: None }
     }
 }
 

@@ -125,6 +125,7 @@ impl Space {
     /// # Errors
     /// If the version does not exist, or the caller may not read it or write the file.
     pub async fn restore_version(&self, path: &[u8], version: Option<VersionId>) -> Result<Vec<Changed>> {
+        let path: &[u8] = &self.resolve_in_history(path).await?;
         let path = self.to_key(path);
         let newest = self.newest(&path).await?;
         if version.is_none() && !newest.extra.marker {
@@ -241,6 +242,7 @@ impl Space {
     /// # Errors
     /// If the space kept no versions at that time, or the caller may not change a file.
     pub async fn restore_files(&self, path: &[u8], at_ms: u64, after: Vec<u8>) -> Result<RestoreReport> {
+        let path: &[u8] = &self.resolve_in_history(path).await?;
         let bare = self.restore_root(path, at_ms)?;
         let is_in = |key: &[u8]| {
             let rest = key.strip_prefix(bare.as_slice());
@@ -321,13 +323,16 @@ impl Space {
     async fn bring_all_back(&self, some: &[Back]) -> Result<Vec<Vec<u8>>> {
         let all = some.iter().map(|back| back.change.clone()).collect();
         match self.restore_changes(all).await {
-            Err(error) if matches!(error.kind(), ErrorKind::Conflict | ErrorKind::Quota) => {}
+            Err(error)
+                if [ErrorKind::Conflict, ErrorKind::Locked, ErrorKind::Quota].contains(&error.kind()) => {}
             done => return done.map(|_| Vec::new()),
         }
         let mut taken = Vec::new();
         for back in some {
             match self.bring_back(back).await {
-                Err(failure) if failure.kind() == ErrorKind::Conflict => taken.push(back.path.clone()),
+                Err(failure) if matches!(failure.kind(), ErrorKind::Conflict | ErrorKind::Locked) => {
+                    taken.push(back.path.clone());
+                }
                 done => drop(done?),
             }
         }

@@ -98,6 +98,7 @@ impl Space {
     /// # Errors
     /// If the space kept no versions at that time, the caller may not write, or is restoring names already.
     pub async fn restore_names(self, path: &[u8], at_ms: u64) -> Result<NameRestore> {
+        let path: &[u8] = &self.resolve_in_history(path).await?;
         let mut key = self.restore_root(path, at_ms)?;
         self.require_write_access()?;
         self.require(Operation::ListHistory, None)?;
@@ -184,6 +185,7 @@ impl Space {
         }
         match self.restore_changes(vec![change]).await {
             Ok(_) => Ok(true),
+            Err(error) if error.kind() == ErrorKind::Locked => Ok(false),
             Err(error)
                 if matches!(error.rejection(), Some(Rejection::Overtaken { .. } | Rejection::BadKey)) =>
             {

@@ -294,6 +294,9 @@ impl Space {
 
     /// Each person has records of their own, so nobody's upload becomes a version of what another has renamed.
     fn save_record(&self, key: &[u8]) -> String {
+        // The new content can arrive under another Unicode form of the name.
+        let composed = crate::composed(&String::from_utf8_lossy(key));
+        let key = composed.as_bytes();
         let hash = blake3::hash(&[self.caller.user.as_bytes(), b"\0", key].concat());
         format!("saves/{}/{}", self.bucket.bucket.id.0, hex::encode(&hash.as_bytes()[..16]))
     }

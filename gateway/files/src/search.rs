@@ -45,7 +45,8 @@ impl Space {
         }
         self.require(Operation::List, None)?;
         self.files.require_cluster_version(SEARCH_SINCE).await?;
-        let (started, mut found, mut after) = (Instant::now(), Vec::new(), self.to_key(after));
+        let mut found: Vec<(Vec<u8>, Entry)> = Vec::new();
+        let (started, mut after) = (Instant::now(), self.to_key(after));
         loop {
             let (bucket, base, limit) =
                 (self.bucket.bucket.id, self.base.clone(), (RESULTS - found.len()) as u32);
@@ -56,7 +57,10 @@ impl Space {
             let time_limit = if found.is_empty() { EMPTY_PAGE_AFTER } else { PAGE_AFTER };
             match page.after {
                 Some(key) if found.len() < RESULTS && started.elapsed() < time_limit => after = key,
-                next => return Ok(SearchResults { found, after: next.map(|key| self.to_path(key)) }),
+                next => {
+                    self.add_totals(found.iter_mut().map(|(_, entry)| entry).collect()).await?;
+                    return Ok(SearchResults { found, after: next.map(|key| self.to_path(key)) });
+                }
             }
         }
     }

@@ -81,6 +81,7 @@ impl Space {
     /// # Errors
     /// If the caller is not the owner, the user or the directory does not exist, or there are too many shares.
     pub async fn share(&self, path: &[u8], user: &str, role: Role) -> Result<()> {
+        let path: &[u8] = &self.resolve(path).await?;
         let mut details = audit_details(path, user);
         details.push(("role", role.name().to_owned()));
         self.audited("share.set", details, self.grant(path, user, role)).await
@@ -91,6 +92,7 @@ impl Space {
     /// # Errors
     /// As [`share`](Self::share).
     pub async fn share_entry(&self, path: &[u8], user: &str, role: Role) -> Result<()> {
+        let path: &[u8] = &self.resolve(path).await?;
         let mut details = audit_details(path, user);
         details.push(("role", role.name().to_owned()));
         let work = async {
@@ -239,6 +241,7 @@ impl Space {
     /// # Errors
     /// If the caller is not the owner, or there is no such share.
     pub async fn unshare(&self, path: &[u8], user: &str) -> Result<()> {
+        let path: &[u8] = &self.resolve_in_history(path).await?;
         if user == self.caller.user && self.require_owner().is_err() {
             return self.decline_share(path).await;
         }

@@ -25,6 +25,8 @@ use std::sync::Arc;
 
 const NOT_ALLOWED: &str =
     "you do not have permission to do that here: ask the owner of the space for the editor role";
+const DENIED_BY_POLICY: &str = "your share covers this, but a policy denies it to you or to the person who shared it: \
+     ask the owner of the space or an administrator";
 const NOT_ALLOWED_IN_TEAM: &str =
     "you do not have permission to do that in this team space: ask an administrator";
 
@@ -51,6 +53,8 @@ pub struct Space {
     pub(crate) file: Option<FileShare>,
     /// Set if the holder of a link acts in the caller's name.
     pub(crate) link: Option<LinkAccess>,
+    /// The lock tokens that a WebDAV request presents.
+    pub(crate) lock_tokens: Vec<String>,
     /// Ties the changes made through this handle together in the trash and the activity. `None` before cluster version 24.
     pub(crate) action: Option<u64>,
 }
@@ -127,6 +131,7 @@ impl Files {
             recheck: Recheck::default(),
             file,
             link: None,
+            lock_tokens: Vec::new(),
             action: (!self.gateway().is_before(RESTORABLE_DELETES).await?).then(rand::random::<u64>),
         };
         if space.is_allowed(Operation::List, None) { Ok(space) } else { Err(missing()) }
@@ -147,6 +152,7 @@ impl Space {
     pub async fn reopen(&self) -> Result<Self> {
         let mut space = self.files.open(&self.caller, &self.name).await?;
         space.action = self.action.or(space.action);
+        space.lock_tokens.clone_from(&self.lock_tokens);
         match &self.link {
             Some(link) => {
                 link.check(&space).await?;
@@ -173,7 +179,7 @@ impl Space {
         if is_same_bucket && space.is_allowed_on_object(operation, Some(&key), object) {
             Ok(())
         } else {
-            space.deny()
+            space.deny_on(operation, Some(&key))
         }
     }
 
@@ -266,17 +272,34 @@ impl Space {
         key: Option<&[u8]>,
         object: Option<&Extra>,
     ) -> bool {
+        self.is_covered(operation, place, |issuer| self.issuers.allows(issuer, operation, key, object))
+    }
+
+    /// Whether a share whose issuer `counts` covers `place`, or the space's root, with a role that includes `operation`.
+    fn is_covered(
+        &self,
+        operation: Operation,
+        place: Option<&[u8]>,
+        counts: impl Fn(&Option<String>) -> bool,
+    ) -> bool {
         let (action, _) = operation.actions();
         if let Some(share) = &self.file {
-            return file_share::covers(share, action, place)
-                && self.issuers.allows(&share.issuer, operation, key, object);
+            return file_share::covers(share, action, place) && counts(&share.issuer);
         }
         let place = place.unwrap_or(&self.base);
         self.shares.iter().any(|share| {
             place.starts_with(&share.path)
                 && (action.reads_files() || action.writes_files() && share.writes)
-                && self.issuers.allows(&share.issuer, operation, key, object)
+                && counts(&share.issuer)
         })
+    }
+
+    /// [`deny`](Self::deny) for one operation. If the caller's role already includes it, another role would not help.
+    fn deny_on(&self, operation: Operation, key: Option<&[u8]>) -> Result<()> {
+        if self.is_covered(operation, key, |_| true) {
+            return fail(ErrorKind::Denied, DENIED_BY_POLICY);
+        }
+        self.deny()
     }
 
     /// Whether permissions can differ between two keys that begin with `prefix`.
@@ -295,7 +318,7 @@ impl Space {
     /// # Errors
     /// `Denied` unless the caller may perform `operation` on `key`, or on the bucket.
     pub fn require(&self, operation: Operation, key: Option<&[u8]>) -> Result<()> {
-        if self.is_allowed(operation, key) { Ok(()) } else { self.deny() }
+        if self.is_allowed(operation, key) { Ok(()) } else { self.deny_on(operation, key) }
     }
 
     pub(crate) fn require_on_object(&self, operation: Operation, key: &[u8], object: &Extra) -> Result<()> {
@@ -315,7 +338,7 @@ impl Space {
         } else if !shared && self.is_shared(operation, Some(key), Some(key), None) {
             fail(ErrorKind::Denied, "only the owner can move, rename or delete the shared folder itself")
         } else {
-            self.deny()
+            self.deny_on(operation, Some(key))
         }
     }
 
@@ -325,7 +348,11 @@ impl Space {
         let inside = self.shares.iter().map(|share| &share.path).filter(|key| key.starts_with(&self.base));
         let is_writable =
             |key: &Vec<u8>| self.is_allowed(Operation::Write, Some(&[key.as_slice(), b"*"].concat()));
-        if inside.chain([&self.base]).any(is_writable) { Ok(()) } else { self.deny() }
+        if inside.chain([&self.base]).any(is_writable) {
+            Ok(())
+        } else {
+            self.deny_on(Operation::Write, None)
+        }
     }
 
     /// Only the owner's account or team can share a space, even if a policy allows another account everything.

@@ -1,7 +1,7 @@
 //! Everything that a user can open, single shared files included.
 
 use crate::{
-    Caller, Files, Role, SpaceInfo,
+    Caller, Files, Role, SpaceInfo, SpaceLabel,
     file_share::{file_name, space_name},
     issuer::is_active,
     share::SHOWN_MAX,
@@ -26,13 +26,15 @@ pub struct SpaceOverview {
     pub files: u64,
     /// The quota of a whole space. A shared folder or file has none.
     pub quota: BucketQuota,
+    pub label: SpaceLabel,
 }
 
 impl From<SpaceInfo> for SpaceOverview {
     fn from(SpaceInfo { name, id, owner, role, bytes, files }: SpaceInfo) -> Self {
         let id = name.split_once('/').map_or_else(|| name.clone(), |(bucket, _)| format!("{bucket}/@{id}"));
         let name = name.rsplit('/').next().unwrap_or_default().to_owned();
-        Self { id, name, owner, role, is_file: false, bytes, files, quota: BucketQuota::default() }
+        let label = SpaceLabel::shared(&name);
+        Self { id, name, owner, role, is_file: false, bytes, files, quota: BucketQuota::default(), label }
     }
 }
 
@@ -47,6 +49,9 @@ impl Files {
         let list = self.list_spaces(caller).await?;
         for mut space in list.spaces.into_iter().map(SpaceOverview::from) {
             space.quota = list.bucket_quotas.get(&space.id).copied().unwrap_or_default();
+            if let Some(label) = list.labels.get(&space.id) {
+                space.label = label.clone();
+            }
             let is_shared_with_self = space.role != Role::Owner && space.owner == caller.user;
             if !is_shared_with_self && ids.insert(space.id.clone()) {
                 spaces.push(space);
@@ -75,6 +80,7 @@ impl Files {
                 is_file: true,
                 bytes,
                 files: 1,
+                label: SpaceLabel::shared(&String::from_utf8_lossy(file_name(&share))),
                 quota: BucketQuota::default(),
             });
         }

@@ -48,6 +48,10 @@ impl Space {
         to: &[u8],
         placement: Placement,
     ) -> Result<Placed> {
+        if let Some(placed) = Box::pin(self.respell(from, target, to)).await? {
+            return Ok(placed);
+        }
+        let (from, to) = (&self.resolve(from).await?, &target.resolve(to).await?);
         Box::pin(Transfer { source: self, from, target, to, placement, is_move: true }.run()).await
     }
 
@@ -62,6 +66,7 @@ impl Space {
         to: &[u8],
         placement: Placement,
     ) -> Result<Placed> {
+        let (from, to) = (&self.resolve(from).await?, &target.resolve(to).await?);
         Box::pin(Transfer { source: self, from, target, to, placement, is_move: false }.run()).await
     }
 

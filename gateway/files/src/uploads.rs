@@ -93,6 +93,7 @@ impl Space {
     /// # Errors
     /// If the file could not be written now: see [`write_file`](Self::write_file).
     pub async fn start_upload(&self, path: &[u8], file: NewUpload) -> Result<Upload> {
+        let path: &[u8] = &self.resolve(path).await?;
         let Some(piece_bytes) = piece_bytes(file.bytes) else {
             let limit = PIECE_BYTES_MAX * u64::from(PARTS_MAX) / 1_000_000_000;
             return fail(
@@ -102,6 +103,7 @@ impl Space {
         };
         let destination = self.destination(path, file.placement(), false).await?;
         let replaced = destination.replaced_file()?;
+        self.require_unlocked(&destination.key).await?;
         // The pieces count towards the quota beside the file that they replace.
         self.room_for(file.bytes, None).await?;
         let encryption = self.encryption_over(replaced).await?;

@@ -59,6 +59,7 @@ impl Space {
     /// # Errors
     /// If no file ever had that path, or the caller may not read it.
     pub async fn list_versions(&self, path: &[u8]) -> Result<Vec<VersionInfo>> {
+        let path: &[u8] = &self.resolve_in_history(path).await?;
         let key = self.to_key(path);
         self.require(Operation::Read, Some(&key))?;
         self.require(Operation::ListHistory, None)?;
@@ -109,6 +110,7 @@ impl Space {
     /// # Errors
     /// If the version does not exist, or the caller may not write the file.
     pub async fn name_version(&self, path: &[u8], version: VersionId, name: &str) -> Result<()> {
+        let path: &[u8] = &self.resolve_in_history(path).await?;
         let path = self.to_key(path);
         self.require(Operation::Write, Some(&path))?;
         if name.len() > NAME_MAX || name.chars().any(char::is_control) {

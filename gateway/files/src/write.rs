@@ -84,7 +84,7 @@ impl PendingFile<'_> {
             properties: self.properties,
         });
         let name = split(&path).1.to_vec();
-        let entry = Entry { node: changed.node, parent: None, name, file, mtime_ns: None };
+        let entry = Entry { node: changed.node, parent: None, name, file, mtime_ns: None, folder: None };
         Placed { path, entry, replaced: existing.is_some() }
     }
 }

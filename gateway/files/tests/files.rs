@@ -48,7 +48,7 @@ async fn a_share_gives_its_role_on_its_directory_only() {
     let spaces = service.files.list_spaces(&bob).await.expect("bob's spaces").spaces;
     assert_eq!(
         spaces.iter().map(|space| (&*space.name, space.role)).collect::<Vec<_>>(),
-        [("docs/team", Role::Viewer)]
+        [("bob", Role::Owner), ("docs/team", Role::Viewer)]
     );
     let team = service.files.open(&bob, "docs/team").await.expect("bob opens the share");
     assert_eq!(names(&team, "").await, ["plan"]);
@@ -87,7 +87,7 @@ async fn a_space_is_listed_for_whoever_its_policy_lets_in() {
             .run(Command::ConfigureBucket { bucket, change })
             .await
             .expect("it is set");
-        assert_eq!((spaces_of("alice").await.len(), spaces_of("bob").await.len()), (1, expected));
+        assert_eq!((spaces_of("alice").await.len(), spaces_of("bob").await.len()), (1, 1 + expected));
     }
 }
 

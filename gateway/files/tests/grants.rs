@@ -88,6 +88,8 @@ async fn a_share_is_bounded_by_its_issuer_and_can_be_adopted_and_declined() {
     }
     let guest = open(&service, "bob", "docs/d").await.expect("the share opens");
     read(&guest, "open").await.expect("other files stay readable");
+    let refusal = write(&guest, "secret", "new").await.expect_err("it is denied").to_string();
+    assert!(refusal.contains("a policy denies") && !refusal.contains("editor role"), "{refusal}");
 
     let secret = link(&docs, LinkKind::Download).await;
     let begun = visit(&service, &secret).await.expect("the link works");
@@ -95,7 +97,8 @@ async fn a_share_is_bounded_by_its_issuer_and_can_be_adopted_and_declined() {
     carol.share(b"", "group:team", Role::Viewer).await.expect("a share");
     groups::remove_member(service.files.gateway().meta(), "team", "alice").await.expect("alice leaves");
     assert!(visit(&service, &secret).await.is_none() && begun.archive(b"").await.is_err());
-    assert!(service.files.space_overview(&bob).await.expect("bob's spaces").is_empty());
+    let listed = service.files.space_overview(&bob).await.expect("bob's spaces");
+    assert_eq!(Vec::from_iter(listed.iter().map(|space| space.id.as_str())), ["bob"]);
     for name in ["docs/d", file.as_str()] {
         assert_eq!(kind(open(&service, "bob", name).await), ErrorKind::NotFound, "{name}");
     }

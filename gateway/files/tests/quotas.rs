@@ -65,6 +65,39 @@ async fn only_the_owner_sees_and_cancels_a_former_guests_upload() {
 }
 
 #[tokio::test]
+async fn an_upload_stays_open_when_only_its_commit_finds_no_room() {
+    let service = Service::start().await;
+    let (bucket, alice) = (service.docs().await.bucket().bucket.id, Service::caller("alice"));
+    let engine = &service.files.gateway().engine;
+    let limit_objects = |objects: u64| {
+        let quota = BucketQuota { bytes: None, objects: Some(objects) };
+        Command::ConfigureBucket {
+            bucket,
+            change: ConfigChange::Document(QUOTA.to_owned(), quota.document()),
+        }
+    };
+    // The file fits only in place of its pieces.
+    engine.run(Command::SetQuota { owner: "alice".to_owned(), bytes: Some(10) }).await.expect("a quota");
+    let docs = service.files.open(&alice, "docs").await.expect("the space");
+    let file = NewUpload { bytes: 6, mtime_ns: None, on_conflict: OnConflict::KeepBoth };
+    let upload = docs.start_upload(b"big", file).await.expect("an upload");
+    let body = futures::stream::iter([Ok(bytes::Bytes::from_static(b"123456"))]);
+    upload.write_piece(1, Some(6), body).await.expect("the piece is stored");
+    write(&docs, "other", "1").await.expect("the only object");
+
+    // The open handle does not know this limit, so no check before the commit can see it.
+    engine.run(limit_objects(1)).await.expect("a limit");
+    assert_eq!(kind(upload.complete().await), ErrorKind::Quota);
+    let upload = service.files.open_upload(&alice, &upload.id()).await.expect("it is still open");
+    assert_eq!(upload.received().await.expect("the pieces"), [1]);
+
+    engine.run(limit_objects(2)).await.expect("a limit");
+    upload.complete().await.expect("it fits now");
+    assert_eq!(docs.version(b"big", None).await.expect("the file").0.bytes, 6);
+    assert_eq!(kind(service.files.open_upload(&alice, &upload.id()).await), ErrorKind::NotFound);
+}
+
+#[tokio::test]
 async fn an_upload_that_two_quotas_refuse_can_be_completed_later() {
     let service = Service::start().await;
     let (bucket, alice) = (service.docs().await.bucket().bucket.id, Service::caller("alice"));

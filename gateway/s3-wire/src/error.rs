@@ -321,8 +321,9 @@ pub fn gateway(error: GatewayError) -> S3Error {
         GatewayError::Keyring(KeyringError::Service(_))
         | GatewayError::Identity(_)
         | GatewayError::TooManyShares
+        | GatewayError::Locked { .. }
         | GatewayError::Request { .. } => match kind {
-            ErrorKind::Unauthenticated | ErrorKind::Denied => denied(),
+            ErrorKind::Unauthenticated | ErrorKind::Denied | ErrorKind::Locked => denied(),
             ErrorKind::Malformed | ErrorKind::NotFound | ErrorKind::Exists | ErrorKind::Invalid => {
                 s3_error!(InvalidRequest, "{message}")
             }

@@ -10,6 +10,7 @@ mod delta;
 mod history;
 mod limit;
 mod listing;
+mod matching;
 mod parked;
 mod read;
 mod receipts;
@@ -19,6 +20,7 @@ mod shelf;
 mod spaces;
 mod stage;
 mod store;
+mod trash;
 
 use arc_swap::ArcSwapOption;
 use async_recursion::async_recursion as boxed;
@@ -191,7 +193,8 @@ impl From<GatewayError> for Refused {
         let code = match error.kind() {
             ErrorKind::Malformed => Code::Malformed,
             ErrorKind::Unauthenticated => Code::NotSignedIn,
-            ErrorKind::Denied => Code::Denied,
+            // Every client keeps a denied edit as a conflicted copy, and goes on with its other files.
+            ErrorKind::Denied | ErrorKind::Locked => Code::Denied,
             ErrorKind::NotFound => Code::NotFound,
             ErrorKind::Exists => Code::Exists,
             ErrorKind::Conflict => Code::Overtaken,
@@ -213,6 +216,9 @@ impl From<GatewayError> for Refused {
         } else {
             error.to_string()
         };
+        if let GatewayError::Locked { user, until_ms, .. } = error {
+            return Self(Failure { locked_by: user, locked_until_ms: until_ms, ..failure(code, text) });
+        }
         Self(Failure { at, ..failure(code, text) })
     }
 }
@@ -392,7 +398,10 @@ impl Session {
         if let Some(signed) = self.signed.load_full() {
             let gateway = self.door.gateway();
             gateway.charge_within(Payer::User(&signed.user), LIMIT_PATIENCE).await?;
-            if matches!(asked, Asked::ListNames(_) | Asked::ListDirectory(_) | Asked::ListTrash(_)) {
+            if matches!(
+                asked,
+                Asked::ListNames(_) | Asked::FindVersions(_) | Asked::ListDirectory(_) | Asked::ListTrash(_)
+            ) {
                 gateway.admit(&Party::User(signed.user.clone()), Work::Listing).await?;
             }
         }
@@ -402,6 +411,7 @@ impl Session {
             Asked::ListSpaces(_) => self.list_spaces(stream).await,
             Asked::MakeSpace(make) => self.make_space(stream, make).await,
             Asked::RemoveSpace(remove) => self.remove_space(stream, remove).await,
+            Asked::ResolvePath(resolve) => self.resolve_path(stream, resolve).await,
             Asked::ListDevices(_) => self.list_devices(stream).await,
             Asked::RevokeDevice(revoke) => self.revoke_device(stream, revoke).await,
             Asked::ChangePassword(change) => self.change_password(stream, change).await,
@@ -418,10 +428,14 @@ impl Session {
             Asked::ListVersions(list) => self.list_versions(stream, list).await,
             Asked::Restore(restore) => self.restore(stream, restore).await,
             Asked::ListTrash(list) => self.list_trash(stream, list).await,
+            Asked::ListTrashItems(list) => self.list_trash_items(stream, list).await,
+            Asked::RestoreTrashItem(item) => self.restore_trash_item(stream, item).await,
+            Asked::PurgeTrashItem(item) => self.purge_trash_item(stream, item).await,
             Asked::EmptyTrash(empty) => self.empty_trash(stream, empty).await,
             Asked::ShareFolder(share) => self.share_folder(stream, share).await,
             Asked::NameVersion(name) => self.name_version(stream, name).await,
             Asked::RestoreTo(restore) => self.restore_to(stream, restore).await,
+            Asked::FindVersions(find) => self.find_versions(stream, find).await,
             Asked::ReadSignatures(read) => self.read_signatures(stream, read).await,
             Asked::MakeLink(make) => self.make_link(stream, make).await,
             Asked::ListLinks(list) => self.list_links(stream, list).await,

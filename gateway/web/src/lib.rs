@@ -7,6 +7,7 @@ mod download;
 mod links;
 mod thumbnail;
 mod zip;
+mod zip_names;
 
 pub use app::{AdminApi, AdminCall, Endpoints, WebApp};
 pub use links::{Links, Overloaded};

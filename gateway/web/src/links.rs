@@ -134,13 +134,14 @@ impl Links {
             let has_expired = self.find(&address, peer, 0).await?.is_some();
             return Ok(if has_expired { html::expired() } else { html::not_found() });
         };
-        let visit = Visit { address, found, peer, head };
+        let mut visit = Visit { address, found, peer, head };
         if let Some(reply) = self.passwords.challenge(&visit, &mut body).await? {
             return Ok(reply);
         }
         if self.charge(&visit).await.is_err() {
             return Ok(html::throttled());
         }
+        visit.address.rest = self.files.resolve_in_link(&visit.found, &visit.address.rest).await?;
         match visit.found.kind {
             LinkKind::Upload => self.receive(&visit, body).await,
             LinkKind::Download if visit.is_read() => Ok(self.serve(&visit).await?),

@@ -20,6 +20,7 @@ mod layout;
 mod links;
 mod names;
 mod namespace;
+mod nodes;
 mod people;
 mod placement;
 mod quotas;
@@ -87,6 +88,8 @@ struct Tx<'a, V: ?Sized> {
     /// The leader's wall clock, for what people see. Grace periods use the header's clock.
     wall_ms: u64,
     index: u64,
+    /// Directory entries that this raft entry adds to the node index's backfill.
+    backfill_limit: u32,
     /// Of the command that is being applied.
     moved: ends::Moved,
     /// Who gave the command that is being applied, if it says so.
@@ -103,11 +106,13 @@ struct Tx<'a, V: ?Sized> {
 /// Where `index` does not follow the applied one: the log would be applied with a gap.
 pub fn apply<V: View + ?Sized>(view: &V, index: u64, entry: Option<LogEntry>) -> Result<Applied, KvError> {
     let mut tx = Tx::begin(view, index, entry.as_ref())?;
+    let first_new_node = tx.header.next_node;
     let mut outcomes = Vec::new();
     for request in entry.into_iter().flat_map(|entry| entry.requests) {
         outcomes.push(tx.request(request)?);
     }
     tx.index_shares(view)?;
+    tx.index_nodes(view, first_new_node)?;
     let Tx { mut kv, mut header, audit_entries, .. } = tx;
     header.state_hash = chain(&header.state_hash, &kv);
     kv.put(keys::header(), header.to_bytes());
@@ -152,6 +157,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             header,
             wall_ms,
             index,
+            backfill_limit: 0,
             moved: ends::Moved::default(),
             acting: None,
             audit_entries: Vec::new(),
@@ -236,6 +242,10 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
                 self.complete_upload(bucket, &key, id, condition, &parts, etag, checksum)
             }
             Command::AbortUpload { bucket, key, id } => self.abort_upload(bucket, &key, id),
+            Command::CommitUpload(commit) => {
+                self.abort_upload(commit.bucket, &commit.key, commit.id)?;
+                self.command(commit.command()?)
+            }
             Command::HoldLease { id, since_ms, ttl_ms } => self.hold_lease(id, since_ms, ttl_ms),
             Command::DropLease { id } => {
                 self.kv.delete(keys::lease(id));
@@ -362,6 +372,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
                 self.change_tree(bucket, &owner, changes)
             }
             Command::SetCaps { owner, caps } => self.set_caps(&owner, caps),
+            Command::BackfillNodes(limit) => Ok(self.request_backfill(limit)),
             Command::SetQuota { owner, bytes } => self.set_quota(&owner, bytes),
             Command::Share { bucket, path, user, writes } => self.share(bucket, path, &user, writes, None),
             Command::ChangeShares { bucket, change } => self.change_shares(bucket, change),

@@ -622,6 +622,12 @@ questions! {
     };
     /// See [`quotas::cap_status`].
     false CapsOf { owner: String } => quotas::CapStatus: |question, view| quotas::cap_status(view, &question.owner);
+    /// See [`crate::trash::entries`].
+    false TrashBelow { bucket: BucketId, root: Vec<u8>, after: Vec<u8> } => crate::trash::TrashEntries:
+        |question, view| crate::trash::entries(view, question.bucket, &question.root, &question.after);
+    /// See [`activity::detailed`].
+    false DetailedEvents { bucket: BucketId, base: Vec<u8>, before: Option<u64> } => activity::DetailedPage:
+        |question, view| activity::detailed(view, question.bucket, &question.base, question.before, usize::MAX);
     /// See [`nodes::is_complete`].
     true NodesIndexed {} => bool: |_question, view| nodes::is_complete(view);
     /// See [`nodes::stats`].
@@ -630,6 +636,9 @@ questions! {
     /// [`nodes::key_of`], and whether the index is complete.
     false KeyOfNode { node: NodeId } => (Option<(BucketId, Vec<u8>)>, bool):
         |question, view| Ok((nodes::key_of(view, question.node)?, nodes::is_complete(view)?));
+    /// See [`crate::matching::find`].
+    false MatchingVersions { bucket: BucketId, sought: Vec<crate::matching::Sought> } => Vec<Option<crate::matching::Matched>>:
+        |question, view| crate::matching::find(view, question.bucket, &question.sought);
 }
 
 #[cfg(test)]

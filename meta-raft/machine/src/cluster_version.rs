@@ -216,3 +216,9 @@ pub const SAVES_AND_LOCKS: u32 = 24;
 
 /// Spaces have display names, and every person has a personal space.
 pub const PERSONAL_SPACES: u32 = 24;
+
+/// A resumable upload becomes a file in one command.
+pub const ATOMIC_UPLOAD_COMMITS: u32 = 24;
+
+/// Members answer the query that finds a client's files in a bucket's history.
+pub const VERSION_MATCHING: u32 = 24;

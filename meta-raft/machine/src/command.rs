@@ -33,6 +33,7 @@ pub use shares::ShareChange;
 mod outcome;
 mod pool;
 mod tree;
+pub mod upload_commit;
 
 pub use audited::Audited;
 pub use demand::Demand;
@@ -667,6 +668,10 @@ pub enum Command {
         owner: String,
         caps: crate::records::Caps,
     },
+    /// Replaces a multipart upload with a file.
+    CommitUpload(Box<upload_commit::UploadCommit>),
+    /// Adds up to this many older directory entries to the [node index](crate::nodes).
+    BackfillNodes(u32),
     /// [`Command::ChangeTree`] that records who made the changes, and keeps removed folders in the trash.
     ChangeTreeAs {
         bucket: BucketId,

@@ -23,6 +23,7 @@ pub mod identities;
 mod keys;
 pub mod layout;
 pub mod list;
+pub mod matching;
 pub mod names;
 pub mod nodes;
 pub mod people;
@@ -33,6 +34,7 @@ pub mod quotas;
 pub mod records;
 pub mod renames;
 pub mod search;
+pub mod trash;
 
 pub use apply::{Applied, apply};
 pub use cluster_version::CLUSTER_VERSION;

@@ -239,7 +239,7 @@ fn file<V: View + ?Sized>(
 }
 
 /// The name of a version's bytes, by its chunks.
-fn content<V: View + ?Sized>(
+pub(crate) fn content<V: View + ?Sized>(
     view: &V,
     bucket: BucketId,
     (node, id): (NodeId, VersionId),

@@ -162,6 +162,7 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::PutVersion { .. }
         | Command::DeleteVersion { .. }
         | Command::ChangeTree { .. }
+        | Command::ChangeTreeAs { .. }
         | Command::KeepSegments { .. }
         | Command::Share { .. }
         | Command::ShareFile { .. }
@@ -180,6 +181,9 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::ConfigureBucket { .. } => gateway || operator || meta,
         // Members serve the admin API.
         Command::RemoveBucket { .. } => gateway || meta,
+        Command::CommitUpload(commit) => {
+            gateway && commit.command().is_ok_and(|command| permitted(&command, caller))
+        }
         Command::Audited(audited) => {
             let inner = |command: Option<Command>| command.is_none_or(|command| permitted(&command, caller));
             (gateway || operator || meta) && audited.command().is_ok_and(inner)
@@ -291,6 +295,8 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::NamesIn(_)
         | Ask::NamesMatching(_)
         | Ask::RecentEvents(_)
+        | Ask::DetailedEvents(_)
+        | Ask::TrashBelow(_)
         | Ask::ExpiringValue(_)
         | Ask::DirectoryTimes(_)
         | Ask::NamesChanged(_)

@@ -23,6 +23,7 @@ mod objects;
 mod operations;
 mod people;
 pub(crate) mod problem;
+mod purging;
 mod quotas;
 mod recording;
 mod remotes;
@@ -274,6 +275,7 @@ fn routes() -> OpenApiRouter<Admin> {
         .merge(objects::routes())
         .merge(operations::routes())
         .merge(people::routes())
+        .merge(purging::routes())
         .merge(quotas::routes())
         .merge(remotes::routes())
         .merge(sign_on::routes())

@@ -27,6 +27,7 @@ mod orders;
 pub mod overview;
 pub mod people;
 pub mod pools;
+pub mod purging;
 pub mod quotas;
 pub mod recorder;
 pub mod remotes;

@@ -55,7 +55,8 @@ impl LinkShown {
             position: hex::encode(position),
             id: hex::encode(id),
             bucket,
-            path: String::from_utf8_lossy(&link.path).into_owned(),
+            path: String::from_utf8_lossy(&holdfast_meta_raft_machine::trash::labelled_path(&link.path))
+                .into_owned(),
             kind: if is_upload { "upload" } else { "download" },
             creator: link.creator,
             created_ms: link.created_ms,
@@ -193,7 +194,8 @@ impl Admin {
             (found, more) = meta.ask(LinksAfter { after }).await?;
             after = found.last().map(|link| link.position.clone()).unwrap_or_default();
             for found in found {
-                let path = String::from_utf8_lossy(&found.link.path).into_owned();
+                let path = holdfast_meta_raft_machine::trash::labelled_path(&found.link.path);
+                let path = String::from_utf8_lossy(&path).into_owned();
                 let is_wanted = only.bucket.as_ref().is_none_or(|bucket| *bucket == found.bucket)
                     && only.creator.as_ref().is_none_or(|creator| *creator == found.link.creator)
                     && [&found.bucket, &path, &found.link.creator].iter().any(|text| matches(text));

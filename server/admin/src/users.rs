@@ -120,7 +120,7 @@ pub struct UserOrder {
     /// With which its devices are paired.
     #[serde(default)]
     pub password: Option<String>,
-    /// Also creates a first space, named after the user.
+    /// Creates the personal space now. Otherwise the user gets it with the first use of the web app, hf or WebDAV.
     #[serde(default)]
     pub space: bool,
 }
@@ -358,7 +358,7 @@ impl Admin {
         let new = NewUser { name, display_name, email, created_ms: unix_ms(), password };
         let user = change::create_user(&meta, &new).await?;
         if space {
-            holdfast_gateway_files::create_first_space(&meta, &user.name).await;
+            holdfast_gateway_files::create_first_space(&meta, &user).await;
         }
         Ok(UserShown::with(&meta, &*current(&meta).await?, user, &BTreeMap::new()).await?)
     }
@@ -446,6 +446,7 @@ impl Admin {
         let meta = self.metadata();
         refuse_lockout(&origin, &name)?;
         change::delete_user(&meta, &name).await?;
+        holdfast_gateway_files::remove_empty_personal_space(&meta, &name).await;
         Ok(())
     }
 

@@ -180,6 +180,7 @@ impl Cluster {
             parent: named.parent.0,
             name: named.name,
             file: named.file.map(show_file),
+            totals: None,
             mtime_ns,
         }
     }
@@ -386,6 +387,11 @@ fn told(change: &TreeChange) -> String {
         TreeChange::TouchDirectory { path, mtime_ns, .. } => format!("touch {}: {mtime_ns}", text(path)),
         TreeChange::RemoveFile { path, on } => format!("remove {} on {on:?}", text(path)),
         TreeChange::RemoveDirectory { node, path } => format!("remove {node:?} {}", text(path)),
+        TreeChange::Undelete { path, node } | TreeChange::RestoreDirectory { path, node } => {
+            format!("restore {node:?} {}", text(path))
+        }
+        TreeChange::Discard { path, on, .. } => format!("discard {} on {on:?}", text(path)),
+        TreeChange::PurgeDirectory { path, node } => format!("purge {node:?} {}", text(path)),
     }
 }
 

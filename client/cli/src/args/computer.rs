@@ -16,10 +16,14 @@ pub struct LoginOptions {
     /// Name of this device, also used in the names of conflicted copies. Defaults to the host name
     #[arg(long, value_name = "NAME")]
     pub device: Option<String>,
-    /// Certificate fingerprint that the server must have, as it prints it at startup. Without this
+    /// Certificate fingerprint that the server must have, from your administrator or "hf whoami" on another computer. Without this
     /// option, the first login trusts the server that answers and prints its fingerprint
     #[arg(long, value_name = "HEX")]
     pub fingerprint: Option<String>,
+    /// HTTP proxy to store for this computer, as `http://[USER:PASSWORD@]HOST:PORT`. "none" uses no proxy, and
+    /// "auto" follows the proxy variables of the environment. Defaults to the stored value, or to "auto"
+    #[arg(long, value_name = "URL")]
+    pub proxy: Option<String>,
 }
 
 #[derive(Debug, Args)]

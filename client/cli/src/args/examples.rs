@@ -14,7 +14,8 @@ Environment:
   HF_HOME        Directory for credentials and sync state [default on Linux: ~/.local/share/hf]
   HF_LOG         Log filter, such as info or debug [default: warn]
   HF_MEMORY_MIB  Memory limit for each synced folder, in MiB [default: half of the RAM]
-  HF_TRANSPORT   Use only quic or only tcp [default: choose automatically]";
+  HF_TRANSPORT   Use only quic, tcp or web (the web port) [default: choose automatically]
+  https_proxy    HTTP proxy, unless --proxy has stored one. Also http_proxy, all_proxy and no_proxy";
 
 pub const SETUP: &str = "\
 Examples:
@@ -86,6 +87,8 @@ Examples:
 pub const SYNC_CONFIRM: &str = "\
 When most or all files of a folder would be deleted, its deletions wait for your answer.
 \"hf sync status\" shows how many, and on which side.
+A folder also asks when you regain access to it and it has local changes. With --undo,
+your new and edited files move to its .holdfast/unsent, and the server's files return.
 
 Examples:
   hf sync confirm                     # delete the files on the other side too

@@ -152,6 +152,12 @@ fn troubles(folder: &Shown) -> Vec<Item> {
         let answer = |undo| Action::Confirm { directory: directory.clone(), undo };
         let answers = match folder.is_space_replaced() {
             true => vec![button("Upload this folder's files to the new space", answer(false))],
+            false if folder.is_access_restored() => {
+                vec![
+                    button("Keep the server's files", answer(true)),
+                    button("Send my changes", answer(false)),
+                ]
+            }
             false => vec![button("Restore them", answer(true)), button("Delete them", answer(false))],
         };
         return vec![Item::Submenu(label(&question(folder)), answers)];
@@ -234,6 +240,8 @@ impl Notifier {
                 let body = format!("{}. Answer in the Holdfast menu.", question(folder));
                 let title = if folder.is_space_replaced() {
                     "Sync with a different space?"
+                } else if folder.is_access_restored() {
+                    "Send your changes?"
                 } else {
                     "Delete these files?"
                 };

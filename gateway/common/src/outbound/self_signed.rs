@@ -3,7 +3,7 @@
 //! `openssl req -x509` marks its certificates as authorities, and webpki refuses those for servers.
 
 use rustls::{
-    DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
+    CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
     client::{
         WebPkiServerVerifier,
         danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
@@ -42,10 +42,10 @@ impl ServerCertVerifier for Verifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         let result = self.webpki.verify_server_cert(certificate, intermediates, name, ocsp, now);
-        // webpki checks the validity period first, so an expired certificate fails with another error.
-        let is_authority =
-            result.as_ref().is_err_and(|error| format!("{error:?}").contains("CaUsedAsEndEntity"));
-        if is_authority && self.trusted.iter().any(|trusted| trusted[..] == certificate[..]) {
+        // rustls reports an authority in a server's place as `Other`. webpki checks the validity period before that, and
+        // an expired certificate has an error of its own.
+        let may_be_authority = matches!(result, Err(Error::InvalidCertificate(CertificateError::Other(_))));
+        if may_be_authority && self.trusted.iter().any(|trusted| trusted[..] == certificate[..]) {
             verify_server_name(&ParsedCertificate::try_from(certificate)?, name)?;
             return Ok(ServerCertVerified::assertion());
         }

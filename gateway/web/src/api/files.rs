@@ -3,6 +3,7 @@
 use super::{
     error::{ApiError, ApiResult},
     extract::{Json, Query, User},
+    locks::FileLock,
     model::{AtPath, Entry, Found, text},
 };
 use crate::app::App;
@@ -52,9 +53,11 @@ impl From<Placed> for Found {
 /// Look up a file or folder
 #[utoipa::path(get, path = "/files/entry", params(AtPath), responses((status = 200, body = Entry)))]
 async fn get_entry(user: User, Query(at): Query<AtPath>) -> ApiResult<Json<Entry>> {
-    let entry = user.open(&at.space).await?.stat(at.path.as_bytes()).await?;
+    let space = user.open(&at.space).await?;
+    let lock = FileLock::on(&space.locks().await?, &at.path);
+    let entry = space.stat_with_totals(at.path.as_bytes()).await?;
     let missing = || GatewayError::new(ErrorKind::NotFound, "there is no such file or folder");
-    Ok(Json(entry.ok_or_else(missing)?.into()))
+    Ok(Json(Entry { lock, ..Entry::from(entry.ok_or_else(missing)?) }))
 }
 
 #[derive(Deserialize, ToSchema)]

@@ -3,6 +3,7 @@
 use super::{
     error::{ApiError, ApiResult},
     extract::{Json, Query, User},
+    locks::FileLock,
     model::{Entry, Found, page_token, parse_page_token, path_text, text},
 };
 use crate::app::App;
@@ -50,13 +51,17 @@ async fn list_folder(user: User, Query(query): Query<ListQuery>) -> ApiResult<Js
     let _turn = user.reserve(Work::Listing).await?;
     let space = user.open(&query.space).await?;
     let (path, limit) = (query.path.as_bytes(), query.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX));
-    let first = space.list_directory(path, parse_page_token(query.after.as_deref())?, limit).await?;
+    let start = parse_page_token(query.after.as_deref())?;
+    let (first, locks) = futures::try_join!(space.list_directory(path, start, limit), space.locks())?;
     let mut entries: Vec<Entry> = first.entries.into_iter().map(Entry::from).collect();
     let mut after = first.after;
     while let Some(from) = after.take_if(|_| entries.len() < limit as usize) {
         let page = space.list_directory(path, from, limit - entries.len() as u32).await?;
         entries.extend(page.entries.into_iter().map(Entry::from));
         after = page.after;
+    }
+    for entry in &mut entries {
+        entry.lock = FileLock::in_folder(&locks, &query.path, &entry.name);
     }
     let folder = first.directory.to_string();
     Ok(Json(Listing {

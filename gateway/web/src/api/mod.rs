@@ -10,6 +10,7 @@ mod extract;
 mod files;
 mod history;
 mod listing;
+mod locks;
 mod model;
 mod openapi;
 mod scim;
@@ -48,6 +49,7 @@ fn protected_routes() -> OpenApiRouter<App> {
         .merge(files::routes())
         .merge(history::routes())
         .merge(listing::routes())
+        .merge(locks::routes())
         .merge(session::routes())
         .merge(sharing::routes())
         .merge(spaces::routes())

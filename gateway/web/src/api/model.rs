@@ -1,6 +1,9 @@
 //! The types that several parts of the API share.
 
-use super::error::{ApiError, ApiResult};
+use super::{
+    error::{ApiError, ApiResult},
+    locks::FileLock,
+};
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
 use holdfast_core::ids::VersionId;
 use holdfast_gateway_files as files;
@@ -38,6 +41,9 @@ pub(crate) struct Entry {
     /// while the space is being indexed after an upgrade.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tag: Option<String>,
+    /// Only in folder listings and from /files/entry.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lock: Option<FileLock>,
 }
 
 impl From<files::Entry> for Entry {
@@ -52,6 +58,7 @@ impl From<files::Entry> for Entry {
             files: folder.map(|folder| folder.files),
             folders: folder.map(|folder| folder.folders),
             tag: folder.map(|folder| folder.tag_text()),
+            lock: None,
             name: text(entry.name),
         }
     }

@@ -51,6 +51,7 @@ impl From<GatewayError> for Refusal {
     fn from(error: GatewayError) -> Self {
         let (status, text) = match error.kind() {
             ErrorKind::Malformed | ErrorKind::Invalid => return Self::bad_request(error.to_string()),
+            ErrorKind::Locked => (StatusCode::LOCKED, "the folder is in use: send the file again later"),
             ErrorKind::Quota | ErrorKind::Full => (
                 StatusCode::INSUFFICIENT_STORAGE,
                 "the recipient does not have enough storage left: ask them to make room, then send it again",

@@ -144,7 +144,12 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 if folder.as_ref().is_some_and(|(_, folder)| version.id < folder.next_version) {
                     break;
                 }
-                deleted_ms = version.modified_ms;
+                // One person does not save the file that another has deleted. The first line of an author is the user.
+                let mut documents = query::extra(&self.kv, bucket, node, version.id)?.documents;
+                let authors = self.acting.as_ref().zip(documents.remove(crate::records::AUTHOR));
+                let is_other = authors
+                    .is_some_and(|(acting, other)| acting.author.lines().next() != other.lines().next());
+                deleted_ms = if is_other { 0 } else { version.modified_ms };
             } else if version.etag == etag || self.wall_ms.abs_diff(deleted_ms) < SAVED_WITHIN_MS {
                 return Ok(());
             } else {

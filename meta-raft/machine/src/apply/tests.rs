@@ -41,6 +41,7 @@ mod indexes;
 mod journal;
 mod layout;
 mod names;
+mod nodes;
 mod pools;
 mod quotas;
 mod sealed;

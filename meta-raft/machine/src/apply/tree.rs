@@ -244,6 +244,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 return self.count_children(bucket, walk, at, above.children - 1);
             }
             self.kv.delete(keys::dir_entry(walk.tree, bucket, above.parent, &above.component));
+            if walk.tree == Tree::Hidden {
+                self.forget_folder(bucket, above.node)?;
+            }
             self.tell(walk, bucket, Change::Vanish, (above.parent, above.node), &walk.path_to(at))?;
         }
         Ok(())

@@ -40,12 +40,14 @@ impl Command {
             self,
             Self::CreateBucket { .. }
                 | Self::MakeBucket { .. }
+                | Self::BackfillNodes(_)
                 | Self::PutObject { .. }
                 | Self::PutVersion { .. }
                 | Self::CreateUpload { .. }
                 | Self::StartUpload { .. }
                 | Self::PutPart { .. }
                 | Self::FileLog(FileLogChange::Append(_))
+                | Self::CommitUpload(_)
         )
     }
 
@@ -128,6 +130,10 @@ impl Command {
                 let inner = audited.command().ok().flatten();
                 inner.map_or(0, |command| command.since_version()).max(cluster_version::AUDIT_LOG)
             }
+            Self::CommitUpload(commit) => {
+                let inner = commit.command().map_or(0, |command| command.since_version());
+                inner.max(cluster_version::ATOMIC_UPLOAD_COMMITS)
+            }
             Self::SetAuditRetention { .. } => cluster_version::AUDIT_LOG,
             Self::UpdateHost { .. } | Self::ReplaceFoundingKey { .. } => cluster_version::HOST_UPDATES,
             Self::RestoreDevice { .. } => cluster_version::RESUMED_DRAINS,
@@ -136,6 +142,7 @@ impl Command {
             Self::MakeUploadLink { .. } => cluster_version::UPLOAD_LINKS,
             Self::ChangeShares { .. } => cluster_version::SHARE_ISSUERS,
             Self::FileLog(_) => cluster_version::FILE_LOG,
+            Self::BackfillNodes(_) => cluster_version::NODE_INDEX,
             Self::SetCaps { .. } => cluster_version::BUCKET_QUOTAS,
             Self::ConfigureBucket { change: ConfigChange::Document(name, Some(_)), .. } if name == QUOTA => {
                 cluster_version::BUCKET_QUOTAS

@@ -372,6 +372,7 @@ fn a_removal_takes_only_what_it_demands() {
         | other @ Command::ChangeShares { .. }
         | other @ Command::SetCaps { .. }
         | other @ Command::ImportMarker { .. }
+        | other @ Command::BackfillNodes(_)
         | other @ Command::Audited(_)
         | other @ Command::FileLog(_)
         | other @ Command::SetAuditRetention { .. }
@@ -381,6 +382,7 @@ fn a_removal_takes_only_what_it_demands() {
         | other @ Command::PutPart { .. }
         | other @ Command::CompleteUpload { .. }
         | other @ Command::AbortUpload { .. }
+        | other @ Command::CommitUpload(_)
         | other @ Command::HoldLease { .. }
         | other @ Command::DropLease { .. }
         | other @ Command::Collect { .. }

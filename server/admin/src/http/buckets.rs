@@ -3,7 +3,7 @@
 use super::{Answer, Problem};
 use crate::{
     Admin,
-    buckets::{BucketSetting, BucketShown, NewBucket, OfOwner, PolicyDraft, PolicyVerdict},
+    buckets::{BucketRename, BucketSetting, BucketShown, NewBucket, OfOwner, PolicyDraft, PolicyVerdict},
     people::HandOver,
     users::Search,
 };
@@ -16,7 +16,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 pub fn routes() -> OpenApiRouter<Admin> {
     OpenApiRouter::new()
         .routes(routes!(list_buckets, create_bucket))
-        .routes(routes!(bucket, delete_bucket))
+        .routes(routes!(bucket, rename_bucket, delete_bucket))
         .routes(routes!(hand_bucket_over))
         .routes(routes!(bucket_setting, set_bucket_setting))
         .routes(routes!(check_policy_text))
@@ -44,6 +44,17 @@ async fn bucket(State(admin): State<Admin>, Path(name): Path<String>) -> Answer<
     responses((status = 200, body = BucketShown), (status = 400, body = Problem), (status = 409, body = Problem)))]
 async fn create_bucket(State(admin): State<Admin>, Json(new): Json<NewBucket>) -> Answer<BucketShown> {
     admin.create_bucket(new).await.map(Json)
+}
+
+/// Changes the name that people see. The bucket's name and its URLs stay.
+#[utoipa::path(patch, path = "/v1/buckets/{bucket}", params(("bucket" = String, Path)), request_body = BucketRename,
+    responses((status = 200, body = BucketShown), (status = 400, body = Problem), (status = 404, body = Problem)))]
+async fn rename_bucket(
+    State(admin): State<Admin>,
+    Path(name): Path<String>,
+    Json(rename): Json<BucketRename>,
+) -> Answer<BucketShown> {
+    admin.rename_bucket(name, rename).await.map(Json)
 }
 
 /// Deletes a bucket that holds no object and no version.

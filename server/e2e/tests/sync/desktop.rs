@@ -50,7 +50,7 @@ fn one_command_leads_to_a_folder_that_is_synced_after_a_new_login() {
     let home = world.dir.path().join("my home");
     let a = Device {
         home: home.join(".local/share/hf"),
-        root: home.join("Holdfast/alice-files"),
+        root: home.join("Holdfast/alice"),
         daemon: None,
         transport: None,
     };
@@ -76,7 +76,7 @@ fn one_command_leads_to_a_folder_that_is_synced_after_a_new_login() {
     let mut shell = isolated(Command::new("sh"), &home);
     shell.args(["-c", &format!("exec {start}")]);
     let _daemon = Running::start(shell);
-    eventually("the file is synced", || a.run(&["ls", "alice-files"]).contains("while logged out"));
+    eventually("the file is synced", || a.run(&["ls", "alice"]).contains("while logged out"));
     let status = isolated(a.command(&["status"]), &home).output().expect("it ends");
     assert!(
         status.status.success() && String::from_utf8_lossy(&status.stdout).contains("starts when you log in")

@@ -391,7 +391,8 @@ fn a_revoked_device_and_a_stranger_get_nothing() {
             .status
             .success()
     );
-    assert_eq!(bob.run(&["spaces"]).trim(), "0 B used");
+    let listed = bob.run(&["spaces"]);
+    assert_eq!(Vec::from_iter(listed.split_whitespace()).join(" "), "bob owner 0 B 0 personal bob 0 B used");
     assert!(bob.refused(&["ls", "docs"]).contains("the space docs does not exist"));
     assert!(bob.refused(&["cat", "docs/file"]).contains("the space docs does not exist"));
     // A device that was lost.

@@ -392,7 +392,7 @@ fn a_directory_that_was_put_back_from_a_copy_deletes_nothing() {
     agree(&[&a, &b]);
     assert_eq!((b.read("plan").as_str(), b.read("made since").as_str()), ("new", "text"));
     let copies: Vec<String> = b.tree().into_iter().filter(|line| line.contains("conflicted copy")).collect();
-    assert!(copies.len() == 1 && copies[0].ends_with("=old"), "{copies:?}");
+    assert!(copies.is_empty(), "the old text is a version on the server: {copies:?}");
 }
 
 #[test]

@@ -84,6 +84,8 @@ fn every_route_refuses_who_has_no_right() {
         "/account/credentials/{id} id": credentials[0], "/files path": "plans", "/zip path": "plans",
         "/rewind path": "plans", "/files/folder path": "plans/new", "/uploads path": "plans/new.txt",
         "/files/undelete paths": ["plans/gone.txt"],
+        "/files/move/undo id": "1", "/trash/restore id": "1", "/trash/purge id": "1", "location": "eA",
+        "/files/by-id id": ok(alice.get("/files/entry", &[("space", "docs"), ("path", "plans/a.png")]))["id"],
         "/account/iam/{kind} kind": "users", "disabled": true,
         "at_ms": ok(alice.get("/versions", &[("space", "docs"), ("path", "plans/a.png")]))[1]["modified_ms"],
     }));
@@ -141,12 +143,15 @@ fn every_route_refuses_who_has_no_right() {
     let reading: &[&str] = &[
         "GET /files",
         "GET /files/entry",
+        "GET /files/by-id",
         "GET /content",
         "GET /thumbnail",
         "GET /zip",
         "GET /search",
         "GET /versions",
         "GET /trash",
+        "GET /trash/items",
+        "POST /files/sharing-counts",
         "GET /activity",
     ];
     assert_eq!(open_to(&outsider, &[403, 404]), set(&[own_account]));

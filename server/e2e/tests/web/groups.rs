@@ -20,7 +20,8 @@ fn leaving_a_group_ends_access_to_its_folders() {
         "/shares",
         json!({ "space": "docs", "path": "team", "user": "group:design", "role": "editor" }),
     ));
-    let spaces = || each(&ok(bob.get("/spaces", &[])), "id");
+    // The first one is his personal space.
+    let spaces = || each(&ok(bob.get("/spaces", &[])), "id").split_off(1);
     assert!(spaces().is_empty());
 
     set_member(&admin, "add", "bob");

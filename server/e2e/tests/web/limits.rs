@@ -61,6 +61,14 @@ fn limits_hold_in_each_front_end_until_they_are_removed() {
         assert!(first_refusal(list).is_none(), "{kind}");
     }
 
+    let data = world.data().display().to_string();
+    let command = |args: &[&str]| holdfast_e2e::suites::order(&["--data", &data], args);
+    let shown = command(&["limit", "set", "group", "group:staff", "--bandwidth", "2MiB/s"]);
+    assert!(shown.contains(" staff ") && shown.contains("2.0 MiB/s"), "{shown}");
+    world.operate(&["limit", "remove", "group", "staff"]);
+    let shown = command(&["quota", "caps", "alice", "--property-bytes", "3MiB"]);
+    assert!(shown.contains("3.0 MiB"), "{shown}");
+
     // Sync calls wait for the limit instead of failing.
     let laptop = world.device("laptop");
     world.operate(&["limit", "set", "user", "alice", "--requests", "1"]);

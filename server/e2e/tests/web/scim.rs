@@ -63,7 +63,7 @@ fn a_provider_provisions_and_removes_its_own_users_only() {
         let (kept, expected) = if path == &group { (1, "suspended") } else { (0, "removed") };
         assert_eq!((keys(), has_role(), state()), (kept, false, json!(expected)), "after {operation}");
     }
-    ok(admin.admin("PATCH", "/users/ann", json!({ "readmit": true })));
+    world.operate(&["user", "readmit", "ann"]);
     assert_eq!((state(), has_role(), get(&user).status), (Value::Null, false, 404));
 
     let log = ok(admin.admin("GET", "/audit", Value::Null)).to_string();
@@ -73,5 +73,19 @@ fn a_provider_provisions_and_removes_its_own_users_only() {
     );
     ok(admin.admin("DELETE", "/scim-tokens/entra", Value::Null));
     assert_eq!(get("/Users").status, 401);
+
+    let data = world.data().display().to_string();
+    let command = |args: &[&str]| {
+        holdfast_e2e::suites::order(&["--data", &data], &[&["sign-on", "scim-token"][..], args].concat())
+    };
+    let created: Value = serde_json::from_str(&command(&["create", "okta", "--json"])).expect("JSON");
+    let bearer = format!("Bearer {}", created[0]["token"].as_str().expect("a token"));
+    let status =
+        || Web::stranger(world.web()).with("authorization", &bearer).raw("GET", "/scim/v2/Users", b"").status;
+    assert_eq!(status(), 200);
+    let listed = command(&["list"]);
+    assert!(listed.contains("okta") && listed.contains("Z ") && !listed.contains("_MS"), "{listed}");
+    command(&["revoke", "okta"]);
+    assert_eq!(status(), 401);
     refused(admin.admin("DELETE", "/scim-tokens/entra", Value::Null), 404);
 }

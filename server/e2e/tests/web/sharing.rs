@@ -43,7 +43,8 @@ fn shares_and_links_stop_while_their_owner_is_disabled() {
     share(&alice, "team", "editor");
     share(&alice, "a.txt", "viewer");
     let links = ["download", "upload"].map(|kind| link(&alice, json!({ "path": "team", "kind": kind })));
-    let ids = each(&ok(bob.get("/spaces", &[])), "id");
+    // The first one is his personal space.
+    let ids = each(&ok(bob.get("/spaces", &[])), "id").split_off(1);
     let statuses = || {
         let spaces = ids.iter().map(|id| bob.get("/files", &[("space", id), ("path", "")]).status);
         spaces.chain(links.iter().map(|link| stranger.raw("GET", link, b"").status)).collect::<Vec<_>>()
@@ -54,7 +55,7 @@ fn shares_and_links_stop_while_their_owner_is_disabled() {
 
     world.operate(&["user", "disable", "alice"]);
     assert_eq!(statuses(), [404; 4]);
-    assert_eq!(ok(bob.get("/spaces", &[])), json!([]));
+    assert_eq!(each(&ok(bob.get("/spaces", &[])), "id"), ["bob"]);
     assert!(laptop.refused(&["ls", "docs/team"]).contains("docs/team was not found"));
     assert!(!laptop.run(&["spaces"]).contains("docs"));
 
@@ -80,9 +81,9 @@ fn a_shared_file_shows_nothing_beside_it() {
     let spaces = ok(bob.get("/spaces", &[]));
     assert_eq!(
         [each(&spaces, "name"), each(&spaces, "kind"), each(&spaces, "owner")].concat(),
-        ["a.txt", "file", "alice"]
+        ["bob", "a.txt", "folder", "file", "bob", "alice"]
     );
-    let id = each(&spaces, "id").remove(0);
+    let id = each(&spaces, "id").remove(1);
     let at = |path| [("space", id.as_str()), ("path", path)];
     assert_eq!(bob.names(&id, ""), ["a.txt"]);
     assert_eq!(content(&bob, &id, "a.txt"), "final");
