@@ -84,7 +84,7 @@ impl Meter {
         self.state().counted = request;
     }
 
-    /// Marks a request that only waits for changes. It does not make its caller busy.
+    /// Marks a request that has ended, or only waits for changes. It does not make its caller busy.
     pub fn set_idle(&self) {
         self.set_counted(None);
     }
@@ -134,6 +134,18 @@ impl Meter {
     }
 }
 
+/// Ends a request when its response is dropped. Timers can keep clones of the meter for much longer.
+struct Sending {
+    meter: Meter,
+    _reservations: Vec<Reservation>,
+}
+
+impl Drop for Sending {
+    fn drop(&mut self) {
+        self.meter.set_idle();
+    }
+}
+
 /// A body that obeys the bandwidth limits of its request.
 pub struct Paced<B> {
     body: B,
@@ -141,18 +153,19 @@ pub struct Paced<B> {
     /// Bytes that were read and not passed on, and the wait of their first piece.
     rest: Bytes,
     wait: Option<Pin<Box<Sleep>>>,
-    _reservations: Vec<Reservation>,
+    _sending: Option<Sending>,
 }
 
 impl<B> Paced<B> {
     pub fn new(body: B, meter: Meter) -> Self {
-        Self { body, meter, rest: Bytes::new(), wait: None, _reservations: Vec::new() }
+        Self { body, meter, rest: Bytes::new(), wait: None, _sending: None }
     }
 
     /// A body that also keeps the request's reservations until it is dropped.
     pub fn response(body: B, meter: Meter) -> Self {
         let reservations = std::mem::take(&mut meter.state().reservations);
-        Self { _reservations: reservations, ..Self::new(body, meter) }
+        let sending = Sending { meter: meter.clone(), _reservations: reservations };
+        Self { _sending: Some(sending), ..Self::new(body, meter) }
     }
 
     pub fn into_inner(self) -> B {

@@ -208,6 +208,16 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_request_ends_with_its_response_although_its_meter_is_kept() {
+        let (callers, meter) = (Arc::<Callers>::default(), Meter::default());
+        prioritized(Box::pin(meter.scope(async move { callers.enter("ann").await }))).await;
+        let response = crate::meter::Paced::response((), meter.clone());
+        assert!(meter.is_counted());
+        drop(response);
+        assert!(!meter.is_counted());
+    }
+
+    #[tokio::test]
     async fn a_busy_caller_is_demoted_only_while_it_shares_the_gateway() {
         let (callers, mut busy) = (Arc::default(), Vec::new());
         for _ in 0..REQUESTS_AT_FULL_PRIORITY + 2 {

@@ -359,6 +359,7 @@ impl Connections {
             None => meter.scope(self.front.answer(peer, request)).await?,
         };
         if !meter.is_used() || hyper::body::Body::is_end_stream(response.body()) {
+            meter.set_idle();
             return Ok(response);
         }
         Ok(response.map(|body| s3s::Body::http_body_unsync(Paced::response(body, meter))))
