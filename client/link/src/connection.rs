@@ -107,7 +107,7 @@ impl Connection {
     }
 
     async fn by_tcp(to: SocketAddr, known: Option<Fingerprint>) -> Result<Self, LinkError> {
-        Self::by_dial(Dial::SyncPort(to), known).await
+        Self::by_dial(Dial::Sync(to), known).await
     }
 
     pub(crate) async fn by_dial(to: Dial, known: Option<Fingerprint>) -> Result<Self, LinkError> {
@@ -162,7 +162,7 @@ impl Connection {
     pub fn transport(&self) -> Transport {
         match &self.way {
             Way::Quic(_) => Transport::Quic,
-            Way::Tcp(connections) if matches!(connections.to, Dial::WebPort(..)) => Transport::Web,
+            Way::Tcp(connections) if matches!(connections.to, Dial::Web(..)) => Transport::Web,
             Way::Tcp(_) => Transport::Tcp,
         }
     }

@@ -136,18 +136,18 @@ impl fmt::Display for Origin {
 /// One way to reach a gateway over TCP.
 #[derive(Clone)]
 pub(crate) enum Dial {
-    SyncPort(SocketAddr),
-    ProxiedSyncPort(Origin, Via),
-    WebPort(Origin, Option<Via>),
+    Sync(SocketAddr),
+    ProxiedSync(Origin, Via),
+    Web(Origin, Option<Via>),
 }
 
 impl fmt::Display for Dial {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::SyncPort(to) => write!(f, "{to} (TCP)"),
-            Self::ProxiedSyncPort(to, _) => write!(f, "{} (through the proxy)", to.address()),
-            Self::WebPort(to, None) => write!(f, "{to} (web port)"),
-            Self::WebPort(to, Some(_)) => write!(f, "{to} (web port, through the proxy)"),
+            Self::Sync(to) => write!(f, "{to} (TCP)"),
+            Self::ProxiedSync(to, _) => write!(f, "{} (through the proxy)", to.address()),
+            Self::Web(to, None) => write!(f, "{to} (web port)"),
+            Self::Web(to, Some(_)) => write!(f, "{to} (web port, through the proxy)"),
         }
     }
 }
@@ -156,8 +156,8 @@ impl Dial {
     /// The time for connecting and for all handshakes. Proxies and the web port add round trips.
     pub fn timeout(&self) -> Duration {
         match self {
-            Self::SyncPort(_) => TRANSIT,
-            Self::ProxiedSyncPort(..) | Self::WebPort(..) => 2 * TRANSIT,
+            Self::Sync(_) => TRANSIT,
+            Self::ProxiedSync(..) | Self::Web(..) => 2 * TRANSIT,
         }
     }
 
@@ -167,11 +167,11 @@ impl Dial {
 
     async fn try_open(&self) -> io::Result<Box<dyn Duplex>> {
         let stream: Box<dyn Duplex> = match self {
-            Self::SyncPort(to) => Box::new(connect_after(Duration::ZERO, *to).await?),
-            Self::WebPort(to, None) => Box::new(to.connect().await?),
-            Self::ProxiedSyncPort(to, via) | Self::WebPort(to, Some(via)) => via.connect(to).await?,
+            Self::Sync(to) => Box::new(connect_after(Duration::ZERO, *to).await?),
+            Self::Web(to, None) => Box::new(to.connect().await?),
+            Self::ProxiedSync(to, via) | Self::Web(to, Some(via)) => via.connect(to).await?,
         };
-        let Self::WebPort(to, _) = self else { return Ok(stream) };
+        let Self::Web(to, _) = self else { return Ok(stream) };
         let stream = to.secure(stream).await?;
         let tunnel = Tunnel::connect(Box::new(stream), &to.authority()).await?;
         Ok(Box::new(tunnel))

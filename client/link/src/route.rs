@@ -30,7 +30,7 @@ enum Way {
 
 impl Way {
     fn is_web(&self) -> bool {
-        matches!(self, Self::Dial(dial) if matches!(**dial, Dial::WebPort(..)))
+        matches!(self, Self::Dial(dial) if matches!(**dial, Dial::Web(..)))
     }
 
     async fn open(
@@ -56,10 +56,10 @@ impl Route {
             self.web.as_deref().and_then(|web| Origin::parse(web).ok()).filter(|_| allows(Transport::Web));
         let dial = |dial: Dial| Way::Dial(Box::new(dial));
         let ways = [
-            sync.and_then(|to| self.proxy.via(&to).map(|via| dial(Dial::ProxiedSyncPort(to, via)))),
-            web.clone().and_then(|to| self.proxy.via(&to).map(|via| dial(Dial::WebPort(to, Some(via))))),
+            sync.and_then(|to| self.proxy.via(&to).map(|via| dial(Dial::ProxiedSync(to, via)))),
+            web.clone().and_then(|to| self.proxy.via(&to).map(|via| dial(Dial::Web(to, Some(via))))),
             (by != Some(Transport::Web)).then_some(Way::Direct),
-            web.map(|to| dial(Dial::WebPort(to, None))),
+            web.map(|to| dial(Dial::Web(to, None))),
         ];
         ways.into_iter().flatten().collect()
     }

@@ -345,6 +345,7 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::IssuedFileShareOf(_)
         | Ask::IssuedFileSharesOf(_)
         | Ask::FileLogStateNow(_)
+        | Ask::MatchingVersions(_)
         | Ask::VersionsOf(_) => true,
     }
 }

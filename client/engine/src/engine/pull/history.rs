@@ -86,7 +86,7 @@ impl Engine {
     }
 
     /// The files that the history has by size, or `by_content`.
-    async fn find_versions(&self, ids: Vec<Id>, by_content: bool) -> Result<Vec<(Id, FoundVersion)>> {
+    async fn find_versions(&mut self, ids: Vec<Id>, by_content: bool) -> Result<Vec<(Id, FoundVersion)>> {
         let (mut asked, mut files) = (Vec::new(), Vec::new());
         for id in ids {
             let Some(local) = self.store.local(id)? else { continue };
