@@ -44,12 +44,17 @@ pub struct Service {
 
 impl Service {
     pub async fn start() -> Self {
+        Self::start_at(CLUSTER_VERSION).await
+    }
+
+    /// A service at this cluster version.
+    pub async fn start_at(version: u32) -> Self {
         let (dir, registry) = (TempDir::new().expect("a directory"), Registry::new());
         let config = MetaConfig::new(dir.path().join("meta"), MemberId(HostId::LOCAL.0), true, [1; 16]);
         let metrics = MetaMetrics::new(&registry).expect("metrics");
         let member = MetaNode::start(&config, Arc::new(NoPeers), metrics).expect("the member starts");
         let meta = Meta::Local(member.handle());
-        run(&meta, Command::RaiseClusterVersion { version: CLUSTER_VERSION }).await;
+        run(&meta, Command::RaiseClusterVersion { version }).await;
         let disks = create_pool(&meta, dir.path(), &registry).await;
         for name in ["alice", "bob"] {
             let user = NewUser { name: name.to_owned(), ..NewUser::default() };
