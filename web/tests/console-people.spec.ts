@@ -116,6 +116,7 @@ test('a group has members, a quota and a team space @desktop @long', async ({ pa
   await confirm(operator, 'Add');
   await button(operator, 'New team space').click();
   await field(operator, 'Name').fill('budgets');
+  await field(operator, 'Display name').fill('Annual Budgets');
   await confirm(operator, 'Create');
   await button(operator, 'Set quota').click();
   await field(operator, 'Quota').fill('5');
@@ -125,7 +126,8 @@ test('a group has members, a quota and a team space @desktop @long', async ({ pa
 
   await user.api.put('budgets', 'plan.txt', 'plan');
   await page.goto('/');
-  await page.getByRole('list', { name: 'Team spaces' }).getByRole('link', { name: 'budgets' }).click();
+  await page.getByRole('list', { name: 'Team spaces' }).getByRole('link', { name: 'Annual Budgets' }).click();
+  await expect(page.getByText('Team space', { exact: true })).toBeVisible();
   await expect(page.getByRole('row', { name: 'plan.txt' })).toBeVisible();
 
   await button(operator, 'Delete group').click();

@@ -32,6 +32,8 @@ test('rename, move, delete and undo with keyboard and mouse @desktop', async ({ 
   await row(page, 'z.txt').dragTo(row(page, 'inbox'));
   await expect(row(page, 'z.txt')).toBeHidden();
   expect(await user.api.read(user.space, 'inbox/z.txt')).toBe('b.txt');
+  await page.keyboard.press('Control+z');
+  await expect(row(page, 'z.txt')).toBeVisible();
 });
 
 test('hostile names stay text and survive a reload', async ({ page, user }) => {
@@ -94,9 +96,9 @@ test('create a folder, copy and move into it, and download it', async ({ page, u
   await expect(row(page, 'Archive')).toBeVisible();
 
   await button(row(page, 'a.txt'), 'Actions').click();
-  await expect(page.getByRole('menuitem', { name: 'Copy' })).toBeVisible();
+  await expect(page.getByRole('menuitem', { name: 'Copy', exact: true })).toBeVisible();
   await checkScreen(page, 'row-menu');
-  await page.getByRole('menuitem', { name: 'Copy' }).click();
+  await page.getByRole('menuitem', { name: 'Copy', exact: true }).click();
   await button(page, 'Archive').click();
   await checkScreen(page, 'copy');
   await button(page, 'Copy here').click();
@@ -152,18 +154,28 @@ test('missing pages and a lost server say what happened @desktop', async ({ page
   await expect(heading('This folder is empty')).toBeVisible();
 });
 
-test('remove a space and create another @desktop', async ({ page, user }) => {
+test('remove a space, and create and rename another @desktop', async ({ page, user }) => {
   await page.goto(folderUrl(user.space));
   await choose(page, 'Folder actions', 'Remove space');
   await checkScreen(page, 'remove-space');
   await button(page, 'Remove space').click();
   await expect(page.getByRole('link', { name: user.space })).toBeHidden();
   await button(page, 'New space').click();
-  await field(page, 'Name').fill('Not Valid');
+  await field(page, 'Name').fill('Summer Photos');
+  await field(page, 'Short name (optional)').fill('Not Valid');
   await button(page, 'Create').click();
   await expect(page.getByRole('dialog').getByRole('alert')).toBeVisible();
   await checkScreen(page, 'new-space');
-  await field(page, 'Name').fill(`new-${user.space}`);
+  await field(page, 'Short name (optional)').clear();
   await button(page, 'Create').click();
-  await expect(page.getByRole('heading', { name: `new-${user.space}` })).toBeVisible();
+  await expect(page.getByRole('heading', { name: 'Summer Photos' })).toBeVisible();
+  await choose(page, 'Folder actions', 'Rename space');
+  await field(page, 'Name').fill('All Photos');
+  await button(page, 'Rename').click();
+  await expect(page.getByRole('heading', { name: 'All Photos' })).toBeVisible();
+  await expect(page.getByRole('list', { name: 'Spaces' }).getByRole('link')).toContainText([
+    'My files',
+    'All Photos',
+  ]);
+  await expect(page).toHaveURL(/space=summer-photos/);
 });

@@ -2,6 +2,7 @@ import {
   button,
   checkScreen,
   choose,
+  confirm,
   expect,
   field,
   folderUrl,
@@ -21,20 +22,32 @@ test('deleted files come back from the trash, and activity lists it all @phone',
 
   await user.api.call('POST', '/files/delete', { data: { space: user.space, paths: ['a.txt', 'old'] } });
   await page.goto(`/trash?space=${user.space}`);
-  await expect(page.getByRole('list', { name: 'Deleted files' })).toContainText('2 files');
+  await expect(page.getByRole('list', { name: 'Deleted files' })).toContainText(
+    `2 files · 18 B · Deleted by ${user.name}`,
+  );
   await checkScreen(page, 'trash');
   await button(page, 'Restore old').click();
-  await expect(page.getByText('Restored 2 files')).toBeVisible();
+  await expect(page.getByText('Restored “old”')).toBeVisible();
   expect(await user.api.read(user.space, 'old/c.txt')).toBe('old/c.txt');
 
   await goTo(page, 'Activity');
-  await expect(page.getByRole('listitem').filter({ hasText: 'Saved in old' }).first()).toContainText(
-    user.name,
-  );
+  await expect(
+    page.getByRole('listitem').filter({ hasText: 'Folder restored · 2 files' }).first(),
+  ).toContainText(user.name);
   await expect(page.getByRole('listitem').filter({ hasText: /a\.txt.*Deleted/ })).toBeVisible();
   await checkScreen(page, 'activity');
 
   await goTo(page, 'Trash');
+  await user.api.call('POST', '/files/delete', { data: { space: user.space, paths: ['old'] } });
+  await page.getByRole('button', { name: /^old/ }).click();
+  await button(page, 'Restore b.txt').click();
+  await expect(page.getByText('Restored 1 file')).toBeVisible();
+  await button(page, 'Back').click();
+  await button(page, 'Delete c.txt permanently').click();
+  await confirm(page, 'Delete permanently');
+  await expect(page.getByRole('list', { name: 'Deleted files' }).getByRole('listitem')).toHaveText([
+    /a\.txt/,
+  ]);
   await button(page, 'Empty trash').click();
   await button(page, 'Delete permanently').click();
   await expect(page.getByRole('heading', { name: 'The trash is empty' })).toBeVisible();

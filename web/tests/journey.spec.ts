@@ -40,7 +40,8 @@ test('from the setup link to sharing, versions and live changes', async ({ page,
     await button(page, 'Create administrator').click();
     await expect(page.getByText('This folder is empty')).toBeVisible();
     await checkScreen(page, 'empty-folder');
-    return page.getByRole('heading', { level: 1 }).innerText();
+    await expect(page.getByRole('heading', { level: 1 })).toHaveText('My files');
+    return new URL(page.url()).searchParams.get('space') ?? '';
   });
 
   await test.step('add a user', async () => {

@@ -49,7 +49,7 @@ test('an editor works in a shared folder and a shared file until the share ends 
   await button(share, `Remove ${bob}`).click();
   await expect(share).toBeHidden();
   await guest.reload();
-  await expect(guest.getByRole('heading', { name: 'Space not found' })).toBeVisible();
+  await expect(guest.getByRole('heading', { name: 'File or folder not found' })).toBeVisible();
 });
 
 test('an upload link with a password takes files until it is removed @phone', async ({

@@ -121,7 +121,7 @@ test('single sign-on maps a claim to a group, and an outage locks no administrat
       await expect(operator.getByText('at the provider too')).toBeVisible();
       await confirm(operator, 'Remove');
       await dana.reload();
-      await expect(dana.getByRole('heading', { name: 'Space not found' })).toBeVisible();
+      await expect(dana.getByRole('heading', { name: 'File or folder not found' })).toBeVisible();
     });
 
     await test.step('the provider is down', async () => {

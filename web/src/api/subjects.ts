@@ -20,3 +20,14 @@ export function ownerLabel(subject: string): string {
 export function isTeamSpace(space: Space): boolean {
   return !space.shared && groupOf(space.owner) !== undefined;
 }
+
+/** What people call a space. Its `name` is that of the bucket. */
+export function spaceName({ name, display_name, space_kind }: Space): string {
+  return space_kind === 'personal' && display_name === name ? 'My files' : display_name;
+}
+
+/** The name with the owner, for a list that mixes the user's own spaces with others. */
+export function spaceLabel(space: Space): string {
+  if (isTeamSpace(space)) return `${spaceName(space)} (team space, ${ownerLabel(space.owner)})`;
+  return space.shared ? `${spaceName(space)} (${ownerLabel(space.owner)})` : spaceName(space);
+}

@@ -3,6 +3,7 @@ import { Compass, HardDrive, Plus } from 'lucide-react';
 import { useState, type ComponentType, type ReactNode } from 'react';
 import { Redirect, Route, Switch } from 'wouter';
 import { spacesQuery, type Space } from '../api';
+import { isUnknownId, useAddress } from '../features/files/address';
 import { FilesPage } from '../features/files/FilesPage';
 import { useSpaceEvents } from '../features/files/live';
 import { NewSpaceDialog } from '../features/spaces/SpaceDialogs';
@@ -85,6 +86,23 @@ function FolderPage({ space }: { space: Space }) {
   return <FilesPage key={path} space={space} path={path} />;
 }
 
+/** An address that names none of the user's spaces. Its id can still lead to a share. */
+function UnknownSpace() {
+  const { isResolving, error, retry } = useAddress(null);
+  if (isResolving) return <LoadingPage />;
+  if (!error) return <SpaceNotFound />;
+  if (!isUnknownId(error)) return <ErrorState error={error} onRetry={retry} />;
+  return (
+    <NotFound title="File or folder not found">
+      It was deleted, or you have no access to it. Ask its owner to share it with you.
+    </NotFound>
+  );
+}
+
+function SpaceNotFound() {
+  return <NotFound title="Space not found">It was removed, or it is no longer shared with you.</NotFound>;
+}
+
 interface SpacePageProps {
   space: Space | undefined;
   page: ComponentType<{ space: Space }>;
@@ -102,7 +120,7 @@ function SpacePage({ space, page: Page, live }: SpacePageProps) {
             <Page key={space.id} space={space} />
           </>
         ) : (
-          <NotFound title="Space not found">It was removed, or it is no longer shared with you.</NotFound>
+          <UnknownSpace />
         )
       }
     </WithSpaces>

@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { Menu as MenuIcon } from 'lucide-react';
-import { Suspense, useState } from 'react';
+import { Suspense, useMemo, useState } from 'react';
 import { Dialog, Modal, ModalOverlay } from 'react-aria-components';
 import { spacesQuery, type Profile } from '../api';
 import { SearchBox } from '../features/search/SearchBox';
@@ -22,7 +22,9 @@ export function Shell({ user }: { user: Profile }) {
   const space = useQuery({ ...spacesQuery, enabled: !inConsole }).data?.find(
     ({ id }) => id === url.searchParams.get('space'),
   );
-  // The drawer belongs to the address at which it was opened, so any navigation closes it.
+  // The drawer belongs to the address at which it was opened, so any navigation closes it. A page adds its id later.
+  const href = url.href.replace(/&id=\d+$/, '');
+  const address = useMemo(() => new URL(href), [href]);
   const [drawerAt, setDrawerAt] = useState<URL>();
   const closeDrawer = () => setDrawerAt(undefined);
   const sidebar = (onClose?: () => void) =>
@@ -41,7 +43,12 @@ export function Shell({ user }: { user: Profile }) {
         Skip to content
       </button>
       {isPhone ? (
-        <ModalOverlay className="scrim" isDismissable isOpen={drawerAt === url} onOpenChange={closeDrawer}>
+        <ModalOverlay
+          className="scrim"
+          isDismissable
+          isOpen={drawerAt === address}
+          onOpenChange={closeDrawer}
+        >
           <Modal className="drawer">
             <Dialog aria-label="Navigation" className="dialog">
               {sidebar(closeDrawer)}
@@ -53,7 +60,9 @@ export function Shell({ user }: { user: Profile }) {
       )}
       <div className="shell-main">
         <header className="topbar">
-          {isPhone && <IconButton label="Open navigation" icon={MenuIcon} onPress={() => setDrawerAt(url)} />}
+          {isPhone && (
+            <IconButton label="Open navigation" icon={MenuIcon} onPress={() => setDrawerAt(address)} />
+          )}
           <div className="grow row">
             {space?.kind === 'folder' ? (
               <SearchBox key={space.id} space={space} />

@@ -18,6 +18,7 @@ import {
   groupOf,
   isTeamSpace,
   ownerLabel,
+  spaceName,
   spacesQuery,
   type Profile,
   type Space,
@@ -43,7 +44,7 @@ function SpaceLinks({ space, isOpen }: { space: Space; isOpen: boolean }) {
   return (
     <li>
       <NavLink href={routes.files(space)} icon={icon} detail={detail}>
-        {space.name}
+        {spaceName(space)}
       </NavLink>
       {isOpen && space.kind === 'folder' && (
         <div className="nav-children">

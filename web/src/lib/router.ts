@@ -1,6 +1,7 @@
 import { useMemo } from 'react';
 import { navigate as changeLocation, useLocationProperty } from 'wouter/use-browser-location';
-import type { Space } from '../api/types';
+import type { Entry, Space } from '../api/types';
+import { baseName, parentPath } from './paths';
 import { queryString } from './query-string';
 
 type SpaceRef = Pick<Space, 'id'>;
@@ -8,9 +9,16 @@ type SpaceRef = Pick<Space, 'id'>;
 /** The app's URLs. Names go in the query string, because browsers and proxies normalize paths. */
 export const routes = {
   home: '/',
-  /** A folder. `preview` is the name of a file in it to show. */
-  files: (space: SpaceRef, path = '', preview?: string) =>
-    `/files${queryString({ space: space.id, path: path || undefined, preview })}`,
+  /** A folder. `preview` is the name of a file in it to show. If the names do not lead to `id`, the id wins. */
+  files: (space: SpaceRef, path = '', preview?: string, id?: string) =>
+    `/files${queryString({ space: space.id, path: path || undefined, preview, id })}`,
+  /** A file or folder, for everybody who has access to it. */
+  byId: (id: string) => `/files${queryString({ id })}`,
+  /** The file or folder at `path`. */
+  entry: (space: SpaceRef, path: string, { id, kind }: Pick<Entry, 'id' | 'kind'>): string =>
+    kind === 'folder'
+      ? routes.files(space, path, undefined, id)
+      : routes.files(space, parentPath(path), baseName(path), id),
   search: (space: SpaceRef, q: string) => `/search${queryString({ space: space.id, q })}`,
   trash: (space: SpaceRef) => `/trash${queryString({ space: space.id })}`,
   activity: (space: SpaceRef) => `/activity${queryString({ space: space.id })}`,

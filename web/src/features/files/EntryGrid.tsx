@@ -96,6 +96,7 @@ export function EntryGrid({ place, entries, selection, isTiles, onOpen, onComman
     ) {
       selection.select(index, 'toggle');
     } else if (part === 'conflict') onCommand('resolve', [entry]);
+    else if (part === 'lock') onCommand('lock', [entry]);
     else if (part === 'name' || isTouch.current) {
       // The second click of a double click would land in the folder that the first one opened.
       if (event.detail > 1 && !isTouch.current) return;

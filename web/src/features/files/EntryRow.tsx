@@ -1,13 +1,14 @@
-import { Ellipsis } from 'lucide-react';
+import { Ellipsis, Lock } from 'lucide-react';
 import { memo } from 'react';
 import { thumbnailUrl, type Entry, type Space } from '../../api';
 import { hasThumbnail } from '../../lib/file-types';
-import { formatBytes, formatDateTime, formatWhen } from '../../lib/format';
+import { formatBytes, formatCount, formatDateTime, formatWhen } from '../../lib/format';
 import { joinPath } from '../../lib/paths';
 import { routes } from '../../lib/router';
 import { Badge, CheckboxBox, displayName, FileIcon, Name } from '../../ui';
 import { isConflictedCopy } from './conflicts';
 import { dropTarget } from './drag';
+import { hasSize, itemCount } from './order';
 import { Thumbnail } from './Thumbnail';
 
 function Picture({
@@ -43,6 +44,7 @@ export const EntryRow = memo(function EntryRow(props: EntryRowProps) {
   const { space, folder, entry, index, isTile, isSelected, isFocused, isDraggable } = props;
   const path = joinPath(folder, entry.name);
   const isFolder = entry.kind === 'folder';
+  const hasTotals = isFolder && hasSize(entry);
   const modified = entry.modified_ms;
   return (
     <div
@@ -64,17 +66,18 @@ export const EntryRow = memo(function EntryRow(props: EntryRowProps) {
         <Picture space={space} path={path} entry={entry} isTile={isTile} />
       </div>
       <div role="gridcell" className="entry-name">
-        <a
-          href={isFolder ? routes.files(space, path) : routes.files(space, folder, entry.name)}
-          data-part="name"
-          tabIndex={-1}
-          draggable={false}
-        >
+        <a href={routes.entry(space, path, entry)} data-part="name" tabIndex={-1} draggable={false}>
           <Name>{entry.name}</Name>
         </a>
         {isConflictedCopy(entry) && (
           <span data-part="conflict" className="entry-conflict">
             <Badge tone="warning">Conflict</Badge>
+          </span>
+        )}
+        {entry.lock && (
+          <span data-part="lock" className="badge entry-lock">
+            <Lock size={12} aria-hidden />
+            <Name>{`Locked by ${entry.lock.user}`}</Name>
           </span>
         )}
       </div>
@@ -85,8 +88,19 @@ export const EntryRow = memo(function EntryRow(props: EntryRowProps) {
       >
         {modified !== undefined && formatWhen(modified)}
       </div>
+      <div
+        role="gridcell"
+        className="entry-items"
+        title={
+          hasTotals
+            ? `${formatCount(entry.files ?? 0, 'file')} and ${formatCount(entry.folders ?? 0, 'folder')}`
+            : undefined
+        }
+      >
+        {hasTotals && formatCount(itemCount(entry), 'item')}
+      </div>
       <div role="gridcell" className="entry-size">
-        {!isFolder && formatBytes(entry.bytes)}
+        {hasSize(entry) && formatBytes(entry.bytes)}
       </div>
       <div role="gridcell" className="entry-more">
         <button

@@ -1,14 +1,18 @@
 import type { Entry, EntryKind } from '../../api';
 import { ConflictDialog, RewindDialog, ShareDialog, TransferDialog, VersionsDialog } from '../../app/lazy';
 import { ConfirmDialog } from '../../ui';
-import { DeclineShareDialog, RemoveSpaceDialog } from '../spaces/SpaceDialogs';
+import { DeclineShareDialog, RemoveSpaceDialog, RenameSpaceDialog } from '../spaces/SpaceDialogs';
+import { AddressDialog, type Address } from './AddressDialog';
+import { LockDialog } from './LockDialog';
 import { NameDialog } from './NameDialog';
-import { createFolder, describe, removePermanently, rename, type Place } from './operations';
+import { createFolder, describe, remove, removePermanently, rename, type Place } from './operations';
 
 export type OpenDialog =
-  | { type: 'create' | 'remove-space' | 'decline' }
-  | { type: 'rename' | 'resolve'; entry: Entry }
-  | { type: 'move' | 'copy' | 'delete'; entries: Entry[] }
+  | { type: 'create' | 'rename-space' | 'remove-space' | 'decline' }
+  | { type: 'rename' | 'resolve' | 'lock'; entry: Entry }
+  | { type: 'move' | 'copy'; entries: Entry[] }
+  | { type: 'delete' | 'delete-shared'; entries: Entry[]; sharing: string }
+  | ({ type: 'address' } & Address)
   | { type: 'versions' | 'rewind'; path: string }
   | { type: 'share'; path: string; kind: EntryKind };
 
@@ -57,8 +61,27 @@ export function FileDialogs({
           onClose={onClose}
         >
           This space has no trash, so you cannot get {describe(dialog.entries)} back.
+          {dialog.sharing && ` This also ends ${dialog.sharing}.`}
         </ConfirmDialog>
       );
+    case 'delete-shared':
+      return (
+        <ConfirmDialog
+          title={`Delete ${describe(dialog.entries)}?`}
+          confirmLabel="Delete"
+          danger
+          onConfirm={() => remove(place, dialog.entries)}
+          onClose={onClose}
+        >
+          This suspends {dialog.sharing}, so other people lose access. Restoring from the trash gives it back.
+        </ConfirmDialog>
+      );
+    case 'address':
+      return <AddressDialog space={space} id={dialog.id} url={dialog.url} onClose={onClose} />;
+    case 'lock':
+      return <LockDialog place={place} entry={dialog.entry} onClose={onClose} />;
+    case 'rename-space':
+      return <RenameSpaceDialog space={space} onClose={onClose} />;
     case 'resolve':
       return <ConflictDialog place={place} copy={dialog.entry} onClose={onClose} />;
     case 'share':

@@ -1,6 +1,14 @@
 import { FolderOpen, FolderX } from 'lucide-react';
 import { Suspense, useEffect, useMemo, useState } from 'react';
-import { canWrite, errorMessage, isApiError, type Entry, type Space } from '../../api';
+import {
+  canWrite,
+  errorMessage,
+  isApiError,
+  isTeamSpace,
+  spaceName,
+  type Entry,
+  type Space,
+} from '../../api';
 import { EntryMenu } from '../../app/lazy';
 import { formatBytes, formatCount } from '../../lib/format';
 import { useIsPhone, usePageTitle } from '../../lib/hooks';
@@ -20,6 +28,7 @@ import {
   toastError,
 } from '../../ui';
 import { UploadDropZone } from '../uploads';
+import { folderId, shownId, useAddress } from './address';
 import { Breadcrumbs } from './Breadcrumbs';
 import { commandsFor, type CommandId } from './commands';
 import { EntryGrid, type MenuRequest } from './EntryGrid';
@@ -27,7 +36,7 @@ import { FileDialogs, type OpenDialog } from './FileDialogs';
 import { FolderPreview, openPreview } from './FolderPreview';
 import { ENTRIES_MAX, hasPagesToLoad, useListing } from './listing';
 import { useLiveListing } from './live';
-import { download, placeName, remove, undo } from './operations';
+import { describeSharing, download, placeName, remove, undo } from './operations';
 import { sortDirection, sortEntries, sortKey, view } from './order';
 import { useSelection } from './selection';
 import { ColumnHeaders, FolderToolbar, SelectionToolbar } from './Toolbar';
@@ -68,11 +77,26 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
   const [dialog, setDialog] = useState<OpenDialog>();
   const [menu, setMenu] = useState<MenuRequest>();
   const preview = useLocation().searchParams.get('preview');
+  const shown = useMemo(() => listing && shownId(space, listing, preview), [space, listing, preview]);
+  const { isResolving } = useAddress(isGone ? null : shown);
   usePageTitle(preview === null ? placeName(place) : displayName(preview));
 
   function open(entry: Entry) {
-    if (entry.kind === 'folder') navigate(routes.files(space, joinPath(path, entry.name)));
+    if (entry.kind === 'folder') navigate(routes.entry(space, joinPath(path, entry.name), entry));
     else openPreview(place, entry);
+  }
+
+  async function askOrDelete(targets: Entry[]) {
+    const sharing = await describeSharing(place, targets);
+    const ask = (type: 'delete' | 'delete-shared') => setDialog({ type, entries: targets, sharing });
+    if (listing?.keeps_versions === false) ask('delete');
+    else if (sharing) ask('delete-shared');
+    else {
+      await remove(place, targets).catch((error: unknown) => {
+        if (!isApiError(error, 'no_trash')) throw error;
+        ask('delete');
+      });
+    }
   }
 
   function run(id: CommandId, targets: Entry[]) {
@@ -81,18 +105,23 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
     if (id === 'download') download(place, targets, targets.length === entries.length && !listing?.next);
     else if (id === 'delete') {
       selection.clear();
-      remove(place, targets).catch((error: unknown) => {
-        if (isApiError(error, 'no_trash')) setDialog({ type: 'delete', entries: targets });
-        else toastError(error);
-      });
+      askOrDelete(targets).catch(toastError);
+    } else if (id === 'address') {
+      setDialog({ type: id, id: entry.id, url: routes.entry(space, joinPath(path, entry.name), entry) });
     } else if (id === 'move' || id === 'copy') setDialog({ type: id, entries: targets });
-    else if (id === 'rename' || id === 'resolve') setDialog({ type: id, entry });
+    else if (id === 'rename' || id === 'resolve' || id === 'lock') setDialog({ type: id, entry });
     else setDialog({ type: id, path: joinPath(path, entry.name), kind: entry.kind });
   }
 
   function content() {
+    const loading = (
+      <div className="files-inset">
+        <Skeleton rows={8} />
+      </div>
+    );
+    if (isResolving && (isGone || preview === null)) return loading;
     if (isGone) {
-      const back = <LinkButton href={routes.files(space)}>Go to {displayName(space.name)}</LinkButton>;
+      const back = <LinkButton href={routes.files(space)}>Go to {displayName(spaceName(space))}</LinkButton>;
       return (
         <EmptyState icon={FolderX} title="Folder not found" actions={back}>
           It may have been moved, renamed or deleted.
@@ -105,13 +134,7 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
       );
       return <ErrorState error={query.error} onRetry={query.refetch} actions={offline} />;
     }
-    if (!listing || (entries.length === 0 && hasPagesToLoad(listing))) {
-      return (
-        <div className="files-inset">
-          <Skeleton rows={8} />
-        </div>
-      );
-    }
+    if (!listing || (entries.length === 0 && hasPagesToLoad(listing))) return loading;
     if (entries.length === 0) {
       const hint = isPhone
         ? 'Use Upload to add files and photos.'
@@ -143,6 +166,7 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
     <>
       <div className="files-header">
         <Breadcrumbs place={place} />
+        {isTeamSpace(space) && <Badge tone="accent">Team space</Badge>}
         {!canWrite(space) && <Badge>View only</Badge>}
         {!path && space.quota_bytes != null && (
           <Badge tone={space.bytes >= space.quota_bytes * 0.9 ? 'warning' : 'neutral'}>
@@ -163,7 +187,9 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
           onCommand={(id) => run(id, selection.selected)}
         />
       ) : (
-        !isGone && <FolderToolbar place={place} onDialog={setDialog} />
+        !isGone && (
+          <FolderToolbar place={place} id={listing && folderId(space, listing)} onDialog={setDialog} />
+        )
       )}
       {!!problem && (
         <div className="files-inset row">
@@ -189,7 +215,7 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
         {content()}
       </UploadDropZone>
       <Suspense>
-        {preview !== null && listing && (
+        {preview !== null && listing && !isResolving && (
           <FolderPreview place={place} entries={entries} name={preview} onCommand={run} />
         )}
       </Suspense>

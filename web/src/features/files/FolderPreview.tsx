@@ -1,5 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import { History, Share2 } from 'lucide-react';
+import { AtSign, History, Share2 } from 'lucide-react';
 import { useMemo } from 'react';
 import { api, unwrap, type Entry } from '../../api';
 import { PreviewDialog } from '../../app/lazy';
@@ -13,7 +13,7 @@ import type { Place } from './operations';
 const PUSHED = 'preview';
 
 export function openPreview({ space, path }: Place, entry: Entry): void {
-  navigate(routes.files(space, path, entry.name), { state: PUSHED });
+  navigate(routes.files(space, path, entry.name, entry.id), { state: PUSHED });
 }
 
 interface FolderPreviewProps {
@@ -42,7 +42,7 @@ export function FolderPreview({ place: { space, path }, entries, name, onCommand
   };
   const show = (file?: Entry) =>
     file && index >= 0
-      ? () => navigate(routes.files(space, path, file.name), { replace: true, state: history.state })
+      ? () => navigate(routes.files(space, path, file.name, file.id), { replace: true, state: history.state })
       : undefined;
 
   const entry = files[index] ?? lookup.data;
@@ -66,6 +66,12 @@ export function FolderPreview({ place: { space, path }, entries, name, onCommand
           {space.role === 'owner' && (
             <IconButton label="Share" icon={Share2} onPress={() => onCommand('share', [entry])} />
           )}
+          <IconButton
+            label="Copy address"
+            icon={AtSign}
+            className="desktop-only"
+            onPress={() => onCommand('address', [entry])}
+          />
           <IconButton label="Version history" icon={History} onPress={() => onCommand('versions', [entry])} />
         </>
       }

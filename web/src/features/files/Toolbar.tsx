@@ -2,20 +2,23 @@ import {
   ArrowDown,
   ArrowDownUp,
   ArrowUp,
+  AtSign,
   Download,
   Ellipsis,
   FolderPlus,
   LayoutGrid,
   List,
   LogOut,
+  Pencil,
   RotateCcw,
   Share2,
   Trash2,
   X,
 } from 'lucide-react';
-import { canWrite, isTeamSpace, startDownload, zipUrl } from '../../api';
+import { canWrite, startDownload, zipUrl } from '../../api';
 import { useIsPhone } from '../../lib/hooks';
 import { usePreference } from '../../lib/preference';
+import { routes } from '../../lib/router';
 import { Button, Checkbox, IconButton, Menu, MenuChoice, MenuItem, MenuSeparator } from '../../ui';
 import { UploadMenu } from '../uploads';
 import { commandsFor, type CommandId } from './commands';
@@ -27,6 +30,7 @@ import type { Selection } from './selection';
 const KEYS = [
   { value: 'name', label: 'Name' },
   { value: 'modified', label: 'Modified' },
+  { value: 'items', label: 'Items' },
   { value: 'size', label: 'Size' },
 ] as const;
 const DIRECTIONS = [
@@ -49,7 +53,14 @@ function SortMenu() {
   );
 }
 
-export function FolderToolbar({ place, onDialog }: { place: Place; onDialog: (dialog: OpenDialog) => void }) {
+interface FolderToolbarProps {
+  place: Place;
+  /** The folder's id, if it has one. */
+  id?: string;
+  onDialog: (dialog: OpenDialog) => void;
+}
+
+export function FolderToolbar({ place, id, onDialog }: FolderToolbarProps) {
   const { space, path } = place;
   const isTiles = usePreference(view) === 'grid';
   const isFolder = space.kind === 'folder';
@@ -80,6 +91,16 @@ export function FolderToolbar({ place, onDialog }: { place: Place; onDialog: (di
               </MenuItem>
             )}
             {isFolder && (
+              <MenuItem
+                icon={AtSign}
+                onAction={() =>
+                  onDialog({ type: 'address', id, url: routes.files(space, path, undefined, id) })
+                }
+              >
+                Copy address
+              </MenuItem>
+            )}
+            {isFolder && (
               <MenuItem icon={Download} onAction={() => startDownload(zipUrl(space, path))}>
                 Download as ZIP
               </MenuItem>
@@ -89,12 +110,17 @@ export function FolderToolbar({ place, onDialog }: { place: Place; onDialog: (di
                 Restore to earlier time
               </MenuItem>
             )}
+            {isOwner && !path && (
+              <MenuItem icon={Pencil} onAction={() => onDialog({ type: 'rename-space' })}>
+                Rename space
+              </MenuItem>
+            )}
             {space.shared && !path && (
               <MenuItem icon={LogOut} danger onAction={() => onDialog({ type: 'decline' })}>
                 Decline share
               </MenuItem>
             )}
-            {isOwner && !path && !isTeamSpace(space) && (
+            {!path && space.space_kind === 'private' && (
               <MenuItem icon={Trash2} danger onAction={() => onDialog({ type: 'remove-space' })}>
                 Remove space
               </MenuItem>

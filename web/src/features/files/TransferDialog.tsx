@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { ArrowUp, ChevronRight, FolderPlus } from 'lucide-react';
 import { useRef, useState } from 'react';
-import { canWrite, groupOf, ownerLabel, spacesQuery, type Entry } from '../../api';
+import { canWrite, spaceLabel, spaceName, spacesQuery, type Entry } from '../../api';
 import { joinPath, parentPath } from '../../lib/paths';
 import {
   Button,
@@ -106,10 +106,7 @@ export function TransferDialog({ verb, from, entries, onClose }: TransferDialogP
         <Select
           label="Space"
           value={to.space.id}
-          options={spaces.map(({ id, name, shared, owner }) => ({
-            value: id,
-            label: displayName(shared || groupOf(owner) ? `${name} (${ownerLabel(owner)})` : name),
-          }))}
+          options={spaces.map((space) => ({ value: space.id, label: displayName(spaceLabel(space)) }))}
           onChange={(id) => setChosen({ space: spaces.find((space) => space.id === id) ?? first, path: '' })}
         />
       )}
@@ -121,7 +118,7 @@ export function TransferDialog({ verb, from, entries, onClose }: TransferDialogP
             isDisabled={!to.path}
             onPress={() => go(parentPath(to.path))}
           />
-          <Name className="grow">{joinPath(to.space.name, to.path)}</Name>
+          <Name className="grow">{joinPath(spaceName(to.space), to.path)}</Name>
           <IconButton label="New folder" icon={FolderPlus} onPress={() => setCreating(true)} />
         </div>
         <div className="picker-list" role="group" aria-label="Folders" tabIndex={-1} ref={list}>

@@ -1,9 +1,11 @@
 import {
+  AtSign,
   Copy,
   Download,
   FolderInput,
   GitMerge,
   History,
+  Lock,
   Pencil,
   RotateCcw,
   Share2,
@@ -14,7 +16,17 @@ import { canWrite, type Entry, type Space } from '../../api';
 import { isConflictedCopy } from './conflicts';
 
 export type CommandId =
-  'resolve' | 'share' | 'download' | 'rename' | 'move' | 'copy' | 'versions' | 'rewind' | 'delete';
+  | 'resolve'
+  | 'lock'
+  | 'share'
+  | 'address'
+  | 'download'
+  | 'rename'
+  | 'move'
+  | 'copy'
+  | 'versions'
+  | 'rewind'
+  | 'delete';
 
 export interface Command {
   id: CommandId;
@@ -34,7 +46,9 @@ export function commandsFor(space: Space, entries: Entry[]): Command[] {
       writable && !!one && isConflictedCopy(one),
       { id: 'resolve', label: 'Resolve conflict', icon: GitMerge },
     ],
+    [!!one?.lock, { id: 'lock', label: 'Show lock', icon: Lock }],
     [space.role === 'owner' && !!one, { id: 'share', label: 'Share', icon: Share2 }],
+    [!!one, { id: 'address', label: 'Copy address', icon: AtSign }],
     [true, { id: 'download', label: 'Download', icon: Download }],
     [writable && !!one, { id: 'rename', label: 'Rename', icon: Pencil, shortcut: 'F2' }],
     [writable, { id: 'move', label: 'Move', icon: FolderInput }],

@@ -9,10 +9,12 @@ import {
   hasPagesToLoad,
   isSmall,
   listingQuery,
+  needsRefresh,
   updateListing,
   useListing,
   type Listing,
 } from './listing';
+import { sortEntries } from './order';
 
 // The API client keeps the `fetch` that exists when it is imported.
 const server = vi.hoisted(() => {
@@ -135,5 +137,36 @@ describe('paging', () => {
       false,
       false,
     ]);
+  });
+});
+
+describe('totals and locks', () => {
+  const saved = (parent: string) => ({
+    cursor: 2,
+    reset: false,
+    changes: [{ id: 'a', parent, entry: file('a') }],
+  });
+
+  test('a lock outlasts a new version', () => {
+    const lock = { user: 'bob', until_ms: 1 };
+    expect(applyChanges(listing([{ ...file('a'), lock }]), saved('here')).entries[0]?.lock).toEqual(lock);
+  });
+
+  test('a change elsewhere refreshes only a listing with subfolders', () => {
+    expect(needsRefresh(listing([folder('f')]), '', saved('f'))).toBe(true);
+    expect(needsRefresh(listing([file('b')]), '', saved('f'))).toBe(false);
+  });
+
+  test.each([
+    ['size', ['b', 'c', 'a', 'z']],
+    ['items', ['c', 'a', 'b', 'z']],
+  ] as const)('folders sort by %s, and stay first', (key, order) => {
+    const entries = [
+      { ...folder('a'), bytes: 1, files: 2 },
+      { ...folder('b'), bytes: 3, files: 1 },
+      { ...folder('c'), bytes: 2, files: 1, folders: 2 },
+      { ...file('z'), bytes: 9 },
+    ];
+    expect(sortEntries(entries, key, true).map(({ name }) => name)).toEqual(order);
   });
 });

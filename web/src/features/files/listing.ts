@@ -5,6 +5,8 @@ import { mergeByName } from './order';
 
 const FIRST_PAGE = 1000;
 const LATER_PAGE = 5000;
+/** No event reports the end of a lock. */
+const LOCK_REFRESH_MS = 30_000;
 /** Browsers limit the height of an element, and with it the length of a list. */
 export const ENTRIES_MAX = 300_000;
 
@@ -47,6 +49,8 @@ export function listingQuery(space: string, path: string) {
       return { ...page, entries: mergeByName([], page.entries), generation: ++generations };
     },
     staleTime: (query) => (isSmall(query.state.data) ? 0 : Infinity),
+    refetchInterval: ({ state: { data } }) =>
+      isSmall(data) && data?.entries.some(({ lock }) => lock) ? LOCK_REFRESH_MS : false,
     gcTime: 60_000,
     structuralSharing: false,
   });
@@ -71,10 +75,22 @@ function replaceEntries(entries: Entry[], ids: Set<string>, additions: Entry[]):
 
 export function applyChanges(listing: Listing, { changes, cursor }: Schemas['Changes']): Listing {
   const latest = new Map(changes.map((change) => [change.id, change]));
+  // Events carry no locks. A lock belongs to a name.
+  const locks = new Map(listing.entries.filter(({ lock }) => lock).map(({ name, lock }) => [name, lock]));
   const additions = [...latest.values()].flatMap(({ parent, entry }) =>
-    entry && parent === listing.folder ? [entry] : [],
+    entry && parent === listing.folder ? [{ ...entry, lock: locks.get(entry.name) }] : [],
   );
   return { ...listing, cursor, entries: replaceEntries(listing.entries, new Set(latest.keys()), additions) };
+}
+
+/** Whether changes can have effects on a listing that they do not report. */
+export function needsRefresh(listing: Listing, path: string, { changes }: Schemas['Changes']): boolean {
+  // Any change can alter a subfolder's totals: a move does not say where it came from. Folders sort first.
+  if (listing.entries[0]?.kind === 'folder') return changes.length > 0;
+  // A folder that changed elsewhere may be this one or a parent of it, which changes the path.
+  return (
+    path !== '' && changes.some(({ parent, entry }) => entry?.kind === 'folder' && parent !== listing.folder)
+  );
 }
 
 /** A folder's entries. The first page comes at once, and the others follow in the background. */

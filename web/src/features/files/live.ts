@@ -8,6 +8,7 @@ import {
   hasPagesToLoad,
   isSmall,
   listingQuery,
+  needsRefresh,
   updateListing,
   type Listing,
 } from './listing';
@@ -113,13 +114,8 @@ export function useLiveListing(space: Space, path: string, listing: Listing | un
       updateListing(space.id, path, generation, (old) => applyChanges(old, batch));
       const isGone = batch.changes.some(({ id, entry }) => id === start.folder && !entry);
       if (batch.reset || isGone) void queryClient.invalidateQueries({ queryKey });
-      // A folder that changed elsewhere may be this one or a parent of it, which changes the path.
-      else if (
-        path &&
-        batch.changes.some(({ parent, entry }) => entry?.kind === 'folder' && parent !== start.folder)
-      ) {
+      else if (needsRefresh(queryClient.getQueryData(queryKey) ?? start, path, batch))
         refreshListings(space.id);
-      }
     });
   }, [space.id, path, generation]);
 }

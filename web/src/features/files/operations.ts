@@ -4,6 +4,7 @@ import {
   errorMessage,
   isApiError,
   spaceChanged,
+  spaceName,
   startDownload,
   unwrap,
   zipUrl,
@@ -31,12 +32,12 @@ export function describe(entries: Entry[]): string {
 }
 
 export function placeName({ space, path }: Place): string {
-  return displayName(baseName(path) || space.name);
+  return displayName(baseName(path) || spaceName(space));
 }
 
 let lastUndo: (() => void) | undefined;
 
-/** Undoes the latest move or deletion, once. */
+/** Undoes the latest rename, move or deletion, once. */
 export function undo(): void {
   lastUndo?.();
 }
@@ -71,8 +72,35 @@ export async function rename(
     to: joinPath(path, to),
     on_conflict: onConflict,
   };
-  await unwrap(api.POST('/api/v1/files/move', { body }));
-  spaceChanged(space);
+  // After a refusal, the refreshed list shows the lock that caused it.
+  const moved = await unwrap(api.POST('/api/v1/files/move', { body })).finally(() => spaceChanged(space));
+  if (onConflict === 'replace') return;
+  offerUndo(`Renamed “${displayName(from)}” to ${describe([moved.entry])}`, () =>
+    undoMove(space, body.from, moved),
+  );
+}
+
+/** The server refuses if another file has taken either path meanwhile. */
+async function undoMove(space: Space, from: string, { entry, path: to }: Schemas['Found']) {
+  const body = { space: space.id, id: entry.id, from, to };
+  await unwrap(api.POST('/api/v1/files/move/undo', { body })).finally(() => spaceChanged(space));
+}
+
+/** The shares and links that deleting entries would stop, as in "1 share and 2 links". Empty if there are none. */
+export async function describeSharing({ space, path }: Place, entries: Entry[]): Promise<string> {
+  if (space.role !== 'owner') return '';
+  let [shares, links] = [0, 0];
+  for (let start = 0; start < entries.length; start += DELETE_BATCH) {
+    const paths = entries.slice(start, start + DELETE_BATCH).map(({ name }) => joinPath(path, name));
+    const counts = await unwrap(
+      api.POST('/api/v1/files/sharing-counts', { body: { space: space.id, paths } }),
+    );
+    shares += counts.shares;
+    links += counts.links;
+  }
+  return [shares > 0 && formatCount(shares, 'share'), links > 0 && formatCount(links, 'link')]
+    .filter(Boolean)
+    .join(' and ');
 }
 
 /** Moves entries to the trash. If it fails halfway, what was deleted can still be undone. */
@@ -93,12 +121,6 @@ export async function remove({ space, path }: Place, entries: Entry[]): Promise<
     if (deleted.length > 0) {
       offerUndo(`Deleted ${describe(deleted)}`, async () => {
         for (const body of done) await unwrap(api.POST('/api/v1/files/undelete', { body }));
-        // The trash holds only files, so an empty folder has to be created again.
-        for (const { name } of deleted.filter(({ kind }) => kind === 'folder')) {
-          await createFolder({ space, path }, name).catch((error: unknown) => {
-            if (!isApiError(error, 'exists')) throw error;
-          });
-        }
         spaceChanged(space);
         toast(`Restored ${describe(deleted)}`);
       });
@@ -144,7 +166,7 @@ export async function transfer(
   to: Place,
   keepBoth = verb === 'copy',
 ) {
-  const done: { entry: Entry; path: string }[] = [];
+  const done: { entry: Entry; result: Schemas['Found'] }[] = [];
   const taken: Entry[] = [];
   const send = (source: Place, sourcePath: string, target: Place, name: string) => {
     const body: Schemas['Transfer'] = {
@@ -165,7 +187,7 @@ export async function transfer(
   });
   for (const entry of entries) {
     try {
-      done.push({ entry, path: (await send(from, joinPath(from.path, entry.name), to, entry.name)).path });
+      done.push({ entry, result: await send(from, joinPath(from.path, entry.name), to, entry.name) });
     } catch (error) {
       if (isApiError(error, 'exists') && !keepBoth) {
         taken.push(entry);
@@ -181,7 +203,11 @@ export async function transfer(
   if (done.length > 0 && verb === 'copy') toast(`Copied ${summary}`);
   if (done.length > 0 && verb === 'move') {
     offerUndo(`Moved ${summary}`, async () => {
-      for (const { entry, path } of done) await send(to, path, from, entry.name);
+      for (const { entry, result } of done) {
+        if (from.space.id === to.space.id)
+          await undoMove(from.space, joinPath(from.path, entry.name), result);
+        else await send(to, result.path, from, entry.name);
+      }
     });
   }
   if (taken.length > 0) {

@@ -1,7 +1,7 @@
 import type { Entry } from '../../api';
 import { preference } from '../../lib/preference';
 
-export const sortKey = preference('sort', ['name', 'modified', 'size']);
+export const sortKey = preference('sort', ['name', 'modified', 'items', 'size']);
 export const sortDirection = preference('direction', ['ascending', 'descending']);
 export const view = preference('view', ['list', 'grid']);
 
@@ -32,15 +32,30 @@ export function mergeByName(sorted: Entry[], additions: Entry[]): Entry[] {
   return merged.concat(sorted.slice(copied));
 }
 
+/** A folder's size is unknown while its space is being indexed. */
+export function hasSize(entry: Entry): boolean {
+  return entry.kind === 'file' || entry.tag !== undefined;
+}
+
+/** The files and folders below a folder, at any depth. */
+export function itemCount({ files = 0, folders = 0 }: Entry): number {
+  return files + folders;
+}
+
+const SORT_VALUES = {
+  modified: (entry: Entry) => entry.modified_ms ?? 0,
+  items: itemCount,
+  size: (entry: Entry) => entry.bytes,
+};
+
 /** Reorders a list that is in name order. Folders stay first. */
 export function sortEntries(byName: Entry[], key: SortKey, descending: boolean): Entry[] {
   if (key === 'name' && !descending) return byName;
-  const value = (entry: Entry) => (key === 'size' ? entry.bytes : (entry.modified_ms ?? 0));
   const sort = (kind: Entry['kind']) => {
     const group = byName.filter((entry) => entry.kind === kind);
     return key === 'name'
       ? group.reverse()
-      : group.sort((a, b) => (descending ? -1 : 1) * (value(a) - value(b)));
+      : group.sort((a, b) => (descending ? -1 : 1) * (SORT_VALUES[key](a) - SORT_VALUES[key](b)));
   };
   return sort('folder').concat(sort('file'));
 }

@@ -5,30 +5,29 @@ import {
   FolderInput,
   FolderMinus,
   FolderPlus,
+  RotateCcw,
   Trash2,
   type LucideIcon,
 } from 'lucide-react';
 import { useState } from 'react';
 import { Link } from 'react-aria-components';
-import { api, unwrap, type Schemas, type Space } from '../../api';
+import { api, spaceName, unwrap, type Space } from '../../api';
 import { formatDate, formatTime } from '../../lib/format';
 import { baseName, parentPath } from '../../lib/paths';
 import { routes } from '../../lib/router';
-import { Button, displayName, EmptyState, ErrorState, Name, Page, Skeleton } from '../../ui';
-import { describeAuthor } from './author';
+import { Button, EmptyState, ErrorState, Name, Page, Skeleton } from '../../ui';
+import { describeChange, type Change } from './activity';
 import { useMorePages } from './paging';
 import './history.css';
 
-type Change = Schemas['Activity'];
-
 const ROWS_PER_PAGE = 50;
 
-const KINDS: Record<Change['kind'], [icon: LucideIcon, text: string]> = {
-  saved: [FilePen, 'Saved'],
-  deleted: [Trash2, 'Deleted'],
-  moved: [FolderInput, 'Moved or renamed'],
-  folder_created: [FolderPlus, 'Folder created'],
-  folder_removed: [FolderMinus, 'Folder removed'],
+const ICONS: Record<Change['kind'], LucideIcon> = {
+  saved: FilePen,
+  deleted: Trash2,
+  moved: FolderInput,
+  folder_created: FolderPlus,
+  folder_removed: FolderMinus,
 };
 
 /** A change without a time joins the day of the change above it. */
@@ -57,7 +56,7 @@ export function ActivityPage({ space }: { space: Space }) {
   const loading = activity.isPending || (activity.hasNextPage && changes.length < limit);
 
   return (
-    <Page title="Activity" description={`Changes in ${space.name}, newest first.`}>
+    <Page title="Activity" description={`Changes in ${spaceName(space)}, newest first.`}>
       {byDay(changes.slice(0, limit)).map((day) => (
         <section key={day.changes[0]?.id}>
           <h2 className="history-day">{day.title}</h2>
@@ -78,7 +77,7 @@ export function ActivityPage({ space }: { space: Space }) {
       )}
       {activity.isSuccess && !loading && changes.length === 0 && (
         <EmptyState icon={Activity} title="No activity yet">
-          Files that are saved, moved or deleted appear here.
+          Files that are saved, moved, deleted or restored appear here.
         </EmptyState>
       )}
     </Page>
@@ -86,15 +85,15 @@ export function ActivityPage({ space }: { space: Space }) {
 }
 
 function ChangeRow({ space, change }: { space: Space; change: Change }) {
-  const { kind, path, at_ms } = change;
-  const [Icon, text] = KINDS[kind];
+  const { kind, path, at_ms, entry_id: id } = change;
+  const Icon = change.restored ? RotateCcw : ICONS[kind];
   const folder = parentPath(path);
-  const name = <Name>{baseName(path) || space.name}</Name>;
+  const name = <Name>{baseName(path) || spaceName(space)}</Name>;
   const gone = kind === 'deleted' || kind === 'folder_removed';
   const href =
     kind === 'folder_created'
-      ? routes.files(space, path)
-      : routes.files(space, folder, kind === 'saved' ? baseName(path) : undefined);
+      ? routes.files(space, path, undefined, id)
+      : routes.files(space, folder, kind === 'saved' ? baseName(path) : undefined, id);
   return (
     <li className="list-row">
       <Icon className="muted" size={20} aria-hidden />
@@ -106,11 +105,7 @@ function ChangeRow({ space, change }: { space: Space; change: Change }) {
             {name}
           </Link>
         )}
-        <p className="muted small history-detail">
-          {[folder ? `${text} in ${displayName(folder)}` : text, describeAuthor(change)]
-            .filter(Boolean)
-            .join(' · ')}
-        </p>
+        <p className="muted small history-detail">{describeChange(change, spaceName(space))}</p>
       </div>
       {at_ms !== undefined && <span className="muted small">{formatTime(at_ms)}</span>}
     </li>

@@ -1,5 +1,5 @@
 import { useRef, useState } from 'react';
-import { api, spaceChanged, unwrap, type Schemas, type Space } from '../../api';
+import { api, spaceChanged, spaceName, unwrap, type Schemas, type Space } from '../../api';
 import { formatCount, formatDateTime } from '../../lib/format';
 import { baseName } from '../../lib/paths';
 import { Button, Dialog, displayName, FormDialog, Name, Notice, TextField } from '../../ui';
@@ -23,7 +23,7 @@ export function RewindDialog({ space, path, onClose }: { space: Space; path: str
   const [result, setResult] = useState<Schemas['Rewound']>();
   // The form also closes itself after a success, but then the report takes its place.
   const succeeded = useRef(false);
-  const name = displayName(baseName(path) || space.name);
+  const name = displayName(baseName(path) || spaceName(space));
   const atMs = new Date(time).getTime();
 
   async function rewind() {

@@ -1,10 +1,10 @@
 import { useInfiniteQuery, useMutation } from '@tanstack/react-query';
-import { ArrowLeft, Trash2 } from 'lucide-react';
+import { Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { Button as AriaButton } from 'react-aria-components';
-import { api, canWrite, queryClient, spaceChanged, unwrap, type Schemas, type Space } from '../../api';
-import { formatCount, formatWhen } from '../../lib/format';
-import { joinPath, parentPath } from '../../lib/paths';
+import { api, ApiError, canWrite, isTeamSpace, spaceName, unwrap, type Schemas, type Space } from '../../api';
+import { formatBytes, formatCount, formatWhen } from '../../lib/format';
+import { baseName, parentPath } from '../../lib/paths';
 import {
   Button,
   ConfirmDialog,
@@ -20,172 +20,178 @@ import {
   toast,
   toastError,
 } from '../../ui';
+import { describeAuthor } from './author';
+import { DeletedFiles, reloadTrash } from './DeletedFiles';
 import { useMorePages } from './paging';
 import './history.css';
 
-const FILES_PER_LOAD = 10_000;
+type Item = Schemas['DeletedItem'];
+
+const ITEMS_PER_LOAD = 10_000;
 const ROWS_PER_PAGE = 100;
 
-/** A deleted file, or a folder that stands for the deleted files below it. */
-interface Row {
-  name: string;
-  isFolder: boolean;
-  files: number;
-  deletedMs: number;
-}
-
-function rowsIn(folder: string, items: Schemas['TrashItem'][]): Row[] {
-  const prefix = folder && `${folder}/`;
-  const rows = new Map<string, Row>();
-  for (const { path, deleted_ms } of items.filter((item) => item.path.startsWith(prefix))) {
-    const [name = '', below] = path.slice(prefix.length).split('/');
-    const isFolder = below !== undefined;
-    const key = isFolder ? `${name}/` : name;
-    const row = rows.get(key) ?? { name, isFolder, files: 0, deletedMs: 0 };
-    rows.set(key, { ...row, files: row.files + 1, deletedMs: Math.max(row.deletedMs, deleted_ms) });
-  }
-  return [...rows.values()].sort((a, b) => b.deletedMs - a.deletedMs);
-}
-
-async function reload(space: Space) {
-  spaceChanged(space);
-  await queryClient.invalidateQueries({ queryKey: ['trash', space.id] });
-}
+const quoted = (path: string) => `“${displayName(baseName(path))}”`;
 
 export function TrashPage({ space }: { space: Space }) {
-  return <Trash key={space.id} space={space} />;
-}
-
-function Trash({ space }: { space: Space }) {
   const trash = useInfiniteQuery({
-    queryKey: ['trash', space.id],
+    queryKey: ['trash', space.id, 'items'],
     initialPageParam: undefined as string | undefined,
     queryFn: ({ pageParam: after }) =>
-      unwrap(api.GET('/api/v1/trash', { params: { query: { space: space.id, after } } })),
+      unwrap(api.GET('/api/v1/trash/items', { params: { query: { space: space.id, after } } })),
     getNextPageParam: (page) => page.next,
   });
-  const [fileLimit, setFileLimit] = useState(FILES_PER_LOAD);
+  const [itemLimit, setItemLimit] = useState(ITEMS_PER_LOAD);
   const [rowLimit, setRowLimit] = useState(ROWS_PER_PAGE);
-  const [opened, setOpened] = useState('');
-  const [emptying, setEmptying] = useState(false);
-  const items = trash.data?.pages.flatMap((page) => page.items) ?? [];
-  useMorePages(trash, items.length < fileLimit);
+  const [opened, setOpened] = useState<string>();
+  const [purging, setPurging] = useState<Item | 'all'>();
+  const items = (trash.data?.pages ?? [])
+    .flatMap((page) => page.items)
+    .sort((a, b) => b.deleted_ms - a.deleted_ms);
+  useMorePages(trash, items.length < itemLimit);
 
-  // Restoring a folder's last file leads back to the top.
-  const folder = items.some(({ path }) => path.startsWith(`${opened}/`)) ? opened : '';
-  const rows = rowsIn(folder, items);
+  const first = trash.data?.pages[0];
+  // Until all hosts are upgraded, the server lists the trash only file by file.
+  const isByFile =
+    !first &&
+    trash.errorUpdateCount > 0 &&
+    (!trash.error || (trash.error instanceof ApiError && trash.error.status === 503));
+  const mayPurge = first?.may_purge ?? false;
+  const mayEmpty = isByFile ? space.role === 'owner' : mayPurge && items.length > 0 && opened === undefined;
 
-  async function empty() {
-    const { removed, kept } = await unwrap(api.POST('/api/v1/trash/empty', { body: { space: space.id } }));
-    await reload(space);
-    toast(
-      kept > 0
-        ? `Removed ${formatCount(removed, 'item')}. ${formatCount(kept, 'item')} could not be removed.`
-        : 'The trash is empty.',
+  function content() {
+    if (isByFile) return <DeletedFiles space={space} root="" />;
+    if (opened !== undefined)
+      return <DeletedFiles space={space} root={opened} onLeave={() => setOpened(undefined)} />;
+    return (
+      <>
+        {first?.purge_reserved && !mayPurge && (
+          <Notice>Only administrators can delete permanently in this space.</Notice>
+        )}
+        {items.length > 0 && (
+          <ul className="list" aria-label="Deleted files">
+            {items.slice(0, rowLimit).map((item) => (
+              <ItemRow
+                key={`${item.id}:${item.location}`}
+                space={space}
+                item={item}
+                onOpen={() => setOpened(item.path)}
+                onPurge={mayPurge ? () => setPurging(item) : undefined}
+              />
+            ))}
+          </ul>
+        )}
+        {items.length > rowLimit && (
+          <Button onPress={() => setRowLimit(rowLimit + ROWS_PER_PAGE)}>Show more</Button>
+        )}
+        {trash.error && <ErrorState error={trash.error} onRetry={trash.refetch} />}
+        {!trash.error && (trash.isPending || (trash.hasNextPage && items.length < itemLimit)) && <Skeleton />}
+        {trash.hasNextPage && items.length >= itemLimit && (
+          <>
+            <Notice>This list covers the first {formatCount(items.length, 'item')} in the trash.</Notice>
+            <Button onPress={() => setItemLimit(items.length + ITEMS_PER_LOAD)}>Load more items</Button>
+          </>
+        )}
+        {trash.isSuccess && !trash.hasNextPage && items.length === 0 && (
+          <EmptyState icon={Trash2} title="The trash is empty">
+            Deleted files and folders appear here, and you can restore them.
+          </EmptyState>
+        )}
+      </>
     );
   }
 
   return (
     <Page
       title="Trash"
-      description={`Deleted files in ${space.name}. They use storage until the trash is emptied.`}
+      description={`Deleted files and folders in ${displayName(spaceName(space))}. They use storage until they are deleted permanently.`}
       actions={
-        space.role === 'owner' &&
-        items.length > 0 && (
-          <Button icon={Trash2} onPress={() => setEmptying(true)}>
+        mayEmpty && (
+          <Button icon={Trash2} onPress={() => setPurging('all')}>
             Empty trash
           </Button>
         )
       }
     >
-      {folder && (
-        <div className="row">
-          <IconButton label="Parent folder" icon={ArrowLeft} onPress={() => setOpened(parentPath(folder))} />
-          <Name>{folder}</Name>
-        </div>
-      )}
-      {rows.length > 0 && (
-        <ul className="list" aria-label="Deleted files">
-          {rows.slice(0, rowLimit).map((row) => {
-            const path = joinPath(folder, row.name);
-            return (
-              <TrashRow
-                key={row.isFolder ? `${path}/` : path}
-                space={space}
-                path={path}
-                row={row}
-                onOpen={() => setOpened(path)}
-              />
-            );
-          })}
-        </ul>
-      )}
-      {rows.length > rowLimit && (
-        <Button onPress={() => setRowLimit(rowLimit + ROWS_PER_PAGE)}>Show more</Button>
-      )}
-      {trash.error && <ErrorState error={trash.error} onRetry={trash.refetch} />}
-      {!trash.error && (trash.isPending || (trash.hasNextPage && items.length < fileLimit)) && <Skeleton />}
-      {trash.hasNextPage && items.length >= fileLimit && (
-        <>
-          <Notice>This list covers the first {formatCount(items.length, 'file')} in the trash.</Notice>
-          <Button onPress={() => setFileLimit(items.length + FILES_PER_LOAD)}>Load more files</Button>
-        </>
-      )}
-      {trash.isSuccess && !trash.hasNextPage && items.length === 0 && (
-        <EmptyState icon={Trash2} title="The trash is empty">
-          Deleted files appear here, and you can restore them.
-        </EmptyState>
-      )}
-      {emptying && (
-        <ConfirmDialog
-          title="Empty the trash?"
-          confirmLabel="Delete permanently"
-          danger
-          onClose={() => setEmptying(false)}
-          onConfirm={empty}
-        >
-          This removes every deleted file in {space.name}, with all its versions. It cannot be undone.
-        </ConfirmDialog>
+      {content()}
+      {purging && (
+        <PurgeDialog
+          space={space}
+          item={purging === 'all' ? undefined : purging}
+          onClose={() => setPurging(undefined)}
+        />
       )}
     </Page>
   );
 }
 
-function TrashRow({
-  space,
-  path,
-  row,
-  onOpen,
-}: {
+/** Asks before it purges one item or, without one, the whole trash. */
+function PurgeDialog({ space, item, onClose }: { space: Space; item?: Item; onClose: () => void }) {
+  async function purge() {
+    const { kept } = await unwrap(
+      item
+        ? api.POST('/api/v1/trash/purge', { body: { space: space.id, id: item.id, location: item.location } })
+        : api.POST('/api/v1/trash/empty', { body: { space: space.id } }),
+    );
+    await reloadTrash(space);
+    if (kept > 0) toast(`${formatCount(kept, 'version')} could not be removed.`, { isError: true });
+    else toast(item ? `Deleted ${quoted(item.path)} permanently` : 'The trash is empty.');
+  }
+  return (
+    <ConfirmDialog
+      title={item ? `Delete ${quoted(item.path)} permanently?` : 'Empty the trash?'}
+      confirmLabel="Delete permanently"
+      danger
+      onClose={onClose}
+      onConfirm={purge}
+    >
+      This removes {item ? 'it' : `everything in the trash of ${displayName(spaceName(space))}`}, with all
+      versions, shares and links.{' '}
+      {isTeamSpace(space) &&
+        (item
+          ? 'This is a team space, so your colleagues lose it too. '
+          : 'This is a team space, so what your colleagues deleted is removed too. ')}
+      It cannot be undone.
+    </ConfirmDialog>
+  );
+}
+
+interface ItemRowProps {
   space: Space;
-  path: string;
-  row: Row;
+  item: Item;
   onOpen: () => void;
-}) {
+  onPurge?: () => void;
+}
+
+function ItemRow({ space, item, onOpen, onPurge }: ItemRowProps) {
+  const { id, location, path, kind, files } = item;
   const restore = useMutation({
-    mutationFn: () =>
-      unwrap(api.POST('/api/v1/files/undelete', { body: { space: space.id, paths: [path] } })),
-    onSuccess: async ({ files }) => {
-      await reload(space);
-      toast(`Restored ${formatCount(files, 'file')}.`);
+    mutationFn: () => unwrap(api.POST('/api/v1/trash/restore', { body: { space: space.id, id, location } })),
+    onSuccess: async (restored) => {
+      await reloadTrash(space);
+      toast(`Restored ${quoted(path)}${restored.path === path ? '' : ` as ${quoted(restored.path)}`}`);
     },
     onError: toastError,
   });
+  const [name, folder, author] = [baseName(path), parentPath(path), describeAuthor(item)];
+  const details = [
+    kind === 'folder' && formatCount(files, 'file'),
+    formatBytes(item.bytes),
+    folder && `In ${displayName(folder)}`,
+    author && `Deleted by ${author}`,
+    formatWhen(item.deleted_ms),
+  ];
   const label = (
     <>
-      <FileIcon name={row.name} kind={row.isFolder ? 'folder' : 'file'} />
+      <FileIcon name={name} kind={kind} />
       <span className="grow">
-        <Name>{row.name}</Name>
-        <span className="muted small">
-          {row.isFolder && `${formatCount(row.files, 'file')} · `}
-          {formatWhen(row.deletedMs)}
-        </span>
+        <Name>{name}</Name>
+        <span className="muted small history-detail">{details.filter(Boolean).join(' · ')}</span>
       </span>
     </>
   );
   return (
     <li className="list-row">
-      {row.isFolder ? (
+      {kind === 'folder' && files > 0 ? (
         <AriaButton className="history-folder grow" onPress={onOpen}>
           {label}
         </AriaButton>
@@ -194,12 +200,15 @@ function TrashRow({
       )}
       {canWrite(space) && (
         <Button
-          aria-label={`Restore ${displayName(row.name)}`}
+          aria-label={`Restore ${displayName(name)}`}
           isPending={restore.isPending}
           onPress={() => restore.mutate()}
         >
           Restore
         </Button>
+      )}
+      {onPurge && (
+        <IconButton label={`Delete ${displayName(name)} permanently`} icon={Trash2} onPress={onPurge} />
       )}
     </li>
   );

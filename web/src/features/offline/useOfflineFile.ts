@@ -1,5 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import type { Entry, Space } from '../../api';
+import { spaceName, type Entry, type Space } from '../../api';
 import { displayName, toast, toastError } from '../../ui';
 import { offlineFilesChanged, offlineFilesQuery } from './queries';
 import { offlineSupported, removeOfflineFile, saveOfflineFile } from './store';
@@ -26,7 +26,7 @@ export function useOfflineFile(space: Space, path: string, entry: Entry) {
       if (entry.bytes > SLOW_BYTES) toast(`Saving ${name} on this device…`);
       // Asks the browser not to evict the copies when the disk gets full.
       void navigator.storage.persist();
-      await saveOfflineFile({ space: space.id, spaceName: space.name, path, entry });
+      await saveOfflineFile({ space: space.id, spaceName: spaceName(space), path, entry });
     }
     await offlineFilesChanged();
     toast(saved ? `Removed the offline copy of ${name}.` : `${name} is available offline.`);

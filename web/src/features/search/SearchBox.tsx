@@ -1,6 +1,6 @@
 import { Search } from 'lucide-react';
 import { useEffect, useRef, useState } from 'react';
-import type { Space } from '../../api';
+import { spaceName, type Space } from '../../api';
 import { navigate, routes, useLocation } from '../../lib/router';
 import { displayName } from '../../ui';
 
@@ -38,7 +38,7 @@ export function SearchBox({ space }: { space: Space }) {
         className="input"
         type="search"
         aria-label="Search"
-        placeholder={`Search in ${displayName(space.name)}`}
+        placeholder={`Search in ${displayName(spaceName(space))}`}
         value={text}
         onChange={(event) => setDraft({ url, text: event.target.value })}
       />

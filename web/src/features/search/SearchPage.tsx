@@ -2,11 +2,12 @@ import { useInfiniteQuery } from '@tanstack/react-query';
 import { SearchX } from 'lucide-react';
 import { useEffect, useState } from 'react';
 import { Link } from 'react-aria-components';
-import { api, unwrap, type Space } from '../../api';
+import { api, spaceName, unwrap, type Space } from '../../api';
 import { formatBytes, formatCount, formatWhen } from '../../lib/format';
 import { joinPath, parentPath } from '../../lib/paths';
 import { routes, useLocation } from '../../lib/router';
 import { Button, displayName, EmptyState, ErrorState, FileIcon, Name, Page, Skeleton } from '../../ui';
+import { hasSize } from '../files/order';
 import './search.css';
 
 const RESULTS_STEP = 100;
@@ -36,32 +37,23 @@ function Results({ space, q }: { space: Space; q: string }) {
       title={`Results for “${displayName(q)}”`}
       description={
         <span role="status">
-          {isSearching ? 'Searching' : count} in {displayName(space.name)}
+          {isSearching ? 'Searching' : count} in {displayName(spaceName(space))}
         </span>
       }
     >
       <ul className="list">
         {shown.map(({ path, entry }) => (
           <li key={entry.id}>
-            <Link
-              className="list-row search-result"
-              href={
-                entry.kind === 'folder'
-                  ? routes.files(space, path)
-                  : routes.files(space, parentPath(path), entry.name)
-              }
-            >
+            <Link className="list-row search-result" href={routes.entry(space, path, entry)}>
               <FileIcon name={entry.name} kind={entry.kind} />
               <span className="grow">
                 <Name>{entry.name}</Name>
-                <Name className="small muted">{joinPath(space.name, parentPath(path))}</Name>
+                <Name className="small muted">{joinPath(spaceName(space), parentPath(path))}</Name>
               </span>
               <span className="search-detail small muted desktop-only">
                 {entry.modified_ms !== undefined && formatWhen(entry.modified_ms)}
               </span>
-              <span className="search-detail small muted">
-                {entry.kind === 'file' && formatBytes(entry.bytes)}
-              </span>
+              <span className="search-detail small muted">{hasSize(entry) && formatBytes(entry.bytes)}</span>
             </Link>
           </li>
         ))}

@@ -6,6 +6,7 @@ import {
   groupSubject,
   isTeamSpace,
   ownerLabel,
+  spaceName,
   type EntryKind,
   type Role,
   type Schemas,
@@ -47,7 +48,7 @@ export function ShareDialog({ onClose, ...target }: Target & { onClose: () => vo
   // Kept here, so that a look at the other tab does not lose a URL that is shown only once.
   const [created, setCreated] = useState<Schemas['CreatedLink']>();
   return (
-    <Dialog title={`Share “${displayName(baseName(path) || space.name)}”`} onClose={onClose} wide>
+    <Dialog title={`Share “${displayName(baseName(path) || spaceName(space))}”`} onClose={onClose} wide>
       {space.role === 'owner' ? (
         <Tabs
           label="Ways to share"
@@ -123,7 +124,7 @@ function People({ space, path }: Target) {
             <ShareRow key={`${share.user}/${share.path}`} space={space} share={share}>
               {share.path !== path && (
                 <p className="muted small">
-                  Has access to all of “{displayName(baseName(share.path) || space.name)}”
+                  Has access to all of “{displayName(baseName(share.path) || spaceName(space))}”
                 </p>
               )}
             </ShareRow>

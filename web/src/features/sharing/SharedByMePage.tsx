@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { Share2 } from 'lucide-react';
-import type { Space } from '../../api';
+import { spaceName, type Space } from '../../api';
 import { joinPath } from '../../lib/paths';
 import { EmptyState, ErrorState, Name, Page, Skeleton } from '../../ui';
 import { linksQuery, sharesQuery } from './queries';
@@ -9,7 +9,7 @@ import { SpaceLinkRules } from './SpaceLinkRules';
 
 export function SharedByMePage({ space }: { space: Space }) {
   return (
-    <Page title="Shared by me" description={`People, groups and links with access to ${space.name}.`}>
+    <Page title="Shared by me" description={`People, groups and links with access to ${spaceName(space)}.`}>
       <SpaceLinkRules space={space} />
       <Lists space={space} />
     </Page>
@@ -30,7 +30,7 @@ function Lists({ space }: { space: Space }) {
       </EmptyState>
     );
   }
-  const place = (path: string) => <Name className="muted small">{joinPath(space.name, path)}</Name>;
+  const place = (path: string) => <Name className="muted small">{joinPath(spaceName(space), path)}</Name>;
   return (
     <>
       {shares.data.length > 0 && (

@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
-import { isTeamSpace, type Schemas, type Space } from '../../api';
+import { isTeamSpace, spaceName, type Schemas, type Space } from '../../api';
 import { Button, displayName, ErrorNotice, FormDialog, Notice, toast } from '../../ui';
 import { Section } from '../account/parts';
 import { describeRules, fromDraft, isRestricted, LinkRulesFields, toDraft } from './LinkRules';
@@ -40,7 +40,7 @@ function RulesDialog({
   }
   return (
     <FormDialog
-      title={`Link rules of “${displayName(space.name)}”`}
+      title={`Link rules of “${displayName(spaceName(space))}”`}
       submitLabel="Save"
       onSubmit={save}
       onClose={onClose}

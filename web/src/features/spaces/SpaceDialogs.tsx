@@ -1,12 +1,16 @@
 import { useState } from 'react';
-import { api, ownerLabel, queryClient, spacesQuery, unwrap, type Space } from '../../api';
+import { api, ownerLabel, queryClient, spaceName, spacesQuery, unwrap, type Space } from '../../api';
 import { navigate, routes } from '../../lib/router';
 import { ConfirmDialog, displayName, FormDialog, TextField, toast } from '../../ui';
 
 export function NewSpaceDialog({ onClose }: { onClose: () => void }) {
   const [name, setName] = useState('');
+  const [bucket, setBucket] = useState('');
   async function create() {
-    const space = await unwrap(api.POST('/api/v1/spaces', { body: { name: name.trim() } }));
+    const [text, short] = [name.trim(), bucket.trim()];
+    // Two equal names need no display name, which the server refuses until all hosts are upgraded.
+    const body = { display_name: text === short ? undefined : text, name: short || undefined };
+    const space = await unwrap(api.POST('/api/v1/spaces', { body }));
     await queryClient.invalidateQueries(spacesQuery);
     navigate(routes.files(space));
   }
@@ -14,9 +18,37 @@ export function NewSpaceDialog({ onClose }: { onClose: () => void }) {
     <FormDialog title="New space" submitLabel="Create" onSubmit={create} onClose={onClose}>
       <TextField
         label="Name"
-        hint="3 to 63 lower-case letters, digits or hyphens. It is also the name of the S3 bucket, so it must be unique on this server."
+        hint="Up to 60 characters. You can change it later."
         autoFocus
         isRequired
+        value={name}
+        onChange={setName}
+      />
+      <TextField
+        label="Short name (optional)"
+        hint="For S3, WebDAV and hf: 3 to 63 lower-case letters, digits or hyphens. It cannot be changed. Leave it empty to derive it from the name."
+        autoComplete="off"
+        value={bucket}
+        onChange={setBucket}
+      />
+    </FormDialog>
+  );
+}
+
+export function RenameSpaceDialog({ space, onClose }: { space: Space; onClose: () => void }) {
+  const [name, setName] = useState(spaceName(space));
+  async function rename() {
+    if (name === spaceName(space)) return;
+    await unwrap(api.PATCH('/api/v1/spaces', { body: { space: space.id, display_name: name.trim() } }));
+    await queryClient.invalidateQueries(spacesQuery);
+  }
+  return (
+    <FormDialog title="Rename space" submitLabel="Rename" onSubmit={rename} onClose={onClose}>
+      <TextField
+        label="Name"
+        hint={`Everyone with access to the space sees it. In S3, WebDAV and hf, the space stays “${space.name}”.`}
+        autoFocus
+        autoComplete="off"
         value={name}
         onChange={setName}
       />
@@ -31,7 +63,7 @@ function forgetSpace(space: Space) {
 }
 
 export function DeclineShareDialog({ space, onClose }: { space: Space; onClose: () => void }) {
-  const name = displayName(space.name);
+  const name = displayName(spaceName(space));
   async function decline() {
     await unwrap(api.POST('/api/v1/shares/decline', { body: { space: space.id } }));
     forgetSpace(space);
@@ -54,7 +86,7 @@ export function DeclineShareDialog({ space, onClose }: { space: Space; onClose: 
 }
 
 export function RemoveSpaceDialog({ space, onClose }: { space: Space; onClose: () => void }) {
-  const name = displayName(space.name);
+  const name = displayName(spaceName(space));
   async function remove() {
     await unwrap(api.DELETE('/api/v1/spaces', { params: { query: { space: space.id } } }));
     forgetSpace(space);

@@ -1,6 +1,15 @@
 import { useInfiniteQuery } from '@tanstack/react-query';
 import { useState } from 'react';
-import { api, ownerLabel, queryClient, spaceChanged, unwrap, type Schemas, type Space } from '../../api';
+import {
+  api,
+  ownerLabel,
+  queryClient,
+  spaceChanged,
+  spaceName,
+  unwrap,
+  type Schemas,
+  type Space,
+} from '../../api';
 import { formatBytes, formatCount, formatNumber, formatWhen } from '../../lib/format';
 import { baseName } from '../../lib/paths';
 import {
@@ -23,7 +32,10 @@ const PAGE_UPLOADS = 100;
 
 export function StoragePage({ space }: { space: Space }) {
   return (
-    <Page title="Storage" description={`What ${displayName(space.name)} holds, and how much it may hold.`}>
+    <Page
+      title="Storage"
+      description={`What ${displayName(spaceName(space))} holds, and how much it may hold.`}
+    >
       <Usage space={space} />
       <Section
         title="Unfinished uploads"

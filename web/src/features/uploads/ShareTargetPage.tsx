@@ -1,7 +1,7 @@
 import { useInfiniteQuery, useQuery } from '@tanstack/react-query';
 import { ArrowUp, ChevronRight, Share, Upload } from 'lucide-react';
 import { useState } from 'react';
-import { api, canWrite, groupOf, ownerLabel, spacesQuery, unwrap, type Space } from '../../api';
+import { api, canWrite, spaceLabel, spaceName, spacesQuery, unwrap, type Space } from '../../api';
 import { formatBytes, formatCount } from '../../lib/format';
 import { joinPath, parentPath } from '../../lib/paths';
 import { navigate, routes, useLocation } from '../../lib/router';
@@ -72,10 +72,7 @@ function Destination({ files, spaces }: { files: File[]; spaces: Space[] }) {
       <Select
         label="Space"
         value={space.id}
-        options={spaces.map(({ id, name, owner, shared }) => ({
-          value: id,
-          label: shared || groupOf(owner) ? `${name} (${ownerLabel(owner)})` : name,
-        }))}
+        options={spaces.map((choice) => ({ value: choice.id, label: spaceLabel(choice) }))}
         onChange={(id) => setPlace({ id, path: '' })}
       />
       <div className="card">
@@ -86,7 +83,7 @@ function Destination({ files, spaces }: { files: File[]; spaces: Space[] }) {
             isDisabled={!place.path}
             onPress={() => open(parentPath(place.path))}
           />
-          <Name>{joinPath(space.name, place.path)}</Name>
+          <Name>{joinPath(spaceName(space), place.path)}</Name>
         </div>
         <Subfolders space={space} path={place.path} onOpen={open} />
       </div>

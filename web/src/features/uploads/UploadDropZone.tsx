@@ -1,6 +1,6 @@
 import { CloudUpload } from 'lucide-react';
 import { useEffect, useState, type DragEvent, type ReactNode } from 'react';
-import type { Space } from '../../api';
+import { spaceName, type Space } from '../../api';
 import { formatCount } from '../../lib/format';
 import { baseName } from '../../lib/paths';
 import { displayName, Name, toast } from '../../ui';
@@ -65,7 +65,7 @@ export function UploadDropZone({ space, path, disabled, children }: Props) {
       {depth > 0 && (
         <div className="upload-zone-hint">
           <CloudUpload size={40} aria-hidden />
-          <Name>{`Drop to upload to ${baseName(path) || space.name}`}</Name>
+          <Name>{`Drop to upload to ${baseName(path) || spaceName(space)}`}</Name>
         </div>
       )}
     </div>

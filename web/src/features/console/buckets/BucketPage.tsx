@@ -6,7 +6,7 @@ import { Access } from './Access';
 import { Events } from './Events';
 import { Lifecycle } from './Lifecycle';
 import { ObjectBrowser } from './ObjectBrowser';
-import { Features, PublicMark } from './parts';
+import { Alias, Features, PublicMark } from './parts';
 import { Protection } from './Protection';
 import { Replication } from './Replication';
 import { Sharing } from './Sharing';
@@ -30,6 +30,7 @@ export function BucketPage({ name }: { name: string }) {
   const selected = TABS.find(([id]) => id === wanted)?.[0] ?? 'summary';
   const marks = query.data && (
     <span className="row wrap">
+      <Alias bucket={query.data} />
       <PublicMark bucket={query.data} />
       <Features bucket={query.data} />
     </span>

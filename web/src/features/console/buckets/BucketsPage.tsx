@@ -8,7 +8,8 @@ import { Checkbox, Name, Page, TextField } from '../../../ui';
 import { admin, adminQuery, ChangeButton, ChangeDialog, PagedTable, type Column } from '../shared';
 import type { Bucket } from './bucket';
 import { BucketPage } from './BucketPage';
-import { Features, Owner, OWNER_HINT, PublicMark } from './parts';
+import { DisplayNameField } from './DisplayName';
+import { Alias, Features, Owner, OWNER_HINT, PublicMark } from './parts';
 
 const COLUMNS: Column<Bucket>[] = [
   {
@@ -18,6 +19,7 @@ const COLUMNS: Column<Bucket>[] = [
         <Link href={routes.bucket(bucket.name)}>
           <Name>{bucket.name}</Name>
         </Link>
+        <Alias bucket={bucket} />
         <PublicMark bucket={bucket} />
       </div>
     ),
@@ -38,11 +40,18 @@ const COLUMNS: Column<Bucket>[] = [
 
 function NewBucketDialog({ onClose }: { onClose: () => void }) {
   const [name, setName] = useState('');
+  const [label, setLabel] = useState('');
   const [owner, setOwner] = useState('');
   const [versioning, setVersioning] = useState(false);
   const [lock, setLock] = useState(false);
   async function create() {
-    const body = { name: name.trim(), owner: owner.trim() || null, versioning, object_lock: lock };
+    const body = {
+      name: name.trim(),
+      display_name: label.trim() || undefined,
+      owner: owner.trim() || null,
+      versioning,
+      object_lock: lock,
+    };
     const bucket = await unwrap(admin.POST('/v1/buckets', { body }));
     navigate(routes.bucket(bucket.name));
   }
@@ -62,6 +71,7 @@ function NewBucketDialog({ onClose }: { onClose: () => void }) {
         value={name}
         onChange={setName}
       />
+      <DisplayNameField value={label} onChange={setLabel} />
       <TextField
         label="Owner"
         hint={`${OWNER_HINT} Leave it empty for the root key.`}

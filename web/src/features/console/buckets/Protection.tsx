@@ -3,6 +3,7 @@ import { ChangeButton, ConfirmChange, Section, Status } from '../shared';
 import type { Bucket } from './bucket';
 import { Encryption } from './Encryption';
 import { ObjectLock } from './ObjectLock';
+import { PurgePolicy } from './PurgePolicy';
 import { saveSetting } from './settings';
 import { toXml } from './xml';
 
@@ -59,6 +60,7 @@ export function Protection({ bucket }: { bucket: Bucket }) {
       <Versioning bucket={bucket} />
       <ObjectLock bucket={bucket} />
       <Encryption bucket={bucket} />
+      <PurgePolicy bucket={bucket} />
     </div>
   );
 }

@@ -18,6 +18,7 @@ import {
 } from '../shared';
 import { ROOT_OWNER, type Bucket } from './bucket';
 import { BucketQuota } from './BucketQuota';
+import { DisplayName } from './DisplayName';
 import { Owner, OWNER_HINT } from './parts';
 
 interface DialogProps {
@@ -145,6 +146,7 @@ export function Summary({ bucket }: { bucket: Bucket }) {
         </div>
       </Section>
       <BucketQuota bucket={bucket} />
+      <DisplayName bucket={bucket} />
       {dialog === 'quota' && <QuotaDialog {...props} />}
       {dialog === 'hand-over' && <HandOverDialog {...props} />}
       {dialog === 'delete' && <DeleteDialog {...props} />}

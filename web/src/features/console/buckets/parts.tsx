@@ -10,6 +10,11 @@ export function Owner({ bucket }: { bucket: Bucket }) {
   return <Name>{bucket.owner === ROOT_OWNER ? 'Root key' : ownerLabel(bucket.owner)}</Name>;
 }
 
+/** The display name, if the bucket has one. */
+export function Alias({ bucket: { name, display_name } }: { bucket: Bucket }) {
+  return display_name !== name && <Name className="muted">{display_name}</Name>;
+}
+
 export function Features({ bucket }: { bucket: Bucket }) {
   const features = {
     Versioned: bucket.versioning === 'enabled',

@@ -3,6 +3,7 @@ import { useState } from 'react';
 import { groupSubject, queryClient, spacesQuery } from '../../../api';
 import { navigate, routes } from '../../../lib/router';
 import { displayName, Page, TextField } from '../../../ui';
+import { DisplayNameField } from '../buckets/DisplayName';
 import {
   admin,
   BackLink,
@@ -74,8 +75,10 @@ export function GroupPage({ name }: { name: string }) {
 
 function TeamSpaceDialog({ group, onClose }: Props) {
   const [name, setName] = useState('');
+  const [label, setLabel] = useState('');
   async function create() {
-    await admin.POST('/v1/buckets', { body: { name: name.trim(), owner: groupSubject(group) } });
+    const body = { name: name.trim(), display_name: label.trim() || undefined, owner: groupSubject(group) };
+    await admin.POST('/v1/buckets', { body });
     void queryClient.invalidateQueries(spacesQuery);
   }
   return (
@@ -90,6 +93,7 @@ function TeamSpaceDialog({ group, onClose }: Props) {
         isRequired
         autoFocus
       />
+      <DisplayNameField value={label} onChange={setLabel} />
     </ChangeDialog>
   );
 }

@@ -66,7 +66,7 @@ export function NewUserDialog({
       )}
       {method !== 'none' && (
         <Checkbox isSelected={space} onChange={setSpace}>
-          Create a first space
+          Create the personal space now
         </Checkbox>
       )}
     </ChangeDialog>

@@ -5,6 +5,7 @@ import { formatBytes } from '../../../lib/format';
 import { routes } from '../../../lib/router';
 import { Name, Notice, ProgressBar } from '../../../ui';
 import type { Bucket } from '../buckets/bucket';
+import { Alias } from '../buckets/parts';
 import {
   adminQuery,
   ChangeDialog,
@@ -22,10 +23,13 @@ import type { DialogProps } from './parts';
 const COLUMNS: Column<Bucket>[] = [
   {
     title: 'Space or bucket',
-    cell: ({ name }) => (
-      <Link href={routes.bucket(name)}>
-        <Name>{name}</Name>
-      </Link>
+    cell: (bucket) => (
+      <div className="row">
+        <Link href={routes.bucket(bucket.name)}>
+          <Name>{bucket.name}</Name>
+        </Link>
+        <Alias bucket={bucket} />
+      </div>
     ),
   },
   { title: 'Versions', kind: 'number', cell: ({ objects }) => objects.toLocaleString(), desktopOnly: true },
