@@ -429,8 +429,9 @@ impl Api {
 
 #[async_trait]
 impl Server for Api {
-    fn device_name(&self) -> &str {
-        &self.account.name
+    fn copy_author(&self) -> String {
+        let account = &self.account;
+        holdfast_client_engine::names::copy_author(&account.user, &account.name, &account.device)
     }
 
     async fn life(&self) -> Result<Life> {

@@ -5,6 +5,7 @@ use crate::{
     listing::Listing,
     saying::confirm,
 };
+use holdfast_client_api::Api;
 use holdfast_client_daemon::{
     Order, control,
     database::{Database, Root},
@@ -15,16 +16,19 @@ use holdfast_client_engine::{
     Keep,
     disk::Disk,
     error::{Result, at, plain},
+    names::{in_label, is_copy_by},
+    server::Server,
     state::shown,
     store::LISTED_MAX,
     system::{Class, Names},
 };
 use holdfast_client_platform::paths;
 use holdfast_client_sync::{is_copy_of, is_marked};
+use holdfast_proto::sync::failure::Code;
 use serde_json::json;
 use std::path::Path;
 
-/// The words that mark a name as that of a conflicted copy. The device and the date follow them.
+/// The words that mark a name as that of a conflicted copy. The author and the date follow them.
 const MARK: &str = "(conflicted copy, ";
 
 pub async fn run(home: &Home, command: Option<ConflictsCommand>, json: bool) -> Result<()> {
@@ -74,7 +78,8 @@ async fn resolve(home: &Home, file: &Path, kept: Kept) -> Result<()> {
     let is_held = !is_about_copy && is_held(home, &root, &path).await?;
     let disk = folders::open_disk(&root.directory)?;
     if let Some(pair) = if is_held { None } else { Pair::find(&disk, &path)? } {
-        return pair.resolve(&disk, kept, &home.account()?.name);
+        let is_own_copy = matches!(kept, Kept::Mine | Kept::Theirs) && pair.is_own_copy(home, &root).await?;
+        return pair.resolve(&disk, kept, is_own_copy);
     }
     let keep = match kept {
         Kept::Mine => Keep::Mine,
@@ -138,10 +143,31 @@ impl Pair {
         }
     }
 
-    fn resolve(&self, disk: &Disk, kept: Kept, device: &str) -> Result<()> {
+    /// Whether this device made the copy.
+    async fn is_own_copy(&self, home: &Home, root: &Root) -> Result<bool> {
+        let (account, name) = (home.account()?, shown(&self.copy[self.copy.len() - 1..]));
+        if is_copy_by(&name, &account.device) {
+            return Ok(true);
+        }
+        if !name.contains(&format!("{MARK}{}, ", in_label(&account.name))) {
+            return Ok(false);
+        }
+        // An older `hf` wrote only the device's name, which a colleague's device may have too.
+        let (user, api) = (account.user.clone(), Api::new(account));
+        match api.versions(&root.synced.space, &self.copy.join(&b'/')).await {
+            Ok(versions) => {
+                Ok(versions.last().is_none_or(|first| first.author.is_empty() || first.author == user))
+            }
+            // It was not uploaded, so it was made here.
+            Err(error) if error.code() == Some(Code::NotFound) => Ok(true),
+            Err(error) => plain(format!(
+                "cannot ask the server who made {name}: {error}. Use --keep original, copy or both"
+            )),
+        }
+    }
+
+    fn resolve(&self, disk: &Disk, kept: Kept, is_own_copy: bool) -> Result<()> {
         let (copy, name) = (shown(&self.copy), shown(&self.copy[self.copy.len() - 1..]));
-        let is_own_copy =
-            name.contains(&format!("{MARK}{}, ", holdfast_client_engine::names::in_label(device)));
         let keeps_copy = match kept {
             Kept::Both => {
                 let goal =

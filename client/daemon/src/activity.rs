@@ -34,7 +34,7 @@ pub struct Entry {
     pub directory: String,
     /// The file's path in the folder. Empty if the entry is about the whole folder.
     pub path: String,
-    /// The reason of a failure.
+    /// The reason of a failure, or who holds the lock that caused a conflict.
     pub detail: String,
 }
 
@@ -120,8 +120,10 @@ impl Pending {
             ActivityKind::DeletedOnServer => "deleted-on-server",
             ActivityKind::DeletedHere => "deleted-here",
             ActivityKind::Conflict => CONFLICT,
+            ActivityKind::Locked => "locked",
         };
-        self.push(action, shown(&activity.path), String::new());
+        let detail = activity.locked_by.as_ref().map(|user| format!("the file is locked by {user}"));
+        self.push(action, shown(&activity.path), detail.unwrap_or_default());
     }
 
     pub fn add_failure(&self, error: &Error) {
@@ -152,5 +154,20 @@ impl Pending {
         {
             tracing::debug!(%error, "cannot write the activity log");
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_entry_names_the_holder_of_a_lock() {
+        let pending = Pending::new(None, Path::new("/folder"));
+        for locked_by in [Some("bob".to_owned()), None] {
+            pending.add(&Activity { kind: ActivityKind::Conflict, path: vec![b"plan".to_vec()], locked_by });
+        }
+        let details: Vec<String> = pending.state().entries.iter().map(|entry| entry.detail.clone()).collect();
+        assert_eq!(details, ["the file is locked by bob", ""]);
     }
 }

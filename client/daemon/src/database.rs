@@ -123,6 +123,14 @@ impl Database {
         self.connection.execute("UPDATE roots SET directory = ? WHERE mark = ?", values).map(drop)
     }
 
+    /// Records the new name of the space of the folder with this mark.
+    ///
+    /// # Errors
+    /// If it cannot be written.
+    pub fn set_space(&self, mark: &str, space: &str) -> Result<()> {
+        self.connection.execute("UPDATE roots SET space = ? WHERE mark = ?", params![space, mark]).map(drop)
+    }
+
     /// Pauses or resumes one folder.
     ///
     /// # Errors

@@ -3,7 +3,7 @@
 use super::{Shown, hold};
 use crate::{
     activity::{Log, Pending},
-    database::Root,
+    database::{Database, Root},
     home::Home,
     hub::{Hub, Tasks},
 };
@@ -24,7 +24,10 @@ use std::{
     io::ErrorKind,
     path::Path,
     pin::pin,
-    sync::{Arc, atomic::Ordering},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 use tokio::{
@@ -62,7 +65,8 @@ pub async fn work(
     let (mut pause, activity) = (PAUSE_MIN, Arc::new(Pending::new(Log::open(&home).ok(), &root.directory)));
     loop {
         let mut asked = hub.asked.load(Ordering::Acquire);
-        let ended = keep_in_sync(&root, &api, (&hub, &mut tasks), (&show, &activity), &mut pause).await;
+        let ended =
+            keep_in_sync(&root, &api, &home, (&hub, &mut tasks), (&show, &activity), &mut pause).await;
         let Err(error) = ended else { return };
         let mut goes_on = error.is_passing();
         if error.is_of_damaged_database() {
@@ -107,6 +111,11 @@ struct Attending {
     cursor: watch::Sender<Option<u64>>,
     show: watch::Sender<Shown>,
     activity: Arc<Pending>,
+    home: Home,
+    /// The mark of the synced folder.
+    mark: String,
+    /// The role that the engine has heard of last.
+    is_read_only: AtomicBool,
 }
 
 #[async_trait]
@@ -135,6 +144,20 @@ impl Driver for Attending {
 
     fn pending(&self, path: Option<String>) {
         self.show.send_modify(|shown| shown.pending_file = path);
+    }
+
+    fn space_renamed(&self, space: &str) {
+        self.show.send_modify(|shown| space.clone_into(&mut shown.space));
+        // With the old name, the next daemon finds the folder by its id again.
+        if let Err(error) =
+            Database::open(&self.home).and_then(|database| database.set_space(&self.mark, space))
+        {
+            tracing::warn!(%error, "cannot record the new name of a synced folder");
+        }
+    }
+
+    fn heard_role(&self, is_read_only: bool) {
+        self.is_read_only.store(is_read_only, Ordering::Relaxed);
     }
 
     fn report(&self, activity: Activity) {
@@ -168,6 +191,7 @@ async fn rest(hub: &Hub, pause: &mut Duration) {
 async fn keep_in_sync(
     root: &Root,
     api: &Api,
+    home: &Home,
     (hub, tasks): (&Arc<Hub>, &mut Tasks),
     (show, activity): (&watch::Sender<Shown>, &Arc<Pending>),
     pause: &mut Duration,
@@ -190,9 +214,14 @@ async fn keep_in_sync(
         cursor,
         show: show.clone(),
         activity: activity.clone(),
+        home: home.clone(),
+        mark: root.synced.mark.clone(),
+        is_read_only: AtomicBool::new(false),
     });
     let (trees, server) = (sqlite::open(&root.trees)?, Arc::new(api.clone()));
-    let mut engine = Engine::open(root.synced.clone(), Arc::new(folder), trees, server, driver)?;
+    // The space may have been renamed since the worker started.
+    let synced = engine::Root { space: show.borrow().space.clone(), ..root.synced.clone() };
+    let mut engine = Engine::open(synced, Arc::new(folder), trees, server, driver.clone())?;
     engine.limit_memory(memory_mib()?)?;
     let (heard, probe) = (hub.clone(), echo.clone());
     let mut watching = Watching::new(engine.path(), move |what| match what {
@@ -200,7 +229,7 @@ async fn keep_in_sync(
         Heard::Anything => heard.all(),
         Heard::Echo => echo.hear(),
     });
-    let listening = listen(api.clone(), root.synced.space.clone(), read_to, hub.clone());
+    let listening = listen(api.clone(), driver, read_to, hub.clone());
     let _listener = Aborted(tokio::spawn(listening));
     let (mut looked, mut tried) = (Instant::now(), Instant::now());
     let (mut again, mut answered, mut retried, mut is_offline) = (0, 0, 0, false);
@@ -384,7 +413,7 @@ async fn gone_back(cursor: &mut watch::Receiver<Option<u64>>, known: u64) {
 }
 
 /// Says when the space has changed. It is a hint: what has changed is read by whoever hears it.
-async fn listen(api: Api, space: String, mut cursor: watch::Receiver<Option<u64>>, hub: Arc<Hub>) {
+async fn listen(api: Api, driver: Arc<Attending>, mut cursor: watch::Receiver<Option<u64>>, hub: Arc<Hub>) {
     loop {
         let Some(known) = *cursor.borrow_and_update() else {
             if cursor.changed().await.is_err() {
@@ -392,11 +421,16 @@ async fn listen(api: Api, space: String, mut cursor: watch::Receiver<Option<u64>
             }
             continue;
         };
+        let space = driver.show.borrow().space.clone();
         // Where the journal has moved, the server says so at once, whoever moved it: the call is never given up for that.
         let heard = tokio::select! {
             page = api.changes_within(&space, (known, 0), LISTEN) => page,
             () = gone_back(&mut cursor, known) => continue,
         };
+        // A change of role is not in the journal.
+        if heard.as_ref().is_ok_and(|page| page.read_only != driver.is_read_only.load(Ordering::Relaxed)) {
+            hub.hear();
+        }
         match heard {
             Ok(page) if cursor.borrow().is_some_and(|now| now > known && now >= page.head) => {}
             // Whoever waits for large files alone looks whether anything else can be done by now.

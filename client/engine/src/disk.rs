@@ -17,6 +17,7 @@ use time::{Date, OffsetDateTime};
 
 mod aside;
 mod marks;
+mod read_only;
 mod spelling;
 
 pub use aside::{Room, Temporary};

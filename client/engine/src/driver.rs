@@ -11,6 +11,8 @@ use async_trait::async_trait;
 pub struct Activity {
     pub kind: ActivityKind,
     pub path: Names,
+    /// The user whose lock is the cause.
+    pub locked_by: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,6 +25,8 @@ pub enum ActivityKind {
     DeletedHere,
     /// A conflicted copy has appeared.
     Conflict,
+    /// A rename, a deletion or a change of mode was taken back because of a lock.
+    Locked,
 }
 
 #[async_trait]
@@ -44,6 +48,12 @@ pub trait Driver: Send + Sync {
 
     /// Receives the path of one of the files that are still to be synced, when a pass begins.
     fn pending(&self, _path: Option<String>) {}
+
+    /// Receives the new name of the space, after its folder was renamed or moved on the server.
+    fn space_renamed(&self, _space: &str) {}
+
+    /// Receives whether the user may only read the space, each time the server says so.
+    fn heard_role(&self, _is_read_only: bool) {}
 
     /// Receives each change after it was carried out.
     fn report(&self, _activity: Activity) {}

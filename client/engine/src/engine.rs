@@ -97,6 +97,8 @@ pub struct Engine {
     transfers: Arc<Transfers>,
     /// The space keeps what others took the place of, as it said last.
     versioned: bool,
+    /// The user may change nothing in the space, as it said last.
+    is_read_only: bool,
     /// What becomes of files that both sides change, as it said last.
     conflicts: Conflicts,
     /// Nothing was left to be done in the last pass but what large files on their way hold up.
@@ -168,6 +170,7 @@ impl Engine {
             left: Left::default(),
             transfers: Arc::default(),
             versioned: false,
+            is_read_only: false,
             conflicts: Conflicts::Copy,
             merged_max: usize::MAX,
             recently_deleted: RecentlyDeleted::default(),
@@ -416,6 +419,7 @@ impl Engine {
             return Ok(Passed::Again);
         }
         (self.retries.whole, self.pass.is_under_way) = (false, false);
+        self.apply_role()?;
         self.set_left(Left::default());
         self.change_directory_times().await
     }

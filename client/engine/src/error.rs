@@ -37,6 +37,12 @@ impl Error {
         if let Self::Link(error) = self { error.code() } else { None }
     }
 
+    /// Who holds the lock, if a lock is why the server refused a change.
+    pub fn locked_by(&self) -> Option<&str> {
+        let Self::Link(LinkError::Refused(failure)) = self else { return None };
+        Some(failure.locked_by.as_str()).filter(|user| !user.is_empty())
+    }
+
     /// Whether the database itself is damaged.
     pub fn is_of_damaged_database(&self) -> bool {
         matches!(self, Self::Database { is_damaged: true, .. })

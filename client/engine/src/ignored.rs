@@ -49,6 +49,43 @@ const LITTER: [&str; 20] = [
     "/*/**/.holdfast/",
 ];
 
+/// The state, caches and partial downloads of other sync clients. Their caches hold files that the user has deleted.
+const OTHER_CLIENTS: [&str; 27] = [
+    // Dropbox.
+    ".dropbox",
+    ".dropbox.attr",
+    ".dropbox.cache/",
+    // Nextcloud and ownCloud.
+    ".sync_*.db*",
+    "._sync_*.db*",
+    ".csync_journal.db*",
+    ".nextcloudsync.log*",
+    ".nextcloudpermissions.log*",
+    ".owncloudsync.log*",
+    // Syncthing.
+    ".stfolder",
+    ".stfolder.removed-*",
+    ".stignore",
+    ".stversions/",
+    ".syncthing.*.tmp",
+    "~syncthing~*.tmp",
+    // OneDrive.
+    ".849C9593-D756-4E56-8D6E-42412F2A707B",
+    // Google Drive.
+    ".tmp.drivedownload/",
+    ".tmp.driveupload/",
+    // Resilio Sync. Other programs use the name `.sync` too, so the folder itself is not ignored.
+    "**/.sync/ID",
+    "**/.sync/IgnoreList",
+    "**/.sync/StreamsList",
+    "**/.sync/FolderType",
+    "**/.sync/Archive/",
+    "**/.sync/Streams/",
+    ".SyncID",
+    ".SyncArchive/",
+    "*.!sync",
+];
+
 /// The ignore rules of a synced folder.
 pub struct Ignored {
     /// The patterns of each directory that has any. The root's begin with the litter.
@@ -60,7 +97,8 @@ pub struct Ignored {
 
 impl Ignored {
     pub fn new(rules: Vec<Rule>) -> Self {
-        let mut lines = BTreeMap::from([(Names::new(), [&DISPOSABLE[..], &LITTER[..]].concat())]);
+        let mut lines =
+            BTreeMap::from([(Names::new(), [&DISPOSABLE[..], &LITTER[..], &OTHER_CLIENTS[..]].concat())]);
         for rule in rules.iter().filter(|rule| !rule.is_error) {
             lines.entry(rule.directory.clone()).or_default().push(&rule.text);
         }
@@ -223,6 +261,14 @@ mod tests {
             (".Trash-1000/files/a", true, false),
             (".nfs000000000012345600000001", true, false),
             ("repo/.git/index.lock", true, false),
+            (".dropbox.cache/old_files/a", true, false),
+            (".sync_0a1b2c3d4e5f.db-wal", true, false),
+            ("a/.stfolder/marker", true, false),
+            (".tmp.driveupload/1", true, false),
+            (".sync/Archive/a", true, false),
+            ("film.mkv.!sync", true, false),
+            (".sync/config.yml", false, false),
+            ("Dropbox/a", false, false),
             ("repo/Cargo.lock", false, false),
             (".nfsrc", false, false),
             ("Icon", false, false),

@@ -45,6 +45,39 @@ pub fn in_label(device: &str) -> String {
     device.replace(['<', '>', ':', '"', '/', '\\', '|', '?', '*'], "")
 }
 
+/// Bytes of the user's and the device's name in a label. With the tag and the date it stays within the 80 that a name shows.
+const USER_BYTES_MAX: usize = 24;
+const DEVICE_BYTES_MAX: usize = 32;
+
+/// Who made a conflicted copy, as its name says: `ada on laptop 3f9a1c`.
+pub fn copy_author(user: &str, device: &str, device_id: &str) -> String {
+    let shortened = |name: &str, max: usize| {
+        let mut name = in_label(name);
+        while name.len() > max {
+            name.pop();
+        }
+        name
+    };
+    let (user, device) = (shortened(user, USER_BYTES_MAX), shortened(device, DEVICE_BYTES_MAX));
+    format!("{user} on {device} {}", device_tag(device_id))
+}
+
+/// Whether the device with this id made the conflicted copy called `name`.
+pub fn is_copy_by(name: &str, device_id: &str) -> bool {
+    let label = name.split_once(" (conflicted copy, ").map_or("", |(_, label)| label);
+    // The date follows the last comma.
+    label
+        .rsplit_once(", ")
+        .is_some_and(|(author, _)| author.ends_with(&format!(" {}", device_tag(device_id))))
+}
+
+/// Six hexadecimal digits that tell devices of one name apart.
+fn device_tag(device_id: &str) -> String {
+    let hash = holdfast_core::ids::ChunkId::of(device_id.as_bytes());
+    let tag = hash.as_bytes().iter().take(3).fold(0u32, |tag, byte| (tag << 8) | u32::from(*byte));
+    format!("{tag:06x}")
+}
+
 fn refuse_on_windows(name: &[u8]) -> Option<&'static str> {
     let Ok(text) = std::str::from_utf8(name) else {
         return Some("the name is not valid Unicode: rename it on another device");
@@ -72,6 +105,22 @@ fn refuse_on_windows(name: &[u8]) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_copy_names_its_author_and_belongs_to_one_device() {
+        let long = "ü".repeat(100);
+        for (user, device) in [("ada", "laptop"), ("ada", "a, b (c): d"), (long.as_str(), long.as_str())] {
+            let label = format!("{}, 2026-11-23", copy_author(user, device, "one"));
+            let copy = holdfast_client_sync::conflicted(b"a, b.odt", false, &label, 2);
+            assert!(holdfast_client_sync::is_copy_of(&copy, b"a, b.odt", false));
+            assert_eq!(Rules::Windows.refuse(&copy), None);
+            let copy = String::from_utf8_lossy(&copy);
+            assert!(copy.ends_with(", 2026-11-23) 2.odt"), "{copy}");
+            assert!(is_copy_by(&copy, "one") && !is_copy_by(&copy, "two"), "{copy}");
+        }
+        assert!(copy_author("ada", "laptop", "one").starts_with("ada on laptop "));
+        assert!(!is_copy_by("a (conflicted copy, laptop, 2026-11-23).odt", "one"));
+    }
 
     #[test]
     fn each_system_takes_its_names() {

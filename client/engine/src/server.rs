@@ -15,8 +15,8 @@ use std::{sync::Arc, time::Duration};
 /// Errors are the network's and the server's: [`Error::code`](crate::error::Error::code) says which.
 #[async_trait]
 pub trait Server: Send + Sync {
-    /// What this device is called.
-    fn device_name(&self) -> &str;
+    /// The person and the device, as the names of conflicted copies show them. See [`crate::names::copy_author`].
+    fn copy_author(&self) -> String;
 
     /// Which cluster, and which life of it, this is.
     async fn life(&self) -> Result<Life>;

@@ -8,6 +8,7 @@ mod doing;
 mod invariants;
 mod open;
 mod patterns;
+mod read_only;
 mod reconnect;
 mod remote;
 mod schema;

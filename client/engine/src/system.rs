@@ -127,6 +127,12 @@ pub trait Directory: Any + Send + Sync {
     /// executable setting of `name` is kept.
     fn admit_as(&self, name: &[u8], of: &dyn Directory, other: &[u8]) -> io::Result<()>;
 
+    /// Whether the file's permissions keep its owner from writing to it.
+    fn is_read_only(&self, name: &[u8]) -> io::Result<bool>;
+
+    /// Takes the permission to write a file from everybody, or gives it to the owner.
+    fn set_read_only(&self, name: &[u8], is_read_only: bool) -> io::Result<()>;
+
     fn remove_file(&self, name: &[u8]) -> io::Result<()>;
 
     fn remove_directory(&self, name: &[u8]) -> io::Result<()>;

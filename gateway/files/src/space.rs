@@ -15,8 +15,8 @@ use holdfast_gateway_bucket::{
     Action, AuthContext, BucketView, ErrorKind, Gateway, GatewayError, Result, recheck::Recheck,
 };
 use holdfast_meta_raft_machine::{
-    ask::NamesAfter,
-    cluster_version::RESTORABLE_DELETES,
+    ask::{KeyOfNode, NamesAfter},
+    cluster_version::{NODE_INDEX, RESTORABLE_DELETES},
     records::{Extra, FileShare, Share},
     trash::is_suspended,
 };
@@ -61,6 +61,7 @@ pub struct Space {
 
 impl Files {
     /// Opens `BUCKET`, `BUCKET/DIRECTORY`, or `BUCKET/NAME@NODE`, which follows a shared directory wherever it moves.
+    /// `BUCKET/@NODE` opens any directory by its id, with the permissions of its present path.
     /// `BUCKET@NUMBER` opens a single shared file.
     ///
     /// # Errors
@@ -116,7 +117,7 @@ impl Files {
             None => Vec::new(),
             Some(directory) => match self.pinned_share(bucket.bucket.id, directory, &shares).await? {
                 Some(key) => key,
-                None => format!("{}/", directory.trim_end_matches('/')).into_bytes(),
+                None => self.directory_key(bucket.bucket.id, directory).await?,
             },
         };
         let space = Space {
@@ -135,6 +136,22 @@ impl Files {
             action: (!self.gateway().is_before(RESTORABLE_DELETES).await?).then(rand::random::<u64>),
         };
         if space.is_allowed(Operation::List, None) { Ok(space) } else { Err(missing()) }
+    }
+
+    /// The key of the directory that a path or `@NODE` names. A directory that is really called `@NODE` comes first.
+    async fn directory_key(&self, bucket: BucketId, directory: &str) -> Result<Vec<u8>> {
+        let literal = format!("{}/", directory.trim_end_matches('/')).into_bytes();
+        let Some(("", node)) = parse_pinned(directory) else { return Ok(literal) };
+        if self.gateway().is_before(NODE_INDEX).await?
+            || self.directory_node(bucket, &literal).await?.is_some()
+        {
+            return Ok(literal);
+        }
+        let (found, _) = self.gateway().meta().ask(KeyOfNode { node }).await?;
+        let Some((_, key)) = found.filter(|(of, key)| *of == bucket && key.ends_with(b"/")) else {
+            return Ok(literal);
+        };
+        Ok(if self.directory_node(bucket, &key).await? == Some(node) { key } else { literal })
     }
 
     /// The node of the directory with this key, if it exists.
@@ -353,6 +370,20 @@ impl Space {
         } else {
             self.deny_on(Operation::Write, None)
         }
+    }
+
+    /// Whether the caller may write nowhere in the space. False if policies make that depend on the path.
+    pub fn is_read_only(&self) -> bool {
+        match &self.file {
+            Some(share) => !self.is_allowed(Operation::Write, Some(&share.path)),
+            None => self.require_write_access().is_err() && !self.policies_vary_under(&self.base),
+        }
+    }
+
+    /// `BUCKET/DIRECTORY` with the present path, if the space is a directory whose path is UTF-8.
+    pub fn folder_name(&self) -> Option<String> {
+        let path = self.base.strip_suffix(b"/").filter(|_| self.file.is_none())?;
+        Some(format!("{}/{}", self.bucket.bucket.name, str::from_utf8(path).ok()?))
     }
 
     /// Only the owner's account or team can share a space, even if a policy allows another account everything.

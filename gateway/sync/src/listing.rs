@@ -101,6 +101,8 @@ impl Session {
             versioned: at.bucket().config.versioning == Versioning::Enabled,
             mark: mark.unwrap_or_default(),
             conflicts: at.conflict_strategy().to_owned(),
+            read_only: at.is_read_only(),
+            name: at.folder_name().unwrap_or_default(),
         };
         say(stream, Reply::Changes(changes)).await
     }

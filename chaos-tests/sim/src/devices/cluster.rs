@@ -480,8 +480,8 @@ impl Door {
 
 #[async_trait]
 impl Server for Door {
-    fn device_name(&self) -> &str {
-        &self.device
+    fn copy_author(&self) -> String {
+        self.device.clone()
     }
 
     async fn life(&self) -> Result<Life> {
@@ -516,8 +516,17 @@ impl Server for Door {
             // Somebody was away for longer than the journal goes back.
             let lost = page.lost || cluster.rng.chance(2);
             let (cursor, head) = (page.next, page.head);
-            let conflicts = String::new();
-            Ok(Changes { changes, cursor, head, lost, space: 1, versioned: true, mark: 0, conflicts })
+            let read_only = cluster.refused.get(&self.device) == Some(&Code::Denied);
+            Ok(Changes {
+                changes,
+                cursor,
+                head,
+                lost,
+                space: 1,
+                versioned: true,
+                read_only,
+                ..Changes::default()
+            })
         })
         .await
     }

@@ -231,6 +231,22 @@ impl Directory for Opened {
         Ok(())
     }
 
+    fn is_read_only(&self, name: &[u8]) -> io::Result<bool> {
+        self.files.step();
+        let mut state = self.files.state();
+        let number = state.find(self.number, name)?;
+        Ok(state.inode(number)?.read_only)
+    }
+
+    fn set_read_only(&self, name: &[u8], is_read_only: bool) -> io::Result<()> {
+        self.files.change(&format!("chmod {} {} {is_read_only}", self.number, text(name)), |state| {
+            let (number, now) = (state.find(self.number, name)?, state.stamp());
+            let inode = state.inode(number)?;
+            (inode.read_only, inode.ctime_ns) = (is_read_only, now);
+            Ok(())
+        })
+    }
+
     fn remove_file(&self, name: &[u8]) -> io::Result<()> {
         self.files.change(&format!("unlink {} {}", self.number, text(name)), |state| {
             let number = state.find(self.number, name)?;

@@ -16,6 +16,9 @@ impl World {
         let files = self.devices[AT].files.clone();
         files.state().move_over(&names("report"), &names(aside)).expect("a disk renames");
         self.see();
+        // A large document takes a while.
+        files.state().sleep(6_000_000_000);
+        self.see();
         files.state().write_over(&names("report"), text.as_bytes()).expect("a disk writes");
         self.see();
         if !keeps {

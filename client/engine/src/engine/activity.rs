@@ -3,6 +3,7 @@
 use super::{Engine, push::remote::id_of};
 use crate::{
     driver::{Activity, ActivityKind},
+    error::Error,
     state::names_of,
 };
 use holdfast_client_sync::{Place, Side, Step, is_marked};
@@ -30,6 +31,13 @@ impl Engine {
             Step::Remove { .. } if is_here => (ActivityKind::DeletedHere, before()),
             Step::Remove { .. } => (ActivityKind::DeletedOnServer, before()),
         };
-        self.driver.report(Activity { kind, path });
+        self.driver.report(Activity { kind, path, locked_by: None });
+    }
+
+    /// Reports what became of a refused change, if a lock was the cause.
+    pub(super) fn report_lock(&self, kind: ActivityKind, path: &[Vec<u8>], refusal: &Error) {
+        if let Some(user) = refusal.locked_by() {
+            self.driver.report(Activity { kind, path: path.to_vec(), locked_by: Some(user.to_owned()) });
+        }
     }
 }

@@ -3,3 +3,4 @@
 pub(super) mod answers;
 pub(super) mod hear;
 pub(super) mod history;
+pub(super) mod renamed;

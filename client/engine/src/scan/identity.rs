@@ -9,11 +9,12 @@ use crate::{
     system::{Class, Names, Stat},
 };
 use holdfast_client_sync::{Base, Id, Kind, Place};
+use holdfast_core::file_names::is_temporary;
 use std::io;
 
 /// How long a file that was moved to such a name as editors give to what they replace is waited for: another may take its
-/// place yet.
-const REPLACED_NS: u64 = 3_000_000_000;
+/// place yet. A save of a large document takes several seconds.
+const REPLACED_NS: u64 = 10_000_000_000;
 
 /// A file that is moved over another so soon after it was written is that one's next version.
 pub(super) const SAVED_NS: u64 = 60_000_000_000;
@@ -24,13 +25,6 @@ pub(super) enum Owner {
     Nobody,
     /// That is seen in a moment.
     Unsure,
-}
-
-/// Whether a name is such as editors give to what they replace: `~name`, `name~`, `name.bak`, `~WRL0001.tmp`.
-pub(super) fn is_of_replaced(name: &[u8]) -> bool {
-    let ends =
-        |end: &[u8]| name.len() > end.len() && name[name.len() - end.len()..].eq_ignore_ascii_case(end);
-    name.starts_with(b"~") || [&b"~"[..], b".bak", b".tmp"].into_iter().any(ends)
 }
 
 impl Scan<'_> {
@@ -65,7 +59,7 @@ impl Scan<'_> {
             }
             let is_replaced = stat.class == Class::File
                 && !local.place.is_aside()
-                && path.last().is_some_and(|name| is_of_replaced(name));
+                && path.last().is_some_and(|name| is_temporary(name));
             match there {
                 // Editors keep what they replace, for a while or for good. The file with its history is the new one.
                 Some(_) if is_replaced => {}

@@ -1,15 +1,13 @@
 //! Recognizes a new file or link as the replacement of one that was deleted or moved away.
 
-use super::{
-    GONE_MAX, Scan,
-    identity::{SAVED_NS, is_of_replaced},
-};
+use super::{GONE_MAX, Scan, identity::SAVED_NS};
 use crate::{
     error::Result,
     state::Local,
     system::{Class, Stat},
 };
 use holdfast_client_sync::{Id, Place};
+use holdfast_core::file_names::is_temporary;
 use std::collections::BTreeMap;
 
 /// The server continues the history of a file that is created again within this time.
@@ -53,7 +51,7 @@ impl Scan<'_> {
             from.name.strip_prefix(b".").unwrap_or(&from.name).starts_with(&[&place.name[..], b"."].concat());
         stat.class == Class::File
             && from.parent == place.parent
-            && (is_extended || is_of_replaced(&from.name))
+            && (is_extended || is_temporary(&from.name))
             && stat.ctime_ns.abs_diff(stat.mtime_ns) < SAVED_NS
             && self.recently_deleted.has(place, Class::File)
     }

@@ -286,6 +286,17 @@ impl Directory for Opened {
         Ok(fchmod(&file, Mode::from_raw_mode(mode))?)
     }
 
+    fn is_read_only(&self, name: &[u8]) -> io::Result<bool> {
+        Ok(statat(&self.0, name, AtFlags::SYMLINK_NOFOLLOW)?.st_mode & 0o200 == 0)
+    }
+
+    fn set_read_only(&self, name: &[u8], is_read_only: bool) -> io::Result<()> {
+        let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
+        let file = openat(&self.0, name, flags, Mode::empty())?;
+        let mode = rustix::fs::fstat(&file)?.st_mode & 0o7777;
+        Ok(fchmod(&file, Mode::from_raw_mode(if is_read_only { mode & !0o222 } else { mode | 0o200 }))?)
+    }
+
     fn remove_file(&self, name: &[u8]) -> io::Result<()> {
         Ok(unlinkat(&self.0, name, AtFlags::empty())?)
     }

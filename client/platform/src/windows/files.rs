@@ -341,6 +341,18 @@ impl Directory for Opened {
         Ok(())
     }
 
+    fn is_read_only(&self, name: &[u8]) -> io::Result<bool> {
+        Ok(fs::symlink_metadata(self.child(name)?)?.permissions().readonly())
+    }
+
+    fn set_read_only(&self, name: &[u8], is_read_only: bool) -> io::Result<()> {
+        let path = self.child(name)?;
+        let others = fs::symlink_metadata(&path)?.file_attributes() & !FILE_ATTRIBUTE_READONLY;
+        // Windows ignores `FILE_ATTRIBUTE_NORMAL` beside other attributes.
+        let own = if is_read_only { FILE_ATTRIBUTE_READONLY } else { FILE_ATTRIBUTE_NORMAL };
+        win32::set_attributes(&path, others | own)
+    }
+
     fn remove_file(&self, name: &[u8]) -> io::Result<()> {
         let path = self.child(name)?;
         if fs::symlink_metadata(&path)?.permissions().readonly() {

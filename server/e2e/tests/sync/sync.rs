@@ -80,7 +80,7 @@ fn both_edit_a_file() {
     b.start();
     agree(&[&a, &b]);
     let copies: Vec<String> =
-        a.tree().into_iter().filter(|line| line.contains("conflicted copy, desk")).collect();
+        a.tree().into_iter().filter(|line| line.contains("conflicted copy, alice on desk ")).collect();
     assert_eq!((a.tree().len(), copies.len()), (2, 1), "{:?}", a.tree());
     assert!(copies[0].ends_with(".odt=from the desk"), "{copies:?}");
     assert_eq!(a.read("report.odt"), "from the laptop");

@@ -64,7 +64,7 @@ fn where_there_are_no_versions_whoever_wrote_first_has_a_copy() {
     let [a, b] = both_edit(&world, "last-writer");
     agree(&[&a, &b]);
     assert_eq!(a.read("plan.txt"), "from the laptop");
-    let copies = a.tree().into_iter().filter(|line| line.contains("conflicted copy, desk")).count();
+    let copies = a.tree().into_iter().filter(|line| line.contains("conflicted copy, alice on desk ")).count();
     assert_eq!((a.tree().len(), copies), (2, 1), "{:?}", a.tree());
 }
 
@@ -115,7 +115,7 @@ fn a_conflict_that_is_kept_apart_is_decided_for_both() {
     assert_eq!(a.read("plan.txt"), "from the laptop");
     let copies = a.run(&["conflicts"]);
     assert!(
-        copies.contains("plan (conflicted copy, desk, ") && copies.contains(": conflicted copy"),
+        copies.contains("plan (conflicted copy, alice on desk ") && copies.contains(": conflicted copy"),
         "{copies}"
     );
     assert!(a.tree()[0].ends_with("=from the desk, later"), "{:?}", a.tree());

@@ -76,8 +76,9 @@ fn clocks_that_are_decades_apart_decide_nothing() {
     late.run(&["sync", "resume"]);
     agree(&[&late, &early]);
     let year = 1970 + UNIX_EPOCH.elapsed().expect("it is later").as_secs() as i64 / YEAR;
-    let is_dated =
-        |line: &String| (year + 28..year + 32).any(|year| line.contains(&format!("desk, {year}-")));
+    let is_dated = |line: &String| {
+        (year + 28..year + 32).any(|year| line.contains("on desk ") && line.contains(&format!(", {year}-")))
+    };
     assert_eq!((early.read("file").as_str(), early.tree().iter().any(is_dated)), ("first", true));
 }
 

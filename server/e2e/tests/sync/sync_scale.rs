@@ -425,7 +425,7 @@ fn directories_that_are_too_large_to_become_one_stay_two_and_a_conflict_among_ma
     let (many, few): (Vec<_>, Vec<_>) = b.tree().into_iter().partition(|line| line.ends_with("=text"));
     assert_eq!((many.len(), few.len()), (40_001, 6), "{few:?}");
     assert_eq!(
-        many.iter().filter(|line| line.starts_with("new/crowd (conflicted copy, desk, ")).count(),
+        many.iter().filter(|line| line.starts_with("new/crowd (conflicted copy, alice on desk ")).count(),
         20_000
     );
     assert!(b.has("new/crowd/file"));

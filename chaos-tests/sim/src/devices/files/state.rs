@@ -37,6 +37,8 @@ pub(super) struct Inode {
     generation: u64,
     pub(super) ctime_ns: i64,
     pub(super) executable: bool,
+    /// People write to such a file nevertheless.
+    pub(super) read_only: bool,
     pub(super) has_name: bool,
     pub(super) opened: u32,
 }
@@ -125,6 +127,7 @@ impl State {
             generation: 0,
             ctime_ns: 0,
             executable: false,
+            read_only: false,
             has_name: true,
             opened: 1,
         };
@@ -180,6 +183,7 @@ impl State {
             generation: self.made,
             ctime_ns: now,
             executable: false,
+            read_only: false,
             has_name: true,
             opened: 0,
         };

@@ -245,7 +245,10 @@ impl Engine {
             }
         }
         match done {
-            Ok(Some(info)) => {
+            Ok(Some(mut info)) => {
+                if self.is_read_only && needs_file(step) {
+                    info = self.set_read_only(&about, info, true);
+                }
                 if let Some(replaced) = replaced.filter(|id| self.state.trees.local.remove(*id).is_ok()) {
                     self.state.infos.remove(&replaced);
                 }

@@ -4,7 +4,6 @@ use crate::engine::Engine;
 use crate::{
     error::{Error, Result, plain},
     git,
-    names::in_label,
     state::shown,
     system::Names,
 };
@@ -76,18 +75,21 @@ impl Engine {
     }
 
     /// Makes a copy of what is about to be replaced.
-    pub(in crate::engine) fn set_aside(&mut self, names: &[Vec<u8>], keep: Keep) -> Result<()> {
+    fn set_aside(&mut self, names: &[Vec<u8>], keep: Keep) -> Result<()> {
         let failed = |error| Error::File(shown(names), error);
         match keep {
             Keep::Mine => Ok(()),
             Keep::Theirs => self.means.disk.copy_to_trash(names).map_err(failed),
-            Keep::Both => {
-                let free = self.place_for_copy(names, false)?;
-                self.means.disk.copy(names, &free).map_err(failed)?;
-                self.dirty.add(free);
-                Ok(())
-            }
+            Keep::Both => self.make_copy(names).map(drop),
         }
+    }
+
+    /// Makes a conflicted copy of a file, and returns its path.
+    pub(in crate::engine) fn make_copy(&mut self, names: &[Vec<u8>]) -> Result<Names> {
+        let free = self.place_for_copy(names, false)?;
+        self.means.disk.copy(names, &free).map_err(|error| Error::File(shown(names), error))?;
+        self.dirty.add(free.clone());
+        Ok(free)
     }
 
     /// Has a large new directory be a conflicted copy that would become one with a directory that got its name elsewhere: to join
@@ -151,6 +153,6 @@ impl Engine {
 
     /// What the names of conflicted copies say of who made them.
     pub(in crate::engine) fn label(&self) -> String {
-        format!("{}, {}", in_label(self.means.api.device_name()), self.means.disk.today())
+        format!("{}, {}", self.means.api.copy_author(), self.means.disk.today())
     }
 }

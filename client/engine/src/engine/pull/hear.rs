@@ -30,7 +30,7 @@ impl Engine {
             self.store.set_life(&Life { epoch: served.text(), ..self.store.life()? })?;
         }
         while let life @ Life { cursor: Some(cursor), .. } = self.store.life()? {
-            let page = self.means.api.changes(&self.root.space, cursor, life.mark).await?;
+            let page = self.read_changes(life.space, cursor, life.mark).await?;
             self.versioned = page.versioned;
             // One that nobody here knows loses nothing as a copy.
             self.conflicts = strategy(&page.conflicts).unwrap_or(Conflicts::Copy);
@@ -56,6 +56,7 @@ impl Engine {
                 if self.store.find_unselected()? {
                     self.keep_unselected()?;
                 }
+                self.hear_role(page.read_only)?;
                 return self.store.keep();
             }
         }

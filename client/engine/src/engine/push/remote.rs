@@ -1,10 +1,11 @@
 //! Changes that the server is to make: files are sent, then changes committed, some at a time, each time all or none.
 
 use crate::engine::{
-    Engine, Keep, apply::directory_times::stirred_by, key, node_of, server_name, server_names, vain::Goes,
+    Engine, apply::directory_times::stirred_by, key, node_of, server_name, server_names, vain::Goes,
 };
 use crate::{
     chunks,
+    driver::ActivityKind,
     error::{Error, Result, at},
     server::reference,
     staging,
@@ -461,7 +462,7 @@ impl Engine {
             for step in &alone.steps {
                 let (id, names) = (id_of(step), disk_names(&self.state.trees.local, id_of(step)));
                 let becomes_again = match error.code() {
-                    Some(Code::Denied) => self.gives_way(step, &names),
+                    Some(Code::Denied) => self.gives_way(step, &names, &error),
                     Some(Code::Overtaken) => Ok(matches!(step, Step::Remove { .. }) && self.has_unkept(id)?),
                     _ => Ok(false),
                 };
@@ -497,7 +498,7 @@ impl Engine {
 
     /// Whether what the server does not let this device change can be again what it is there. What was written here stays, as a
     /// copy beside it.
-    fn gives_way(&mut self, step: &Step, names: &[Vec<u8>]) -> Result<bool> {
+    fn gives_way(&mut self, step: &Step, names: &[Vec<u8>], refusal: &Error) -> Result<bool> {
         match step {
             // The server has nothing that it could be.
             Step::Create { .. } => Ok(false),
@@ -508,20 +509,27 @@ impl Engine {
                 Err(Error::Changed(shown(names)))
             }
             Step::Edit { .. } if self.has_many_copies(step) => Ok(false),
-            Step::Edit { id, .. } => self.copy_beside(*id, names),
-            Step::Move { .. } | Step::Mark { .. } | Step::Remove { .. } => Ok(true),
+            Step::Edit { id, .. } => self.copy_beside(*id, names, refusal),
+            Step::Move { .. } | Step::Mark { .. } | Step::Remove { .. } => {
+                let path = server_names(&self.state.trees.remote, id_of(step));
+                self.report_lock(ActivityKind::Locked, &path, refusal);
+                Ok(true)
+            }
         }
     }
 
     /// Whether a conflicted copy could be made of a file. [`Error::Changed`] where another may have had its name meanwhile.
-    fn copy_beside(&mut self, id: Id, names: &[Vec<u8>]) -> Result<bool> {
+    fn copy_beside(&mut self, id: Id, names: &[Vec<u8>], refusal: &Error) -> Result<bool> {
         let (disk, inode) = (self.means.disk.clone(), self.state.infos.get(&id).map(|info| info.inode));
         let look = || disk.stat(names).ok().flatten().filter(|stat| Some(stat.inode) == inode);
         let changed = || Error::Changed(shown(names));
         let before = look().ok_or_else(changed)?;
-        if let Err(error) = self.set_aside(names, Keep::Both) {
-            tracing::warn!(%error, "cannot save a refused edit as a conflicted copy; leaving the file unchanged");
-            return Ok(false);
+        match self.make_copy(names) {
+            Ok(copy) => self.report_lock(ActivityKind::Conflict, &copy, refusal),
+            Err(error) => {
+                tracing::warn!(%error, "cannot save a refused edit as a conflicted copy; leaving the file unchanged");
+                return Ok(false);
+            }
         }
         if look() == Some(before) { Ok(true) } else { Err(changed()) }
     }
