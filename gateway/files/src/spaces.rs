@@ -145,9 +145,28 @@ impl Files {
     /// # Errors
     /// If the caller is no longer valid.
     pub async fn list_spaces(&self, caller: &Caller) -> Result<SpaceList> {
+        self.spaces_of(caller, true).await
+    }
+
+    /// [`list_spaces`](Self::list_spaces), but an empty list stays empty. Older versions of `hf setup` create the space that
+    /// the user names only if the list is empty, and that space then becomes the personal one.
+    ///
+    /// # Errors
+    /// If the caller is no longer valid.
+    pub async fn list_spaces_for_older_client(&self, caller: &Caller) -> Result<SpaceList> {
+        let list = self.spaces_of(caller, false).await?;
+        if list.spaces.is_empty() || list.labels.values().any(|label| label.kind == SpaceKind::Personal) {
+            return Ok(list);
+        }
+        self.spaces_of(caller, true).await
+    }
+
+    #[async_recursion::async_recursion]
+    async fn spaces_of(&self, caller: &Caller, provide_personal: bool) -> Result<SpaceList> {
         let (who, meta) = (self.identify(caller).await?, self.gateway().meta());
         let mut buckets = self.reachable_buckets(&who).await?;
-        if personal_among(&buckets, &caller.user).is_none()
+        if provide_personal
+            && personal_among(&buckets, &caller.user).is_none()
             && !self.gateway().is_before(PERSONAL_SPACES).await?
             && self.provide_personal_space(caller).await
         {

@@ -1,15 +1,19 @@
-//! The calls that list, create and remove spaces, and resolve paths in them.
+//! The calls that list, create, rename and remove spaces, and resolve paths in them.
 
 use crate::{Answer, Session, say, say_done};
 use holdfast_client_link::Stream;
 use holdfast_gateway_files::{NewSpace, SpaceInfo, SpaceLabel, SpaceList};
-use holdfast_proto::sync::{MakeSpace, RemoveSpace, ResolvePath, ResolvedPath, Space, Spaces, reply::Reply};
+use holdfast_proto::sync::{
+    ListSpaces, MakeSpace, RemoveSpace, RenameSpace, ResolvePath, ResolvedPath, Space, Spaces, reply::Reply,
+};
 
 impl Session {
-    pub(super) async fn list_spaces(&self, stream: &mut Stream) -> Answer {
+    pub(super) async fn list_spaces(&self, stream: &mut Stream, call: ListSpaces) -> Answer {
         let (_, caller) = self.caller()?;
-        let SpaceList { spaces: listed, used, quota, labels, .. } =
-            self.door.files.list_spaces(&caller).await?;
+        let SpaceList { spaces: listed, used, quota, labels, .. } = match call.provide_personal {
+            true => self.door.files.list_spaces(&caller).await?,
+            false => self.door.files.list_spaces_for_older_client(&caller).await?,
+        };
         let mut spaces = Vec::with_capacity(listed.len());
         for SpaceInfo { name, id, owner, role, bytes, files } in listed {
             let label = labels.get(&name).cloned().unwrap_or_else(|| SpaceLabel::shared(&name));
@@ -39,6 +43,11 @@ impl Session {
         let MakeSpace { name, versions, days, spacing, encrypted, conflicts, display_name } = call;
         let new = NewSpace { name, versions, days, spacing_seconds: spacing, encrypted, conflicts };
         self.door.files.create_named_space(&caller, new, &display_name).await?;
+        say_done(stream).await
+    }
+
+    pub(super) async fn rename_space(&self, stream: &mut Stream, call: RenameSpace) -> Answer {
+        self.at(&call.space).await?.set_display_name(&call.display_name).await?;
         say_done(stream).await
     }
 
