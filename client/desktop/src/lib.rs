@@ -5,4 +5,5 @@ pub mod login;
 pub mod page;
 mod request_error;
 pub mod setup;
+pub mod space_choice;
 pub mod tray;

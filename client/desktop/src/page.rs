@@ -60,6 +60,8 @@ struct Page {
     session: String,
     /// The web app to which the user was sent, and the `state` with which it must return.
     sign_in: Mutex<Option<(String, String)>>,
+    /// The proxy from the form, or else from the command line.
+    proxy: Mutex<Option<login::Proxy>>,
     done: Notify,
 }
 
@@ -82,6 +84,7 @@ pub async fn run(home: &Home, options: Options, show: impl FnOnce(&str)) -> Resu
     let port = listener.local_addr().map_err(at("the set-up page"))?.port();
     let page = Arc::new(Page {
         home: home.clone(),
+        proxy: Mutex::new(options.proxy.clone()),
         options,
         port,
         ticket: secret(),
@@ -156,7 +159,12 @@ impl Page {
     }
 
     fn server_form(&self, address: &str, error: Option<String>) -> Response {
-        html(views::server(&self.session, address, error))
+        html(views::server(&self.session, address, &self.proxy_setting().to_string(), error))
+    }
+
+    fn proxy_setting(&self) -> login::Proxy {
+        let given = self.proxy.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        login::proxy_setting(&self.home, given.as_ref())
     }
 
     /// The form for the folders, with the user's `earlier` entries.
@@ -200,11 +208,20 @@ async fn server_step(State(page): Shared) -> Response {
 }
 
 async fn choose_server(State(page): Shared, body: String) -> Response {
-    let address =
-        form_urlencoded::parse(body.as_bytes()).find(|(name, _)| name == "address").unwrap_or_default().1;
+    let field = |wanted: &str| {
+        form_urlencoded::parse(body.as_bytes())
+            .find(|(name, _)| name == wanted)
+            .unwrap_or_default()
+            .1
+            .into_owned()
+    };
+    let (address, typed_proxy) = (field("address"), field("proxy"));
     let check = async {
-        let web = login::web_origin(&address)?;
-        let proxy = login::proxy_setting(&page.home, page.options.proxy.as_ref());
+        if !typed_proxy.trim().is_empty() {
+            let proxy = typed_proxy.parse::<login::Proxy>().or_else(plain)?;
+            *page.proxy.lock().unwrap_or_else(PoisonError::into_inner) = Some(proxy);
+        }
+        let (web, proxy) = (login::web_origin(&address)?, page.proxy_setting());
         login::discover(&web, &proxy).await.map(|_| web)
     };
     match check.await {
@@ -226,7 +243,7 @@ async fn return_from_sign_in(State(page): Shared, RawQuery(query): RawQuery) -> 
         grant
     };
     let Some(Grant { mut endpoint, user, code }) = grant else { return refusal() };
-    endpoint.proxy = login::proxy_setting(&page.home, page.options.proxy.as_ref());
+    endpoint.proxy = page.proxy_setting();
     match login::log_in(&page.home, &endpoint, &user, Secret::Code(code), &page.options.device).await {
         Ok(_) => page.to_current_step(),
         Err(error) => page.server_form(endpoint.web.as_deref().unwrap_or_default(), Some(error.to_string())),
@@ -234,14 +251,15 @@ async fn return_from_sign_in(State(page): Shared, RawQuery(query): RawQuery) -> 
 }
 
 async fn choose_folders(State(page): Shared, body: String) -> Response {
-    let choices = Choices::parse(&body);
+    let mut choices = Choices::parse(&body);
     let finish = async {
         let account = page.home.account()?;
         choices.apply(&page.home, &Api::new(account.clone())).await?;
         setup::start(&page.home, choices.autostart, page.options.tray).await?;
         Result::<_>::Ok((account, control::status(&page.home).await?.folders))
     };
-    match finish.await {
+    let finished = finish.await;
+    match finished {
         Ok((account, folders)) => {
             page.done.notify_one();
             html(views::done(&account, &folders, choices.autostart))

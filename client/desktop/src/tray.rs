@@ -1,5 +1,6 @@
-//! The tray icon: the state of syncing at a glance, a menu, and notifications for conflicts and questions.
+//! The tray icon: the state of syncing at a glance, a menu, and notifications for stops, shares, conflicts and questions.
 
+mod checks;
 mod icon;
 #[cfg(target_os = "linux")]
 #[path = "tray/linux.rs"]
@@ -7,8 +8,10 @@ mod os;
 #[cfg(not(target_os = "linux"))]
 #[path = "tray/windows_macos.rs"]
 mod os;
+mod shares;
 mod view;
 
+use checks::{ConflictCheck, ServerCheck};
 use holdfast_client_daemon::{
     Order,
     activity::{Entry, Log},
@@ -20,7 +23,7 @@ use holdfast_client_engine::error::{Result, at};
 use holdfast_client_platform::process;
 use std::{fs, path::PathBuf, process::Child, time::Duration};
 use tokio::{sync::mpsc, task::spawn_blocking, time::interval};
-use view::{Action, Notification, Notifier, View};
+use view::{Action, Findings, Notification, Notifier, STOPPED, View};
 
 const REFRESH: Duration = Duration::from_secs(1);
 
@@ -70,8 +73,14 @@ pub async fn run(home: &Home, at_login: bool) -> Result<()> {
     };
     let _none_left = fs::remove_file(quit_file(home));
     let (actions, received) = mpsc::channel(8);
-    let mut controller =
-        Controller { home: home.clone(), notifier: Notifier::default(), setup: None, log: None };
+    let mut controller = Controller {
+        home: home.clone(),
+        notifier: Notifier::default(),
+        server: ServerCheck::default(),
+        conflicts: ConflictCheck::default(),
+        setup: None,
+        log: None,
+    };
     if let Err(error) = started {
         notify(Notification::new("Syncing did not start", error.to_string()));
     }
@@ -92,6 +101,8 @@ fn notify(notification: Notification) {
 struct Controller {
     home: Home,
     notifier: Notifier,
+    server: ServerCheck,
+    conflicts: ConflictCheck,
     /// The process that serves the set-up page.
     setup: Option<Child>,
     log: Option<Log>,
@@ -130,9 +141,24 @@ impl Controller {
     }
 
     async fn refresh(&mut self) -> Result<View> {
-        let (status, entries) = (control::status(&self.home).await?, self.entries());
-        self.notifier.news(&status.folders, &entries).into_iter().for_each(notify);
-        Ok(View::of(self.home.account().ok().as_ref(), &status, &entries))
+        let mut status = control::status(&self.home).await?;
+        let (entries, account) = (self.entries(), self.home.account().ok());
+        let newest_entry = entries.first().map_or(0, |entry| entry.id);
+        let mut news = self.notifier.news(&status.folders, &entries);
+        if news.iter().any(|told| told.title == STOPPED) {
+            self.server.hurry();
+        }
+        if let Some(found) = self.conflicts.poll(&self.home, &status, newest_entry).await {
+            news.extend(self.notifier.new_copies(found));
+        }
+        news.extend(self.server.poll(&self.home, account.as_ref(), &status).await);
+        news.into_iter().for_each(notify);
+        self.conflicts.add_to(&mut status);
+        let findings = Findings {
+            is_signed_out: self.server.is_signed_out,
+            are_conflicts_listed: self.conflicts.is_current(newest_entry),
+        };
+        Ok(View::of(account.as_ref(), &status, &entries, findings))
     }
 
     async fn act(&mut self, action: &Action) -> Result<()> {

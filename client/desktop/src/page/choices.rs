@@ -1,6 +1,9 @@
 //! The form of the set-up page that chooses spaces and their folders.
 
-use crate::setup;
+use crate::{
+    setup,
+    space_choice::{self, Audience, Exposure},
+};
 use futures::future::join_all;
 use holdfast_client_api::{Account, Api};
 use holdfast_client_daemon::{
@@ -20,14 +23,27 @@ pub struct SpaceChoice {
     pub name: String,
     /// The space does not exist yet.
     pub is_new: bool,
-    /// The size of the user's own space, or the role in a share.
+    /// The display name and the name.
+    pub title: String,
+    /// The kind of space, who can see it, and its size.
     pub summary: String,
+    /// Says who would see the files that are in the folder already.
+    pub warning: Option<String>,
+    /// The folder whose existing files the user has agreed to upload.
+    pub confirmed_folder: Option<String>,
     /// The folder that is synced with it already.
     pub synced_at: Option<String>,
     pub is_chosen: bool,
     pub folder: String,
     /// Each subfolder, and whether it is downloaded.
     pub subfolders: BTreeMap<String, bool>,
+}
+
+impl SpaceChoice {
+    /// An agreement does not carry over to another folder.
+    pub fn is_confirmed(&self) -> bool {
+        self.confirmed_folder.as_ref() == Some(&self.folder)
+    }
 }
 
 #[derive(Debug, Default)]
@@ -42,11 +58,18 @@ impl Choices {
         let (api, roots) = (&Api::new(account.clone()), &Database::open(home)?.roots()?);
         let offer = async |(index, space): (usize, holdfast_proto::sync::Space)| {
             let synced = roots.iter().find(|root| without_pin(&root.synced.space) == space.name);
-            let is_own = space.role == "owner";
-            let size = || format!("{}, with old versions", bytesize::ByteSize(space.bytes).display().si());
+            let mut summary = space_choice::describe(&space);
+            if space.role == "owner" {
+                summary +=
+                    &format!(". {}, with old versions", bytesize::ByteSize(space.bytes).display().si());
+            }
+            let is_own = ![Audience::Team, Audience::Owner].contains(&Audience::of(&space));
             SpaceChoice {
                 is_new: false,
-                summary: if is_own { size() } else { format!("Shared with you as {}", space.role) },
+                title: space_choice::title(&space),
+                summary,
+                warning: None,
+                confirmed_folder: None,
                 synced_at: synced.map(|root| root.directory.display().to_string()),
                 is_chosen: is_own && roots.is_empty(),
                 folder: setup::default_folder(&space.name).display().to_string(),
@@ -81,6 +104,8 @@ impl Choices {
             {
                 (space.name, space.is_chosen, space.folder) =
                     (entry.name.clone(), entry.is_chosen, entry.folder.clone());
+                space.warning.clone_from(&entry.warning);
+                space.confirmed_folder.clone_from(&entry.confirmed_folder);
                 space.subfolders.extend(entry.subfolders.clone());
             }
         }
@@ -102,6 +127,7 @@ impl Choices {
                 "new" => (space.name, space.is_new, space.is_chosen) = (value.trim().to_owned(), true, true),
                 "sync" => space.is_chosen = true,
                 "folder" => space.folder = value,
+                "upload" => space.confirmed_folder = Some(value),
                 "subfolder" => drop(space.subfolders.entry(value).or_insert(false)),
                 "download" => drop(space.subfolders.insert(value, true)),
                 _ => {}
@@ -110,8 +136,19 @@ impl Choices {
         Self { spaces: spaces.into_values().collect(), autostart }
     }
 
-    /// Creates and adds the chosen spaces.
-    pub async fn apply(&self, home: &Home, api: &Api) -> Result<()> {
+    /// Creates and adds the chosen spaces. If a warning is not confirmed yet, it records the warnings and adds nothing.
+    pub async fn apply(&mut self, home: &Home, api: &Api) -> Result<()> {
+        for space in &mut self.spaces {
+            let folder = setup::typed_folder(&space.folder);
+            if space.is_chosen && folder.is_absolute() {
+                space.warning = Exposure::check(api, &space.name, &folder).await?.map(|found| found.warning);
+            }
+        }
+        if self.spaces.iter().any(|space| space.warning.is_some() && !space.is_confirmed()) {
+            return plain(
+                "Other people may see files that are already on this computer. Confirm that below, or choose an empty folder.",
+            );
+        }
         let chosen: Vec<&SpaceChoice> = self.spaces.iter().filter(|space| space.is_chosen).collect();
         if chosen.is_empty() && Database::open(home)?.roots()?.is_empty() {
             return plain("Choose at least one space.");
@@ -149,4 +186,19 @@ async fn subfolders(api: &Api, space: &str) -> BTreeMap<String, bool> {
         .filter(|name| name.file.is_none())
         .filter_map(|name| String::from_utf8(name.name).ok());
     folders.take(SUBFOLDERS_MAX).map(|name| (name, true)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_upload_is_confirmed_only_for_the_folder_that_was_asked_about() {
+        for (fields, is_confirmed) in
+            [("folder.0=/a", false), ("folder.0=/a&upload.0=/a", true), ("folder.0=/b&upload.0=/a", false)]
+        {
+            let choices = Choices::parse(&format!("name.0=studio&sync.0=on&{fields}"));
+            assert_eq!(choices.spaces[0].is_confirmed(), is_confirmed, "{fields}");
+        }
+    }
 }

@@ -42,13 +42,24 @@ pub fn expired() -> Markup {
     frame("This address no longer works", None, None, &content)
 }
 
-pub fn server(session: &str, address: &str, error: Option<String>) -> Markup {
+/// `proxy` is the current setting, without credentials.
+pub fn server(session: &str, address: &str, proxy: &str, error: Option<String>) -> Markup {
     let content = html! {
         form method="post" action={ "/" (session) "/server" } {
             label for="address" { "Server address" }
             input #address name="address" type="text" inputmode="url" value=(address) required autofocus
                 placeholder="https://files.example.org" spellcheck="false" aria-describedby="hint";
             p #hint .muted { "The address at which you open Holdfast in a browser. You sign in there next." }
+            details open[error.is_some()] {
+                summary { "Connection settings" }
+                label for="proxy" { "Proxy" }
+                input #proxy name="proxy" type="text" placeholder=(proxy) autocomplete="off" spellcheck="false"
+                    aria-describedby="proxyhint";
+                p #proxyhint .muted {
+                    "A URL such as http://proxy.example.org:3128, or " code { "none" } ", or " code { "auto" }
+                    " to follow the environment variables. Leave it empty to keep the current setting."
+                }
+            }
             button { "Continue" }
         }
     };
@@ -76,7 +87,7 @@ fn space_card(index: usize, space: &SpaceChoice) -> Markup {
     html! {
         div.card role="group" aria-label=(space.name) {
             @if let Some(folder) = &space.synced_at {
-                b { (space.name) }
+                b { (space.title) }
                 p.muted { "Synced with " (folder) }
             } @else {
                 @if space.is_new {
@@ -87,12 +98,20 @@ fn space_card(index: usize, space: &SpaceChoice) -> Markup {
                     input type="hidden" name=(field("name")) value=(space.name);
                     label.check {
                         input type="checkbox" name=(field("sync")) checked[space.is_chosen];
-                        b { (space.name) } span.muted { (space.summary) }
+                        b { (space.title) }
                     }
+                    p.muted { (space.summary) }
                 }
                 div.settings {
                     label for=(field("folder")) { "Folder on this computer" }
                     input id=(field("folder")) name=(field("folder")) type="text" value=(space.folder) spellcheck="false";
+                    @if let Some(warning) = &space.warning {
+                        p.error { (warning) }
+                        label.check {
+                            input type="checkbox" name=(field("upload")) value=(space.folder) checked[space.is_confirmed()];
+                            "Upload these files"
+                        }
+                    }
                     @if !space.subfolders.is_empty() {
                         details open[space.subfolders.values().any(|is_kept| !is_kept)] {
                             summary { "Choose subfolders" }

@@ -9,13 +9,30 @@ use holdfast_client_daemon::{
 use holdfast_client_platform::paths;
 use holdfast_core::text::in_one_line;
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     path::{Path, PathBuf},
 };
 
 const RECENT_MAX: usize = 8;
 const PROBLEMS_MAX: usize = 10;
 const LABEL_CHARS_MAX: usize = 110;
+
+/// The title of the notification that a folder has stopped.
+pub const STOPPED: &str = "Syncing has stopped";
+
+/// What the tray icon has found out besides the daemon's status.
+#[derive(Debug, Clone, Copy)]
+pub struct Findings {
+    /// The server no longer accepts this device.
+    pub is_signed_out: bool,
+    /// The conflicts in the status are current.
+    pub are_conflicts_listed: bool,
+}
+
+/// What follows the first of `count` names.
+pub fn and_more(count: usize) -> String {
+    if count > 1 { format!(" and {} more", count - 1) } else { String::new() }
+}
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum State {
@@ -73,9 +90,13 @@ impl View {
         Self { state: State::Attention, headline: label(error), menu }
     }
 
-    pub fn of(account: Option<&Account>, status: &Status, entries: &[Entry]) -> Self {
-        let (state, headline) = summary(account.is_some(), status);
+    pub fn of(account: Option<&Account>, status: &Status, entries: &[Entry], findings: Findings) -> Self {
+        let (state, headline) = summary(account.is_some(), status, findings);
         let mut menu = vec![text(&headline)];
+        if findings.is_signed_out {
+            menu.push(button("Sign in again…", Action::SetUp));
+        }
+        menu.extend(conflict_menu(&status.folders));
         menu.extend(status.folders.iter().filter(|_| status.is_running).flat_map(troubles));
         menu.push(Item::Separator);
         let open = |folder: &Shown| Action::OpenFolder(folder.directory.clone().into());
@@ -108,12 +129,14 @@ impl View {
     }
 }
 
-fn summary(is_logged_in: bool, status: &Status) -> (State, String) {
+fn summary(is_logged_in: bool, status: &Status, findings: Findings) -> (State, String) {
     let any = |state: &str| status.folders.iter().any(|folder| folder.state == state);
     let (state, headline) = if !is_logged_in || status.folders.is_empty() {
         (State::Attention, "Not set up")
     } else if !status.is_running {
         (State::Attention, "Syncing is off")
+    } else if findings.is_signed_out {
+        (State::Attention, "Signed out")
     } else if status.folders.iter().any(|folder| folder.asks) {
         (State::Attention, "Waiting for your answer")
     } else if any("stopped") {
@@ -131,10 +154,31 @@ fn summary(is_logged_in: bool, status: &Status) -> (State, String) {
         return (State::Syncing, if files > 1 { left } else { "Syncing".to_owned() });
     } else if any("problems") {
         (State::Attention, "Some files are not synced")
+    } else if status.folders.iter().any(|folder| conflicts(folder).next().is_some()) {
+        (State::Attention, "Some files have conflicts")
+    } else if !findings.are_conflicts_listed {
+        (State::Syncing, "Checking for conflicts")
     } else {
         (State::Synced, "Up to date")
     };
     (state, headline.to_owned())
+}
+
+/// The files of a folder that wait for a decision, and its conflicted copies.
+fn conflicts(folder: &Shown) -> impl Iterator<Item = &String> {
+    folder.conflicts.iter().chain(&folder.copies)
+}
+
+fn conflict_menu(folders: &[Shown]) -> Option<Item> {
+    let all: Vec<(&Shown, &String)> =
+        folders.iter().flat_map(|folder| conflicts(folder).map(move |path| (folder, path))).collect();
+    let mut items: Vec<Item> = all
+        .iter()
+        .take(PROBLEMS_MAX)
+        .map(|(folder, path)| button(path, show_file(Path::new(&folder.directory), path)))
+        .collect();
+    items.extend([Item::Separator, text("\"hf conflicts\" lists and resolves them")]);
+    (!all.is_empty()).then(|| Item::Submenu(format!("Conflicts ({})", all.len()), items))
 }
 
 /// A question without its advice for the command line.
@@ -213,7 +257,7 @@ impl Notification {
     }
 }
 
-/// Remembers what the user was told, so that each conflict and question is reported once.
+/// Remembers what the user was told, so that each stop, conflict and question is reported once.
 #[derive(Default)]
 pub struct Notifier {
     /// The newest log entry at the last call.
@@ -221,21 +265,53 @@ pub struct Notifier {
     asking: BTreeSet<String>,
     /// The files that wait for a decision, each with its folder.
     undecided: BTreeSet<(String, String)>,
+    /// The conflicted copies, each with its folder.
+    copies: BTreeSet<(String, String)>,
+    has_listed_copies: bool,
+    /// Why each stopped folder has stopped.
+    stopped: BTreeMap<String, String>,
+}
+
+fn both_kept(paths: &[&str]) -> Option<Notification> {
+    let name = paths.first()?.rsplit('/').next().unwrap_or_default();
+    let body = format!("Both versions were kept. See {name}{}.", and_more(paths.len()));
+    Some(Notification::new("Two devices changed the same file", body))
 }
 
 impl Notifier {
+    /// Reports the conflicted copies that other devices have made. Those in the first list are old.
+    pub fn new_copies(&mut self, folders: &[Shown]) -> Option<Notification> {
+        let mut listed = BTreeSet::new();
+        for folder in folders {
+            listed.extend(folder.copies.iter().map(|path| (folder.directory.clone(), path.clone())));
+        }
+        let new: Vec<&str> = listed.difference(&self.copies).map(|(_, path)| path.as_str()).collect();
+        let news = both_kept(&new).filter(|_| self.has_listed_copies);
+        (self.copies, self.has_listed_copies) = (listed, true);
+        news
+    }
+
+    /// Reports a stop once, however often the folder retries, and however many folders stop for the same reason.
+    fn stop(&mut self, folder: &Shown) -> Option<Notification> {
+        let reason = folder.reason.as_ref().filter(|_| folder.state == "stopped" && !folder.asks)?;
+        let is_known = self.stopped.values().any(|known| known == reason);
+        self.stopped.insert(folder.directory.clone(), reason.clone());
+        (!is_known).then(|| Notification::new(STOPPED, format!("{}: {reason}", folder.space)))
+    }
+
     pub fn news(&mut self, folders: &[Shown], entries: &[Entry]) -> Vec<Notification> {
         let mut news = Vec::new();
         let last = self.last_entry.replace(entries.first().map_or(0, |entry| entry.id)).unwrap_or(i64::MAX);
-        let copies: Vec<&Entry> =
-            entries.iter().filter(|entry| entry.id > last && entry.action == CONFLICT).collect();
-        if let Some(first) = copies.first() {
-            let more =
-                if copies.len() > 1 { format!(" and {} more", copies.len() - 1) } else { String::new() };
-            let body = format!("Both versions were kept. See {}{more}.", file_name(first));
-            news.push(Notification::new("Two devices changed the same file", body));
-        }
+        let copies: Vec<&str> = entries
+            .iter()
+            .filter(|entry| entry.id > last && entry.action == CONFLICT)
+            .filter(|entry| self.copies.insert((entry.directory.clone(), entry.path.clone())))
+            .map(|entry| entry.path.as_str())
+            .collect();
+        news.extend(both_kept(&copies));
+        self.stopped.retain(|directory, _| folders.iter().any(|folder| folder.directory == *directory));
         for folder in folders {
+            news.extend(self.stop(folder));
             if folder.asks && self.asking.insert(folder.directory.clone()) {
                 let body = format!("{}. Answer in the Holdfast menu.", question(folder));
                 let title = if folder.is_space_replaced() {
@@ -248,6 +324,7 @@ impl Notifier {
                 news.push(Notification::new(title, body));
             } else if ["synced", "problems"].contains(&folder.state.as_str()) {
                 self.asking.remove(&folder.directory);
+                self.stopped.remove(&folder.directory);
                 self.undecided.retain(|(directory, path)| {
                     *directory != folder.directory || folder.problems.contains_key(path)
                 });
@@ -270,6 +347,8 @@ impl Notifier {
 mod tests {
     use super::*;
     use holdfast_client_engine::question::{Question, QuestionKind};
+
+    const USUAL: Findings = Findings { is_signed_out: false, are_conflicts_listed: true };
 
     fn folder(state: &str, asks: bool) -> Shown {
         let reason = Some(
@@ -302,6 +381,7 @@ mod tests {
             summary(
                 true,
                 &Status { is_running, folders: states.iter().map(|state| folder(state, false)).collect() },
+                USUAL,
             )
             .0
         };
@@ -322,6 +402,58 @@ mod tests {
         let question = "docs: 60 of 61 files and directories would be deleted on the server. Answer in the Holdfast menu.";
         assert_eq!(bodies, ["Both versions were kept. See new.", question]);
         assert_eq!(notifier.news(&folders, &entries), []);
+    }
+
+    #[test]
+    fn the_headline_is_not_up_to_date_while_a_conflict_is_or_may_be_open() {
+        let status = |copies: Vec<String>| Status {
+            is_running: true,
+            folders: vec![Shown { copies, ..folder("synced", false) }],
+        };
+        let (clean, conflicted) = (status(Vec::new()), status(vec!["copy".to_owned()]));
+        for (status, findings, headline) in [
+            (&clean, USUAL, "Up to date"),
+            (&conflicted, USUAL, "Some files have conflicts"),
+            (&clean, Findings { are_conflicts_listed: false, ..USUAL }, "Checking for conflicts"),
+            (&clean, Findings { is_signed_out: true, ..USUAL }, "Signed out"),
+        ] {
+            assert_eq!(summary(true, status, findings).1, headline);
+        }
+        let Some(Item::Submenu(title, items)) = conflict_menu(&conflicted.folders) else { panic!("no menu") };
+        assert_eq!(
+            (title.as_str(), &items[0]),
+            ("Conflicts (1)", &button("copy", Action::OpenFolder("/d".into())))
+        );
+        assert_eq!(conflict_menu(&clean.folders), None);
+        let signed_out = View::of(None, &clean, &[], Findings { is_signed_out: true, ..USUAL });
+        assert!(signed_out.menu.contains(&button("Sign in again…", Action::SetUp)));
+    }
+
+    #[test]
+    fn a_stop_is_reported_once_until_the_folders_have_synced_again() {
+        let mut notifier = Notifier::default();
+        for (state, count) in
+            [("stopped", 1), ("syncing", 0), ("offline", 0), ("stopped", 0), ("synced", 0), ("stopped", 1)]
+        {
+            let folders = [folder(state, false), Shown { directory: "/e".into(), ..folder(state, false) }];
+            let titles: Vec<&str> = notifier.news(&folders, &[]).into_iter().map(|told| told.title).collect();
+            assert_eq!(titles, vec![STOPPED; count], "{state}");
+        }
+    }
+
+    #[test]
+    fn a_conflicted_copy_is_reported_once_whichever_device_made_it() {
+        let listed = |copies: &[&str]| {
+            [Shown { copies: copies.iter().map(ToString::to_string).collect(), ..folder("synced", false) }]
+        };
+        let mut notifier = Notifier::default();
+        assert_eq!(notifier.news(&[], &[]), []);
+        assert_eq!(notifier.new_copies(&listed(&["old"])), None);
+        assert_eq!(notifier.news(&[], &[entry(1, CONFLICT, "mine")]).len(), 1);
+        let all = listed(&["old", "mine", "their\ncopy"]);
+        let body = notifier.new_copies(&all).unwrap().body;
+        assert!(body.contains("See their") && !body.contains('\n') && !body.contains("more"), "{body}");
+        assert_eq!(notifier.new_copies(&all), None);
     }
 
     #[test]
