@@ -85,7 +85,7 @@ pub enum Command {
     /// Change your password
     #[command(after_help = examples::PASSWD)]
     Passwd,
-    /// List, create or delete spaces
+    /// List, create, rename or delete spaces
     #[command(after_help = examples::SPACES)]
     Spaces {
         #[command(subcommand)]
@@ -200,18 +200,9 @@ pub enum Command {
         #[arg(long, value_name = "NUMBER")]
         version: Option<u64>,
     },
-    /// List the deleted files of a space, or empty its trash
+    /// List, restore or permanently remove the deleted files and folders of a space
     #[command(after_help = examples::TRASH)]
-    Trash {
-        /// Name of the space
-        space: String,
-        /// Permanently remove all deleted files and their versions. This cannot be undone
-        #[arg(long)]
-        empty: bool,
-        /// Print JSON
-        #[arg(long, conflicts_with = "empty")]
-        json: bool,
-    },
+    Trash(TrashOptions),
     /// Share a space or folder with another user
     #[command(after_help = examples::SHARE)]
     Share {
@@ -276,6 +267,13 @@ pub enum SpacesCommand {
     /// Create a space
     #[command(after_help = examples::SPACES_CREATE)]
     Create(CreateSpace),
+    /// Set the name that people see. Paths, URLs and the bucket keep the space's name
+    Rename {
+        /// Name of the space
+        name: String,
+        /// New display name, such as "Marketing Team" (at most 60 characters); an empty one removes it
+        display_name: String,
+    },
     /// Permanently delete a space, its trash and all versions
     Delete {
         /// Name of the space
@@ -284,6 +282,33 @@ pub enum SpacesCommand {
         #[arg(long)]
         with_files: bool,
     },
+}
+
+#[derive(Debug, clap::Args)]
+pub struct TrashOptions {
+    /// Name of the space
+    pub space: String,
+    /// List a deleted folder as one item, with its ID, its size and who deleted it. The default in a terminal
+    #[arg(long, group = "action")]
+    pub items: bool,
+    /// List every deleted file. The default with --json and in a pipe
+    #[arg(long, group = "action")]
+    pub files: bool,
+    /// Restore one item, given by its path or ID
+    #[arg(long, group = "action", value_name = "ITEM")]
+    pub restore: Option<String>,
+    /// Permanently remove one item, given by its path or ID. This cannot be undone
+    #[arg(long, group = "action", value_name = "ITEM")]
+    pub purge: Option<String>,
+    /// Permanently remove all deleted files and their versions. This cannot be undone
+    #[arg(long, group = "action")]
+    pub empty: bool,
+    /// Do not ask before removing files from a team's trash
+    #[arg(long)]
+    pub yes: bool,
+    /// Print JSON
+    #[arg(long, conflicts_with_all = ["empty", "purge", "restore"])]
+    pub json: bool,
 }
 
 #[derive(Debug, clap::Args)]

@@ -27,6 +27,15 @@ pub fn with_default(question: &str, default: &str) -> Result<String> {
     Ok(if answer.trim().is_empty() { default } else { answer.trim() }.to_owned())
 }
 
+/// Asks a question in the terminal. Any answer but yes means no.
+///
+/// # Errors
+/// If nothing can be read.
+pub fn yes_or_no(question: &str) -> Result<bool> {
+    eprint!("{question} [y/N]: ");
+    Ok(["y", "yes"].contains(&line()?.trim().to_lowercase().as_str()))
+}
+
 /// The next line of standard input.
 ///
 /// # Errors

@@ -5,7 +5,7 @@ use crate::{
     listing::Listing,
     place::{Place, Remote, is_local},
     progress,
-    saying::{advise, confirm, size},
+    saying::{advise, confirm, count, size},
     spaces, times, trees,
 };
 use holdfast_client_api::Api;
@@ -48,7 +48,12 @@ pub async fn list(remote: &Remote<'_>, text: Option<&str>, json: bool) -> Result
     while let Some(start) = after.take() {
         match api.directory(&place.space, &place.path, start).await {
             Ok(page) => {
-                page.names.iter().for_each(|name| list_entry(&mut listing, &name.name, name.file.as_ref()));
+                for name in &page.names {
+                    match &name.totals {
+                        Some(totals) => list_folder(&mut listing, &name.name, totals),
+                        None => list_entry(&mut listing, &name.name, name.file.as_ref()),
+                    }
+                }
                 after = page.after;
             }
             Err(error) if error.code() == Some(Code::NotFound) && !place.path.is_empty() => {
@@ -64,6 +69,18 @@ pub async fn list(remote: &Remote<'_>, text: Option<&str>, json: bool) -> Result
     }
     listing.finish(&format!("{place} is empty"));
     Ok(())
+}
+
+/// The JSON has no `bytes`, so that a script that adds up a listing's files counts none twice.
+fn list_folder(listing: &mut Listing, name: &[u8], totals: &protocol::FolderTotals) {
+    let name = String::from_utf8_lossy(name);
+    listing.row(
+        &format!("{:>10}  {}  {name}/", size(totals.bytes), times::show(totals.changed_ms)),
+        json!({
+            "name": name, "kind": "folder", "total_bytes": totals.bytes, "files": totals.files,
+            "folders": totals.folders, "changed_ms": totals.changed_ms,
+        }),
+    );
 }
 
 fn list_entry(listing: &mut Listing, name: &[u8], file: Option<&protocol::File>) {
@@ -401,9 +418,24 @@ pub async fn rename(api: &Api, from: &str, to: &str) -> Result<()> {
 /// Where it is not there, or is changed meanwhile.
 pub async fn remove(api: &Api, text: &str, all: bool) -> Result<()> {
     let place = Place::of(api, text).await?;
+    let (shares, links) = count_sharing(api, &place).await;
     delete(api, &place, all).await?;
     confirm!("Deleted {place}. If its space keeps versions, \"hf restore\" brings it back");
+    if shares + links > 0 {
+        confirm!("That also stopped {} and {}", count(shares, "share"), count(links, "link"));
+    }
     Ok(())
+}
+
+/// The folder shares and the download links at and below a place. A guest may list neither, and gets zeros.
+async fn count_sharing(api: &Api, place: &Place) -> (u64, u64) {
+    let is_below = |path: &[u8]| {
+        path.strip_prefix(place.bytes()).is_some_and(|rest| rest.is_empty() || rest.starts_with(b"/"))
+    };
+    let (shares, links) = tokio::join!(api.shares(&place.space), api.links(&place.space));
+    let shares = shares.unwrap_or_default().iter().filter(|share| is_below(&share.path)).count();
+    let links = links.unwrap_or_default().iter().filter(|link| is_below(&link.path)).count();
+    (shares as u64, links as u64)
 }
 
 async fn delete(api: &Api, place: &Place, all: bool) -> Result<()> {

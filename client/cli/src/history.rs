@@ -5,7 +5,7 @@ use crate::{
     listing::Listing,
     place::{Place, Remote},
     saying::{advise, confirm, count, name_of, say, size},
-    times,
+    times, trash,
 };
 use futures::{StreamExt, stream};
 use holdfast_client_api::Api;
@@ -120,12 +120,21 @@ async fn deleted_below(api: &Api, place: &Place) -> Result<Vec<Deleted>> {
     Ok(found)
 }
 
-/// Restores the files that were deleted last below a folder. Files that were deleted on an earlier occasion stay in the trash.
+/// Restores a deleted folder, or else the files that were deleted last below a folder. Files that were deleted on an earlier
+/// occasion stay in the trash.
 async fn restore_folder(api: &Api, place: &Place) -> Result<()> {
+    let items = trash::items_at(api, place).await?;
+    if let Some(item) = items.iter().find(|item| item.is_folder && trash::is_kept_at(item, place.bytes())) {
+        return trash::restore(api, &place.space, item).await;
+    }
     let deleted = deleted_below(api, place).await?;
     let Some(last) =
         deleted.chunk_by(|later, earlier| later.deleted_ms - earlier.deleted_ms <= DELETION_PAUSE_MS).next()
     else {
+        // The name was used again since.
+        if let Some(item) = items.iter().max_by_key(|item| item.deleted_ms) {
+            return trash::restore(api, &place.space, item).await;
+        }
         return match api.directory(&place.space, &place.path, Vec::new()).await {
             Ok(_) => {
                 plain(format!("no file of {place} is in the trash. To undo other changes, add --at TIME"))
@@ -221,11 +230,11 @@ pub async fn restore_to(remote: &Remote<'_>, text: &str, at: &str) -> Result<()>
     Ok(())
 }
 
-pub async fn trash(remote: &Remote<'_>, text: &str, json: bool) -> Result<()> {
-    let space = remote.whole_space(text).await?;
+/// Lists every deleted file.
+pub async fn list_deleted_files(api: &Api, space: &str, json: bool) -> Result<()> {
     let (mut listing, mut after) = (Listing::new(json, format!("{:<19}  PATH", "DELETED")), Some(Vec::new()));
     while let Some(start) = after.take() {
-        let page = remote.api.trash(&space, start).await?;
+        let page = api.trash(space, start).await?;
         for Deleted { path, deleted_ms } in page.deleted {
             let path = String::from_utf8_lossy(&path);
             listing.row(
@@ -250,9 +259,13 @@ pub async fn empty_trash(api: &Api, space: &str) -> Result<()> {
             None => break,
         }
     }
+    report_purge(removed, kept);
+    Ok(())
+}
+
+pub fn report_purge(removed: u64, kept: u64) {
     say!("Permanently deleted {}. The storage is freed within an hour", count(removed, "version"));
     if kept > 0 {
         say!("Kept {} (locked, or just restored)", count(kept, "version"));
     }
-    Ok(())
 }

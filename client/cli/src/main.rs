@@ -19,6 +19,7 @@ mod status;
 mod syncing;
 mod times;
 mod tools;
+mod trash;
 mod trees;
 
 use args::{AnyCommand, Args, Command};
@@ -89,7 +90,7 @@ async fn run(home: &Home, command: Command) -> Result<ExitCode> {
         Command::Ls { .. }
             | Command::Cat { .. }
             | Command::Versions { name: None, .. }
-            | Command::Trash { empty: false, .. }
+            | Command::Trash(args::TrashOptions { empty: false, purge: None, restore: None, .. })
             | Command::Shares { .. }
             | Command::Link(args::LinkCommand::List { .. })
     );
@@ -131,11 +132,7 @@ async fn run(home: &Home, command: Command) -> Result<ExitCode> {
             history::restore_to(&remote()?, &place, &time).await
         }
         Command::Restore { place, version, .. } => history::restore(&remote()?, &place, version).await,
-        Command::Trash { space, empty: true, .. } => {
-            let remote = remote()?;
-            history::empty_trash(&remote.api, &remote.whole_space(&space).await?).await
-        }
-        Command::Trash { space, json, .. } => history::trash(&remote()?, &space, json).await,
+        Command::Trash(options) => trash::run(&remote()?, options).await,
         Command::Share { place, user, role } => spaces::share(&remote()?, &place, &user, &role).await,
         Command::Unshare { place, user } => spaces::share(&remote()?, &place, &user, "").await,
         Command::Decline { place } => spaces::decline(&remote()?, &place).await,

@@ -13,9 +13,13 @@ use holdfast_client_daemon::{
     folders::{self, NewFolder, without_pin},
     home::Home,
 };
-use holdfast_client_desktop::{login, page, setup};
+use holdfast_client_desktop::{
+    login, page, setup,
+    space_choice::{self, Audience, Exposure},
+};
 use holdfast_client_engine::error::{Result, plain};
 use holdfast_client_platform::process;
+use holdfast_proto::sync::Space;
 use std::io::IsTerminal;
 
 pub async fn run(home: &Home, options: SetupOptions) -> Result<()> {
@@ -57,23 +61,10 @@ async fn is_logged_in(home: &Home, server: &str, user: Option<&str>) -> bool {
 async fn add_folder(home: &Home, options: &SetupOptions) -> Result<()> {
     let account = home.account()?;
     let api = Api::new(account.clone());
-    let names: Vec<String> = api.spaces().await?.spaces.into_iter().map(|space| space.name).collect();
-    let space = match (&options.space, names.as_slice()) {
-        (Some(space), _) => whole(space).to_owned(),
-        (None, []) => {
-            asking::with_default("Name of your first space", &setup::first_space_name(&account.user))?
-        }
-        (None, [only]) => only.clone(),
-        (None, [first, ..]) if std::io::stdin().is_terminal() => {
-            confirm!("Your spaces: {}", names.join(", "));
-            asking::with_default("Space to sync", first)?
-        }
-        (None, _) => {
-            return plain(format!(
-                "you have several spaces: repeat the command with --space and one of {}",
-                names.join(", ")
-            ));
-        }
+    let spaces = api.spaces().await?.spaces;
+    let space = match &options.space {
+        Some(space) => whole(space).to_owned(),
+        None => choose_space(&spaces, &account.user)?,
     };
     let roots = Database::open(home)?.roots()?;
     let wanted =
@@ -89,16 +80,52 @@ async fn add_folder(home: &Home, options: &SetupOptions) -> Result<()> {
             &setup::default_folder(&space).to_string_lossy(),
         )?),
     };
-    // With other spaces at hand, an unknown name is more likely a typing error.
-    if names.is_empty() {
-        setup::create_space(&api, &space).await?;
-        confirm!("Created the space {space}");
+    let new = NewFolder { space, directory, conflicts: None, without: options.without.clone() };
+    if space_choice::should_create(&spaces, &new.space) {
+        setup::create_space(&api, &new.space).await?;
+        confirm!("Created the space {}", new.space);
+    } else {
+        confirm_upload(&api, &new, options.space.is_some()).await?;
     }
-    folders::add(
-        home,
-        &api,
-        &NewFolder { space, directory, conflicts: None, without: options.without.clone() },
-    )
-    .await
-    .map(drop)
+    folders::add(home, &api, &new).await.map(drop)
+}
+
+fn choose_space(spaces: &[Space], user: &str) -> Result<String> {
+    let Some(suggested) = space_choice::suggested(spaces) else {
+        return asking::with_default("Name of your first space", &setup::first_space_name(user));
+    };
+    if std::io::stdin().is_terminal() {
+        confirm!("Your spaces:");
+        for space in spaces {
+            confirm!("  {}: {}", space_choice::title(space), space_choice::describe(space));
+        }
+        let answer = asking::with_default("Space to sync", &suggested.name)?;
+        return Ok(space_choice::name_of_answer(spaces, whole(&answer)).to_owned());
+    }
+    let Some(space) = space_choice::unattended(spaces) else {
+        let names: Vec<&str> = spaces.iter().map(|space| space.name.as_str()).collect();
+        return plain(format!(
+            "you have several spaces: repeat the command with --space and one of {}",
+            names.join(", ")
+        ));
+    };
+    Ok(space.name.clone())
+}
+
+/// Asks before a folder's existing files go to a place that others can see. Without a terminal, a space that the command
+/// line has `named` is the user's choice, and gets only a warning.
+pub async fn confirm_upload(api: &Api, new: &NewFolder, named: bool) -> Result<()> {
+    let Some(exposure) = Exposure::check(api, &new.space, &new.directory).await? else { return Ok(()) };
+    confirm!("{}", exposure.warning);
+    if std::io::stdin().is_terminal() {
+        if !asking::yes_or_no("Upload them?")? {
+            return plain("nothing was uploaded: repeat the command with an empty folder or another space");
+        }
+    } else if !named && exposure.audience != Audience::Unknown {
+        return plain(format!(
+            "nothing was uploaded: repeat the command with --space {} to agree, or with an empty folder",
+            new.space
+        ));
+    }
+    Ok(())
 }

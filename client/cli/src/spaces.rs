@@ -36,6 +36,14 @@ pub async fn run(api: &Api, command: Option<SpacesCommand>, json: bool) -> Resul
             }
             confirm!("Created the space {name}. Sync it with \"hf sync add {name} LOCAL_FOLDER\"");
         }
+        Some(SpacesCommand::Rename { name, display_name }) => {
+            let name = whole(&name);
+            api.rename_space(name, display_name.clone()).await?;
+            match display_name.trim() {
+                "" => confirm!("Removed the display name of {name}"),
+                text => confirm!("{name} is now shown as {text}. Commands and URLs still use {name}"),
+            }
+        }
         Some(SpacesCommand::Delete { name, with_files }) => {
             trees::remove_space(api, whole(&name), with_files).await?;
             confirm!("Deleted the space {}", whole(&name));

@@ -31,7 +31,7 @@ pub struct SetupOptions {
     /// URL of the web app, or the server's sync address as HOST:PORT. Without it, a set-up page opens in your browser
     #[arg(value_name = "SERVER")]
     pub server: Option<String>,
-    /// Space or shared folder to sync; created if you have no space yet. Defaults to your only space
+    /// Space or shared folder to sync; created if you have no space besides your personal one. Defaults to your personal space
     #[arg(long, requires = "server", value_name = "SPACE[/FOLDER]")]
     pub space: Option<String>,
     /// Local folder; created if it does not exist. Defaults to ~/Holdfast/SPACE

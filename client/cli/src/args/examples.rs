@@ -51,6 +51,7 @@ pub const SPACES: &str = "\
 Examples:
   hf spaces
   hf spaces create docs
+  hf spaces rename docs \"Marketing Team\"
   hf spaces delete docs --with-files";
 
 pub const SPACES_CREATE: &str = "\
@@ -134,7 +135,10 @@ Examples:
 pub const TRASH: &str = "\
 Examples:
   hf trash docs
+  hf trash docs --items --json
   hf restore docs/post/one.txt
+  hf trash docs --restore 4711
+  hf trash docs --purge post/one.txt
   hf trash docs --empty";
 
 pub const SHARE: &str = "\
