@@ -167,7 +167,7 @@ fn listing_cost_us(run: &Run, host: &Host) -> Result<f64> {
     let connection = runtime.block_on(connect(run, &host.address("sync")?, PERSON.to_owned()))?;
     let _context = runtime.enter();
     cpu_per_request_us(host.pid(), || {
-        match runtime.block_on(call(&connection, Call::ListSpaces(ListSpaces {})))? {
+        match runtime.block_on(call(&connection, Call::ListSpaces(ListSpaces { provide_personal: true })))? {
             Some(Reply::Spaces(list)) if list.spaces.len() == PERSON_SPACES + 2 => Ok(()),
             other => Err(format!("unexpected list of spaces: {other:?}").into()),
         }

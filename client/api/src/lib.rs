@@ -260,9 +260,8 @@ impl Api {
     }
 
     pub async fn spaces(&self) -> Result<Spaces> {
-        let Reply::Spaces(spaces) = self.call(Asked::ListSpaces(ListSpaces {})).await? else {
-            return unexpected();
-        };
+        let list = ListSpaces { provide_personal: true };
+        let Reply::Spaces(spaces) = self.call(Asked::ListSpaces(list)).await? else { return unexpected() };
         Ok(spaces)
     }
 
@@ -288,6 +287,17 @@ impl Api {
             Ok(_) => unexpected(),
             Err(error) if matches!(error.code(), Some(Code::Malformed | Code::NotFound)) => Ok(path),
             Err(error) => Err(error),
+        }
+    }
+
+    /// Sets a space's display name, or removes it with an empty one.
+    pub async fn rename_space(&self, space: &str, display_name: String) -> Result<()> {
+        let call = holdfast_proto::sync::RenameSpace { space: space.to_owned(), display_name };
+        match self.call(Asked::RenameSpace(call)).await {
+            Err(error) if error.code() == Some(Code::Malformed) => {
+                plain("the server is too old to rename spaces: ask your administrator to upgrade it")
+            }
+            done => done.map(drop),
         }
     }
 

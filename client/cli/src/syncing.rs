@@ -111,6 +111,7 @@ async fn answer(home: &Home, directory: Option<&Path>, undo: bool) -> Result<()>
 
 async fn add(home: &Home, new: &NewFolder) -> Result<()> {
     let (api, space) = (Api::new(home.account()?), &new.space);
+    crate::setup::confirm_upload(&api, new, true).await?;
     let directory = folders::add(home, &api, new).await?;
     let is_running = control::reload(home).await?;
     for folder in &new.without {

@@ -408,7 +408,8 @@ impl Session {
         match asked {
             Asked::Pair(pair) => self.pair(stream, pair).await,
             Asked::SignIn(sign_in) => self.sign_in(stream, sign_in).await,
-            Asked::ListSpaces(_) => self.list_spaces(stream).await,
+            Asked::ListSpaces(list) => self.list_spaces(stream, list).await,
+            Asked::RenameSpace(rename) => self.rename_space(stream, rename).await,
             Asked::MakeSpace(make) => self.make_space(stream, make).await,
             Asked::RemoveSpace(remove) => self.remove_space(stream, remove).await,
             Asked::ResolvePath(resolve) => self.resolve_path(stream, resolve).await,

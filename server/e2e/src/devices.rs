@@ -215,7 +215,18 @@ impl Device {
     pub fn write(&self, path: &str, text: &str) {
         let path = self.root.join(path);
         fs::create_dir_all(path.parent().expect("a directory")).expect("it is made");
-        fs::write(path, text).expect("it is written");
+        // A viewer's files are read-only. The user overrides that, as some editors offer to.
+        let protected =
+            fs::metadata(&path).ok().map(|found| found.permissions()).filter(fs::Permissions::readonly);
+        if let Some(mode) = &protected {
+            fs::set_permissions(&path, fs::Permissions::from_mode(mode.mode() | 0o200))
+                .expect("the mode is set");
+        }
+        let mut file = fs::File::create(&path).expect("it is opened");
+        if let Some(mode) = protected {
+            file.set_permissions(mode).expect("the mode is set");
+        }
+        file.write_all(text.as_bytes()).expect("it is written");
     }
 
     /// Makes a file one of long ago: moved over another, it is no save of that.

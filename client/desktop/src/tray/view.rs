@@ -308,7 +308,17 @@ impl Notifier {
             .filter(|entry| self.copies.insert((entry.directory.clone(), entry.path.clone())))
             .map(|entry| entry.path.as_str())
             .collect();
-        news.extend(both_kept(&copies));
+        // Only a lock gives a conflict a detail.
+        let is_locked =
+            |entry: &&Entry| entry.id > last && entry.action == CONFLICT && !entry.detail.is_empty();
+        let locked: Vec<&Entry> = entries.iter().filter(is_locked).collect();
+        if let Some(entry) = locked.first() {
+            let name = entry.path.rsplit('/').next().unwrap_or_default();
+            let body = format!("Your changes are in {name}, because {}.", entry.detail);
+            news.push(Notification::new("A file that you edited is locked", body));
+        }
+        let is_other = |path: &&str| locked.iter().all(|entry| entry.path != *path);
+        news.extend(both_kept(&copies.into_iter().filter(is_other).collect::<Vec<&str>>()));
         self.stopped.retain(|directory, _| folders.iter().any(|folder| folder.directory == *directory));
         for folder in folders {
             news.extend(self.stop(folder));

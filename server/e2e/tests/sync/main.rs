@@ -34,6 +34,7 @@ mod sync_scale;
 mod sync_set_back;
 mod sync_shares;
 mod sync_stops;
+mod sync_teams;
 mod sync_times;
 mod sync_torment;
 mod sync_versions;

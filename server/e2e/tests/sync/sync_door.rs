@@ -62,7 +62,7 @@ async fn nobody_gets_anything_without_signing_in() {
     let mut calls = all_calls("docs");
     calls.extend([
         make,
-        Asked::ListSpaces(ListSpaces {}),
+        Asked::ListSpaces(ListSpaces::default()),
         Asked::ListDevices(ListDevices {}),
         Asked::RevokeDevice(RevokeDevice { id: "x".into() }),
         Asked::SignIn(SignIn {
@@ -348,7 +348,7 @@ async fn strangers_send_little_and_say_soon_who_they_are() {
     large.send(&Call { call: Some(commit) }).await.expect("it is sent");
     assert_eq!(large.reply(PATIENCE).await.expect_err("it is refused").code(), Some(Code::Malformed));
     // It is still served, as it should be.
-    let asked = Asked::ListSpaces(ListSpaces {});
+    let asked = Asked::ListSpaces(ListSpaces::default());
     assert_eq!(code(&stranger, asked).await, Some(Code::NotSignedIn));
 }
 
@@ -430,7 +430,7 @@ async fn over_tcp_calls_are_the_same_calls() {
     assert_eq!(server.request("GET", "/docs/file7", &[], b"").body, data[7]);
     // Nobody else is let in by a connection that somebody signed in on.
     let stranger = door.connect_by(Some(Transport::Tcp)).await;
-    assert_eq!(code(&stranger, Asked::ListSpaces(ListSpaces {})).await, Some(Code::NotSignedIn));
+    assert_eq!(code(&stranger, Asked::ListSpaces(ListSpaces::default())).await, Some(Code::NotSignedIn));
     // And it is the server that is known, or none.
     let other = Door::open(&["alice"]);
     let known = Some(alice.fingerprint);

@@ -20,5 +20,6 @@ mod safeguards;
 mod scim;
 mod sharing;
 mod spelling;
+mod team_setup;
 mod team_spaces;
 mod two_step;
