@@ -33,6 +33,14 @@ pub fn is_temporary(name: &[u8]) -> bool {
         || TEMPORARY_BEGINNINGS.iter().any(|start| name.len() > start.len() && name.starts_with(start))
 }
 
+/// Whether people also choose this temporary name for a file that they want to keep: `plan.bak`, `plan~`, `~plan`, or a date.
+pub fn is_chosen_by_people(name: &[u8]) -> bool {
+    ends_with(name, b".bak")
+        || ends_with(name, b"~")
+        || name.starts_with(b"~") && !ends_with(name, b".tmp")
+        || name.len() == 8 && name.iter().all(u8::is_ascii_digit)
+}
+
 /// Whether this is a file or folder in which macOS prepares a save, such as `report.docx.sb-1a2b3c4d-AbCdEf`.
 pub fn is_safe_save(name: &[u8]) -> bool {
     let has_suffix = name.len().checked_sub(19).is_some_and(|at| {
@@ -56,6 +64,16 @@ pub fn is_program_litter(name: &[u8]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn people_choose_some_temporary_names() {
+        for name in ["plan.BAK", "plan~", "~plan", "20260131"] {
+            assert!(is_chosen_by_people(name.as_bytes()), "{name}");
+        }
+        for name in ["~WRL0002.tmp", "5E6F7A8B.tmp", "A1B2C3D4", "main.rs___jb_old___"] {
+            assert!(!is_chosen_by_people(name.as_bytes()), "{name}");
+        }
+    }
 
     #[test]
     fn names_are_classified() {

@@ -120,6 +120,9 @@ impl Space {
             }
             Change::RemoveDirectory { node, path } => {
                 refuse_root(&path)?;
+                if !path.ends_with(b"/") {
+                    return fail(ErrorKind::Malformed, "the path of a folder must end with a slash");
+                }
                 let path = self.checked_key(&path)?;
                 self.require_detach(&path)?;
                 TreeChange::RemoveDirectory { node, path }

@@ -63,7 +63,11 @@ impl Space {
         let key = self.entry_key(path)?;
         self.require_unambiguous(path).await?;
         let node = self.node_at(path).await?;
-        if let Some(node) = &node {
+        let is_kept = match &node {
+            Some(Node::File(file)) => crate::save::is_kept_backup(&key, file.version.modified_ms),
+            Some(Node::Folder(_)) | None => false,
+        };
+        if !is_kept && let Some(node) = &node {
             let discarded = self.discard_backups(&key, node).await?;
             deleted.files += discarded;
             if discarded > 0 && matches!(node, Node::File(_)) {

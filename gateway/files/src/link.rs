@@ -84,6 +84,8 @@ pub struct LinkInfo {
     pub creator: String,
     /// False if the link policy has ended the link, or its creator can no longer share the space.
     pub active: bool,
+    /// Its folder is in the trash. The link is inactive until the folder is restored, and its path has a label.
+    pub in_trash: bool,
 }
 
 /// The id under which the link with this secret is stored.
@@ -197,15 +199,14 @@ impl Space {
         let identities = self.gateway().identities.directory.now();
         let policy = link_policy(&identities, &self.bucket);
         let is_listed = |link: &Link| {
-            link.path.starts_with(&self.base)
-                && !holdfast_meta_raft_machine::trash::is_suspended(&link.path)
-                && policy.expiry_ms(link).is_none_or(|until| unix_ms() < until)
+            link.path.starts_with(&self.base) && policy.expiry_ms(link).is_none_or(|until| unix_ms() < until)
         };
         let info = |(kind, id, link): (LinkKind, [u8; 32], Link)| LinkInfo {
             name: name_of(&id),
             active: link_is_active(&identities, &self.bucket, &link, unix_ms()),
             until_ms: policy.expiry_ms(&link),
-            path: self.to_path(link.path),
+            in_trash: holdfast_meta_raft_machine::trash::is_suspended(&link.path),
+            path: self.to_path(holdfast_meta_raft_machine::trash::labelled_path(&link.path)),
             creator: link.creator,
             kind,
             downloads: link.downloads,

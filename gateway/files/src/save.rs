@@ -13,7 +13,7 @@ use crate::{
 };
 use async_recursion::async_recursion as boxed;
 use holdfast_core::{
-    file_names::{is_safe_save, is_temporary},
+    file_names::{is_chosen_by_people, is_safe_save, is_temporary},
     ids::NodeId,
 };
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, encryption::Encryption};
@@ -32,6 +32,9 @@ const STEP_WITHIN_MS: u64 = 60_000;
 
 /// The same between a deletion and an upload. It is shorter, because people also delete a file and upload another.
 const UPLOAD_WITHIN_MS: u64 = 10_000;
+
+/// A program deletes its backup when the save is done. Ten minutes leave time for a large upload.
+const BACKUP_DELETED_WITHIN_MS: u64 = 600_000;
 
 /// The document of a backup copy that holds the key of its original.
 const BACKUP_OF: &str = "backup-of";
@@ -70,6 +73,11 @@ fn is_temporary_path(path: &[u8]) -> bool {
 /// Whether renaming or copying a file from `from` to `to` makes a backup.
 pub(crate) fn makes_backup(from: &[u8], to: &[u8]) -> bool {
     is_temporary_path(to) && !is_temporary_path(from)
+}
+
+/// Whether somebody may have kept this backup on purpose. Deleting it must then be undoable.
+pub(crate) fn is_kept_backup(key: &[u8], modified_ms: u64) -> bool {
+    is_chosen_by_people(split(key).1) && unix_ms().saturating_sub(modified_ms) > BACKUP_DELETED_WITHIN_MS
 }
 
 /// Whether the file at `from` only carries new content for `to`. Some programs add a random ending to the name.
@@ -174,9 +182,10 @@ impl Space {
         discard: Option<TreeChange>,
     ) -> Result<Option<Changed>> {
         let mut saved = self.try_save(original, &version, discard.as_ref(), true).await;
-        // The history has the old content too, so the backup need not be what exceeds the quota.
+        // The history has the old content too, so a program's own backup need not be what exceeds the quota.
         let is_over_quota = saved.as_ref().is_err_and(|error| error.kind() == ErrorKind::Quota);
-        if is_over_quota && original.backup.is_some() && self.keeps_versions() {
+        let is_spare = original.backup.as_ref().is_some_and(|backup| !is_chosen_by_people(split(backup).1));
+        if is_over_quota && is_spare && self.keeps_versions() {
             saved = self.try_save(original, &version, discard.as_ref(), false).await;
         }
         match saved {
@@ -299,5 +308,17 @@ impl Space {
         let key = composed.as_bytes();
         let hash = blake3::hash(&[self.caller.user.as_bytes(), b"\0", key].concat());
         format!("saves/{}/{}", self.bucket.bucket.id.0, hex::encode(&hash.as_bytes()[..16]))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_old_backup_with_a_persons_name_for_it_counts_as_kept() {
+        assert!(is_kept_backup(b"f/a.bak", 0));
+        assert!(!is_kept_backup(b"f/a.bak", unix_ms()));
+        assert!(!is_kept_backup(b"f/~WRL1.tmp", 0));
     }
 }

@@ -16,7 +16,7 @@ use holdfast_meta_raft_machine::{
     cluster_version::{FILE_SHARES, SHARE_ISSUERS},
     command::{Command, Rejection, ShareChange},
     records::{Share, Shares},
-    trash::is_suspended,
+    trash::{is_suspended, labelled_path},
 };
 
 /// Bytes of a user's name, or of `group:NAME`.
@@ -55,8 +55,10 @@ pub struct ShareInfo {
     pub role: Role,
     /// Who gave the share: a user, or `group:NAME` for a team.
     pub issuer: String,
-    /// The issuer has left, or is disabled or deleted. The share gives nothing until it is adopted.
+    /// The share gives nothing: it is `in_trash`, or its issuer has left, or is disabled or deleted.
     pub suspended: bool,
+    /// Its folder is in the trash. The share returns with the folder, and its path has a label until then.
+    pub in_trash: bool,
 }
 
 impl ShareInfo {
@@ -274,15 +276,14 @@ impl Space {
         let files = files.map(|(_, _, file)| {
             (file.user, Share { path: file.path, writes: file.writes, issuer: file.issuer })
         });
-        let inside = all
-            .chain(files)
-            .filter(|(_, share)| share.path.starts_with(&self.base) && !is_suspended(&share.path));
+        let inside = all.chain(files).filter(|(_, share)| share.path.starts_with(&self.base));
         let (identities, owner) =
             (self.gateway().identities.directory.now(), self.bucket.config.owner.as_str());
         let info = |(user, share): (String, Share)| ShareInfo {
             issuer: shown(share.issuer.as_deref().unwrap_or(owner)).to_owned(),
-            suspended: !is_active(&identities, owner, share.issuer.as_deref()),
-            path: self.to_path(share.path),
+            suspended: is_suspended(&share.path) || !is_active(&identities, owner, share.issuer.as_deref()),
+            in_trash: is_suspended(&share.path),
+            path: self.to_path(labelled_path(&share.path)),
             user,
             role: Role::of_guest(share.writes),
         };

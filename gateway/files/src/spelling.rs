@@ -225,6 +225,13 @@ impl Space {
         };
         self.may_move(&old, &new).await?;
         if old != new {
+            target.require_no_denied_spelling(&new)?;
+            // A policy names one form, and would silently stop applying.
+            if self.policies_vary_under(&join(split(old.strip_suffix(b"/").unwrap_or(&old)).0, b"")) {
+                let text = "access policies differ within this folder, so the Unicode form of a name in it \
+                     cannot be changed: ask an administrator";
+                return fail(ErrorKind::Denied, text);
+            }
             check_name_length(split(&path).1)?;
             if target.node_at(&path).await?.is_some() {
                 return fail(

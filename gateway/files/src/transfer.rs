@@ -139,11 +139,14 @@ impl Transfer<'_> {
                 && self.target.is_allowed(Operation::Delete, Some(&destination.key))
                 && self.source.recognizes_saves().await?;
             let done = match (&node, &destination.existing) {
-                (Node::File(_), Some(Node::File(_))) if sets_aside => {
+                (Node::File(_), Some(backup @ Node::File(_))) if sets_aside => {
                     // The original must keep its identity, so the backup of the previous save makes way.
                     self.source.may_move(&key, &destination.key).await?;
                     self.source.require_unlocked(&key).await?;
-                    self.target.delete(&[destination.path]).await?;
+                    // An ordinary delete would put an old backup into the trash. It follows if the discard fails.
+                    if !matches!(self.target.discard_backups(&destination.key, backup).await, Ok(1..)) {
+                        self.target.delete(&[destination.path]).await?;
+                    }
                     continue;
                 }
                 (Node::File(file), Some(Node::File(_))) => self.copy_file(&key, file, &destination).await,

@@ -319,7 +319,12 @@ impl Space {
         let is_selected = |known: &[u8]| {
             paths.iter().any(|path| matches!(known.strip_prefix(path.as_slice()), Some([] | [b'/', ..])))
         };
-        let shares = self.list_shares().await?.iter().filter(|share| is_selected(&share.path)).count() as u64;
+        let shares = self
+            .list_shares()
+            .await?
+            .iter()
+            .filter(|share| !share.in_trash && is_selected(&share.path))
+            .count() as u64;
         let links =
             self.list_links().await?.iter().filter(|link| link.active && is_selected(&link.path)).count()
                 as u64;

@@ -10,7 +10,7 @@ use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_meta_raft_machine::{
     command::{Actor, Changed, TreeChange},
-    records::{ENCRYPTION, REPLICATION},
+    records::{ENCRYPTION, NOTIFICATION, REPLICATION},
     trash::TrashEntry,
 };
 
@@ -124,12 +124,14 @@ impl Space {
         Ok(changed)
     }
 
-    /// Gives the restored file at `key` a new version where one is needed: a replica keeps its delete marker, and a space
-    /// that has begun to encrypt stores its current files encrypted. The file stays restored if that is refused.
+    /// Gives the restored file at `key` a new version where one is needed: a replica keeps its delete marker, subscribers
+    /// hear only that a marker was removed, and a space that has begun to encrypt stores its current files encrypted.
+    /// The file stays restored if that is refused.
     pub(crate) async fn renew_restored(&self, key: &[u8], entry: &TrashEntry) -> Result<Option<Changed>> {
         let is_unsealed = self.bucket.encryption.is_some() && !entry.extra.documents.contains_key(ENCRYPTION);
-        if entry.marker.is_none() || !(is_unsealed || self.bucket.config.documents.contains_key(REPLICATION))
-        {
+        let is_followed =
+            [REPLICATION, NOTIFICATION].iter().any(|name| self.bucket.config.documents.contains_key(*name));
+        if entry.marker.is_none() || !(is_unsealed || is_followed) {
             return Ok(None);
         }
         match self.rewrite_current(key).await {

@@ -161,17 +161,41 @@ async fn a_new_file_does_not_inherit_the_links_of_a_deleted_one() {
 }
 
 #[tokio::test]
-async fn a_save_needs_no_room_for_its_backup() {
+async fn a_save_needs_no_room_for_a_programs_backup() {
     let service = Service::start().await;
+    let docs = with_ten_bytes(&service).await;
+    let (node, _) = write(&docs, "f/a", "first").await.expect("the file is written");
+    run(&docs, "f", "mv a ~WRL1.tmp; put a later; rm ~WRL1.tmp").await.expect("the save fits");
+    assert_eq!(id_of(&docs, "f/a").await, node.0);
+    assert_eq!(read(&docs, "f/a").await.expect("its content"), "later");
+}
+
+#[tokio::test]
+async fn a_backup_that_a_person_may_have_named_is_kept_near_the_quota() {
+    for backup in ["a.bak", "a~"] {
+        let service = Service::start().await;
+        let docs = with_ten_bytes(&service).await;
+        run(&docs, "f", &format!("put a first; mv a {backup}; put a later")).await.expect(backup);
+        assert_eq!(read(&docs, &format!("f/{backup}")).await.expect(backup), "first");
+        assert_eq!(read(&docs, "f/a").await.expect(backup), "later");
+    }
+}
+
+#[tokio::test]
+async fn a_backup_of_an_older_version_goes_to_the_trash() {
+    let service = Service::start().await;
+    let docs = service.docs().await;
+    run(&docs, "f", "put a one; cp a a.bak; put a two; put a three; rm a.bak").await.expect("the steps");
+    assert_eq!(docs.undelete(&["f/a.bak".into()], None).await.expect("a restore"), 1);
+    assert_eq!(read(&docs, "f/a.bak").await.expect("its content"), "one");
+}
+
+async fn with_ten_bytes(service: &Service) -> Space {
     let quota = BucketQuota { bytes: Some(10), objects: None };
     let change = ConfigChange::Document(QUOTA.to_owned(), quota.document());
     let command = Command::ConfigureBucket { bucket: service.docs().await.bucket().bucket.id, change };
     service.files.gateway().engine.run(command).await.expect("the quota is set");
-    let docs = over_webdav(&service, "alice").await;
-    let (node, _) = write(&docs, "f/a", "first").await.expect("the file is written");
-    run(&docs, "f", "mv a a~; put a later; rm a~").await.expect("the save fits");
-    assert_eq!(id_of(&docs, "f/a").await, node.0);
-    assert_eq!(read(&docs, "f/a").await.expect("its content"), "later");
+    over_webdav(service, "alice").await
 }
 
 #[tokio::test]

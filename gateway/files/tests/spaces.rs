@@ -153,3 +153,20 @@ async fn twins_stay_apart_and_a_deny_holds_for_every_spelling() {
     }
     assert_eq!(kind(put(&docs, &"\u{e9}".repeat(128), "text").await), ErrorKind::Invalid);
 }
+
+#[tokio::test]
+async fn changing_the_form_of_a_name_does_not_escape_a_deny() {
+    let service = Service::start().await;
+    let docs = service.docs().await;
+    write(&docs, &format!("{NFC}/a"), "text").await.expect("a file");
+    let resource = format!("arn:aws:s3:::docs/{NFC}/*");
+    let statement =
+        json!({ "Effect": "Deny", "Principal": "*", "Action": "s3:PutObject", "Resource": resource });
+    let policy = json!({ "Version": "2012-10-17", "Statement": [statement] }).to_string();
+    let change = ConfigChange::Document("policy".to_owned(), Some(policy));
+    run(&service, Command::ConfigureBucket { bucket: docs.bucket().bucket.id, change }).await;
+    let docs = docs.reopen().await.expect("the space");
+    let moved = docs.move_to(NFC.as_bytes(), &docs, NFD.as_bytes(), Placement::default()).await;
+    assert_eq!(kind(moved), ErrorKind::Denied);
+    assert_eq!(names(&docs, "").await, [NFC]);
+}

@@ -3,9 +3,11 @@
 #[expect(dead_code, reason = "the other test binaries use the rest")]
 mod support;
 
+use holdfast_core::ids::NodeId;
 use holdfast_gateway_files::{Change, ErrorKind, EventKind, NewLink, Role, Space, TrashItem, Via};
 use holdfast_meta_raft_machine::{
-    command::{Command, ConfigChange},
+    command::{Actor, Command, Condition, ConfigChange, TreeChange},
+    records::{NOTIFICATION, REPLICATION},
     trash::PURGE_RESERVED,
 };
 use support::{Service, kind, names, read, write};
@@ -25,13 +27,15 @@ async fn delete(space: &Space, path: &str) {
     space.delete(&[path.into()]).await.expect("it is deleted");
 }
 
-async fn id(space: &Space, path: &str) -> holdfast_core::ids::NodeId {
+async fn id(space: &Space, path: &str) -> NodeId {
     space.stat(path.as_bytes()).await.expect("a lookup").expect("it exists").node
 }
 
-/// The numbers of shares and of links.
+/// The numbers of working shares and links.
 async fn sharing(space: &Space) -> (usize, usize) {
-    (space.list_shares().await.expect("the shares").len(), space.list_links().await.expect("the links").len())
+    let shares = space.list_shares().await.expect("the shares");
+    let links = space.list_links().await.expect("the links");
+    (shares.iter().filter(|share| !share.suspended).count(), links.iter().filter(|link| link.active).count())
 }
 
 /// A space whose folder `team` has two files and an empty folder, a share with bob, and a link.
@@ -162,4 +166,105 @@ async fn a_move_is_undone_only_for_the_file_that_moved() {
     assert_eq!(kind(docs.undo_move(other, b"a", b"b").await), ErrorKind::Conflict);
     docs.undo_move(node, b"a", b"b").await.expect("the move is undone");
     assert_eq!(names(&docs, "").await, ["a", "other"]);
+}
+
+#[tokio::test]
+async fn removing_a_folder_by_the_path_of_a_deleted_file_is_refused() {
+    let service = Service::start().await;
+    let docs = service.docs().await;
+    write(&docs, "report", "text").await.expect("a write");
+    delete(&docs, "report").await;
+    let change = Change::RemoveDirectory { node: NodeId::ROOT, path: "report".into() };
+    assert_eq!(kind(docs.apply(vec![change]).await), ErrorKind::Malformed);
+    let command = Command::ChangeTreeAs {
+        bucket: docs.bucket().bucket.id,
+        owner: String::new(),
+        changes: vec![TreeChange::RemoveDirectory { node: NodeId::ROOT, path: "report".into() }.into()],
+        actor: Actor { author: "alice".to_owned(), action: Some(1) },
+    };
+    assert!(service.files.gateway().engine.run(command).await.is_err());
+    assert_eq!(docs.undelete(&["report".into()], None).await.expect("a restore"), 1);
+    assert_eq!(read(&docs, "report").await.expect("its content"), "text");
+}
+
+#[tokio::test]
+async fn a_later_folders_file_returns_without_the_shares_of_the_deleted_folder() {
+    let service = Service::start().await;
+    let docs = with_team(&service).await;
+    delete(&docs, "team").await;
+    // As through S3, the folder comes and goes with its only file.
+    write(&docs, "team/payroll", "secret").await.expect("a write");
+    let command = Command::DeleteObject {
+        bucket: docs.bucket().bucket.id,
+        key: "team/payroll".into(),
+        condition: Condition::Always,
+    };
+    service.files.gateway().engine.run(command).await.expect("it is deleted");
+    assert!(names(&docs, "").await.is_empty());
+
+    docs.restore_version(b"team/payroll", None).await.expect("a restore");
+    assert_eq!(read(&docs, "team/payroll").await.expect("its content"), "secret");
+    assert_eq!(sharing(&docs).await, (0, 0));
+    assert_eq!(docs.undelete(&["team/a".into()], None).await.expect("the older files are kept"), 1);
+}
+
+#[tokio::test]
+async fn the_owner_sees_and_revokes_the_shares_and_links_of_a_deleted_folder() {
+    let service = Service::start().await;
+    let docs = with_team(&service).await;
+    delete(&docs, "team").await;
+    let share = docs.list_shares().await.expect("the shares").remove(0);
+    let link = docs.list_links().await.expect("the links").remove(0);
+    assert!(share.in_trash && share.suspended && link.in_trash && !link.active);
+    assert_eq!([&share.path[..], &link.path[..]], [&b"[in trash] team/"[..]; 2]);
+
+    docs.unshare(&share.path, "bob").await.expect("the share is removed");
+    docs.remove_link(&link.name).await.expect("the link is removed");
+    docs.undelete(&["team".into()], None).await.expect("a restore");
+    assert_eq!(sharing(&docs).await, (0, 0));
+}
+
+#[tokio::test]
+async fn a_space_with_many_deleted_folders_is_deleted_only_after_a_purge() {
+    let service = Service::start().await;
+    let docs = service.docs().await;
+    let paths: Vec<Vec<u8>> = (0..1001).map(|number| format!("{number}/").into_bytes()).collect();
+    for batch in paths.chunks(250) {
+        let make = |path: &Vec<u8>| TreeChange::MakeDirectory { path: path.clone() };
+        let made = docs.commit(batch.iter().map(make).collect()).await.expect("the folders are made");
+        let removals = batch
+            .iter()
+            .zip(made)
+            .map(|(path, made)| Change::RemoveDirectory { node: made.node, path: path.clone() });
+        docs.apply(removals.collect()).await.expect("they are deleted");
+    }
+    let (engine, bucket) = (&service.files.gateway().engine, docs.bucket().bucket.id);
+    assert!(engine.run(Command::RemoveBucket { bucket }).await.is_err());
+    let item = items(&docs).await.remove(0);
+    docs.purge_item(item.node, &item.location).await.expect("a purge");
+    engine.run(Command::RemoveBucket { bucket }).await.expect("the space is deleted");
+}
+
+#[tokio::test]
+async fn replicas_and_subscribers_get_a_version_for_a_restore_and_replicas_a_marker_for_a_backup() {
+    for (document, trashed) in [(REPLICATION, 1), (NOTIFICATION, 0)] {
+        let service = Service::start().await;
+        let docs = service.docs().await;
+        let change = ConfigChange::Document(document.to_owned(), Some(String::new()));
+        let command = Command::ConfigureBucket { bucket: docs.bucket().bucket.id, change };
+        service.files.gateway().engine.run(command).await.expect("the setting is stored");
+        let docs = docs.reopen().await.expect("the space opens");
+        write(&docs, "a", "text").await.expect("a write");
+        delete(&docs, "a").await;
+        docs.undelete(&["a".into()], None).await.expect("a restore");
+        assert_eq!(docs.list_versions(b"a").await.expect("its versions").len(), 2, "{document}");
+
+        write(&docs, "a.bak", "text").await.expect("a write");
+        delete(&docs, "a.bak").await;
+        assert_eq!(
+            docs.list_trash(Vec::new()).await.expect("the trash").deleted.len(),
+            trashed,
+            "{document}"
+        );
+    }
 }

@@ -46,7 +46,7 @@ pub(crate) fn former_path(path: &[u8]) -> Option<&[u8]> {
     path.strip_prefix(SUSPENDED)?.splitn(2, |byte| *byte == b'/').nth(1)
 }
 
-/// The path of a share or link as administrators see it.
+/// The path of a share or link as owners and administrators see it.
 pub fn labelled_path(path: &[u8]) -> Vec<u8> {
     former_path(path).map_or_else(|| path.to_vec(), |former| [b"[in trash] ".as_slice(), former].concat())
 }

@@ -59,8 +59,11 @@ struct Share {
     role: Role,
     /// Who gave the share: a user, or `group:NAME` for a team.
     issuer: String,
-    /// The issuer has left, or is disabled or deleted. The share gives nothing until it is adopted.
+    /// The share gives nothing: it is `in_trash`, or its issuer has left, or is disabled or deleted, and nobody has adopted it.
     suspended: bool,
+    /// Its folder is in the trash, and `path` begins with `[in trash] `. The share returns when the folder is restored.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    in_trash: bool,
 }
 
 /// List the shares of a space
@@ -73,6 +76,7 @@ async fn list_shares(user: User, Query(at): Query<InSpace>) -> ApiResult<Json<Ve
         role: share.role.into(),
         issuer: share.issuer,
         suspended: share.suspended,
+        in_trash: share.in_trash,
     };
     Ok(Json(user.open(&at.space).await?.list_shares().await?.into_iter().map(convert).collect()))
 }
@@ -220,11 +224,14 @@ struct Link {
     creator: String,
     /// False if the link policy has ended the link, or its creator can no longer share the space.
     active: bool,
+    /// Its folder is in the trash, and `path` begins with `[in trash] `. The link is inactive until the folder is restored.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    in_trash: bool,
 }
 
 impl From<LinkInfo> for Link {
     fn from(
-        LinkInfo { name, path, kind, until_ms, downloads, has_password, creator, active }: LinkInfo,
+        LinkInfo { name, path, kind, until_ms, downloads, has_password, creator, active, in_trash }: LinkInfo,
     ) -> Self {
         let kind = match kind {
             files::LinkKind::Download => LinkKind::Download,
@@ -240,6 +247,7 @@ impl From<LinkInfo> for Link {
             has_password,
             creator,
             active,
+            in_trash,
         }
     }
 }

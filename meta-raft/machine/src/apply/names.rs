@@ -194,9 +194,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 Ok(Changed { node, version: Some(version) })
             }
             TreeChange::RestoreDirectory { path, node } => {
-                let is_deleted =
-                    self.deleted_folder(bucket, &path)?.is_some_and(|(_, folder)| folder.node == node);
-                if !is_deleted || !self.restore_folders(bucket, &path)? {
+                let deleted = self.deleted_folder(bucket, &path)?.filter(|(_, folder)| folder.node == node);
+                let Some((_, folder)) = deleted else { return Err(overtaken.into()) };
+                if !self.restore_folders(bucket, &path, folder.next_version)? {
                     return Err(overtaken.into());
                 }
                 // The record is still there if another folder has the name.
@@ -249,6 +249,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
         path: &[u8],
         overtaken: Rejection,
     ) -> Step<()> {
+        // Without its slash the path names a file in the trash. Only a command with an actor writes there.
+        if self.acting.is_some() && !path.ends_with(b"/") {
+            return Err(Rejection::BadKey.into());
+        }
         let walk = self.walk(Tree::Live, bucket, path)?;
         let Some((_, children)) = walk.directory(path).filter(|(found, _)| *found == node) else {
             return Err(overtaken.into());

@@ -55,6 +55,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if usage.objects > 0 || usage.uploads > uploads_max || directories.len() > EMPTY_DIRECTORIES_MAX {
             return Err(Rejection::BucketNotEmpty.into());
         }
+        // Emptying the trash purges deleted folders in batches.
+        if self.trash_exceeds(bucket.id, EMPTY_DIRECTORIES_MAX)? {
+            return Err(Rejection::BucketNotEmpty.into());
+        }
         // Uploads in progress are no objects: they go with the bucket, and only with it.
         self.abort_all_uploads(bucket.id)?;
         self.move_counts(bucket.id, None)?;

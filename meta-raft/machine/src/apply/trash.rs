@@ -9,8 +9,8 @@ use crate::{
     keys::{self, Tree},
     query,
     records::{
-        AUTHOR, Acted, Change, DeletedFolder, DeletedTotals, DirEntry, Extra, LastAction, Record, Version,
-        VersionName, Versioning,
+        AUTHOR, Acted, Change, DeletedFolder, DeletedTotals, DirEntry, Extra, LastAction, REPLICATION,
+        Record, Version, VersionName, Versioning,
     },
     trash::{self, ACTION, Stored},
 };
@@ -24,6 +24,14 @@ const ACTION_GAP_MS: u64 = 10_000;
 
 /// Versions that are compared to discard a temporary file. One with more goes to the trash.
 const COMPARED_MAX: usize = 32;
+
+/// Versions with content that can stand in for a temporary file: the saved one, and the one that it replaced. Older ones
+/// may be about to expire.
+const COPIES_MAX: usize = 2;
+
+fn hidden_entries_of(bucket: BucketId) -> Vec<u8> {
+    [keys::table(keys::Table::HiddenEntry).as_slice(), &bucket.0.to_be_bytes()].concat()
+}
 
 fn name_of((version, extra): &Stored) -> VersionName {
     if extra.named { VersionName::Id(version.id) } else { VersionName::Null }
@@ -110,6 +118,10 @@ impl<V: View + ?Sized> Tx<'_, V> {
     pub(super) fn trash_folder(&mut self, bucket: BucketId, path: &[u8], live: &Walk) -> Step<()> {
         let has_trash = self.config(bucket)?.versioning == Versioning::Enabled;
         let Some(Acted { author, action, at_ms, .. }) = self.acting.clone().filter(|_| has_trash) else {
+            // An earlier folder of this name must not return around this one's files.
+            if self.deleted_folder(bucket, path)?.is_some() {
+                self.drop_folder(bucket, path)?;
+            }
             return self.move_readers(bucket, path, None);
         };
         let hidden = match self.hidden_directory(bucket, path)? {
@@ -164,14 +176,26 @@ impl<V: View + ?Sized> Tx<'_, V> {
     }
 
     /// Brings back the deleted folders on the way to `path`, and `path` itself if it is one. False if a file is in the way.
-    pub(super) fn restore_folders(&mut self, bucket: BucketId, path: &[u8]) -> Step<bool> {
+    /// `next_version` is the first version after the deletion of `path`.
+    pub(super) fn restore_folders(
+        &mut self,
+        bucket: BucketId,
+        path: &[u8],
+        next_version: VersionId,
+    ) -> Step<bool> {
         let present = self.walk(Tree::Live, bucket, path)?.depth();
         for end in (0..path.len()).filter(|end| path[*end] == b'/').skip(present) {
             let path = &path[..=end];
             if self.is_taken(bucket, path)? {
                 return Ok(false);
             }
-            let Some((_, DeletedFolder { node, .. })) = self.deleted_folder(bucket, path)? else { continue };
+            let Some((_, folder)) = self.deleted_folder(bucket, path)? else { continue };
+            // What was deleted after the folder was in a later one of that name, which never had these shares and links.
+            if next_version > folder.next_version {
+                self.drop_folder(bucket, path)?;
+                continue;
+            }
+            let node = folder.node;
             let parent = self.attach(bucket, Tree::Live, path, &DirEntry::Kept { node, children: 0 })?;
             self.journal_rename(bucket, Change::Make, (node, VersionId(0)), parent, (None, path))?;
             let suspended = trash::suspended_prefix(node);
@@ -200,7 +224,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let (markers, Some((version, _))) = trash::under_markers(&self.kv, bucket, node)? else {
             return Ok(None);
         };
-        if !self.restore_folders(bucket, path)? {
+        let deletion = markers.last().map_or(version.id, |(marker, _)| marker.id);
+        if !self.restore_folders(bucket, path, VersionId(deletion.0 + 1))? {
             return Ok(None);
         }
         self.delete_versions(bucket, path, &markers)?;
@@ -209,11 +234,17 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     /// Removes all versions of the temporary file `node`, if the file `kept` has their content. Whether it did.
     pub(super) fn discard(&mut self, bucket: BucketId, path: &[u8], node: NodeId, kept: &[u8]) -> Step<bool> {
+        // A replica learns of a deletion only from a delete marker, and would keep the temporary file.
+        if self.config(bucket)?.documents.contains_key(REPLICATION) {
+            return Ok(false);
+        }
         let Some((other, _)) = self.walk(Tree::Live, bucket, kept)?.file.filter(|(other, _)| *other != node)
         else {
             return Ok(false);
         };
         let (versions, copies) = (self.newest_versions(bucket, node)?, self.newest_versions(bucket, other)?);
+        let copies: Vec<Stored> =
+            copies.into_iter().filter(|(copy, _)| copy.bytes > 0).take(COPIES_MAX).collect();
         let is_spare = |(version, extra): &Stored| {
             let is_copy = |(copy, _): &Stored| (copy.etag, copy.bytes) == (version.etag, version.bytes);
             !extra.is_locked(self.wall_ms, false) && (version.bytes == 0 || copies.iter().any(is_copy))
@@ -254,10 +285,14 @@ impl<V: View + ?Sized> Tx<'_, V> {
         Ok(())
     }
 
+    /// Whether the trash holds more than `limit` names.
+    pub(super) fn trash_exceeds(&self, bucket: BucketId, limit: usize) -> Step<bool> {
+        Ok(scan_prefix(&self.kv, &hidden_entries_of(bucket), limit + 1)?.len() > limit)
+    }
+
     /// Removes what is left of the trash of a bucket without objects.
     pub(super) fn forget_trash(&mut self, bucket: BucketId) -> Step<()> {
-        let hidden = [keys::table(keys::Table::HiddenEntry).as_slice(), &bucket.0.to_be_bytes()].concat();
-        for prefix in [hidden, trash::records_of(bucket)] {
+        for prefix in [hidden_entries_of(bucket), trash::records_of(bucket)] {
             for (key, _) in scan_prefix(&self.kv, &prefix, usize::MAX)? {
                 self.kv.delete(key);
             }

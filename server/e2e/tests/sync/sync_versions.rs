@@ -365,7 +365,8 @@ fn a_directory_alone_gets_back_what_changed_places_in_it_and_shares_none_of_it()
     let said = a.run(&["restore", "docs/p", "--at", &moment]);
     a.wait();
     assert_eq!(a.tree(), then, "{said}");
-    assert!(!a.run(&["shares", "docs"]).contains("bob"));
+    let shares = a.run(&["shares", "docs"]);
+    assert!(shares.lines().all(|line| !line.contains("bob") || line.contains("[in trash]")), "{shares}");
 }
 
 #[test]
