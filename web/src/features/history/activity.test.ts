@@ -3,6 +3,7 @@ import { describeChange, type Change } from './activity';
 
 test.each<[Partial<Change>, string]>([
   [{ author: 'ada', device: 'laptop' }, 'Saved in work · ada on laptop'],
+  [{ author: 'ada', device: 'Chrome on Linux' }, 'Saved in work · ada (Chrome on Linux)'],
   [{ restored: true }, 'Restored in work'],
   [{ kind: 'folder_created', path: 'work', restored: true, files: 2 }, 'Folder restored · 2 files'],
   [{ kind: 'folder_removed', files: 1, author: 'bob' }, 'Folder deleted in work · 1 file · bob'],

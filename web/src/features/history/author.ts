@@ -2,5 +2,7 @@ import { displayName } from '../../ui';
 
 /** "alice on laptop", or as much of it as is known. */
 export function describeAuthor({ author, device }: { author?: string; device?: string }): string {
+  // A browser's session is named like "Chrome on Linux".
+  if (author && device?.includes(' on ')) return displayName(`${author} (${device})`);
   return displayName([author, device].filter(Boolean).join(' on '));
 }
