@@ -14,7 +14,7 @@ interface RowProps {
 }
 
 export function ShareRow({ space, share, children }: RowProps & { share: Schemas['Share'] }) {
-  const { path, user, role, issuer, suspended } = share;
+  const { path, user, role, issuer, suspended, in_trash } = share;
   const me = useUser()?.name;
   const label = ownerLabel(user);
   const Icon = groupOf(user) === undefined ? UserRound : UsersRound;
@@ -39,10 +39,12 @@ export function ShareRow({ space, share, children }: RowProps & { share: Schemas
       <div className="grow">
         <div className="row wrap">
           <Name>{label}</Name>
-          {suspended && <Badge tone="warning">Suspended</Badge>}
+          {suspended && <Badge tone="warning">{in_trash ? 'In trash' : 'Suspended'}</Badge>}
         </div>
         {children}
-        {suspended ? (
+        {in_trash ? (
+          <p className="muted small">It works again if the folder is restored.</p>
+        ) : suspended ? (
           <p className="muted small">
             Shared by {ownerLabel(issuer)}, who can no longer share here. Adopt it to restore {role} access.
           </p>
@@ -50,7 +52,7 @@ export function ShareRow({ space, share, children }: RowProps & { share: Schemas
           issuer !== me && <p className="muted small">Shared by {ownerLabel(issuer)}</p>
         )}
       </div>
-      {suspended ? (
+      {in_trash ? null : suspended ? (
         <Button
           aria-label={`Adopt the share with ${label}`}
           isPending={adopt.isPending}
@@ -84,7 +86,8 @@ export function LinkRow({ space, link, children }: RowProps & { link: Schemas['L
   const Icon = kind === 'upload' ? Inbox : Link2;
   const expired = expires_ms !== undefined && expires_ms <= now;
   const me = useUser()?.name;
-  const ended = expired ? 'Expired' : downloads_left === 0 ? 'Used up' : !link.active && 'Inactive';
+  const inactive = link.in_trash ? 'In trash' : !link.active && 'Inactive';
+  const ended = expired ? 'Expired' : downloads_left === 0 ? 'Used up' : inactive;
   const terms = [
     expires_ms === undefined ? 'No expiry' : `Until ${formatDateTime(expires_ms)}`,
     link.has_password && 'Password',
@@ -101,6 +104,7 @@ export function LinkRow({ space, link, children }: RowProps & { link: Schemas['L
         </div>
         {children}
         <p className="muted small">{terms.filter(Boolean).join(' · ')}</p>
+        {ended === 'In trash' && <p className="muted small">It works again if the folder is restored.</p>}
         {ended === 'Inactive' && (
           <p className="muted small">
             {link.creator === me
