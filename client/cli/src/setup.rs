@@ -63,7 +63,7 @@ async fn add_folder(home: &Home, options: &SetupOptions) -> Result<()> {
     let api = Api::new(account.clone());
     let spaces = api.spaces().await?.spaces;
     let space = match &options.space {
-        Some(space) => whole(space).to_owned(),
+        Some(space) => space_choice::name_of_answer(&spaces, whole(space)).to_owned(),
         None => choose_space(&spaces, &account.user)?,
     };
     let roots = Database::open(home)?.roots()?;
@@ -92,15 +92,14 @@ async fn add_folder(home: &Home, options: &SetupOptions) -> Result<()> {
 
 fn choose_space(spaces: &[Space], user: &str) -> Result<String> {
     let Some(suggested) = space_choice::suggested(spaces) else {
-        return asking::with_default("Name of your first space", &setup::first_space_name(user));
+        return ask_for_space(spaces, "Name of your first space", &setup::first_space_name(user));
     };
     if std::io::stdin().is_terminal() {
         confirm!("Your spaces:");
-        for space in spaces {
-            confirm!("  {}: {}", space_choice::title(space), space_choice::describe(space));
+        for (number, space) in (1usize..).zip(spaces) {
+            confirm!("  {number}. {}: {}", space_choice::title(space), space_choice::describe(space));
         }
-        let answer = asking::with_default("Space to sync", &suggested.name)?;
-        return Ok(space_choice::name_of_answer(spaces, whole(&answer)).to_owned());
+        return ask_for_space(spaces, "Space to sync", &suggested.name);
     }
     let Some(space) = space_choice::unattended(spaces) else {
         let names: Vec<&str> = spaces.iter().map(|space| space.name.as_str()).collect();
@@ -110,6 +109,20 @@ fn choose_space(spaces: &[Space], user: &str) -> Result<String> {
         ));
     };
     Ok(space.name.clone())
+}
+
+/// Asks until the answer can be used. The end of the input gives the default, which always can.
+fn ask_for_space(spaces: &[Space], question: &str, default: &str) -> Result<String> {
+    loop {
+        let answer = asking::with_default(question, default)?;
+        let name = space_choice::name_of_answer(spaces, whole(&answer));
+        match space_choice::objection(spaces, name).filter(|_| answer != default) {
+            Some(why) => {
+                confirm!("{why}");
+            }
+            None => return Ok(name.to_owned()),
+        }
+    }
 }
 
 /// Asks before a folder's existing files go to a place that others can see. Without a terminal, a space that the command

@@ -32,6 +32,7 @@ pub mod home;
 mod hub;
 mod moved;
 mod orders;
+mod paused;
 mod work;
 
 use database::{Database, Root};
@@ -188,6 +189,9 @@ fn start(root: Root, api: Api, home: Home, turn: Turn) -> Worker {
                 drop(own_turn.lock().await);
                 put_down(&root, &own_turn).await;
                 drop(show);
+                if let Err(error) = paused::watch_access(&root, &api, &own_turn).await {
+                    tracing::warn!(%error, "cannot watch the access of a paused folder");
+                }
                 // One that has ended would be begun anew.
                 std::future::pending().await
             };

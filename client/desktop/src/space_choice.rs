@@ -5,10 +5,13 @@
 use holdfast_client_api::Api;
 use holdfast_client_engine::error::Result;
 use holdfast_proto::sync::Space;
-use std::{fs, io::ErrorKind, path::Path};
+use std::{fs, io::ErrorKind, ops::RangeInclusive, path::Path};
 
 /// A folder that holds only these has no files of the user's.
 const HOUSEKEEPING: [&str; 4] = [".holdfast", ".DS_Store", "desktop.ini", "Thumbs.db"];
+
+/// The lengths that S3 allows for the name of a bucket.
+const NAME_LENGTH: RangeInclusive<usize> = 3..=63;
 
 /// Who besides the user can see the files in a space.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -80,12 +83,41 @@ pub fn unattended(spaces: &[Space]) -> Option<&Space> {
     }
 }
 
-/// The name of the space that a person has typed. A display name will do if only one space has it.
+/// The name of the space that a person has typed. A display name will do if only one space has it, and so will a
+/// title or a position in `spaces`, counted from 1.
 pub fn name_of_answer<'a>(spaces: &'a [Space], answer: &'a str) -> &'a str {
-    let labelled: Vec<&Space> = spaces.iter().filter(|space| space.display_name == answer).collect();
-    match labelled[..] {
-        [only] if spaces.iter().all(|space| space.name != answer) => &only.name,
-        _ => answer,
+    if answer.is_empty() || spaces.iter().any(|space| space.name == answer) {
+        return answer;
+    }
+    let numbered = answer.parse::<usize>().ok().and_then(|number| spaces.get(number.checked_sub(1)?));
+    let labelled: Vec<&Space> =
+        spaces.iter().filter(|space| space.display_name == answer || title(space) == answer).collect();
+    // Another user's display name must not take over a number.
+    match (numbered, &labelled[..]) {
+        (Some(space), _) | (None, &[space]) => &space.name,
+        (None, _) => answer,
+    }
+}
+
+/// Why the set-up cannot use the name from [`name_of_answer`], if it cannot.
+pub fn objection(spaces: &[Space], name: &str) -> Option<String> {
+    let is_in = |space: &Space| {
+        name.strip_prefix(space.name.as_str()).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    };
+    let is_new_name = NAME_LENGTH.contains(&name.len())
+        && name.parse::<usize>().is_err()
+        && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-' || c == '.');
+    let may_create = should_create(spaces, name);
+    if spaces.iter().any(is_in) || may_create && is_new_name {
+        None
+    } else if spaces.iter().filter(|space| space.display_name == name).count() > 1 {
+        Some(format!("Several spaces are called {name:?}. Type the number of one."))
+    } else if may_create {
+        Some(format!(
+            "You have no space {name:?}. The name of a new one has 3 to 63 lowercase letters, digits, hyphens or dots."
+        ))
+    } else {
+        Some(format!("You have no space {name:?}. Type a number or a name from the list."))
     }
 }
 
@@ -191,6 +223,38 @@ mod tests {
         let spaces = [space("ada", "personal"), labelled("studio", "Design"), labelled("other", "ada")];
         for (answer, name) in [("Design", "studio"), ("ada", "ada"), ("new", "new")] {
             assert_eq!(name_of_answer(&spaces, answer), name);
+        }
+    }
+
+    #[test]
+    fn an_answer_is_a_number_a_name_or_a_unique_display_name() {
+        let labelled = |name: &str, text: &str| Space { display_name: text.into(), ..space(name, "team") };
+        let spaces = [
+            space("ada", "personal"),
+            labelled("studio", "Design"),
+            labelled("sales-eu", "Sales"),
+            labelled("sales-us", "Sales"),
+            labelled("other", "1"),
+        ];
+        let chosen = |spaces: &[Space], answer: &str| {
+            let name = name_of_answer(spaces, answer);
+            objection(spaces, name).is_none().then(|| name.to_owned())
+        };
+        for (answer, name) in [
+            ("1", Some("ada")),
+            ("2", Some("studio")),
+            ("Design", Some("studio")),
+            ("Sales (sales-us)", Some("sales-us")),
+            ("studio/logos", Some("studio/logos")),
+            ("Sales", None),
+            ("0", None),
+            ("6", None),
+            ("studios", None),
+        ] {
+            assert_eq!(chosen(&spaces, answer).as_deref(), name, "{answer}");
+        }
+        for (answer, name) in [("notes", Some("notes")), ("2", None), ("My Notes", None)] {
+            assert_eq!(chosen(&spaces[..1], answer).as_deref(), name, "{answer}");
         }
     }
 

@@ -48,6 +48,7 @@ use groups::{DeleteGuard, Pass, RetryState};
 pub use memory::LEAST_MIB;
 pub use pace::Pace;
 pub use plan::conflicts::{HELD, Keep};
+pub use pull::renamed::address_by_id;
 use scan::age::recognize;
 pub use scan::dirty::{Called, Dirty, ITSELF};
 pub(crate) use transfers::Transfers;
@@ -404,6 +405,7 @@ impl Engine {
         self.means.disk.remove_partials(is_awaited);
         self.let_go_of_transfers()?;
         self.count_deleted((there, here))?;
+        self.store.forget_settled_matches()?;
         self.store.keep()?;
         if self.store.is_open()? {
             // Where nothing else is left to do, another pass is worth while when one of them has ended.

@@ -37,6 +37,11 @@ impl Error {
         if let Self::Link(error) = self { error.code() } else { None }
     }
 
+    /// Whether a failure to read a space's changes means that the user has no access to it.
+    pub fn is_lost_access(&self) -> bool {
+        matches!(self.code(), Some(Code::NotFound | Code::Denied))
+    }
+
     /// Who holds the lock, if a lock is why the server refused a change.
     pub fn locked_by(&self) -> Option<&str> {
         let Self::Link(LinkError::Refused(failure)) = self else { return None };

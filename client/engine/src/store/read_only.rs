@@ -19,6 +19,17 @@ impl Store {
             .map(drop)
     }
 
+    /// Records that the server has refused a change because the user is a viewer.
+    pub fn set_viewer_refused(&self) -> Result<()> {
+        self.execute("INSERT OR IGNORE INTO viewer_refused VALUES (1)", &[]).map(drop)
+    }
+
+    /// Whether that was recorded. Clears the record.
+    pub fn take_viewer_refused(&self) -> Result<bool> {
+        let was_refused = self.database.value("SELECT EXISTS (SELECT 1 FROM viewer_refused)", &[])?;
+        self.execute("DELETE FROM viewer_refused", &[]).map(|_| was_refused)
+    }
+
     /// Records that the user has made a file read-only.
     pub fn add_own_read_only(&self, id: Id) -> Result<()> {
         self.execute("INSERT OR IGNORE INTO own_read_only VALUES (?)", params![number(id)]).map(drop)

@@ -60,6 +60,28 @@ impl Store {
         self.set_base(node, Some(&Base::from(here)))
     }
 
+    /// Records that a local file's content was only found in the server's history.
+    pub fn add_matched(&self, id: Id) -> Result<()> {
+        let sql =
+            "INSERT OR IGNORE INTO matched SELECT content FROM local WHERE id = ? AND content IS NOT NULL";
+        self.execute(sql, params![number(id)]).map(drop)
+    }
+
+    pub fn is_matched(&self, content: [u8; 32]) -> Result<bool> {
+        self.database.value("SELECT EXISTS (SELECT 1 FROM matched WHERE content = ?)", params![content])
+    }
+
+    /// Forgets the matched contents that no open node has any more.
+    pub fn forget_settled_matches(&self) -> Result<()> {
+        if !self.database.value::<bool>("SELECT EXISTS (SELECT 1 FROM matched)", &[])? {
+            return Ok(());
+        }
+        let sql = "DELETE FROM matched WHERE content NOT IN (
+            SELECT content FROM open CROSS JOIN local ON local.id = open.id WHERE content IS NOT NULL
+            UNION ALL SELECT content FROM open CROSS JOIN synced ON synced.id = open.id WHERE content IS NOT NULL)";
+        self.execute(sql, &[]).map(drop)
+    }
+
     /// Treats the directories around adopted files as deleted on the server if it lacks them, and their subdirectories
     /// too. A merge keeps those that still hold something.
     pub fn adopt_deleted_directories(&self) -> Result<()> {

@@ -58,6 +58,57 @@ fn a_renewed_share_asks_before_it_sends_local_changes() {
     bob.wait();
     alice.wait();
     assert_eq!(alice.tree(), ["team/", "team/edited=edited", "team/note=public", "team/renamed=renamed"]);
+
+    let before = alice.tree();
+    bob.run(&["sync", "pause"]);
+    alice.run(&["unshare", "docs/team", "bob"]);
+    eventually("the paused daemon notices", || bob.log().contains("a paused folder has lost its access"));
+    bob.shell("rm edited; printf private > diary");
+    share();
+    bob.run(&["sync", "resume"]);
+    let said = bob.refused(&WAIT);
+    assert!(said.contains("1 new, 0 changed, 1 deleted"), "{said}");
+    bob.run(&["sync", "confirm", "--undo"]);
+    bob.wait();
+
+    alice.run(&["share", "docs/team", "bob", "--role", "viewer"]);
+    bob.wait();
+    bob.write("remarks", "a viewer's");
+    assert!(bob.refused(&WAIT).contains("not synced"));
+    share();
+    let said = bob.refused(&WAIT);
+    assert!(said.contains("you may now edit") && said.contains("1 new"), "{said}");
+    alice.wait();
+    assert_eq!(alice.tree(), before);
+    bob.run(&["sync", "confirm"]);
+    bob.wait();
+    alice.wait();
+    assert_eq!(alice.read("team/remarks"), "a viewer's");
+}
+
+#[test]
+fn matched_files_go_to_the_local_trash_although_the_server_has_purged_them() {
+    let world = World::new();
+    let [mut a] = world.devices(["laptop"]);
+    for path in ["scans/one", "scans/two", "scans/three"] {
+        a.write(path, "scan;");
+    }
+    a.wait();
+    a.kill();
+    let root = a.root.display().to_string();
+    a.run(&["sync", "remove", &root]);
+    a.run(&["rm", "-r", "docs/scans"]);
+    a.run(&["sync", "add", "docs", &root]);
+    a.start();
+    assert!(a.refused(&WAIT).contains("would be deleted on this computer"));
+    a.run(&["trash", "docs", "--empty"]);
+    a.kill();
+    a.start();
+    assert!(a.refused(&WAIT).contains("would be deleted on this computer"));
+    a.run(&["sync", "confirm"]);
+    a.wait();
+    assert!(!a.has("scans"));
+    assert_eq!(a.shell("find .holdfast/trash -type f -exec cat {} +"), "scan;scan;scan;");
 }
 
 #[test]

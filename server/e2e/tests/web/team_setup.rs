@@ -76,6 +76,9 @@ fn existing_files_and_the_trash_of_a_team_need_the_users_choice() {
     let (is_done, said) = attempt(&bob, &["trash", "studio", "--empty"]);
     assert!(is_done && said.contains("your colleagues"), "{said}");
     assert_eq!(bob.run(&["trash", "studio"]), "");
+
+    let (_, is_done, said) = set_up("bob", "office", &["--space", "Design Team"]);
+    assert!(is_done && said.contains(" with studio"), "{said}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

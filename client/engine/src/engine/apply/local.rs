@@ -152,6 +152,12 @@ impl Engine {
         Ok(())
     }
 
+    /// Whether a file needs no copy in the local trash.
+    fn is_kept(&self, id: Id) -> bool {
+        let content = self.state.trees.local.get(id).and_then(|node| node.kind.content());
+        self.is_kept_by_server(content.map(|content| content.0))
+    }
+
     /// Whether a file is nothing here that it is not on the server, too.
     fn is_on_server(&self, id: Id) -> bool {
         let Trees { local, remote, .. } = &self.state.trees;
@@ -388,11 +394,11 @@ impl Engine {
         let expected = self.state.infos.get(&replaced).ok_or_else(changed)?;
         if let Some(here) = &here {
             let known = self.known(id_of(step), here);
-            let moved = disk.move_over(here, goal, expected, self.versioned).map_err(failed)?;
+            let moved = disk.move_over(here, goal, expected, self.is_kept(replaced)).map_err(failed)?;
             return Ok(as_known(known, &moved.ok_or_else(changed)?, disk.now_ns()));
         }
         let temporary = ready.as_ref().ok_or_else(changed)?;
-        let placed = disk.replace(temporary, goal, expected, self.versioned).map_err(failed)?;
+        let placed = disk.replace(temporary, goal, expected, self.is_kept(replaced)).map_err(failed)?;
         let info = as_written(&temporary.stat, &placed.ok_or_else(changed)?, disk.now_ns());
         self.remember_cuts(step, ready.take()).map(|()| info)
     }
@@ -454,8 +460,11 @@ impl Engine {
                 if let Ok((file, _)) = self.means.disk.read(&here) {
                     check_closed(&self.means.disk, &here, &*file, true).map_err(failed)?;
                 }
-                let placed =
-                    self.means.disk.replace(temporary, &here, expected()?, self.versioned).map_err(failed)?;
+                let placed = self
+                    .means
+                    .disk
+                    .replace(temporary, &here, expected()?, self.is_kept(id))
+                    .map_err(failed)?;
                 let placed = placed.ok_or_else(changed)?;
                 let written = temporary.stat;
                 self.remember_cuts(step, ready.take())?;
@@ -473,7 +482,7 @@ impl Engine {
                 if self.hides_files(&here) {
                     return plain(format!("{}: {HOLDS_IGNORED}", shown(&here)));
                 }
-                match self.means.disk.remove_file(&here, expected()?, self.versioned).map_err(failed)? {
+                match self.means.disk.remove_file(&here, expected()?, self.is_kept(id)).map_err(failed)? {
                     true => Ok(None),
                     false => Err(changed()),
                 }

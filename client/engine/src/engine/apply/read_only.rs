@@ -22,6 +22,10 @@ impl Engine {
                 false => Ok(()),
             })?;
         }
+        if self.store.take_viewer_refused()? && !is_read_only {
+            // What a viewer kept here may be private: it is not sent without a question.
+            self.store.set_access_lost(true)?;
+        }
         self.store.set_read_only_state(is_read_only, true)?;
         // After a power cut, files that were changed must not pass for ones that the user made read-only.
         self.store.keep_durably()

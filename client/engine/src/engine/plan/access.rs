@@ -9,7 +9,6 @@ use crate::{
     system::Names,
 };
 use holdfast_client_sync::{Base, Id};
-use holdfast_proto::sync::failure::Code;
 use std::io::ErrorKind;
 
 /// The directory in `.holdfast` for files that the user chose not to send. It is never emptied.
@@ -27,7 +26,7 @@ enum LocalChange {
 impl Engine {
     /// Records durably that access is lost, if that is why the server's changes could not be read.
     pub(in crate::engine) fn note_lost_access(&self, error: &Error) -> Result<()> {
-        if !matches!(error.code(), Some(Code::NotFound | Code::Denied)) {
+        if !error.is_lost_access() {
             return Ok(());
         }
         self.store.undo()?;
@@ -72,10 +71,12 @@ impl Engine {
                 }
             }
         }
+        let is_promoted = self.store.read_only_state()? == Some((false, true));
+        let cause = if is_promoted { "you may now edit" } else { "you have access again" };
         Ok((new + changed + deleted > 0).then(|| Question {
             kind: QuestionKind::AccessRestored,
             summary: format!(
-                "you have access again, and this folder has unsent changes ({new} new, {changed} changed, {deleted} deleted)"
+                "{cause}, and this folder has unsent changes ({new} new, {changed} changed, {deleted} deleted)"
             ),
             advice: "run \"hf sync confirm\" to send them to everyone who has access, or \"hf sync confirm --undo\" to \
                      keep the server's files. Your new and edited files then move to .holdfast/unsent in this folder"

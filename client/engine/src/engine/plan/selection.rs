@@ -262,7 +262,7 @@ impl Engine {
         if !may_go || local.unread || local.content.is_none() || ![there, base].contains(&local.content) {
             return self.store.leave(id, self.store.life()?.pass, false, Some(UNSYNCED));
         }
-        match self.take_off(&names, &local, there == local.content || self.versioned) {
+        match self.take_off(&names, &local, there == local.content || self.is_kept_by_server(local.content)) {
             Ok(true) => self.withdrawn(id),
             // It is looked at again, and then it is known what it is.
             Ok(false) => {

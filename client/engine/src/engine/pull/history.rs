@@ -35,6 +35,12 @@ impl Engine {
         self.store.keep().map(|()| true)
     }
 
+    /// Whether the server's versions are a sufficient copy of a local file that is replaced or removed. If not, the file goes
+    /// to the local trash. A version that was only matched may be purged at any time, and the user never synced it from here.
+    pub(in crate::engine) fn is_kept_by_server(&self, content: Option<[u8; 32]>) -> bool {
+        self.versioned && content.is_none_or(|content| self.store.is_matched(content).is_ok_and(|is| !is))
+    }
+
     fn next_batch(&self, after: Id) -> Result<Vec<Id>> {
         let (mut batch, mut bytes) = (Vec::new(), 0u64);
         for id in self.store.brought_along(after, BATCH_FILES.min(self.pace.part))? {
@@ -72,6 +78,7 @@ impl Engine {
             }
         }
         for (id, found) in self.find_versions(differing, true).await? {
+            self.store.add_matched(id)?;
             self.adopt_match(id, &found)?;
         }
         Ok(())

@@ -8,6 +8,12 @@ use holdfast_proto::sync::{Changes, failure::Code};
 /// Set in the number of a space that is a folder. The other bits are the folder's node.
 const FOLDER: u64 = 1 << 63;
 
+/// The address by id of a synced subfolder, whose space has the number `known`. `None` for a whole space.
+pub fn address_by_id(space: &str, known: u64) -> Option<String> {
+    let (bucket, _) = space.split_once('/').filter(|_| known & FOLDER != 0)?;
+    Some(format!("{bucket}/@{}", known & !FOLDER))
+}
+
 impl Engine {
     /// Reads a page of changes of the space with the number `known`, wherever its folder is by now. If the folder is gone,
     /// returns what the server says about its last path.
@@ -19,7 +25,7 @@ impl Engine {
     ) -> Result<Changes> {
         let (api, space) = (self.means.api.clone(), self.root.space.clone());
         let by_name = api.changes(&space, cursor, mark).await;
-        let Some((bucket, _)) = space.split_once('/').filter(|_| known & FOLDER != 0) else { return by_name };
+        let Some(by_id) = address_by_id(&space, known) else { return by_name };
         let pin = format!("@{}", known & !FOLDER);
         let is_it = |page: &Changes| page.space == known && !page.name.is_empty();
         if space.ends_with(&pin) {
@@ -36,7 +42,7 @@ impl Engine {
         if !is_elsewhere {
             return by_name;
         }
-        match api.changes(&format!("{bucket}/{pin}"), cursor, mark).await {
+        match api.changes(&by_id, cursor, mark).await {
             Ok(page) if is_it(&page) => {
                 self.rename_space(page.name.clone());
                 Ok(page)

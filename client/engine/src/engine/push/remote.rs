@@ -457,6 +457,9 @@ impl Engine {
         if !matches!(error, Error::Changed(_)) && !error.code().is_some_and(|code| of_some.contains(&code)) {
             return Err(error);
         }
+        if self.is_read_only && error.code() == Some(Code::Denied) {
+            self.store.set_viewer_refused()?;
+        }
         let mut parts = apart(steps, changes);
         if let [alone] = parts.as_slice() {
             for step in &alone.steps {
