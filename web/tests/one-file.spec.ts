@@ -75,7 +75,7 @@ test('folders show totals, and a lock stops a rename until it is broken', async 
     await button(page, 'Rename').click();
   };
   await rename();
-  await expect(page.getByRole('alert')).toContainText(`${name} holds a lock`);
+  await expect(page.getByRole('alert')).toContainText(`is locked by ${name}`);
   await button(page, 'Cancel').click();
   await page.getByText(`Locked by ${name}`).click();
   await checkScreen(page, 'lock');

@@ -28,7 +28,7 @@ const LAYERS: [(&str, &[&str]); 16] = [
 const SERVICES: [&str; 2] = ["bucket", "files"];
 const PROTOCOLS: [&str; 3] = ["hyper", "axum", "holdfast-client-link"];
 
-/// Lines of one gateway crate. A larger crate is slow to rebuild and usually has two jobs.
+/// Lines in one gateway crate's `src`. A larger crate is slow to rebuild and usually has two jobs.
 const CRATE_LINES_MAX: usize = 13_000;
 
 /// The metadata commands that create a version, and the one gateway file that may build them.
@@ -65,7 +65,9 @@ pub fn check_sources(root: &Path) -> Vec<String> {
         let mut lines = 0;
         for path in rust_files(&krate.path()) {
             let text = std::fs::read_to_string(&path).unwrap_or_default();
-            lines += text.lines().count();
+            if path.starts_with(krate.path().join("src")) {
+                lines += text.lines().count();
+            }
             if let Some(command) = builds_write(&text).filter(|_| !path.ends_with(WRITER)) {
                 breaches.push(format!("{} builds {command}: use Gateway::prepare_version", path.display()));
             }

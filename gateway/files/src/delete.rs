@@ -4,9 +4,10 @@ use crate::{
     EventKind, Operation, Space,
     activity::ACTIVITY_SINCE,
     fail,
-    paths::{ATTEMPTS, Node, explain, kept_changing, lost_race, quoted, with_slash},
+    paths::{ATTEMPTS, Node, explain, kept_changing, lost_race, quoted, split, with_slash},
     walk::{Step, Walk},
 };
+use holdfast_core::file_names::is_safe_save;
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_machine::{
@@ -85,6 +86,14 @@ impl Space {
                 let mut walk = Walk::new(with_slash(&key), node);
                 while let Some(steps) = walk.next(self).await? {
                     self.reopen_in_place().await?.remove_steps(steps, deleted).await?;
+                }
+                // The folder of a save holds nothing to restore once its files are discarded.
+                if self.action.is_some()
+                    && is_safe_save(split(&key).1)
+                    && let Some(entry) = self.trash_entry(&with_slash(&key)).await?
+                    && entry.is_empty
+                {
+                    self.change_all(vec![TreeChange::PurgeDirectory { path: entry.key, node }]).await?;
                 }
                 Ok(())
             }

@@ -127,9 +127,10 @@ fn event_of(change: &TreeChange) -> Option<FileEvent> {
             Some(event(FileAction::Restore, path))
         }
         TreeChange::PurgeDirectory { path, .. } => Some(event(FileAction::Purge, path)),
-        TreeChange::Describe { .. } | TreeChange::Redescribe { .. } | TreeChange::TouchDirectory { .. } => {
-            None
-        }
+        TreeChange::Describe { .. }
+        | TreeChange::Redescribe { .. }
+        | TreeChange::TouchDirectory { .. }
+        | TreeChange::SetAsideDirectory { .. } => None,
     }
 }
 

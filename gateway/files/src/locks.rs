@@ -4,7 +4,7 @@
 //! Every change through the file service checks them, also those of the lock's own user in another front end. S3 does not.
 
 use crate::{
-    Operation, Placed, Space, Via, check_path, fail,
+    Caller, Operation, Placed, Space, Via, check_path, fail,
     paths::{Node, quoted},
     save::makes_backup,
 };
@@ -16,7 +16,7 @@ use holdfast_meta_raft_machine::{
     expiring::VALUE_BYTES_MAX,
 };
 use serde::{Deserialize, Serialize};
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 /// The longest time that a lock lasts without a refresh.
 const LIFETIME_MAX: Duration = Duration::from_secs(600);
@@ -44,6 +44,9 @@ pub struct Lock {
     outlived_move: bool,
     /// The key with a slash at its end, also for a file. Empty for the whole bucket.
     prefix: String,
+    /// The name by which the holder opened the space. Empty in the locks of older gateways.
+    #[serde(default)]
+    space: String,
 }
 
 pub struct NewLock {
@@ -74,7 +77,7 @@ impl Lock {
         let what = quoted(key.strip_suffix(b"/").unwrap_or(key));
         let (user, minutes) = (self.user.clone(), self.time_left().as_secs().div_ceil(60).max(1));
         let message = format!(
-            "cannot change {what} because {user} holds a lock in another program: try again \
+            "{what} is locked by {user} in another program: try again \
              after the file is closed. The lock ends in {minutes} min unless that program extends it"
         );
         GatewayError::Locked { user, until_ms: self.until_ms, message }
@@ -145,7 +148,12 @@ fn changed_keys(command: &Command) -> Vec<&[u8]> {
                 keys.push(from.as_slice());
             }
             // A folder's time and the trash are not part of any file.
-            if !matches!(change, TreeChange::TouchDirectory { .. } | TreeChange::PurgeDirectory { .. }) {
+            if !matches!(
+                change,
+                TreeChange::TouchDirectory { .. }
+                    | TreeChange::PurgeDirectory { .. }
+                    | TreeChange::SetAsideDirectory { .. }
+            ) {
                 keys.push(change.path());
             }
         }
@@ -176,9 +184,46 @@ fn too_many() -> GatewayError {
 }
 
 impl Space {
+    /// The locks that bind: one whose holder may no longer write there is left out.
+    ///
     /// # Errors
     /// If the metadata service does not answer.
     pub async fn locks(&self) -> Result<Locks> {
+        let mut locks = self.stored_locks().await?;
+        let lapsed = self.lapsed_locks(&locks.all).await;
+        locks.all.retain(|lock| !lapsed.contains(&lock.token));
+        Ok(locks)
+    }
+
+    /// The tokens of other users' locks whose holders may no longer write what they locked. In doubt, a lock stands.
+    #[async_recursion::async_recursion]
+    async fn lapsed_locks(&self, locks: &[Lock]) -> Vec<String> {
+        let (mut holders, mut checks) = (BTreeSet::new(), Vec::new());
+        for lock in locks {
+            if lock.user != self.caller.user
+                && !lock.space.is_empty()
+                && holders.insert((&lock.user, &lock.space))
+            {
+                checks.push(self.lapsed_locks_of(&lock.user, &lock.space, locks));
+            }
+        }
+        futures::future::join_all(checks).await.concat()
+    }
+
+    async fn lapsed_locks_of(&self, user: &str, name: &str, locks: &[Lock]) -> Vec<String> {
+        let holder = Caller { user: user.to_owned(), device: None, peer: self.caller.peer, via: Via::WebDav };
+        let opened = self.files.open(&holder, name).await;
+        let may_write = |lock: &Lock| match &opened {
+            Ok(space) => [lock.prefix.as_str(), lock.prefix.trim_end_matches('/')]
+                .iter()
+                .any(|key| space.is_allowed(Operation::Write, Some(key.as_bytes()))),
+            Err(error) => !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::Unauthenticated),
+        };
+        let held = locks.iter().filter(|lock| lock.user == user && lock.space == name);
+        held.filter(|lock| !may_write(lock)).map(|lock| lock.token.clone()).collect()
+    }
+
+    async fn stored_locks(&self) -> Result<Locks> {
         let record = match self.gateway().is_before(EXPIRING_RECORDS).await? {
             true => None,
             false => self.files.get_expiring(&self.lock_record()).await?,
@@ -207,6 +252,11 @@ impl Space {
 
     async fn require_all_unlocked(&self, keys: &[&[u8]]) -> Result<()> {
         if keys.is_empty() || self.gateway().is_before(SAVES_AND_LOCKS).await? {
+            return Ok(());
+        }
+        // The holders' permissions are read only if a lock is in the way.
+        let stored = self.stored_locks().await?;
+        if keys.iter().all(|key| stored.obstacle(&prefix_of(key), true, &self.lock_tokens).is_none()) {
             return Ok(());
         }
         let locks = self.locks().await?;
@@ -259,10 +309,22 @@ impl Space {
         }
         let (user, prefix) = (self.caller.user.clone(), self.lock_prefix(path));
         let (token, until_ms) = (new_token(), end_of(lifetime));
-        let lock = Lock { token, user, note, shared, deep, until_ms, outlived_move: false, prefix };
+        let lock = Lock {
+            token,
+            user,
+            note,
+            shared,
+            deep,
+            until_ms,
+            outlived_move: false,
+            prefix,
+            space: self.name.clone(),
+        };
+        let lapsed = self.lapsed_locks(&self.stored_locks().await?.all).await;
         let is_replaced =
             |old: &Lock| old.outlived_move && old.user == lock.user && old.prefix == lock.prefix;
         self.change_locks(|locks| {
+            locks.retain(|other| !lapsed.contains(&other.token));
             if locks.iter().any(|other| !is_replaced(other) && other.conflicts_with(&lock)) {
                 return Ok(None);
             }
@@ -314,7 +376,7 @@ impl Space {
     pub async fn release_locks(&self, path: &[u8]) -> Result<()> {
         let prefix = self.lock_prefix(path);
         let is_gone = |lock: &Lock| lock.prefix.starts_with(&prefix);
-        if !self.locks().await?.all.iter().any(is_gone) || self.node_at(path).await?.is_some() {
+        if !self.stored_locks().await?.all.iter().any(is_gone) || self.node_at(path).await?.is_some() {
             return Ok(());
         }
         self.change_locks(|locks| {

@@ -24,7 +24,7 @@ use holdfast_proto::sync::REPLACED_MARK;
 
 /// Files that one call makes what they were, at least, where there are so many; and those of one commit.
 const CHANGES: usize = 200;
-const AT_ONCE: usize = 100;
+const AT_ONCE: usize = 50;
 
 /// Why a version cannot simply be there again; and bytes that are sealed for that while somebody waits.
 const UNSEALED: &str = "this version was saved before the space was encrypted, and cannot be restored here: download \
@@ -76,9 +76,17 @@ impl Walk {
 /// What brings a file back.
 struct Back {
     path: Vec<u8>,
+    /// Takes the file out of the trash before `change` adds a version to it.
+    undelete: Option<TreeChange>,
     change: TreeChange,
     /// The version that is wanted, of a file that was deleted.
     deleted: Option<VersionId>,
+}
+
+impl Back {
+    fn changes(&self) -> Vec<TreeChange> {
+        self.undelete.iter().chain([&self.change]).cloned().collect()
+    }
 }
 
 /// What a key has now, and what it had at a moment, which may be a marker.
@@ -140,7 +148,7 @@ impl Space {
         }
         let change = self.again(path.clone(), &newest, id, true).await?;
         let deleted = newest.extra.marker.then_some(id);
-        self.bring_back(&Back { path, change, deleted }).await
+        self.bring_back(&Back { path, undelete: None, change, deleted }).await
     }
 
     /// Writes the current version of a file once more.
@@ -153,7 +161,7 @@ impl Space {
     /// Brings one file back. Where its owner may store no more, the delete marker is taken away instead, if the very version that
     /// is wanted is under it: that takes no more room.
     async fn bring_back(&self, back: &Back) -> Result<Vec<Changed>> {
-        let done = self.restore_changes(vec![back.change.clone()]).await;
+        let done = self.restore_changes(back.changes()).await;
         if done.as_ref().is_err_and(|error| error.kind() == ErrorKind::Quota)
             && let Some(id) = back.deleted
             && let Some(marker) = self.marker_over(&back.path, id).await?
@@ -279,8 +287,8 @@ impl Space {
                     }
                     change => change?,
                 };
-                let is_put = |back: &Back| matches!(back.change, TreeChange::Put { .. });
-                earlier += u32::from(may_be_gone && change.as_ref().is_some_and(is_put));
+                let restores = |back: &Back| !matches!(back.change, TreeChange::RemoveFile { .. });
+                earlier += u32::from(may_be_gone && change.as_ref().is_some_and(restores));
                 changes.extend(change);
             }
         }
@@ -321,7 +329,7 @@ impl Space {
 
     /// Brings files back: together, or one by one where something is in the way of one. The paths of those that stay as they are.
     async fn bring_all_back(&self, some: &[Back]) -> Result<Vec<Vec<u8>>> {
-        let all = some.iter().map(|back| back.change.clone()).collect();
+        let all = some.iter().flat_map(Back::changes).collect();
         match self.restore_changes(all).await {
             Err(error)
                 if [ErrorKind::Conflict, ErrorKind::Locked, ErrorKind::Quota].contains(&error.kind()) => {}
@@ -444,8 +452,21 @@ impl Space {
             Some(wanted) => {
                 let deleted = newest.marker.then_some(wanted.id);
                 let newest = self.newest(&path).await?;
-                let change = self.again(path.clone(), &newest, wanted.id, false).await?;
-                Ok(Some(Back { path, change, deleted }))
+                let mut change = self.again(path.clone(), &newest, wanted.id, false).await?;
+                let mut undelete = None;
+                // As from the trash, so that the folders around it return with their ids, shares and links.
+                if newest.extra.marker
+                    && let Some(entry) = self.deleted_file(&path).await?
+                {
+                    let restore = self.authorize_undelete(&entry)?;
+                    if entry.version == Some(wanted.id) && !self.is_followed() {
+                        change = restore;
+                    } else if let TreeChange::Put { on, .. } = &mut change {
+                        *on = entry.version.map(|version| (entry.node, version));
+                        undelete = Some(restore);
+                    }
+                }
+                Ok(Some(Back { path, undelete, change, deleted }))
             }
             None if newest.marker => Ok(None),
             None => {
@@ -453,7 +474,7 @@ impl Space {
                 let newest = self.newest(&path).await?;
                 let on = (newest.version.node, newest.version.id);
                 let change = TreeChange::RemoveFile { path: path.clone(), on };
-                Ok(Some(Back { path, change, deleted: None }))
+                Ok(Some(Back { path, undelete: None, change, deleted: None }))
             }
         }
     }

@@ -131,10 +131,16 @@ impl Space {
             }
             Rename::Removed(path) => {
                 self.require(Operation::Write, Some(&path))?;
+                if self.action.is_some()
+                    && self.directory_at(&path).await?.is_none()
+                    && let Some(entry) = self.trash_entry(&path).await?
+                {
+                    return self.try_change(self.authorize_undelete(&entry)?).await;
+                }
                 self.try_change(TreeChange::MakeDirectory { path }).await
             }
             Rename::Moved { node, from, to } => {
-                // A directory that was deleted has come back with its files, as another node.
+                // A directory that was deleted has come back with its files, possibly as another node.
                 let found = match to.ends_with(b"/") {
                     true => self.directory_at(&to).await?,
                     false => self.file_at(&to).await?.filter(|found| *found == node),

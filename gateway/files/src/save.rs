@@ -80,6 +80,11 @@ pub(crate) fn is_kept_backup(key: &[u8], modified_ms: u64) -> bool {
     is_chosen_by_people(split(key).1) && unix_ms().saturating_sub(modified_ms) > BACKUP_DELETED_WITHIN_MS
 }
 
+/// Whether moving the file at `from` over another saves that one. Otherwise the moved file replaces it.
+pub(crate) fn is_save_over(from: &[u8], modified_ms: u64) -> bool {
+    is_temporary_path(from) || unix_ms() < modified_ms + STEP_WITHIN_MS
+}
+
 /// Whether the file at `from` only carries new content for `to`. Some programs add a random ending to the name.
 pub(crate) fn is_new_content(from: &[u8], file: &Object, to: &[u8]) -> bool {
     let (name, wanted) = (split(from).1, split(to).1);
@@ -314,6 +319,13 @@ impl Space {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_temporary_or_fresh_file_saves_the_one_that_it_is_moved_over() {
+        assert!(is_save_over(b"f/x.tmp", 0));
+        assert!(is_save_over(b"f/b", unix_ms()));
+        assert!(!is_save_over(b"f/b", unix_ms() - STEP_WITHIN_MS));
+    }
 
     #[test]
     fn only_an_old_backup_with_a_persons_name_for_it_counts_as_kept() {

@@ -9,7 +9,7 @@ use crate::{
     delete::BATCH,
     fail,
     paths::{ATTEMPTS, Destination, Node, explain, kept_changing, lost_race, not_found, quoted, with_slash},
-    save::{Arrival, inherit, is_new_content, is_only_about_save, makes_backup, mark_backup},
+    save::{Arrival, inherit, is_new_content, is_only_about_save, is_save_over, makes_backup, mark_backup},
     walk::{Step, Walk},
 };
 use holdfast_core::{
@@ -37,7 +37,8 @@ struct Transfer<'a> {
 impl Space {
     /// Moves or renames a file or folder. `target` may be this space.
     ///
-    /// With [`OnConflict::Replace`], a file over a file becomes its new version. Any other destination is deleted first.
+    /// With [`OnConflict::Replace`], a temporary or just written file becomes the new version of a file, and so does one
+    /// from another bucket. Any other destination is deleted first.
     ///
     /// # Errors
     /// If the source is missing, the destination is invalid or taken, or the caller lacks a permission.
@@ -148,6 +149,11 @@ impl Transfer<'_> {
                         self.target.delete(&[destination.path]).await?;
                     }
                     continue;
+                }
+                (Node::File(file), Some(Node::File(old)))
+                    if renames && !is_save_over(&key, file.version.modified_ms) =>
+                {
+                    self.rename_over(&key, file, &destination.key, old).await
                 }
                 (Node::File(file), Some(Node::File(_))) => self.copy_file(&key, file, &destination).await,
                 (_, Some(_)) => {
@@ -261,6 +267,16 @@ impl Transfer<'_> {
         }
         let change = self.placement.guard(TreeChange::Move { node: id, from, to });
         self.target.commit_guarded(vec![change]).await.map(drop)
+    }
+
+    /// Deletes the file `old` at `to` and gives its name to `file`, in one commit. Each keeps its own history and links.
+    async fn rename_over(&self, key: &[u8], file: &Object, to: &[u8], old: &Object) -> Result<()> {
+        self.source.may_move(key, to).await?;
+        self.target.require(Operation::Write, Some(to))?;
+        self.target.require(Operation::Delete, Some(to))?;
+        let remove = TreeChange::RemoveFile { path: to.to_vec(), on: (old.version.node, old.version.id) };
+        let rename = TreeChange::Move { node: file.version.node, from: key.to_vec(), to: to.to_vec() };
+        self.target.commit_guarded(vec![remove.into(), self.placement.guard(rename)]).await.map(drop)
     }
 
     /// Makes a temporary file the next version of the file that the caller has just taken from the destination, if any.

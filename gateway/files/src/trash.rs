@@ -69,6 +69,13 @@ impl Space {
     }
 
     pub(crate) fn require_purge(&self, key: &[u8]) -> Result<()> {
+        let is_guest = self.auth.is_cross_account() && !self.auth.is_team_member();
+        if is_guest && !self.is_allowed(Operation::Purge, Some(key)) {
+            return fail(
+                ErrorKind::Denied,
+                "only the owner of the space can delete files permanently: ask the owner",
+            );
+        }
         self.require(Operation::Purge, Some(key))?;
         let role = self.gateway().identities.directory.now().role_of(&self.caller.user);
         if self.is_purge_reserved() && role != Some(AdminRole::Administrator) {

@@ -16,6 +16,7 @@ use holdfast_gateway_bucket::{
     ErrorKind, Result,
     lifecycle::aside::{MARK, numbered},
 };
+use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_machine::{
     ask::TrashBelow,
     cluster_version::RESTORABLE_DELETES,
@@ -208,15 +209,41 @@ impl Space {
     /// # Errors
     /// If the item is gone, or the caller may not write it.
     pub async fn restore_item(&self, node: NodeId, location: &[u8]) -> Result<RestoredItem> {
-        let (space, entry) = (self.new_action(), self.find_item(node, location).await?);
+        let (space, mut entry) = (self.new_action(), self.find_item(node, location).await?);
+        if space.is_displaced(&entry).await? {
+            entry.key = space.set_aside(&entry).await?;
+        }
+        let location = space.to_path(entry.key.clone());
         let (mut files, mut key) = (0, entry.key.clone());
-        if let Some(path) = space.restore_aside(&entry, location).await? {
+        if let Some(path) = space.restore_aside(&entry, &location).await? {
             (files, key) = (u64::from(entry.marker.is_some()), space.to_key(&path));
             space.renew_restored(&key, &entry).await?;
         }
         let selection = entry.action.map_or(Selection::Since(entry.deleted_ms), Selection::Action);
         files += space.undelete_below(&key, selection).await?;
         Ok(RestoredItem { path: without_slash(&space.to_path(key)).to_vec(), files })
+    }
+
+    /// Whether a write has created another folder at a deleted folder's path. Under Object Lock, nothing can be renamed.
+    pub(crate) async fn is_displaced(&self, entry: &TrashEntry) -> Result<bool> {
+        Ok(entry.marker.is_none()
+            && !self.bucket.config.object_lock
+            && split_aside(&self.to_path(entry.key.clone())).is_none()
+            && self.directory_at(&entry.key).await?.is_some())
+    }
+
+    /// Lets a deleted folder give way to the one that has its path now. Returns its new key.
+    async fn set_aside(&self, entry: &TrashEntry) -> Result<Vec<u8>> {
+        let mark = [MARK, format!("{})/", unix_ms()).as_bytes()].concat();
+        let to = [without_slash(&entry.key), mark.as_slice()].concat();
+        self.may_move(&entry.key, &to).await?;
+        let change =
+            TreeChange::SetAsideDirectory { path: entry.key.clone(), node: entry.node, to: to.clone() };
+        match self.change_all(vec![change]).await {
+            Ok(_) => Ok(to),
+            Err(error) if lost_race(&error) => Err(kept_changing()),
+            Err(error) => Err(explain(error)),
+        }
     }
 
     /// If a name in the entry's `location` has given way, restores the entry and renames that in one commit. Returns the

@@ -9,10 +9,15 @@ use crate::{
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_meta_raft_machine::{
-    command::{Actor, Changed, TreeChange},
+    ask::RenamesSince,
+    command::{Actor, Changed, Command, TreeChange},
     records::{ENCRYPTION, NOTIFICATION, REPLICATION},
+    renames::Rename,
     trash::TrashEntry,
 };
+
+/// Pages of the journal in which an undo looks for its move: about 100,000 records.
+const JOURNAL_PAGES_MAX: usize = 25;
 
 /// Which entries of the trash a restore brings back.
 #[derive(Clone, Copy)]
@@ -49,11 +54,15 @@ impl Space {
         for path in paths {
             let key = self.entry_key(path)?;
             let (folder, since) = (with_slash(&key), Selection::Since(since_ms.unwrap_or(0)));
-            let action = match since_ms {
-                Some(_) => None,
-                None => self.trash_entry(&folder).await?.and_then(|entry| entry.action),
-            };
+            let entry = self.trash_entry(&folder).await?.filter(|entry| since.contains(entry));
+            let action = entry.as_ref().and_then(|entry| entry.action).filter(|_| since_ms.is_none());
             files += self.undelete_below(&key, since).await?;
+            if let Some(entry) = &entry
+                && self.is_displaced(entry).await?
+            {
+                files += Box::pin(self.restore_item(entry.node, &with_slash(path))).await?.files;
+                continue;
+            }
             files += self.undelete_below(&folder, action.map_or(since, Selection::Action)).await?;
         }
         Ok(files)
@@ -129,9 +138,7 @@ impl Space {
     /// The file stays restored if that is refused.
     pub(crate) async fn renew_restored(&self, key: &[u8], entry: &TrashEntry) -> Result<Option<Changed>> {
         let is_unsealed = self.bucket.encryption.is_some() && !entry.extra.documents.contains_key(ENCRYPTION);
-        let is_followed =
-            [REPLICATION, NOTIFICATION].iter().any(|name| self.bucket.config.documents.contains_key(*name));
-        if entry.marker.is_none() || !(is_unsealed || is_followed) {
+        if entry.marker.is_none() || !(is_unsealed || self.is_followed()) {
             return Ok(None);
         }
         match self.rewrite_current(key).await {
@@ -145,10 +152,37 @@ impl Space {
         }
     }
 
+    /// Whether a replica or a subscriber follows the bucket's new versions.
+    pub(crate) fn is_followed(&self) -> bool {
+        [REPLICATION, NOTIFICATION].iter().any(|name| self.bucket.config.documents.contains_key(*name))
+    }
+
+    /// Whether the journal records that `node` was moved away from the key `from`, which has no slash at its end.
+    async fn was_moved_from(&self, node: NodeId, from: &[u8]) -> Result<bool> {
+        if self.gateway().is_before(Command::DATES_RENAMES_SINCE).await? {
+            return Ok(false);
+        }
+        let plain = |key: &[u8]| crate::composed(String::from_utf8_lossy(key).trim_end_matches('/'));
+        let (wanted, mut before) = (plain(from), None);
+        for _ in 0..JOURNAL_PAGES_MAX {
+            let page =
+                self.meta().ask(RenamesSince { bucket: self.bucket.bucket.id, since_ms: 0, before }).await?;
+            let is_it = |rename: &Rename| matches!(rename, Rename::Moved { node: moved, from, .. } if *moved == node && plain(from) == wanted);
+            if page.renames.iter().any(is_it) {
+                return Ok(true);
+            }
+            before = page.before;
+            if before.is_none() {
+                break;
+            }
+        }
+        Ok(false)
+    }
+
     /// Takes back the move of the file or folder `node` from the path `from` to the path `to`.
     ///
     /// # Errors
-    /// `Conflict` if it is no longer at `to`, or `from` is taken; or if the caller may not move it.
+    /// `Conflict` if it is no longer at `to`, did not come from `from`, or `from` is taken; or if the caller may not move it.
     pub async fn undo_move(&self, node: NodeId, from: &[u8], to: &[u8]) -> Result<()> {
         self.require(Operation::Write, Some(&self.entry_key(from)?))?;
         self.entry_key(to)?;
@@ -166,6 +200,16 @@ impl Space {
                 );
             }
         };
+        if !self.was_moved_from(node, &self.to_key(from)).await? {
+            return fail(
+                ErrorKind::Conflict,
+                format!(
+                    "the move cannot be undone: {} was not recently moved from {}",
+                    quoted(to),
+                    quoted(from)
+                ),
+            );
+        }
         match self.apply(vec![change]).await {
             Err(error) if lost_race(&error) => fail(
                 ErrorKind::Conflict,

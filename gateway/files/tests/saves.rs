@@ -245,3 +245,40 @@ async fn a_lock_stays_on_the_name_through_a_save() {
     run(&lock(&program, "f/a").await, "f", "mv a b").await.expect("the file is renamed");
     assert!(docs.locks().await.expect("the locks").holder(b"f/a").is_none());
 }
+
+#[tokio::test]
+async fn a_save_by_a_move_cannot_be_undone_as_a_move() {
+    let service = Service::start().await;
+    let docs = service.docs().await;
+    let (node, _) = write(&docs, "f/public", "old").await.expect("the file is written");
+    run(&docs, "f", "put private new; mv private public").await.expect("the steps");
+    assert_eq!(kind(docs.undo_move(node, b"f/private", b"f/public").await), ErrorKind::Conflict);
+    assert_eq!(id_of(&docs, "f/public").await, node.0);
+}
+
+#[tokio::test]
+async fn the_folder_of_a_save_is_left_out_of_the_trash() {
+    let service = Service::start().await;
+    let docs = service.docs().await;
+    let folder = "a.sb-0123abcd-Xy12Zq";
+    let steps = format!("put a old; put {folder}/a new; mv {folder}/a a; rm {folder}");
+    run(&docs, "f", &steps).await.expect("the steps");
+    assert!(docs.list_trash_items(b"").await.expect("the trash").items.is_empty());
+}
+
+#[tokio::test]
+async fn a_lock_binds_nobody_once_its_holder_may_not_write() {
+    let service = Service::start().await;
+    let docs = service.docs().await;
+    write(&docs, "f/a", "old").await.expect("the file is written");
+    docs.share(b"", "bob", Role::Editor).await.expect("a share");
+    lock(&over_webdav(&service, "bob").await, "f/a").await;
+    let refusal = run(&docs, "f", "put a new").await.expect_err("a refusal").to_string();
+    assert!(refusal.contains("is locked by bob"), "{refusal}");
+
+    docs.share(b"", "bob", Role::Viewer).await.expect("a new role");
+    run(&docs, "f", "put a new").await.expect("a viewer's lock does not bind");
+    docs.unshare(b"", "bob").await.expect("the share ends");
+    assert!(docs.locks().await.expect("the locks").holder(b"f/a").is_none());
+    lock(&docs, "f/a").await;
+}

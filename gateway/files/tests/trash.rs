@@ -268,3 +268,53 @@ async fn replicas_and_subscribers_get_a_version_for_a_restore_and_replicas_a_mar
         );
     }
 }
+
+#[tokio::test]
+async fn a_folder_returns_beside_one_that_a_write_created() {
+    let service = Service::start().await;
+    let docs = with_team(&service).await;
+    let team = id(&docs, "team").await;
+    docs.create_link(NewLink { path: "team/a".into(), ..NewLink::default() }).await.expect("a link");
+    delete(&docs, "team").await;
+    write(&docs, "team/new", "x").await.expect("a write");
+    docs.create_link(NewLink { path: "team/new".into(), ..NewLink::default() }).await.expect("a link");
+
+    let item = items(&docs).await.remove(0);
+    let restored = docs.restore_item(item.node, &item.location).await.expect("a restore");
+    assert_eq!((&restored.path[..], restored.files), (&b"team (restored)"[..], 2));
+    assert_eq!((id(&docs, "team (restored)").await, sharing(&docs).await), (team, (1, 3)));
+    assert_eq!(names(&docs, "team").await, ["new"]);
+    let links = docs.list_links().await.expect("the links");
+    for path in ["team (restored)/a", "team/new"] {
+        assert!(links.iter().any(|link| link.path == path.as_bytes()), "{path}");
+    }
+}
+
+#[tokio::test]
+async fn a_restore_to_a_point_in_time_brings_back_the_same_folder() {
+    let service = Service::start().await;
+    let docs = with_team(&service).await;
+    write(&docs, "team/a", "two").await.expect("a write");
+    let then = service.moment(&docs, "team/a").await;
+    let paths = ["team", "team/a", "team/empty", "team/sub"];
+    let before = futures::future::join_all(paths.map(|path| id(&docs, path))).await;
+    write(&docs, "team/a", "later").await.expect("a write");
+    delete(&docs, "team").await;
+
+    assert_eq!(docs.restore_files(b"", then, Vec::new()).await.expect("the files are restored").files, 2);
+    let mut restore = docs.clone().restore_names(b"", then).await.expect("it starts");
+    while restore.step().await.expect("the names are restored").is_some() {}
+    assert_eq!(futures::future::join_all(paths.map(|path| id(&docs, path))).await, before);
+    assert_eq!(sharing(&docs).await, (1, 1));
+    assert_eq!(read(&docs, "team/a").await.expect("its content"), "two");
+    assert_eq!(docs.list_versions(b"team/sub/b").await.expect("its versions").len(), 1);
+}
+
+#[tokio::test]
+async fn an_editor_is_told_that_only_the_owner_purges() {
+    let service = Service::start().await;
+    with_team(&service).await;
+    let shared = service.files.open(&Service::caller("bob"), "docs/team").await.expect("bob's share");
+    let refusal = shared.empty_trash(Vec::new()).await.expect_err("a refusal").to_string();
+    assert!(refusal.contains("only the owner"), "{refusal}");
+}

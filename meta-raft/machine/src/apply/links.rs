@@ -122,6 +122,26 @@ impl<V: View + ?Sized> Tx<'_, V> {
         Ok(())
     }
 
+    /// Moves the links and shares of the deleted files below the folder `from`. Those of live files and folders stay.
+    pub(super) fn move_links_of_deleted(&mut self, bucket: BucketId, from: &[u8], to: &[u8]) -> Step<()> {
+        for (key, value) in scan_prefix(&self.kv, &keys::links_of(bucket), usize::MAX)? {
+            let is_share = is_file_share(&key);
+            let old =
+                if is_share { FileShare::from_bytes(&value)?.path } else { Link::from_bytes(&value)?.path };
+            let Some(rest) = old.strip_prefix(from) else { continue };
+            if old.ends_with(b"/") || self.walk(Tree::Live, bucket, &old)?.file.is_some() {
+                continue;
+            }
+            let path = [to, rest].concat();
+            if is_share {
+                self.write(key, &FileShare { path, ..FileShare::from_bytes(&value)? });
+            } else {
+                self.write(key, &Link { path, ..Link::from_bytes(&value)? });
+            }
+        }
+        Ok(())
+    }
+
     /// Ends the links to a file that was deleted, as bytes with this `etag` get its name: unless it is saved so, or is restored as it
     /// was last.
     pub(super) fn end_links_of_deleted(

@@ -46,6 +46,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             | other @ TreeChange::Discard { .. }
             | other @ TreeChange::RestoreDirectory { .. }
             | other @ TreeChange::PurgeDirectory { .. }
+            | other @ TreeChange::SetAsideDirectory { .. }
             | other @ TreeChange::RemoveDirectory { .. } => slashes(other.path()),
         };
         if changes.iter().map(|guarded| components(&guarded.change)).sum::<usize>() > COMPONENTS_MAX {
@@ -203,6 +204,12 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 self.drop_folder(bucket, &path)?;
                 Ok(Changed { node: self.walk(Tree::Live, bucket, &path)?.last(), version: None })
             }
+            TreeChange::SetAsideDirectory { path, node, to } => {
+                match self.set_aside(bucket, node, (&path, &to), looks)? {
+                    true => Ok(Changed { node, version: None }),
+                    false => Err(overtaken.into()),
+                }
+            }
             TreeChange::PurgeDirectory { path, node } => {
                 // It may have gone with its last file.
                 if self.deleted_folder(bucket, &path)?.is_some_and(|(_, folder)| folder.node == node) {
@@ -339,6 +346,39 @@ impl<V: View + ?Sized> Tx<'_, V> {
             }
         };
         Ok(Some(Changed { node, version }))
+    }
+
+    /// Renames a deleted folder within the trash. False if it is not at `from`, or `to` is taken.
+    fn set_aside(
+        &mut self,
+        bucket: BucketId,
+        node: NodeId,
+        (from, to): (&[u8], &[u8]),
+        looks: &mut usize,
+    ) -> Step<bool> {
+        check_name(to)?;
+        if !to.ends_with(b"/") || split(to).0 != split(from).0 {
+            return Err(Rejection::BadKey.into());
+        }
+        if self.config(bucket)?.object_lock {
+            return Err(Rejection::BucketState.into());
+        }
+        let is_there = self.deleted_folder(bucket, from)?.is_some_and(|(_, folder)| folder.node == node);
+        if !is_there || self.is_taken(bucket, to)? || self.entry_in(Tree::Hidden, bucket, to)?.is_some() {
+            return Ok(false);
+        }
+        let Some((name, entry)) = self.entry_in(Tree::Hidden, bucket, from)? else { return Ok(false) };
+        if !self.fits_below(Tree::Hidden, bucket, entry.node(), to.len(), looks)? {
+            return Err(Rejection::BadKey.into());
+        }
+        self.detach(bucket, Tree::Hidden, from, &name)?;
+        self.attach(bucket, Tree::Hidden, to, &entry)?;
+        if !matches!(entry, DirEntry::Kept { children: 0, .. }) {
+            let hidden = (entry.node(), VersionId(0));
+            self.journal_rename(bucket, Change::GiveWay, hidden, NodeId::ROOT, (Some(from), to))?;
+        }
+        self.move_links_of_deleted(bucket, from, to)?;
+        Ok(true)
     }
 
     /// Has what was deleted from a directory go with it, if there is a place for it.

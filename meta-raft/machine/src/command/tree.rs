@@ -42,6 +42,9 @@ pub enum TreeChange {
     RestoreDirectory { path: Vec<u8>, node: NodeId },
     /// Removes the deleted folder `node` from the trash, and ends its shares and links. Deleted files in it stay.
     PurgeDirectory { path: Vec<u8>, node: NodeId },
+    /// Moves the deleted folder `node`, and all that was deleted below `path`, to the free name `to` in the trash. The
+    /// folder that a write has created at `path` since stays as it is.
+    SetAsideDirectory { path: Vec<u8>, node: NodeId, to: Vec<u8> },
 }
 
 /// Who makes a tree change.
@@ -85,6 +88,7 @@ impl TreeChange {
                 | Self::Discard { .. }
                 | Self::RestoreDirectory { .. }
                 | Self::PurgeDirectory { .. }
+                | Self::SetAsideDirectory { .. }
         )
     }
 
@@ -102,6 +106,7 @@ impl TreeChange {
             | Self::Discard { path, .. }
             | Self::RestoreDirectory { path, .. }
             | Self::PurgeDirectory { path, .. }
+            | Self::SetAsideDirectory { path, .. }
             | Self::RemoveDirectory { path, .. } => path,
         }
     }
