@@ -12,9 +12,9 @@ use holdfast_gateway_files::{
 use holdfast_gateway_pipeline::upload::BoxError;
 use holdfast_meta_raft_machine::{
     command::{Command, ConfigChange},
-    records::{BucketQuota, QUOTA},
+    records::{BucketQuota, Extra, IMPORT, QUOTA},
 };
-use support::{Service, kind, names, read, write};
+use support::{Service, kind, names, read, write, write_with};
 
 const REPLACE: Placement =
     Placement { on_conflict: OnConflict::Replace, create_parents: true, expected: None };
@@ -281,4 +281,26 @@ async fn a_lock_binds_nobody_once_its_holder_may_not_write() {
     docs.unshare(b"", "bob").await.expect("the share ends");
     assert!(docs.locks().await.expect("the locks").holder(b"f/a").is_none());
     lock(&docs, "f/a").await;
+}
+
+#[tokio::test]
+async fn an_old_file_that_is_moved_over_another_stays_itself() {
+    let service = Service::start().await;
+    let docs = service.docs().await;
+    // An imported version keeps its time.
+    let documents = [(IMPORT.to_owned(), "1000 named old".to_owned())].into();
+    let old = Extra { documents, ..Extra::default() };
+    let (node, _) = write_with(&docs, "f/private", "secret", old).await.expect("the file is written");
+    let (replaced, _) = write(&docs, "f/public", "prices").await.expect("the file is written");
+    docs.create_link(NewLink { path: "f/public".into(), ..NewLink::default() }).await.expect("a link");
+
+    run(&docs, "f", "mv private public").await.expect("the move");
+    assert_eq!(id_of(&docs, "f/public").await, node.0);
+    let links = docs.list_links().await.expect("the links");
+    assert!(!links.iter().any(|link| link.path == b"f/public"));
+
+    docs.undo_move(node, b"f/private", b"f/public").await.expect("the move is undone");
+    let item = docs.list_trash_items(b"").await.expect("the trash").items.remove(0);
+    docs.restore_item(item.node, &item.location).await.expect("a restore");
+    assert_eq!((id_of(&docs, "f/private").await, id_of(&docs, "f/public").await), (node.0, replaced.0));
 }

@@ -123,6 +123,11 @@ async fn create_pool(meta: &Meta, dir: &Path, registry: &Registry) -> DeviceSlot
 
 /// Creates or replaces a small file.
 pub async fn write(space: &Space, path: &str, text: &str) -> Result<VersionRef> {
+    write_with(space, path, text, Extra::default()).await
+}
+
+/// [`write`] for a version with these attributes.
+pub async fn write_with(space: &Space, path: &str, text: &str, extra: Extra) -> Result<VersionRef> {
     let current = space.version(path.as_bytes(), None).await.ok();
     let hash = blake3::hash(text.as_bytes());
     let object = NewObject {
@@ -139,7 +144,7 @@ pub async fn write(space: &Space, path: &str, text: &str) -> Result<VersionRef> 
         object,
         properties: Properties::default(),
         encryption: None,
-        extra: Extra::default(),
+        extra,
     };
     let changed = space.commit(vec![space.authorize_file(file).await?]).await?;
     Ok((changed[0].node, changed[0].version.expect("a file has a version")))
