@@ -10,7 +10,10 @@ use crate::{
 };
 use holdfast_client_api::Api;
 use holdfast_client_daemon::folders::without_pin;
-use holdfast_client_engine::error::{Result, plain};
+use holdfast_client_engine::{
+    error::{Result, plain},
+    ignored::composed,
+};
 use holdfast_proto::sync::{TrashItem, TrashItems, failure::Code};
 use serde_json::json;
 use std::io::{IsTerminal, stdin, stdout};
@@ -89,7 +92,7 @@ pub fn is_kept_at(item: &TrashItem, path: &[u8]) -> bool {
 }
 
 fn has_path(item: &TrashItem, path: &[u8]) -> bool {
-    item.path == path || is_kept_at(item, path)
+    composed(&item.path) == composed(path) || is_kept_at(item, path)
 }
 
 /// The items that were deleted at a path. An older server has none.

@@ -207,7 +207,7 @@ fn compile(lines: &[&str]) -> Gitignore {
 }
 
 /// A name in Unicode's composed form, in which patterns and names are compared.
-fn composed(name: &[u8]) -> Cow<'_, [u8]> {
+pub fn composed(name: &[u8]) -> Cow<'_, [u8]> {
     match str::from_utf8(name) {
         Ok(text) if !text.is_ascii() => {
             ComposingNormalizerBorrowed::new_nfc().normalize(text).into_owned().into_bytes().into()

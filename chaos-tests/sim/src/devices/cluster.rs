@@ -392,6 +392,7 @@ fn told(change: &TreeChange) -> String {
         }
         TreeChange::Discard { path, on, .. } => format!("discard {} on {on:?}", text(path)),
         TreeChange::PurgeDirectory { path, node } => format!("purge {node:?} {}", text(path)),
+        TreeChange::SetAsideDirectory { path, node, .. } => format!("set aside {node:?} {}", text(path)),
     }
 }
 

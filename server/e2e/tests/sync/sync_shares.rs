@@ -83,6 +83,8 @@ fn what_a_viewer_changes_is_again_as_others_have_it() {
     assert_eq!(team.alice.tree().len(), 6);
     // Whoever may write then has the copy there, and deletes nothing that was deleted before.
     team.share("team", "bob", "editor");
+    assert!(bob.refused(&["sync", "wait", "--timeout", "60"]).contains("you may now edit"));
+    bob.run(&["sync", "confirm"]);
     bob.wait();
     team.alice.wait();
     let copied = team.alice.tree().into_iter().any(|line| line.contains("copy") && line.ends_with("=bob's"));
