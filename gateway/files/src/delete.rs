@@ -4,9 +4,10 @@ use crate::{
     EventKind, Operation, Space,
     activity::ACTIVITY_SINCE,
     fail,
-    paths::{ATTEMPTS, Node, explain, kept_changing, lost_race, quoted, with_slash},
+    paths::{ATTEMPTS, Node, explain, kept_changing, lost_race, quoted, split, with_slash},
     walk::{Step, Walk},
 };
+use holdfast_core::file_names::is_safe_save;
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_machine::{
@@ -63,7 +64,11 @@ impl Space {
         let key = self.entry_key(path)?;
         self.require_unambiguous(path).await?;
         let node = self.node_at(path).await?;
-        if let Some(node) = &node {
+        let is_kept = match &node {
+            Some(Node::File(file)) => crate::save::is_kept_backup(&key, file.version.modified_ms),
+            Some(Node::Folder(_)) | None => false,
+        };
+        if !is_kept && let Some(node) = &node {
             let discarded = self.discard_backups(&key, node).await?;
             deleted.files += discarded;
             if discarded > 0 && matches!(node, Node::File(_)) {
@@ -81,6 +86,14 @@ impl Space {
                 let mut walk = Walk::new(with_slash(&key), node);
                 while let Some(steps) = walk.next(self).await? {
                     self.reopen_in_place().await?.remove_steps(steps, deleted).await?;
+                }
+                // The folder of a save holds nothing to restore once its files are discarded.
+                if self.action.is_some()
+                    && is_safe_save(split(&key).1)
+                    && let Some(entry) = self.trash_entry(&with_slash(&key)).await?
+                    && entry.is_empty
+                {
+                    self.change_all(vec![TreeChange::PurgeDirectory { path: entry.key, node }]).await?;
                 }
                 Ok(())
             }

@@ -12,9 +12,9 @@ use holdfast_gateway_files::{
 use holdfast_gateway_pipeline::upload::BoxError;
 use holdfast_meta_raft_machine::{
     command::{Command, ConfigChange},
-    records::{BucketQuota, QUOTA},
+    records::{BucketQuota, Extra, IMPORT, QUOTA},
 };
-use support::{Service, kind, names, read, write};
+use support::{Service, kind, names, read, write, write_with};
 
 const REPLACE: Placement =
     Placement { on_conflict: OnConflict::Replace, create_parents: true, expected: None };
@@ -161,17 +161,41 @@ async fn a_new_file_does_not_inherit_the_links_of_a_deleted_one() {
 }
 
 #[tokio::test]
-async fn a_save_needs_no_room_for_its_backup() {
+async fn a_save_needs_no_room_for_a_programs_backup() {
     let service = Service::start().await;
+    let docs = with_ten_bytes(&service).await;
+    let (node, _) = write(&docs, "f/a", "first").await.expect("the file is written");
+    run(&docs, "f", "mv a ~WRL1.tmp; put a later; rm ~WRL1.tmp").await.expect("the save fits");
+    assert_eq!(id_of(&docs, "f/a").await, node.0);
+    assert_eq!(read(&docs, "f/a").await.expect("its content"), "later");
+}
+
+#[tokio::test]
+async fn a_backup_that_a_person_may_have_named_is_kept_near_the_quota() {
+    for backup in ["a.bak", "a~"] {
+        let service = Service::start().await;
+        let docs = with_ten_bytes(&service).await;
+        run(&docs, "f", &format!("put a first; mv a {backup}; put a later")).await.expect(backup);
+        assert_eq!(read(&docs, &format!("f/{backup}")).await.expect(backup), "first");
+        assert_eq!(read(&docs, "f/a").await.expect(backup), "later");
+    }
+}
+
+#[tokio::test]
+async fn a_backup_of_an_older_version_goes_to_the_trash() {
+    let service = Service::start().await;
+    let docs = service.docs().await;
+    run(&docs, "f", "put a one; cp a a.bak; put a two; put a three; rm a.bak").await.expect("the steps");
+    assert_eq!(docs.undelete(&["f/a.bak".into()], None).await.expect("a restore"), 1);
+    assert_eq!(read(&docs, "f/a.bak").await.expect("its content"), "one");
+}
+
+async fn with_ten_bytes(service: &Service) -> Space {
     let quota = BucketQuota { bytes: Some(10), objects: None };
     let change = ConfigChange::Document(QUOTA.to_owned(), quota.document());
     let command = Command::ConfigureBucket { bucket: service.docs().await.bucket().bucket.id, change };
     service.files.gateway().engine.run(command).await.expect("the quota is set");
-    let docs = over_webdav(&service, "alice").await;
-    let (node, _) = write(&docs, "f/a", "first").await.expect("the file is written");
-    run(&docs, "f", "mv a a~; put a later; rm a~").await.expect("the save fits");
-    assert_eq!(id_of(&docs, "f/a").await, node.0);
-    assert_eq!(read(&docs, "f/a").await.expect("its content"), "later");
+    over_webdav(service, "alice").await
 }
 
 #[tokio::test]
@@ -220,4 +244,63 @@ async fn a_lock_stays_on_the_name_through_a_save() {
     // A program that takes the lock to be gone locks the file again. An ordinary rename ends that lock.
     run(&lock(&program, "f/a").await, "f", "mv a b").await.expect("the file is renamed");
     assert!(docs.locks().await.expect("the locks").holder(b"f/a").is_none());
+}
+
+#[tokio::test]
+async fn a_save_by_a_move_cannot_be_undone_as_a_move() {
+    let service = Service::start().await;
+    let docs = service.docs().await;
+    let (node, _) = write(&docs, "f/public", "old").await.expect("the file is written");
+    run(&docs, "f", "put private new; mv private public").await.expect("the steps");
+    assert_eq!(kind(docs.undo_move(node, b"f/private", b"f/public").await), ErrorKind::Conflict);
+    assert_eq!(id_of(&docs, "f/public").await, node.0);
+}
+
+#[tokio::test]
+async fn the_folder_of_a_save_is_left_out_of_the_trash() {
+    let service = Service::start().await;
+    let docs = service.docs().await;
+    let folder = "a.sb-0123abcd-Xy12Zq";
+    let steps = format!("put a old; put {folder}/a new; mv {folder}/a a; rm {folder}");
+    run(&docs, "f", &steps).await.expect("the steps");
+    assert!(docs.list_trash_items(b"").await.expect("the trash").items.is_empty());
+}
+
+#[tokio::test]
+async fn a_lock_binds_nobody_once_its_holder_may_not_write() {
+    let service = Service::start().await;
+    let docs = service.docs().await;
+    write(&docs, "f/a", "old").await.expect("the file is written");
+    docs.share(b"", "bob", Role::Editor).await.expect("a share");
+    lock(&over_webdav(&service, "bob").await, "f/a").await;
+    let refusal = run(&docs, "f", "put a new").await.expect_err("a refusal").to_string();
+    assert!(refusal.contains("is locked by bob"), "{refusal}");
+
+    docs.share(b"", "bob", Role::Viewer).await.expect("a new role");
+    run(&docs, "f", "put a new").await.expect("a viewer's lock does not bind");
+    docs.unshare(b"", "bob").await.expect("the share ends");
+    assert!(docs.locks().await.expect("the locks").holder(b"f/a").is_none());
+    lock(&docs, "f/a").await;
+}
+
+#[tokio::test]
+async fn an_old_file_that_is_moved_over_another_stays_itself() {
+    let service = Service::start().await;
+    let docs = service.docs().await;
+    // An imported version keeps its time.
+    let documents = [(IMPORT.to_owned(), "1000 named old".to_owned())].into();
+    let old = Extra { documents, ..Extra::default() };
+    let (node, _) = write_with(&docs, "f/private", "secret", old).await.expect("the file is written");
+    let (replaced, _) = write(&docs, "f/public", "prices").await.expect("the file is written");
+    docs.create_link(NewLink { path: "f/public".into(), ..NewLink::default() }).await.expect("a link");
+
+    run(&docs, "f", "mv private public").await.expect("the move");
+    assert_eq!(id_of(&docs, "f/public").await, node.0);
+    let links = docs.list_links().await.expect("the links");
+    assert!(!links.iter().any(|link| link.path == b"f/public"));
+
+    docs.undo_move(node, b"f/private", b"f/public").await.expect("the move is undone");
+    let item = docs.list_trash_items(b"").await.expect("the trash").items.remove(0);
+    docs.restore_item(item.node, &item.location).await.expect("a restore");
+    assert_eq!((id_of(&docs, "f/private").await, id_of(&docs, "f/public").await), (node.0, replaced.0));
 }
