@@ -466,11 +466,12 @@ fn a_folder_of_ones_own_is_synced_alone() {
     agree_on(&a, "My Work/plan", "two");
     agree_on(&a, "My Work/more/notes", "three");
     assert_eq!(b.tree(), ["more/", "more/notes=three", "plan=two"]);
-    // Where it is called otherwise by now, nothing is taken for deleted.
+    // The synced folder follows a rename.
     fs::rename(a.root.join("My Work"), a.root.join("Work")).expect("it is renamed");
     a.wait();
-    eventually("it says so", || b.run(&["sync", "status"]).contains("folder does not exist"));
-    assert!(b.has("plan") && a.has("Work/plan"));
+    a.write("Work/plan", "four");
+    agree_on(&b, "plan", "four");
+    assert!(b.has("more/notes") && !a.has("My Work"));
 }
 
 fn agree_on(device: &Device, name: &str, text: &str) {

@@ -228,6 +228,8 @@ fn shares_stop_with_their_owner_and_guests_keep_their_files() {
     eventually("both are told", || is_stopped(&team.alice) && is_stopped(&bob));
     assert_eq!(team.world.client().get("/docs/team/plan"), b"alice's");
     team.world.operate(&["user", "enable", "alice"]);
+    eventually("the guest is asked", || bob.run(&["sync", "status"]).contains("hf sync confirm"));
+    bob.run(&["sync", "confirm", &bob.root.display().to_string()]);
     eventually("the guest's edit arrives", || team.alice.read("team/plan") == "bob's");
 
     team.world.operate(&["user", "delete", "alice"]);

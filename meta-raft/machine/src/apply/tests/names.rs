@@ -352,7 +352,10 @@ fn a_directorys_rename_is_one_record_and_keeps_what_is_in_it() {
     let requests = vec![Request::idempotent(command)];
     let entry = LogEntry { stamp_ms: 6_000_000, elapsed_ms: 1, requests };
     let applied = apply(&machine.store, machine.index + 1, Some(entry)).expect("memory reads");
-    assert!(applied.batch.len() <= 7, "three names, two lines of the journal, the usage, the header");
+    assert!(
+        applied.batch.len() <= 10,
+        "three names, three folders in the node index, two lines of the journal, the usage, the header"
+    );
     assert!(matches!(machine.change(rename), Outcome::Changed(_)));
     let mut client = before.clone();
     client.follow(&machine.store, 100);
