@@ -1,6 +1,5 @@
 //! Deleting, restoring and purging, and what the trash and the activity say about them.
 
-#[expect(dead_code, reason = "the other test binaries use the rest")]
 mod support;
 
 use holdfast_core::ids::NodeId;
