@@ -237,7 +237,7 @@ impl Space {
         Self { lock_tokens, ..self }
     }
 
-    /// Refuses a command that changes what is locked, with one read of the metadata.
+    /// Refuses a command that changes what is locked. It takes one read of the metadata if no lock is in the way.
     ///
     /// # Errors
     /// `Locked`, unless the caller holds the lock and presents its token.
@@ -282,11 +282,12 @@ impl Space {
             return Ok(());
         }
         let remove = self.change_locks(|locks| {
-            if !is_owner && locks.iter().any(|lock| lock.covers(&prefix) && lock.user != self.caller.user) {
+            let is_others = |lock: &Lock| lock.user != self.caller.user && holders.contains(&lock.user);
+            if !is_owner && locks.iter().any(|lock| lock.covers(&prefix) && is_others(lock)) {
                 let message = "only the user who holds a lock, or the owner of the space, can break it";
                 return fail(ErrorKind::Denied, message);
             }
-            locks.retain(|lock| !lock.covers(&prefix));
+            locks.retain(|lock| !(lock.covers(&prefix) && holders.contains(&lock.user)));
             Ok(())
         });
         let details =

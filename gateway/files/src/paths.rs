@@ -190,12 +190,12 @@ pub(crate) fn explain(error: GatewayError) -> GatewayError {
     GatewayError::new(kind, message)
 }
 
-/// `a/report.pdf` becomes `a/report (2).pdf`. A long name is shortened to make room.
-fn numbered(path: &[u8], number: u32, is_folder: bool) -> Vec<u8> {
+/// `a/report.pdf` becomes `a/report (LABEL).pdf`. A long name is shortened to make room.
+pub(crate) fn labelled(path: &[u8], label: impl std::fmt::Display, is_folder: bool) -> Vec<u8> {
     let (parent, name) = split(path);
     let dot = name.iter().rposition(|byte| *byte == b'.').filter(|dot| *dot > 0 && !is_folder);
     let (stem, extension) = name.split_at(dot.unwrap_or(name.len()));
-    let suffix = [format!(" ({number})").as_bytes(), extension].concat();
+    let suffix = [format!(" ({label})").as_bytes(), extension].concat();
     let mut end = stem.len().min(NAME_BYTES_MAX.saturating_sub(suffix.len()));
     // Not inside a UTF-8 character.
     while end > 0 && stem.get(end).is_some_and(|byte| byte & 0xc0 == 0x80) {
@@ -320,7 +320,7 @@ impl Space {
                 );
             }
             if self.would_hide_trash(&key).await? {
-                candidate = numbered(path, number, is_folder);
+                candidate = labelled(path, number, is_folder);
                 continue;
             }
             match (&existing, placement.on_conflict) {
@@ -331,7 +331,7 @@ impl Space {
                 (Some(_), OnConflict::Replace) => {}
                 (Some(_), OnConflict::Fail) => break,
                 (Some(_), OnConflict::KeepBoth) => {
-                    candidate = numbered(path, number, is_folder);
+                    candidate = labelled(path, number, is_folder);
                     continue;
                 }
             }
@@ -377,10 +377,10 @@ mod tests {
 
     #[test]
     fn numbered_names_keep_their_extension_and_fit() {
-        assert_eq!(numbered(b"a.b/report.pdf", 2, false), b"a.b/report (2).pdf");
-        assert_eq!(numbered(b".profile", 3, false), b".profile (3)");
-        assert_eq!(numbered(b"v1.0", 2, true), b"v1.0 (2)");
-        let long = numbered(format!("{}.txt", "é".repeat(125)).as_bytes(), 2, false);
+        assert_eq!(labelled(b"a.b/report.pdf", 2, false), b"a.b/report (2).pdf");
+        assert_eq!(labelled(b".profile", 3, false), b".profile (3)");
+        assert_eq!(labelled(b"v1.0", 2, true), b"v1.0 (2)");
+        let long = labelled(format!("{}.txt", "é".repeat(125)).as_bytes(), 2, false);
         assert_eq!(long, format!("{} (2).txt", "é".repeat(123)).as_bytes());
     }
 }

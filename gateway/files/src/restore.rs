@@ -127,7 +127,7 @@ impl Then {
 
 impl Space {
     /// Writes a version once more, above all others: its bytes are where they are.
-    /// Without `version`, a deleted file comes back as it was, with no new version. Before cluster version 24, the result
+    /// Without `version`, a deleted file comes back as it was, normally with no new version. Before cluster version 24, the result
     /// is empty if only the delete marker was removed.
     ///
     /// # Errors

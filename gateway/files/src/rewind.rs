@@ -13,6 +13,7 @@ use holdfast_meta_raft_machine::{
     renames::{LINES, Rename},
 };
 use scope::{Astray, Scope, Step};
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 /// How often the caller hears how far it is, and is judged anew.
@@ -36,6 +37,8 @@ enum Phase {
     Undoing {
         steps: std::vec::IntoIter<Step>,
         astray: Astray,
+        /// Folders that were made after the moment. Their shares and links must not return around earlier files.
+        newer: BTreeSet<NodeId>,
     },
     Done,
 }
@@ -47,7 +50,7 @@ impl NameRestore {
     /// If the caller loses access, or the directory moves meanwhile.
     pub async fn step(&mut self) -> Result<Option<RestoreReport>> {
         let mut report = RestoreReport::default();
-        let (mut steps, mut astray) = match std::mem::replace(&mut self.phase, Phase::Done) {
+        let (mut steps, mut astray, mut newer) = match std::mem::replace(&mut self.phase, Phase::Done) {
             Phase::Done => return Ok(None),
             Phase::Reading { mut scope, before, pages_left } => {
                 if pages_left == 0 || self.space.gateway().is_before(Command::DATES_RENAMES_SINCE).await? {
@@ -64,9 +67,9 @@ impl NameRestore {
                     }
                     report.is_cut = page.is_cut && !has_begun;
                 }
-                (scope.into_steps().collect::<Vec<_>>().into_iter(), Astray::default())
+                (scope.into_steps().collect::<Vec<_>>().into_iter(), Astray::default(), BTreeSet::new())
             }
-            Phase::Undoing { steps, astray } => {
+            Phase::Undoing { steps, astray, newer } => {
                 let space = self.space.reopen().await?;
                 if (space.bucket.bucket.id, &space.base) != (self.space.bucket.bucket.id, &self.space.base) {
                     return fail(
@@ -75,16 +78,17 @@ impl NameRestore {
                     );
                 }
                 self.space = space;
-                (steps, astray)
+                (steps, astray, newer)
             }
         };
         let started = Instant::now();
         while let Some(step) = steps.next() {
             if let Some(rename) = astray.admit(step) {
-                report.names += u32::from(self.space.undo(rename, &mut astray, &mut report.taken).await?);
+                let is_changed = self.space.undo(rename, &mut astray, &mut newer, &mut report.taken).await?;
+                report.names += u32::from(is_changed);
             }
             if started.elapsed() > TOLD_EVERY && steps.len() > 0 {
-                self.phase = Phase::Undoing { steps, astray };
+                self.phase = Phase::Undoing { steps, astray, newer };
                 break;
             }
         }
@@ -120,9 +124,16 @@ impl Space {
     }
 
     /// Whether anything was changed for it. What cannot have its name back is added to `taken`.
-    async fn undo(&self, rename: Rename, astray: &mut Astray, taken: &mut Vec<Vec<u8>>) -> Result<bool> {
+    async fn undo(
+        &self,
+        rename: Rename,
+        astray: &mut Astray,
+        newer: &mut BTreeSet<NodeId>,
+        taken: &mut Vec<Vec<u8>>,
+    ) -> Result<bool> {
         match rename {
             Rename::Made(path) => {
+                newer.extend(self.directory_at(&path).await?);
                 let is_gone = self.remove_if_empty(path.clone()).await?;
                 if !is_gone && self.directory_at(&path).await?.is_some() {
                     astray.follow(&path, &path, false);
@@ -134,6 +145,7 @@ impl Space {
                 if self.action.is_some()
                     && self.directory_at(&path).await?.is_none()
                     && let Some(entry) = self.trash_entry(&path).await?
+                    && !newer.contains(&entry.node)
                 {
                     return self.try_change(self.authorize_undelete(&entry)?).await;
                 }

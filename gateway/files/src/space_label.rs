@@ -1,18 +1,13 @@
 //! How a space is presented: its display name, its kind, and whether other people can see it.
 
-use crate::{Files, Space, fail, spelling::composed};
+use crate::{Files, Space, fail, link::stored_links, spelling::composed};
 use holdfast_core::ids::BucketId;
 use holdfast_gateway_bucket::{
     ErrorKind, Result,
     acl::{ACL, Acl, To},
     policy,
 };
-use holdfast_meta_raft_machine::{
-    ask::{LinksOf, UploadLinksOf},
-    cluster_version::{PERSONAL_SPACES, UPLOAD_LINKS},
-    command::Command,
-    records::BucketConfig,
-};
+use holdfast_meta_raft_machine::{cluster_version::PERSONAL_SPACES, command::Command, records::BucketConfig};
 use icu_normalizer::DecomposingNormalizerBorrowed;
 use serde_json::Value;
 
@@ -133,15 +128,9 @@ impl Files {
     }
 
     pub(crate) async fn has_shares_or_links(&self, bucket: BucketId) -> Result<bool> {
-        let gateway = self.gateway();
-        if self.folder_shares(Some(bucket), None).await?.iter().any(|(_, _, shares)| !shares.0.is_empty())
+        Ok(self.folder_shares(Some(bucket), None).await?.iter().any(|(_, _, shares)| !shares.0.is_empty())
             || !self.file_shares(Some(bucket), None).await?.is_empty()
-            || !gateway.meta().ask(LinksOf { bucket }).await?.is_empty()
-        {
-            return Ok(true);
-        }
-        Ok(!gateway.is_before(UPLOAD_LINKS).await?
-            && !gateway.meta().ask(UploadLinksOf { bucket }).await?.is_empty())
+            || !stored_links(self.gateway().meta(), bucket).await?.is_empty())
     }
 }
 

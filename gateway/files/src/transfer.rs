@@ -151,7 +151,9 @@ impl Transfer<'_> {
                     continue;
                 }
                 (Node::File(file), Some(Node::File(old)))
-                    if renames && !is_save_over(&key, file.version.modified_ms) =>
+                    if renames
+                        && !is_save_over(&key, file.version.modified_ms)
+                        && self.source.action.is_some() =>
                 {
                     self.rename_over(&key, file, &destination.key, old).await
                 }
@@ -310,8 +312,8 @@ impl Transfer<'_> {
         let may_be_save = self.is_same_bucket() && self.target.recognizes_saves().await?;
         let saved =
             replaced.filter(|_| may_be_save && self.is_move && is_new_content(key, file, &destination.key));
-        if let Some(saved) = saved {
-            inherit(&mut original.1, &saved.extra);
+        if let Some(replaced) = replaced.filter(|_| may_be_save && self.is_move) {
+            inherit(&mut original.1, &replaced.extra);
         }
         let (mut put, _) = self.target.copy_of(self.source, original, &destination.key, replaced).await?;
         if may_be_save && !self.is_move && makes_backup(key, &destination.key) {

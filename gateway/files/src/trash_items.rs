@@ -4,7 +4,7 @@ use crate::{
     Author, Operation, Space,
     delete::BATCH,
     fail,
-    paths::{explain, kept_changing, lost_race, split, with_slash},
+    paths::{explain, kept_changing, labelled, lost_race, split, with_slash},
     trash::EmptyTrashReport,
     undo::Selection,
 };
@@ -34,9 +34,6 @@ const QUERIES: usize = 20;
 
 /// Names that are tried for an item whose own is taken.
 const NAMES_MAX: u32 = 100;
-
-/// Bytes of a name that are kept before " (restored N)", which leaves room for that within a file system's 255.
-const NAME_BYTES_KEPT: usize = 235;
 
 /// A file or folder that somebody deleted.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -85,19 +82,11 @@ fn original_name(name: &[u8]) -> &[u8] {
 
 /// The name that the `attempt`th try of a restore uses: `a.txt`, `a (restored).txt`, `a (restored 2).txt`.
 fn restored_name(name: &[u8], attempt: u32, is_folder: bool) -> Vec<u8> {
-    let mark = match attempt {
-        0 => return name.to_vec(),
-        1 => " (restored)".to_owned(),
-        _ => format!(" (restored {attempt})"),
-    };
-    let dot = name.iter().rposition(|byte| *byte == b'.').filter(|dot| *dot > 0 && !is_folder);
-    let (stem, extension) = name.split_at(dot.unwrap_or(name.len()));
-    let mut end = stem.len().min(NAME_BYTES_KEPT.saturating_sub(extension.len()));
-    // Not inside a UTF-8 character.
-    while end > 0 && stem.get(end).is_some_and(|byte| byte & 0xc0 == 0x80) {
-        end -= 1;
+    match attempt {
+        0 => name.to_vec(),
+        1 => labelled(name, "restored", is_folder),
+        _ => labelled(name, format!("restored {attempt}"), is_folder),
     }
-    [&stem[..end], mark.as_bytes(), extension].concat()
 }
 
 fn without_slash(path: &[u8]) -> &[u8] {
@@ -343,8 +332,12 @@ impl Space {
         if self.require_owner().is_err() {
             return Ok(SharingCounts::default());
         }
+        let mut resolved = Vec::with_capacity(paths.len());
+        for path in paths {
+            resolved.push(self.resolve(path).await?);
+        }
         let is_selected = |known: &[u8]| {
-            paths.iter().any(|path| matches!(known.strip_prefix(path.as_slice()), Some([] | [b'/', ..])))
+            resolved.iter().any(|path| matches!(known.strip_prefix(path.as_slice()), Some([] | [b'/', ..])))
         };
         let shares = self
             .list_shares()
