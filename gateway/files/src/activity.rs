@@ -57,7 +57,7 @@ impl Space {
     /// # Errors
     /// If a policy denies listing versions.
     pub async fn activity(&self, before: Option<u64>) -> Result<ActivityPage> {
-        if self.action.is_none() || self.is_file() {
+        if !self.has_restorable_deletes() || self.is_file() {
             return self.ungrouped_activity(before).await;
         }
         self.require(Operation::ListHistory, None)?;

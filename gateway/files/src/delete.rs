@@ -88,7 +88,7 @@ impl Space {
                     self.reopen_in_place().await?.remove_steps(steps, deleted).await?;
                 }
                 // The folder of a save holds nothing to restore once its files are discarded.
-                if self.action.is_some()
+                if self.has_restorable_deletes()
                     && is_safe_save(split(&key).1)
                     && let Some(entry) = self.trash_entry(&with_slash(&key)).await?
                     && entry.is_empty
@@ -150,7 +150,7 @@ impl Space {
                 "this space keeps no versions, so deleted files cannot be restored",
             );
         }
-        if self.action.is_some() {
+        if self.has_restorable_deletes() {
             return self.new_action().undelete_paths(paths, since_ms).await;
         }
         // Before cluster version 24, files come back as new versions and folders as new folders.

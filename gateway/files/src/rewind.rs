@@ -142,7 +142,7 @@ impl Space {
             }
             Rename::Removed(path) => {
                 self.require(Operation::Write, Some(&path))?;
-                if self.action.is_some()
+                if self.has_restorable_deletes()
                     && self.directory_at(&path).await?.is_none()
                     && let Some(entry) = self.trash_entry(&path).await?
                     && !newer.contains(&entry.node)

@@ -153,7 +153,7 @@ impl Transfer<'_> {
                 (Node::File(file), Some(Node::File(old)))
                     if renames
                         && !is_save_over(&key, file.version.modified_ms)
-                        && self.source.action.is_some() =>
+                        && self.source.has_restorable_deletes() =>
                 {
                     self.rename_over(&key, file, &destination.key, old).await
                 }
