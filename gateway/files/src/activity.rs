@@ -32,7 +32,7 @@ pub struct Activity {
     /// The path at that time.
     pub path: Vec<u8>,
     pub at_ms: Option<u64>,
-    /// Through S3, and before cluster version 24, it is known only for saved files.
+    /// Before cluster version 24, it is known only for saved files.
     pub author: Option<Author>,
     /// The file or folder. Unknown before cluster version 24.
     pub node: Option<NodeId>,

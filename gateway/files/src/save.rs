@@ -23,6 +23,7 @@ use holdfast_meta_raft_machine::{
     cluster_version::SAVES_AND_LOCKS,
     command::{Changed, Guarded, TreeChange, Within},
     records::{AUTHOR, ENDED_IN, Extra, FILE},
+    trash::ACTION,
 };
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -283,6 +284,8 @@ impl Space {
         };
         let author = newest.extra.documents.get(AUTHOR).and_then(|document| Author::parse(document));
         newest.extra.marker
+            // A save would remove the marker, and an S3 client counts on its markers.
+            && newest.extra.documents.contains_key(ACTION)
             && self.keeps_versions()
             && unix_ms() < newest.version.modified_ms + within_ms
             && author.is_some_and(|author| author.user == self.auth.author().user)

@@ -26,7 +26,7 @@ pub struct TrashItem {
     pub path: Vec<u8>,
     pub is_folder: bool,
     pub deleted_ms: u64,
-    /// Unknown for deletions through S3, by lifecycle rules, and before cluster version 24.
+    /// Unknown for deletions by lifecycle rules, and before cluster version 24.
     pub author: Option<Author>,
     pub files: u64,
     pub bytes: u64,

@@ -5,7 +5,7 @@ mod support;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_files::{Change, ErrorKind, EventKind, NewLink, Role, Space, TrashItem, Via};
 use holdfast_meta_raft_machine::{
-    command::{Actor, Command, Condition, ConfigChange, TreeChange},
+    command::{Actor, Command, Condition, ConfigChange, Precondition, TreeChange},
     records::{NOTIFICATION, REPLICATION},
     trash::PURGE_RESERVED,
 };
@@ -184,6 +184,25 @@ async fn removing_a_folder_by_the_path_of_a_deleted_file_is_refused() {
     assert!(service.files.gateway().engine.run(command).await.is_err());
     assert_eq!(docs.undelete(&["report".into()], None).await.expect("a restore"), 1);
     assert_eq!(read(&docs, "report").await.expect("its content"), "text");
+}
+
+#[tokio::test]
+async fn an_s3_delete_names_its_author_in_the_trash_and_the_activity() {
+    let service = Service::start().await;
+    let docs = service.docs().await;
+    write(&docs, "report", "text").await.expect("a write");
+    let author = holdfast_gateway_files::Author { user: "alice".to_owned(), device: "S3".to_owned() };
+    let command = Command::DeleteObjectAs {
+        bucket: docs.bucket().bucket.id,
+        key: "report".into(),
+        precondition: Precondition::default(),
+        owner: String::new(),
+        author: author.to_document(),
+    };
+    service.files.gateway().engine.run(command).await.expect("it is deleted");
+    assert_eq!(items(&docs).await[0].author.as_ref(), Some(&author));
+    let event = docs.activity(None).await.expect("the activity").events.remove(0);
+    assert_eq!((event.kind, event.author), (EventKind::Deleted, Some(author)));
 }
 
 #[tokio::test]

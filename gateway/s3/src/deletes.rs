@@ -14,6 +14,7 @@ use holdfast_gateway_bucket::{BucketView, versions::show, xml::unix_ms_of};
 use holdfast_gateway_pipeline::engine::EngineError;
 use holdfast_gateway_workers::access_log::{Deleted, Note};
 use holdfast_meta_raft_machine::{
+    cluster_version::RESTORABLE_DELETES,
     command::{Command, Demand, Outcome, Precondition, Rejection, Removed, Request},
     records::{VersionName, Versioning},
 };
@@ -40,6 +41,14 @@ fn precondition(
     })
 }
 
+/// The author for the delete markers of a request. Like versions, they have one only where versioning is enabled.
+async fn marker_author(door: &S3Door, scene: &Scene, bucket: &BucketView) -> S3Result<Option<String>> {
+    if bucket.config.versioning != Versioning::Enabled || door.is_before(RESTORABLE_DELETES).await? {
+        return Ok(None);
+    }
+    Ok(Some(scene.author().to_document()))
+}
+
 fn command(
     scene: &Scene,
     bucket: &BucketView,
@@ -47,6 +56,7 @@ fn command(
     version: Option<VersionName>,
     precondition: Precondition,
     bypass: bool,
+    author: Option<String>,
 ) -> Command {
     let (bucket_id, key) = (bucket.bucket.id, key.as_bytes().to_vec());
     let Precondition { condition, size, modified_s } = precondition;
@@ -57,7 +67,12 @@ fn command(
         return Command::DeleteObject { bucket: bucket_id, key, condition };
     }
     let (owner, demand) = (scene.writer(), Demand::None);
-    Command::DeleteVersion { bucket: bucket_id, key, version, precondition, bypass, owner, demand }
+    match author.filter(|_| version.is_none()) {
+        Some(author) => Command::DeleteObjectAs { bucket: bucket_id, key, precondition, owner, author },
+        None => {
+            Command::DeleteVersion { bucket: bucket_id, key, version, precondition, bypass, owner, demand }
+        }
+    }
 }
 
 /// What was removed, as answers tell it: the version, and whether it is a delete marker.
@@ -92,7 +107,10 @@ pub async fn delete_object(
             owner: scene.writer(),
             import,
         },
-        None => command(&scene, bucket, &input.key, version, precondition, bypass),
+        None => {
+            let author = marker_author(door, &scene, bucket).await?;
+            command(&scene, bucket, &input.key, version, precondition, bypass, author)
+        }
     };
     let deleted = door.engine.run(command).await;
     // Of many who say which object they mean, one deletes it. A version is gone for good, whoever did that.
@@ -121,6 +139,7 @@ async fn one(
     bucket: &BucketView,
     object: &dto::ObjectIdentifier,
     bypass: bool,
+    author: Option<String>,
 ) -> S3Result<Command> {
     let version = object.version_id.as_deref().filter(|version| !version.is_empty());
     let etag = object.e_tag.as_ref().map(|etag| match etag.value() {
@@ -138,7 +157,7 @@ async fn one(
     let version = version.map_err(|_| error::no_such_version())?;
     let wanted = precondition(etag.as_ref(), object.size, object.last_modified_time.as_ref())?;
     check_demand(door, scene, (&object.key, version), &wanted).await?;
-    Ok(command(scene, bucket, &object.key, version, wanted, scene.bypasses(bypass, &object.key)))
+    Ok(command(scene, bucket, &object.key, version, wanted, scene.bypasses(bypass, &object.key), author))
 }
 
 pub async fn delete_objects(
@@ -161,8 +180,9 @@ pub async fn delete_objects(
     let bypass = input.bypass_governance_retention == Some(true);
     let (mut requests, mut asked) = (Vec::with_capacity(objects.len()), Vec::with_capacity(objects.len()));
     let (mut deleted, mut errors) = (Vec::new(), Vec::new());
+    let author = marker_author(door, &scene, bucket).await?;
     for object in objects {
-        match one(door, &scene, bucket, &object, bypass).await {
+        match one(door, &scene, bucket, &object, bypass, author.clone()).await {
             Ok(command) => {
                 let id = door.engine.new_request_id().await.map_err(error::engine)?;
                 requests.push(Request { id: Some(id), command });

@@ -96,7 +96,7 @@ struct DeletedItem {
     path: String,
     kind: EntryKind,
     deleted_ms: u64,
-    /// Unknown for deletions through S3 and by lifecycle rules.
+    /// Unknown for deletions by lifecycle rules.
     #[serde(skip_serializing_if = "Option::is_none")]
     author: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
