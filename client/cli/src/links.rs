@@ -9,9 +9,11 @@ use crate::{
     times,
 };
 use holdfast_client_engine::error::{Result, plain};
-use holdfast_proto::sync::{Link, MakeLink};
+use holdfast_proto::sync::{Link, MadeLink, MakeLink};
 use serde_json::json;
 use std::time::Duration;
+
+const LINK_PREFIX: &str = "/-/links/";
 
 pub async fn run(remote: &Remote<'_>, command: LinkCommand) -> Result<()> {
     let api = &remote.api;
@@ -29,7 +31,8 @@ pub async fn run(remote: &Remote<'_>, command: LinkCommand) -> Result<()> {
                 downloads: max_downloads,
             };
             let made = api.make_link(make).await?;
-            say!("{}", made.url);
+            let web = remote.home.account().ok().and_then(|account| account.web);
+            say!("{}", reachable_url(&made, web.as_deref()));
             eprintln!("To remove the link, run \"hf link remove {space} {}\".", made.name);
             Ok(())
         }
@@ -46,8 +49,16 @@ pub async fn run(remote: &Remote<'_>, command: LinkCommand) -> Result<()> {
     }
 }
 
+/// If the server has no public URL, the link gets the origin of the web app, which this device is known to reach.
+fn reachable_url(made: &MadeLink, web: Option<&str>) -> String {
+    match (web.filter(|_| made.has_listen_address), made.url.split_once(LINK_PREFIX)) {
+        (Some(web), Some((_, rest))) => format!("{}{LINK_PREFIX}{rest}", web.trim_end_matches('/')),
+        _ => made.url.clone(),
+    }
+}
+
 fn space_of_url(url: &str) -> Result<String> {
-    let space = url.split_once("/-/links/").and_then(|(_, rest)| rest.split_once('/'));
+    let space = url.split_once(LINK_PREFIX).and_then(|(_, rest)| rest.split_once('/'));
     space.map_or_else(
         || plain("give the link's URL, or its space and its ID from \"hf link list\""),
         |(space, _)| Ok(space.to_owned()),
@@ -79,4 +90,22 @@ async fn list(remote: &Remote<'_>, space: Option<&str>, json: bool) -> Result<()
 fn ends(now_ms: u64, after: Duration) -> Result<u64> {
     let end = u64::try_from(after.as_millis()).ok().and_then(|after| now_ms.checked_add(after));
     end.map_or_else(|| plain("the --expires duration is too long"), Ok)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_web_apps_origin_replaces_only_a_listen_address() {
+        for (has_listen_address, web, origin) in [
+            (true, Some("https://files.example"), "https://files.example"),
+            (true, None, "http://10.0.0.1:9000"),
+            (false, Some("https://files.example"), "http://10.0.0.1:9000"),
+        ] {
+            let url = "http://10.0.0.1:9000/-/links/docs/secret".to_owned();
+            let made = MadeLink { url, name: String::new(), has_listen_address };
+            assert_eq!(reachable_url(&made, web), format!("{origin}/-/links/docs/secret"));
+        }
+    }
 }

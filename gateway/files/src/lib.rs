@@ -151,6 +151,7 @@ pub struct Files(Arc<Inner>);
 struct Inner {
     gateway: Gateway,
     public_url: String,
+    has_public_url: bool,
     heads: Arc<Heads>,
     log: file_log::FileLog,
     password_hashes: Arc<Semaphore>,
@@ -163,13 +164,15 @@ struct Inner {
 }
 
 impl Files {
-    /// The file service over `gateway`. The URLs of links begin with `public_url`.
-    pub fn new(gateway: Gateway, public_url: String) -> Self {
+    /// The file service over `gateway`. The URLs of links begin with `public_url`. Without `has_public_url`, none is
+    /// configured and it is the S3 listen address.
+    pub fn new(gateway: Gateway, public_url: String, has_public_url: bool) -> Self {
         Self(Arc::new(Inner {
             heads: Arc::new(Heads::new(gateway.meta().clone())),
             gateway,
             log: file_log::FileLog::default(),
             public_url,
+            has_public_url,
             password_hashes: Arc::new(Semaphore::new(PASSWORD_HASHES_AT_ONCE)),
             link_hashes: link_hashes::LinkHashes::new(),
             name_restores: Seats::new(NAME_RESTORES_PER_USER),
@@ -181,6 +184,11 @@ impl Files {
 
     pub fn gateway(&self) -> &Gateway {
         &self.0.gateway
+    }
+
+    /// Whether the operator has configured the URL with which links begin.
+    pub fn has_public_url(&self) -> bool {
+        self.0.has_public_url
     }
 
     /// Limits concurrent password hashing. Hold a permit while hashing or checking a user's password.

@@ -64,7 +64,11 @@ impl Service {
             (EngineConfig::new(Duration::from_secs(3600)), GatewayMetrics::new(&registry));
         let engine = Engine::new(config, meta, disks, metrics.expect("metrics")).await.expect("an engine");
         let gateway = Gateway::new(engine, Credentials::new("owner".to_owned(), "secret".to_owned()));
-        Self { files: Files::new(gateway, "https://files.example".to_owned()), _member: member, _dir: dir }
+        Self {
+            files: Files::new(gateway, "https://files.example".to_owned(), true),
+            _member: member,
+            _dir: dir,
+        }
     }
 
     pub fn caller(user: &str) -> Caller {
