@@ -255,19 +255,12 @@ impl Files {
         Ok(all.into_iter().map(|(bucket, config)| (bucket.id, (bucket.name, config.owner))).collect())
     }
 
-    /// Creates a versioned bucket that the caller owns.
-    ///
-    /// # Errors
-    /// If a setting is out of range, the name is taken, or the caller may not create buckets.
-    pub async fn create_space(&self, caller: &Caller, new: NewSpace) -> Result<()> {
-        self.create_named_space(caller, new, "").await.map(drop)
-    }
-
-    /// [`create_space`](Self::create_space) with a display name, which may be blank. If `new` has no name, a free one is
+    /// Creates a versioned bucket that the caller owns. The display name may be blank. If `new` has no name, a free one is
     /// derived from the display name. Returns the name.
     ///
     /// # Errors
-    /// As [`create_space`](Self::create_space), and see [`parse_display_name`].
+    /// If a setting is out of range, the name is taken, or the caller may not create buckets. See also
+    /// [`parse_display_name`].
     pub async fn create_named_space(
         &self,
         caller: &Caller,

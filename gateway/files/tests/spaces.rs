@@ -46,7 +46,7 @@ async fn put(space: &Space, path: &str, text: &'static str) -> Result<Placed> {
 async fn racing_requests_make_one_personal_space_under_a_free_name() {
     let service = Service::start().await;
     let taken = NewSpace::named("bob".to_owned());
-    service.files.create_space(&Service::caller("alice"), taken).await.expect("a space");
+    service.files.create_named_space(&Service::caller("alice"), taken, "").await.expect("a space");
     let lists = futures::future::join_all((0..4).map(|_| listed(&service, "bob"))).await;
     for list in lists {
         assert_eq!(list, ["bob-files personal bob-files"]);
@@ -61,7 +61,7 @@ async fn only_a_space_that_nobody_else_can_see_is_adopted() {
     assert_eq!(listed(&service, "alice").await, ["alice personal alice", "docs private docs visible"]);
 
     let own = NewSpace::named("notes".to_owned());
-    service.files.create_space(&Service::caller("bob"), own).await.expect("a space");
+    service.files.create_named_space(&Service::caller("bob"), own, "").await.expect("a space");
     assert_eq!(listed(&service, "bob").await, ["notes personal notes", "docs shared docs visible"]);
 }
 

@@ -86,7 +86,7 @@ impl Service {
             conflicts: String::new(),
         };
         let alice = Self::caller("alice");
-        self.files.create_space(&alice, new).await.expect("the space is created");
+        self.files.create_named_space(&alice, new, "").await.expect("the space is created");
         self.files.open(&alice, "docs").await.expect("the space opens")
     }
 
