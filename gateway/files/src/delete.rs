@@ -5,6 +5,7 @@ use crate::{
     activity::ACTIVITY_SINCE,
     fail,
     paths::{ATTEMPTS, Node, explain, kept_changing, lost_race, quoted, split, with_slash},
+    spelling::Prefer,
     walk::{Step, Walk},
 };
 use holdfast_core::file_names::is_safe_save;
@@ -139,10 +140,7 @@ impl Space {
     /// If the space has no trash, the caller may not write a file, or something else has taken its place.
     pub async fn undelete(&self, paths: &[Vec<u8>], since_ms: Option<u64>) -> Result<u64> {
         self.check_selection(paths)?;
-        let mut resolved = Vec::with_capacity(paths.len());
-        for path in paths {
-            resolved.push(self.resolve_in_history(path).await?);
-        }
+        let resolved = self.resolve_all(paths, Prefer::Exact).await?;
         let paths = resolved.as_slice();
         if self.bucket.config.versioning == Versioning::Off {
             return fail(

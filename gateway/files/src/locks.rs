@@ -189,10 +189,14 @@ impl Space {
     /// # Errors
     /// If the metadata service does not answer.
     pub async fn locks(&self) -> Result<Locks> {
-        let mut locks = self.stored_locks().await?;
+        let stored = self.stored_locks().await?;
+        Ok(self.without_lapsed(stored).await)
+    }
+
+    async fn without_lapsed(&self, mut locks: Locks) -> Locks {
         let lapsed = self.lapsed_locks(&locks.all).await;
         locks.all.retain(|lock| !lapsed.contains(&lock.token));
-        Ok(locks)
+        locks
     }
 
     /// The tokens of other users' locks whose holders may no longer write what they locked. In doubt, a lock stands.
@@ -259,7 +263,7 @@ impl Space {
         if keys.iter().all(|key| stored.obstacle(&prefix_of(key), true, &self.lock_tokens).is_none()) {
             return Ok(());
         }
-        let locks = self.locks().await?;
+        let locks = self.without_lapsed(stored).await;
         for key in keys {
             if let Some(lock) = locks.obstacle(&prefix_of(key), true, &self.lock_tokens) {
                 return Err(lock.refusal(key));

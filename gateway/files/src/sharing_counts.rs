@@ -1,6 +1,6 @@
 //! Counts the shares and links that a deletion would suspend.
 
-use crate::Space;
+use crate::{Space, spelling::Prefer};
 use holdfast_gateway_bucket::Result;
 
 /// How many shares and links a deletion would suspend.
@@ -20,10 +20,7 @@ impl Space {
         if self.require_owner().is_err() {
             return Ok(SharingCounts::default());
         }
-        let mut resolved = Vec::with_capacity(paths.len());
-        for path in paths {
-            resolved.push(self.resolve(path).await?);
-        }
+        let resolved = self.resolve_all(paths, Prefer::Live).await?;
         let is_selected = |known: &[u8]| {
             resolved.iter().any(|path| matches!(known.strip_prefix(path.as_slice()), Some([] | [b'/', ..])))
         };

@@ -54,7 +54,7 @@ fn spellings(name: &[u8]) -> Vec<Vec<u8>> {
 
 /// Which file a path names if it is exactly that of a deleted file, and another spelling is that of a live one.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Prefer {
+pub(crate) enum Prefer {
     Live,
     Exact,
 }
@@ -167,6 +167,14 @@ impl Space {
     /// [`resolve`](Self::resolve) for versions and the trash, where the exact path of a deleted file names that file.
     pub(crate) async fn resolve_in_history(&self, path: &[u8]) -> Result<Vec<u8>> {
         self.resolve_as(path, Prefer::Exact).await
+    }
+
+    pub(crate) async fn resolve_all(&self, paths: &[Vec<u8>], prefer: Prefer) -> Result<Vec<Vec<u8>>> {
+        let mut resolved = Vec::with_capacity(paths.len());
+        for path in paths {
+            resolved.push(self.resolve_as(path, prefer).await?);
+        }
+        Ok(resolved)
     }
 
     async fn resolve_as(&self, path: &[u8], prefer: Prefer) -> Result<Vec<u8>> {
