@@ -418,8 +418,9 @@ pub async fn rename(api: &Api, from: &str, to: &str) -> Result<()> {
 /// Where it is not there, or is changed meanwhile.
 pub async fn remove(api: &Api, text: &str, all: bool) -> Result<()> {
     let place = Place::of(api, text).await?;
-    let (shares, links) = count_sharing(api, &place).await;
-    delete(api, &place, all).await?;
+    let (found, (shares, links)) =
+        tokio::join!(find(api, &place.space, &place.path), count_sharing(api, &place));
+    delete(api, &place, found?, all).await?;
     confirm!("Deleted {place}. If its space keeps versions, \"hf restore\" brings it back");
     if shares + links > 0 {
         confirm!("That also stopped {} and {}", count(shares, "share"), count(links, "link"));
@@ -438,9 +439,9 @@ async fn count_sharing(api: &Api, place: &Place) -> (u64, u64) {
     (shares as u64, links as u64)
 }
 
-async fn delete(api: &Api, place: &Place, all: bool) -> Result<()> {
+async fn delete(api: &Api, place: &Place, found: (u64, Option<u64>), all: bool) -> Result<()> {
     let Place { space, path } = place;
-    let (change, overtaken) = match find(api, space, path).await? {
+    let (change, overtaken) = match found {
         (_, None) if all => return trees::remove(api, place).await,
         (node, Some(version)) => {
             let (path, on) = (path.as_bytes().to_vec(), Some(VersionOf { node, version }));
