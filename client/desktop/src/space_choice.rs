@@ -4,14 +4,12 @@
 
 use holdfast_client_api::Api;
 use holdfast_client_engine::error::Result;
+use holdfast_core::bucket_names::is_valid_name;
 use holdfast_proto::sync::Space;
-use std::{fs, io::ErrorKind, ops::RangeInclusive, path::Path};
+use std::{fs, io::ErrorKind, path::Path};
 
 /// A folder that holds only these has no files of the user's.
 const HOUSEKEEPING: [&str; 4] = [".holdfast", ".DS_Store", "desktop.ini", "Thumbs.db"];
-
-/// The lengths that S3 allows for the name of a bucket.
-const NAME_LENGTH: RangeInclusive<usize> = 3..=63;
 
 /// Who besides the user can see the files in a space.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,7 +18,7 @@ pub enum Audience {
     /// The user's own space has a share, a link or a policy.
     Guests,
     Team,
-    /// Somebody else owns it.
+    /// Another user owns it.
     Owner,
     /// The server is too old to tell, or cannot be reached.
     Unknown,
@@ -104,9 +102,8 @@ pub fn objection(spaces: &[Space], name: &str) -> Option<String> {
     let is_in = |space: &Space| {
         name.strip_prefix(space.name.as_str()).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     };
-    let is_new_name = NAME_LENGTH.contains(&name.len())
-        && name.parse::<usize>().is_err()
-        && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-' || c == '.');
+    // A number is taken for a position in the list.
+    let is_new_name = is_valid_name(name) && name.parse::<usize>().is_err();
     let may_create = should_create(spaces, name);
     if spaces.iter().any(is_in) || may_create && is_new_name {
         None
@@ -114,7 +111,8 @@ pub fn objection(spaces: &[Space], name: &str) -> Option<String> {
         Some(format!("Several spaces are called {name:?}. Type the number of one."))
     } else if may_create {
         Some(format!(
-            "You have no space {name:?}. The name of a new one has 3 to 63 lowercase letters, digits, hyphens or dots."
+            "You have no space {name:?}. The name of a new one has 3 to 63 lowercase letters, digits, hyphens or dots, \
+             and begins and ends with a letter or digit."
         ))
     } else {
         Some(format!("You have no space {name:?}. Type a number or a name from the list."))
@@ -138,9 +136,9 @@ impl Exposure {
     fn new(audience: Audience, place: &str, folder: &Path) -> Option<Self> {
         let who = match audience {
             Audience::Nobody => return None,
-            Audience::Guests => "That space has shares or links, so other people may see them",
-            Audience::Team => "That is a team space, so everyone in the team will see them",
-            Audience::Owner => "That belongs to somebody else, so other people will see them",
+            Audience::Guests => "The space has shares or links, so other people may see them",
+            Audience::Team => "It is a team space, so everyone in the team will see them",
+            Audience::Owner => "Another user owns it, so other people will see them",
             Audience::Unknown => "The server did not say who else can see them there",
         };
         let warning =
@@ -253,7 +251,9 @@ mod tests {
         ] {
             assert_eq!(chosen(&spaces, answer).as_deref(), name, "{answer}");
         }
-        for (answer, name) in [("notes", Some("notes")), ("2", None), ("My Notes", None)] {
+        for (answer, name) in
+            [("notes", Some("notes")), ("2", None), ("My Notes", None), ("-ab", None), ("a..b", None)]
+        {
             assert_eq!(chosen(&spaces[..1], answer).as_deref(), name, "{answer}");
         }
     }

@@ -1,7 +1,7 @@
 //! The size, item counts, time and tag of folders, from the node index.
 //!
-//! Whoever has opened a space may list everything below its root, so totals tell them nothing new. No total of a folder
-//! above that root is ever read.
+//! Totals need no permission check of their own: a user who can open a space may list everything below its root, and
+//! folders above that root are never read.
 
 use crate::{Entry, Space, file_share::file_name, paths::Node};
 use holdfast_core::ids::NodeId;
@@ -13,7 +13,7 @@ use holdfast_meta_raft_machine::{
 };
 use std::collections::BTreeMap;
 
-/// What a folder contains at any depth, without earlier versions and the trash.
+/// The totals of a folder at any depth, without earlier versions and the trash.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FolderInfo {
     pub bytes: u64,
@@ -32,7 +32,8 @@ impl FolderInfo {
     }
 }
 
-/// A hash, so that two folders that take the same name in turn differ, and guests do not see the cluster's counters.
+/// Hashes a folder's id and change counters, so that a new folder at the same path gets another tag and guests do not
+/// see the counters.
 fn tag(numbers: [u64; 4], name: &[u8]) -> u64 {
     let mut hasher = blake3::Hasher::new();
     for number in numbers {
@@ -43,7 +44,7 @@ fn tag(numbers: [u64; 4], name: &[u8]) -> u64 {
     u64::from_le_bytes(tag)
 }
 
-/// The time that a device has set, in nanoseconds since 1970, and the totals of each folder.
+/// For each folder, the modification time that a device has set (nanoseconds since 1970) and the totals.
 pub(crate) type Folders = BTreeMap<NodeId, (Option<i64>, Option<FolderInfo>)>;
 
 impl Entry {
@@ -107,7 +108,7 @@ impl Space {
         let convert = |(node, stats): (NodeId, Option<FolderStats>)| {
             let FolderStats { totals: Totals { bytes, files, folders }, changed_ms, changed_index, mtime_ns } =
                 stats?;
-            // The time tells changes apart if a recovery from the archive makes the log's indexes repeat.
+            // Log indexes can repeat after a recovery from the archive, so the tag includes the time.
             let tag = tag([bucket.id.0, node.0, changed_index, changed_ms], b"");
             let changed_ms = if changed_ms == 0 { bucket.created_ms } else { changed_ms };
             Some((node, (mtime_ns, Some(FolderInfo { bytes, files, folders, changed_ms, tag }))))

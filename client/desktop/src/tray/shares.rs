@@ -14,12 +14,13 @@ const FILE: &str = "tray-shares.json";
 pub struct KnownShares {
     /// The user and the server that the list belongs to.
     account: String,
-    /// The name of each share and team space by its id, which lasts through a rename. The user's own spaces have `None`:
-    /// an older server lists team spaces like those, and its upgrade must not make them look new.
+    /// Maps each space's id, which a rename does not change, to its name if it is a share or a team space. The user's own
+    /// spaces map to `None`. They are recorded because an older server lists team spaces as the user's own, and those
+    /// must not be reported as new after its upgrade.
     spaces: BTreeMap<String, Option<String>>,
 }
 
-/// Buckets and folders are numbered separately.
+/// A bucket and a shared folder can have the same id, so the key includes the kind.
 fn key(space: &Space) -> String {
     format!("{}-{}", if space.name.contains('/') { "folder" } else { "space" }, space.id)
 }
@@ -34,7 +35,7 @@ impl KnownShares {
         Self { account, spaces: spaces.iter().map(entry).collect() }
     }
 
-    /// A missing or damaged file counts as the list of no account.
+    /// Returns an empty list if the file is missing or damaged.
     pub fn load(home: &Home) -> Self {
         let stored = fs::read(home.path().join(FILE)).unwrap_or_default();
         serde_json::from_slice(&stored).unwrap_or_default()
@@ -46,7 +47,7 @@ impl KnownShares {
         fs::write(&path, text).map_err(at(&path))
     }
 
-    /// What has changed since this list. An account's first list is no news.
+    /// Notifications for the shares that began or ended since this list. There are none if it is another account's.
     pub fn news(&self, account: &str, spaces: &[Space], folders: &[Shown]) -> Vec<Notification> {
         let mut news = Vec::new();
         if self.account != account {
@@ -63,7 +64,7 @@ impl KnownShares {
             news.push(Notification::new("Shared with you", body));
         }
         let is_listed = |id: &str| spaces.iter().any(|space| key(space) == id);
-        // A synced folder reports by itself that it has stopped.
+        // A synced folder has its own notification when it stops.
         let is_synced = |name: &str| {
             folders.iter().any(|folder| folder.space == name || folder.space.starts_with(&format!("{name}/")))
         };
