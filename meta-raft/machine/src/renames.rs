@@ -55,7 +55,8 @@ pub fn renames<V: View + ?Sized>(
         if dated.at_ms <= since_ms {
             return Ok(RenamesPage { before: None, is_cut: false, ..page });
         }
-        // A restored folder is the one that was there before, so earlier renames in it can still be undone.
+        // A restored folder is the one that was there before, so earlier renames in it can still be undone. The cost
+        // is that a folder which was in the trash at `since_ms` is emptied by a restore to that time, but not removed.
         if acted.is_some_and(|acted| acted.restores) {
             continue;
         }

@@ -35,7 +35,8 @@ pub enum TreeChange {
     /// with its links and shares. The deleted folders that it was in come back too.
     Undelete { path: Vec<u8>, node: NodeId },
     /// Removes a temporary file without a trace in the trash, if nothing is lost: each non-empty version of it has the
-    /// content of a version of the file `kept`, and none is locked. Otherwise it acts as `RemoveFile`.
+    /// content of one of the two newest non-empty versions of the file `kept`. Otherwise it acts as `RemoveFile`. It also
+    /// does if the bucket is replicated, a version is under Object Lock, or the file has more than 32 versions.
     Discard { path: Vec<u8>, on: (NodeId, VersionId), kept: Vec<u8> },
     /// Brings back the deleted folder `node`, still empty, with its shares and links. If another folder is at its path,
     /// that one takes its place and the shares and links end.
