@@ -9,17 +9,46 @@ const DAY_SECONDS: u64 = 24 * 60 * 60;
 /// The end of the year 9999. RFC 3339 has no later time.
 const TIME_MAX_SECONDS: u64 = 253_402_300_799;
 
-type Format = fn(u64) -> String;
+#[derive(Clone, Copy)]
+enum Unit {
+    Bytes,
+    BytesPerSecond,
+    Seconds,
+    UnixMs,
+    Percent,
+}
 
-/// Fields of the admin API, each with its heading and its format in a table.
-const FIELDS: [(&str, &str, Format); 7] = [
-    ("bytes", "size", size),
-    ("max_bytes", "max_size", size),
-    ("bytes_per_second", "bandwidth", rate),
-    ("max_age_seconds", "max_age", duration),
-    ("max_lifetime_seconds", "max_lifetime", duration),
-    ("created_ms", "created", time),
-    ("expires_ms", "expires", time),
+impl Unit {
+    /// `None` if the value is not a number.
+    fn format(self, value: &Value) -> Option<String> {
+        match self {
+            Self::Bytes => value.as_u64().map(size),
+            Self::BytesPerSecond => value.as_u64().map(rate),
+            Self::Seconds => value.as_u64().map(duration),
+            Self::UnixMs => value.as_u64().map(time),
+            Self::Percent => value.as_f64().map(|percent| format!("{percent} %")),
+        }
+    }
+}
+
+/// Fields of the admin API, each with its heading and its unit in a table.
+const FIELDS: [(&str, &str, Unit); 16] = [
+    ("bytes", "size", Unit::Bytes),
+    ("max_bytes", "max_size", Unit::Bytes),
+    ("live", "live", Unit::Bytes),
+    ("free", "free", Unit::Bytes),
+    ("left_bytes", "left_bytes", Unit::Bytes),
+    ("data", "data", Unit::Bytes),
+    ("size", "size", Unit::Bytes),
+    ("unreadable_bytes", "unreadable_bytes", Unit::Bytes),
+    ("bytes_per_second", "bandwidth", Unit::BytesPerSecond),
+    ("bytes_per_s", "bytes_per_s", Unit::BytesPerSecond),
+    ("max_age_seconds", "max_age", Unit::Seconds),
+    ("max_lifetime_seconds", "max_lifetime", Unit::Seconds),
+    ("estimate_s", "estimate_s", Unit::Seconds),
+    ("created_ms", "created", Unit::UnixMs),
+    ("expires_ms", "expires", Unit::UnixMs),
+    ("scrubbed", "scrubbed", Unit::Percent),
 ];
 
 pub fn size(bytes: u64) -> String {
@@ -33,7 +62,7 @@ fn rate(bytes: u64) -> String {
 /// Whole days are shown as days, because months and years have no exact length.
 fn duration(seconds: u64) -> String {
     match seconds % DAY_SECONDS {
-        0 => format!("{}d", seconds / DAY_SECONDS),
+        0 if seconds > 0 => format!("{}d", seconds / DAY_SECONDS),
         _ => humantime::format_duration(Duration::from_secs(seconds)).to_string(),
     }
 }
@@ -47,12 +76,12 @@ fn time(unix_ms: u64) -> String {
 pub fn format_columns<'a>(columns: &[&'a str], rows: &mut [Value]) -> Vec<&'a str> {
     let mut headings = columns.to_vec();
     for column in &mut headings {
-        let Some((field, heading, format)) = FIELDS.into_iter().find(|known| known.0 == *column) else {
+        let Some((field, heading, unit)) = FIELDS.into_iter().find(|known| known.0 == *column) else {
             continue;
         };
         for row in rows.iter_mut().filter_map(Value::as_object_mut) {
-            let text = row.get(field).and_then(Value::as_u64).map(format);
-            row.insert(heading.to_owned(), text.map_or(Value::Null, Value::String));
+            let value = row.get(field).cloned().unwrap_or_default();
+            row.insert(heading.to_owned(), unit.format(&value).map_or(value, Value::String));
         }
         *column = heading;
     }

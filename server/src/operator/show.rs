@@ -10,7 +10,7 @@ use holdfast_server_health::model::{GroupDetail, Plan, Pool};
 use holdfast_server_node::system::SystemError;
 use serde::Serialize;
 use serde_json::{Value, json};
-use std::{fmt::Display, io::Write, time::Duration};
+use std::{fmt::Display, io::Write};
 
 /// Prints a line. Whoever reads them may have seen enough.
 pub fn say(line: impl Display) {
@@ -55,26 +55,6 @@ pub fn show_with_units(columns: &[&str], mut rows: Vec<Value>) {
     table(&columns, &rows);
 }
 
-/// Makes numbers of bytes and seconds readable.
-fn readable(rows: &mut [Value]) {
-    for row in rows {
-        for field in ["live", "free", "left_bytes", "data", "size", "unreadable_bytes"] {
-            if let Some(number) = row[field].as_u64() {
-                row[field] = ByteSize(number).to_string().into();
-            }
-        }
-        if let Some(rate) = row["bytes_per_s"].as_u64() {
-            row["bytes_per_s"] = format!("{}/s", ByteSize(rate)).into();
-        }
-        if let Some(seconds) = row["estimate_s"].as_u64() {
-            row["estimate_s"] = humantime::format_duration(Duration::from_secs(seconds)).to_string().into();
-        }
-        if let Some(percent) = row["scrubbed"].as_f64() {
-            row["scrubbed"] = format!("{percent} %").into();
-        }
-    }
-}
-
 pub const DEVICES: [&str; 12] = [
     "device", "host", "place", "duty", "up", "empty", "groups", "leaving", "live", "free", "scrubbed", "path",
 ];
@@ -82,11 +62,10 @@ pub const JOBS: [&str; 6] = ["job", "state", "left", "left_bytes", "bytes_per_s"
 pub const GROUPS: [&str; 6] = ["group", "epoch", "devices", "from", "down", "state"];
 
 impl Connection {
-    pub fn print(&self, columns: &[&str], mut rows: Vec<Value>) {
+    pub fn print(&self, columns: &[&str], rows: Vec<Value>) {
         if self.json {
             say(format!("{:#}", Value::Array(rows)));
         } else {
-            readable(&mut rows);
             show_with_units(columns, rows);
         }
     }
