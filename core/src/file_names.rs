@@ -1,6 +1,16 @@
-//! File names that programs use for their own purposes: temporary files, backups and lock files.
+//! File names that programs use for their own purposes: temporary files, backups and lock files. Also the other rules for
+//! names that the server and the sync client share.
 //!
-//! Each function takes one name, without a folder.
+//! Each function takes names without a folder.
+
+/// The longest pause between two steps of a save. A program needs seconds, even over a slow connection.
+pub const SAVE_WITHIN_MS: u64 = 60_000;
+
+/// A file that is deleted and created again within this time continues its history.
+pub const RECREATE_WITHIN_MS: u64 = 10_000;
+
+/// The printable characters that Windows does not allow in a name, besides the slash.
+pub const FORBIDDEN_ON_WINDOWS: &str = "<>:\"\\|?*";
 
 /// The endings of temporary files and backups, in any case. Word's are `~WRD0001.tmp` and `~WRL0002.tmp`.
 const TEMPORARY_ENDINGS: [&[u8]; 11] = [
@@ -61,6 +71,21 @@ pub fn is_program_litter(name: &[u8]) -> bool {
         || [&b".DS_Store"[..], b"Thumbs.db", b"4913"].contains(&name)
 }
 
+/// Whether `name` is `target` with a further ending and perhaps a leading dot, such as `.plan.txt.Ab12Cd` for `plan.txt`.
+/// Some programs write new content under such a name.
+pub fn extends_name(name: &[u8], target: &[u8]) -> bool {
+    let extends = |name: &[u8]| name.strip_prefix(target).is_some_and(|rest| rest.starts_with(b"."));
+    extends(name) || name.strip_prefix(b".").is_some_and(extends)
+}
+
+/// Whether Windows takes the name for a device, whatever its extension.
+pub fn is_windows_device(name: &str) -> bool {
+    let stem = name.split('.').next().unwrap_or_default().trim_end_matches(' ').to_ascii_uppercase();
+    let port = stem.strip_prefix("COM").or_else(|| stem.strip_prefix("LPT"));
+    ["CON", "PRN", "AUX", "NUL", "CONIN$", "CONOUT$"].contains(&stem.as_str())
+        || port.is_some_and(|digit| digit.chars().count() == 1 && "0123456789¹²³".contains(digit))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -72,6 +97,20 @@ mod tests {
         }
         for name in ["~WRL0002.tmp", "5E6F7A8B.tmp", "A1B2C3D4", "main.rs___jb_old___"] {
             assert!(!is_chosen_by_people(name.as_bytes()), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_name_extends_another_by_an_ending() {
+        let cases = [
+            ("plan.txt.Ab12", "plan.txt", true),
+            (".plan.txt.Ab12", "plan.txt", true),
+            (".profile.Ab12", ".profile", true),
+            ("plan.txt", "plan.txt", false),
+            ("plan.txt2", "plan.txt", false),
+        ];
+        for (name, target, expected) in cases {
+            assert_eq!(extends_name(name.as_bytes(), target.as_bytes()), expected, "{name}");
         }
     }
 

@@ -1,8 +1,6 @@
 //! Names that file systems cannot hold. Whatever has one stays on the server, and is listed with the reason.
 
-/// Names that Windows has given to devices, with any extension.
-const DEVICES: [&str; 4] = ["CON", "PRN", "AUX", "NUL"];
-const NUMBERED: [&str; 2] = ["COM", "LPT"];
+use holdfast_core::file_names::{FORBIDDEN_ON_WINDOWS, is_windows_device};
 
 /// The longest name on NTFS, exFAT, APFS and HFS+, in UTF-16 units. Most Linux file systems count bytes instead. They refuse
 /// a longer name themselves, because the limit belongs to the file system and not to the operating system.
@@ -82,7 +80,7 @@ fn refuse_on_windows(name: &[u8]) -> Option<&'static str> {
     let Ok(text) = std::str::from_utf8(name) else {
         return Some("the name is not valid Unicode: rename it on another device");
     };
-    if text.chars().any(|letter| letter < ' ' || "<>:\"\\|?*".contains(letter)) {
+    if text.chars().any(|letter| letter < ' ' || FORBIDDEN_ON_WINDOWS.contains(letter)) {
         return Some(
             "Windows allows none of < > : \" \\ | ? * in a name: rename it in the web app or on another device",
         );
@@ -92,13 +90,7 @@ fn refuse_on_windows(name: &[u8]) -> Option<&'static str> {
             "Windows does not allow a name that ends with a dot or a space: rename it in the web app or on another device",
         );
     }
-    let stem = text.split('.').next().unwrap_or_default().trim_end().to_uppercase();
-    let is_numbered = NUMBERED.iter().any(|device| {
-        let number = stem.strip_prefix(device).and_then(|rest| rest.parse::<u8>().ok());
-        stem.len() == 4 && number.is_some()
-    });
-    let is_device = DEVICES.contains(&stem.as_str()) || is_numbered;
-    is_device
+    is_windows_device(text)
         .then_some("Windows reserves this name for a device: rename it in the web app or on another device")
 }
 

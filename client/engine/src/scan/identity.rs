@@ -9,7 +9,7 @@ use crate::{
     system::{Class, Names, Stat},
 };
 use holdfast_client_sync::{Base, Id, Kind, Place};
-use holdfast_core::file_names::is_temporary;
+use holdfast_core::file_names::{SAVE_WITHIN_MS, is_temporary};
 use std::io;
 
 /// How long a file that was moved to such a name as editors give to what they replace is waited for: another may take its
@@ -17,7 +17,7 @@ use std::io;
 const REPLACED_NS: u64 = 10_000_000_000;
 
 /// A file that is moved over another so soon after it was written is that one's next version.
-pub(super) const SAVED_NS: u64 = 60_000_000_000;
+pub(super) const SAVED_NS: u64 = SAVE_WITHIN_MS * 1_000_000;
 
 /// Which node something is that has a name which none had, or another.
 pub(super) enum Owner {

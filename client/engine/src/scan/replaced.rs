@@ -7,11 +7,11 @@ use crate::{
     system::{Class, Stat},
 };
 use holdfast_client_sync::{Id, Place};
-use holdfast_core::file_names::is_temporary;
+use holdfast_core::file_names::{RECREATE_WITHIN_MS, extends_name, is_temporary};
 use std::collections::BTreeMap;
 
 /// The server continues the history of a file that is created again within this time.
-const FILE_NS: u64 = 10_000_000_000;
+const FILE_NS: u64 = RECREATE_WITHIN_MS * 1_000_000;
 
 /// A person who moves a folder to another disk needs longer to make the link.
 const DIRECTORY_NS: u64 = 3600 * 1_000_000_000;
@@ -47,11 +47,9 @@ impl Scan<'_> {
     /// Whether a program has saved a file by writing a temporary one, deleting the original, and renaming. Any other
     /// file must not inherit the original's public links, so the first name has to look like a temporary one.
     pub(super) fn is_saved_after_deletion(&self, from: &Place, place: &Place, stat: &Stat) -> bool {
-        let is_extended =
-            from.name.strip_prefix(b".").unwrap_or(&from.name).starts_with(&[&place.name[..], b"."].concat());
         stat.class == Class::File
             && from.parent == place.parent
-            && (is_extended || is_temporary(&from.name))
+            && (extends_name(&from.name, &place.name) || is_temporary(&from.name))
             && stat.ctime_ns.abs_diff(stat.mtime_ns) < SAVED_NS
             && self.recently_deleted.has(place, Class::File)
     }
