@@ -1,4 +1,6 @@
 //! Notices that a paused folder has lost its access, so that changes made meanwhile are not sent without a question.
+//!
+//! The engine recognizes a renewed share by its number. Group memberships and suspensions have no number, so they need this check.
 
 use crate::{Turn, database::Root};
 use holdfast_client_api::Api;

@@ -6,8 +6,8 @@ use holdfast_gateway_bucket::{AuthContext, BucketView, Result, grants::may_issue
 use holdfast_gateway_common::Peer;
 use holdfast_gateway_identity::{Identities, Who};
 use holdfast_meta_raft_machine::{
-    ask::{IssuedSharesFor, IssuedSharesOf, SharesFor, SharesOf},
-    cluster_version::SHARE_ISSUERS,
+    ask::{DatedSharesFor, IssuedSharesFor, IssuedSharesOf, SharesFor, SharesOf},
+    cluster_version::{SHARE_ISSUERS, SHARE_TIMES},
     records::{Extra, Shares},
 };
 use std::{collections::BTreeMap, sync::Arc};
@@ -62,6 +62,9 @@ impl Files {
     /// The directories of a bucket that are shared with a user or a group, suspended shares included.
     pub(crate) async fn shares_for(&self, bucket: BucketId, user: String) -> Result<Shares> {
         let meta = self.gateway().meta();
+        if !self.gateway().is_before(SHARE_TIMES).await? {
+            return Ok(meta.ask(DatedSharesFor { bucket, user }).await?.into());
+        }
         if self.gateway().is_before(SHARE_ISSUERS).await? {
             return Ok(meta.ask(SharesFor { bucket, user }).await?);
         }

@@ -34,7 +34,7 @@ pub struct Entry {
     pub file: Option<FileInfo>,
     /// A directory's modification time in nanoseconds since 1970, if a device has set one.
     pub mtime_ns: Option<i64>,
-    /// A directory's totals and tag. `None` until its bucket is indexed, and from [`Space::stat`].
+    /// A directory's totals and tag. `None` until its bucket is indexed, from [`Space::stat`], and in listings for syncing.
     pub folder: Option<FolderInfo>,
 }
 
@@ -96,6 +96,13 @@ pub struct ChangePage {
     pub root: Option<NodeId>,
 }
 
+/// Whether a listing reads the totals of its folders.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Totals {
+    Read,
+    Skip,
+}
+
 pub(crate) fn entry(named: Named, listed: Option<NodeId>, folders: &Folders) -> Entry {
     let Named { node, parent, name, file } = named;
     let parent = Some(parent).filter(|parent| Some(*parent) != listed);
@@ -131,17 +138,17 @@ impl Space {
             base.push(b'/');
         }
         let query = NamesIn { bucket: self.bucket.bucket.id, base, after, limit: limit.clamp(1, PAGE_MAX) };
-        self.listing(self.meta().ask(query).await?, "the folder does not exist").await
+        self.listing(self.meta().ask(query).await?, Totals::Read, "the folder does not exist").await
     }
 
-    /// All entries of the space at any depth, in the order of their paths.
+    /// All entries of the space at any depth, in the order of their paths. Folders have no totals.
     ///
     /// # Errors
     /// If the space's directory no longer exists.
     pub async fn list_tree(&self, after: Vec<u8>, limit: u32) -> Result<Listing> {
         let (bucket, base) = (self.bucket.bucket.id, self.base.clone());
         let query = NamesAfter { bucket, base, after, limit: limit.clamp(1, PAGE_MAX) };
-        self.listing(self.meta().ask(query).await?, DIRECTORY_GONE).await
+        self.listing(self.meta().ask(query).await?, Totals::Skip, DIRECTORY_GONE).await
     }
 
     /// Waits until the journal no longer ends at `cursor`, for 30 seconds at most. Reopen the space afterwards.
@@ -157,6 +164,18 @@ impl Space {
     /// # Errors
     /// If the space's directory no longer exists.
     pub async fn changes(&self, cursor: u64, limit: u32) -> Result<ChangePage> {
+        self.change_page(cursor, limit, Totals::Read).await
+    }
+
+    /// [`changes`](Self::changes) for syncing, which needs no totals of folders.
+    ///
+    /// # Errors
+    /// If the space's directory no longer exists.
+    pub async fn changes_without_totals(&self, cursor: u64, limit: u32) -> Result<ChangePage> {
+        self.change_page(cursor, limit, Totals::Skip).await
+    }
+
+    async fn change_page(&self, cursor: u64, limit: u32, totals: Totals) -> Result<ChangePage> {
         if let Some(share) = &self.file {
             return self.shared_file_changes(share, cursor).await;
         }
@@ -170,7 +189,7 @@ impl Space {
             NameChange::Is(named) | NameChange::Moved(named) => Some(named),
             NameChange::Gone(_) | NameChange::Passed(_) | NameChange::Left(_) => None,
         });
-        let folders = self.folders_among(named.collect()).await?;
+        let folders = self.folders_among(named.collect(), totals).await?;
         let convert = |change| match change {
             NameChange::Is(named) => EntryChange::Updated(entry(named, page.base, &folders)),
             NameChange::Gone(node) => EntryChange::Removed(node),
@@ -194,21 +213,23 @@ impl Space {
         Ok(page.records.into_iter().next().filter(|(number, _)| *number == last).map(|(_, record)| record))
     }
 
-    async fn listing(&self, page: NamesPage, if_missing: &str) -> Result<Listing> {
+    async fn listing(&self, page: NamesPage, totals: Totals, if_missing: &str) -> Result<Listing> {
         let Some(directory) = page.base else { return fail(ErrorKind::NotFound, if_missing) };
-        let folders = self.folders_among(page.names.iter().collect()).await?;
+        let folders = self.folders_among(page.names.iter().collect(), totals).await?;
         let entries = page.names.into_iter().map(|named| entry(named, page.base, &folders)).collect();
         Ok(Listing { entries, after: page.after, cursor: page.journal, directory })
     }
 
     /// The times and totals of the directories among `names`. A time can be newer than the names; the journal then repeats it.
-    async fn folders_among(&self, names: Vec<&Named>) -> Result<Folders> {
+    async fn folders_among(&self, names: Vec<&Named>, totals: Totals) -> Result<Folders> {
         let wanted: Vec<Named> = names.into_iter().filter(|named| named.file.is_none()).cloned().collect();
         let nodes: Vec<NodeId> = wanted.iter().map(|named| named.node).collect();
-        if let Some(folders) = self.indexed_folders(nodes.clone()).await? {
+        if totals == Totals::Read
+            && let Some(folders) = self.indexed_folders(nodes.clone()).await?
+        {
             return Ok(folders);
         }
-        if self.gateway().is_before(Command::DIRECTORY_TIMES_SINCE).await? {
+        if nodes.is_empty() || self.gateway().is_before(Command::DIRECTORY_TIMES_SINCE).await? {
             return Ok(Folders::new());
         }
         let times = self.meta().ask(DirectoryTimes { bucket: self.bucket.bucket.id, wanted }).await?;

@@ -18,6 +18,7 @@ use holdfast_meta_raft_machine::{
     records::{Share, Shares},
     trash::{is_suspended, labelled_path},
 };
+use std::collections::BTreeSet;
 
 /// Bytes of a user's name, or of `group:NAME`.
 const NAME_MAX: usize = 70;
@@ -78,6 +79,16 @@ fn audit_details(path: &[u8], user: &str) -> Vec<(&'static str, String)> {
 }
 
 impl Space {
+    /// A number for each share that gives the caller this whole space, in ascending order. A share keeps its number until
+    /// it is removed or reduced from editor to viewer. Owners and team members need no share, so they get none.
+    pub fn grants(&self) -> Vec<u64> {
+        if self.auth.is_team_member() {
+            return Vec::new();
+        }
+        let covering = self.shares.iter().filter(|share| self.base.starts_with(&share.path));
+        covering.map(|share| share.granted_ms).collect::<BTreeSet<u64>>().into_iter().collect()
+    }
+
     /// Shares a directory with a user, or changes the user's role. An empty path shares the whole space.
     ///
     /// # Errors
@@ -274,7 +285,7 @@ impl Space {
             .flat_map(|(_, user, Shares(shares))| shares.into_iter().map(move |share| (user.clone(), share)));
         let files = self.files.file_shares(Some(self.bucket.bucket.id), None).await?.into_iter();
         let files = files.map(|(_, _, file)| {
-            (file.user, Share { path: file.path, writes: file.writes, issuer: file.issuer })
+            (file.user, Share { path: file.path, writes: file.writes, issuer: file.issuer, granted_ms: 0 })
         });
         let inside = all.chain(files).filter(|(_, share)| share.path.starts_with(&self.base));
         let (identities, owner) =

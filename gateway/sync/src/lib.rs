@@ -216,8 +216,8 @@ impl From<GatewayError> for Refused {
         } else {
             error.to_string()
         };
-        if let GatewayError::Locked { user, until_ms, .. } = error {
-            return Self(Failure { locked_by: user, locked_until_ms: until_ms, ..failure(code, text) });
+        if let GatewayError::Locked { user, .. } = error {
+            return Self(Failure { locked_by: user, ..failure(code, text) });
         }
         Self(Failure { at, ..failure(code, text) })
     }

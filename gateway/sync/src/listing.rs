@@ -85,7 +85,7 @@ impl Session {
             at = self.at(&call.space).await?;
         }
         let here = self.mark(&at, call.cursor).await?;
-        let page = at.changes(call.cursor, call.limit).await?;
+        let page = at.changes_without_totals(call.cursor, call.limit).await?;
         let space = at.id(page.root);
         if call.mark != 0 && here.is_some_and(|here| here != call.mark) {
             return say(stream, Reply::Changes(Changes { cursor: call.cursor, space, ..Changes::default() }))
@@ -103,6 +103,7 @@ impl Session {
             conflicts: at.conflict_strategy().to_owned(),
             read_only: at.is_read_only(),
             name: at.folder_name().unwrap_or_default(),
+            grants: at.grants(),
         };
         say(stream, Reply::Changes(changes)).await
     }

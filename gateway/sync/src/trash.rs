@@ -22,7 +22,6 @@ impl Session {
             items: page.items.into_iter().map(encode).collect(),
             after: page.after,
             may_purge: at.may_purge(),
-            purge_reserved: at.is_purge_reserved(),
             team: at.auth().is_team_member(),
         };
         say(stream, Reply::TrashItems(items)).await

@@ -63,6 +63,8 @@ pub struct Cluster {
     pub refused: BTreeMap<String, Code>,
     /// Devices whose share has ended.
     pub unshared: BTreeSet<String>,
+    /// The number of the share of each device that is a guest.
+    pub grants: BTreeMap<String, u64>,
     /// What devices have sent since the gateway was started.
     sent: HashMap<String, HashMap<ChunkId, Bytes>>,
     /// What they have staged, by device and name.
@@ -97,6 +99,7 @@ impl Cluster {
             cut_off: BTreeSet::new(),
             refused: BTreeMap::new(),
             unshared: BTreeSet::new(),
+            grants: BTreeMap::new(),
             sent: HashMap::new(),
             staged: HashMap::new(),
             contents: BTreeSet::new(),
@@ -526,6 +529,7 @@ impl Server for Door {
                 space: 1,
                 versioned: true,
                 read_only,
+                grants: cluster.grants.get(&self.device).copied().into_iter().collect(),
                 ..Changes::default()
             })
         })

@@ -79,12 +79,14 @@ impl World {
         }
     }
 
-    /// `sends` is the guest's answer; `None` if the guest changes nothing.
-    fn renew_share(&mut self, sends: Option<bool>) {
+    /// `sends` is the guest's answer; `None` if the guest changes nothing. With `is_off`, its device never sees a refusal.
+    fn renew_share(&mut self, sends: Option<bool>, is_off: bool) {
         let guest = DEVICES[RETURNING];
         self.cluster().unshared.insert(guest.to_owned());
         self.devices[RETURNING].confirms = false;
-        if self.run_until_stopped().is_none() {
+        if is_off {
+            self.devices[RETURNING].kill();
+        } else if self.run_until_stopped().is_none() {
             return self.violate("the guest syncs without a share".to_owned());
         }
         if sends.is_some() {
@@ -98,6 +100,7 @@ impl World {
         let (owners, guests) = (self.cluster().tree(), self.devices[RETURNING].tree());
         self.devices[RETURNING].kill();
         self.cluster().unshared.clear();
+        self.cluster().grants.insert(guest.to_owned(), 2);
         self.stumble();
         let stopped = self.run_until_stopped();
         let asks =
@@ -200,11 +203,13 @@ pub fn run(seed: u64) -> Report {
         world.devices[OWNER].files.state().add_directory(&names(folder)).expect("a disk writes");
     }
     FILES.into_iter().for_each(|file| world.write_text(OWNER, file, file));
+    world.cluster().grants.insert(DEVICES[RETURNING].to_owned(), 1);
     world.settle();
+    let is_off = (seed / KINDS).is_multiple_of(3);
     match seed % KINDS {
-        0 => world.renew_share(None),
-        1 => world.renew_share(Some(false)),
-        2 => world.renew_share(Some(true)),
+        0 => world.renew_share(None, is_off),
+        1 => world.renew_share(Some(false), is_off),
+        2 => world.renew_share(Some(true), is_off),
         3 => world.restore_from_trash(),
         kind => world.restore_home(kind - 4),
     }

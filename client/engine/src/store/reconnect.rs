@@ -1,21 +1,22 @@
-//! What is recorded and queried when a folder meets the server again: as an old copy, after a loss of access, or after
-//! deleted files were put back.
+//! Queries for a folder that reconnects to the server: as an old copy, after a loss of access, or after deleted files
+//! were restored.
 
 use super::{PAGE, Store, id_of, number};
 use crate::{error::Result, params};
 use holdfast_client_sync::{Base, Id, Place, Side};
 use holdfast_core::ids::NodeId;
+use std::collections::BTreeSet;
 
-/// Node numbers from here on are never the server's, which counts up from one.
+/// The first node id that is reserved for local use. The server counts its ids up from one and never reaches it.
 const UNUSED_NODES: u64 = 1 << 61;
 
 impl Store {
-    /// Records that the local files after this one are still to be compared with the server's history.
+    /// Records that local files with an id above `after` must still be compared with the server's history.
     pub fn compare_after(&self, after: Id) -> Result<()> {
         self.execute("INSERT OR REPLACE INTO comparison VALUES (1, ?)", params![number(after)]).map(drop)
     }
 
-    /// How far that comparison has come; `None` if none is pending.
+    /// The last id that was compared with the server's history; `None` if no comparison is pending.
     pub fn comparison(&self) -> Result<Option<Id>> {
         Ok(self.ids("SELECT last FROM comparison", &[])?.pop())
     }
@@ -31,7 +32,7 @@ impl Store {
         self.ids(sql, params![number(after), limit])
     }
 
-    /// The server's node that is a local node, or else has its place.
+    /// The server's node with the id of a local node, or else with its path.
     pub fn counterpart(&self, id: Id) -> Result<Option<Id>> {
         let (mut names, mut at) = (Vec::new(), id);
         while at != Id::Root && self.remote(at)?.is_none() {
@@ -46,13 +47,13 @@ impl Store {
         Ok(Some(at))
     }
 
-    /// Whether the server has a directory for a local one.
+    /// Whether the [`counterpart`](Self::counterpart) of a local node is a directory.
     pub fn has_remote_directory(&self, id: Id) -> Result<bool> {
         let Some(other) = self.counterpart(id)? else { return Ok(false) };
         Ok(self.remote(other)?.is_some_and(|remote| remote.file.is_none()))
     }
 
-    /// Records that a local node was synced, as it is now, with the server's `node`.
+    /// Gives a local node the id of the server's `node`, and records its present state as the last synced one.
     pub fn adopt(&self, id: Id, node: Id) -> Result<()> {
         let Some(here) = self.local(id)?.and_then(|local| local.node()) else { return Ok(()) };
         self.call(id, node)?;
@@ -71,7 +72,7 @@ impl Store {
         self.database.value("SELECT EXISTS (SELECT 1 FROM matched WHERE content = ?)", params![content])
     }
 
-    /// Forgets the matched contents that no open node has any more.
+    /// Removes the matched content hashes that no pending node refers to.
     pub fn forget_settled_matches(&self) -> Result<()> {
         if !self.database.value::<bool>("SELECT EXISTS (SELECT 1 FROM matched)", &[])? {
             return Ok(());
@@ -82,8 +83,8 @@ impl Store {
         self.execute(sql, &[]).map(drop)
     }
 
-    /// Treats the directories around adopted files as deleted on the server if it lacks them, and their subdirectories
-    /// too. A merge keeps those that still hold something.
+    /// Marks the parent directories of adopted files as deleted on the server if the server lacks them, with their
+    /// subdirectories. The merge keeps any of them that is not empty.
     pub fn adopt_deleted_directories(&self) -> Result<()> {
         let adopt = |id: Id| match id {
             Id::Fresh(fresh) => self.adopt(id, Id::Known(NodeId(UNUSED_NODES + fresh))),
@@ -118,7 +119,7 @@ impl Store {
         }
     }
 
-    /// Whether the server has refused access since the folder was last synced.
+    /// Whether access was interrupted since the folder was last synced.
     pub fn was_access_lost(&self) -> Result<bool> {
         self.database.value("SELECT EXISTS (SELECT 1 FROM access_lost)", &[])
     }
@@ -129,12 +130,26 @@ impl Store {
         self.execute(sql, &[]).map(drop)
     }
 
-    /// A page of all open nodes, in order.
+    /// The numbers of the user's shares, as the server last reported them.
+    pub fn grants(&self) -> Result<BTreeSet<u64>> {
+        let numbers = self.database.all("SELECT number FROM grants", &[], |row| row.get::<i64>(0))?;
+        Ok(numbers.into_iter().map(i64::cast_unsigned).collect())
+    }
+
+    pub fn set_grants(&self, grants: &BTreeSet<u64>) -> Result<()> {
+        self.execute("DELETE FROM grants", &[])?;
+        grants.iter().try_for_each(|grant| {
+            self.execute("INSERT INTO grants VALUES (?)", params![grant.cast_signed()]).map(drop)
+        })
+    }
+
+    /// A page of the pending nodes with an id above `after`, in ascending order.
     pub fn open_after(&self, after: Id) -> Result<Vec<Id>> {
         self.ids("SELECT id FROM open WHERE id > ? ORDER BY id LIMIT ?", params![number(after), PAGE])
     }
 
-    /// Links the local nodes that the server has deleted to equal ones that it has in their places by now.
+    /// Finds nodes that the server deleted and created again with the same path and content, and gives the local nodes
+    /// the new ids.
     pub fn relink_recreated(&self) -> Result<()> {
         let sql = format!(
             "SELECT local.id, remote.id FROM open CROSS JOIN local ON local.id = open.id
@@ -171,7 +186,7 @@ impl Store {
         }
     }
 
-    /// Up to two of the outermost directories that are about to be deleted from a side.
+    /// Up to two of the outermost directories that are about to be deleted from `side`.
     pub fn deleted_directories(&self, side: Side) -> Result<Vec<Id>> {
         let (has, lacks) = if side == Side::Local { ("local", "remote") } else { ("remote", "local") };
         let sql = format!(

@@ -87,6 +87,50 @@ fn a_renewed_share_asks_before_it_sends_local_changes() {
 }
 
 #[test]
+fn a_daemon_that_was_stopped_while_its_share_was_gone_asks_too() {
+    let world = World::new();
+    let [alice] = world.devices(["laptop"]);
+    alice.write("team/plan", "first");
+    alice.write("team/old", "stays");
+    alice.wait();
+    world.operate(&["user", "create", "bob", "--password-stdin"]);
+    let share = |place: &str| alice.run(&["share", place, "bob", "--role", "editor"]);
+    share("docs/team");
+    let mut bob = world.device_of("bob", "desk");
+    bob.run(&["sync", "add", "docs/team", &bob.root.display().to_string()]);
+    bob.start();
+    bob.wait();
+
+    // A share that continues causes no question, although it is renamed and gets a second one beside it.
+    bob.kill();
+    bob.write("plan", "second");
+    alice.shell("mv team crew");
+    alice.wait();
+    share("docs/crew");
+    share("docs");
+    bob.start();
+    bob.wait();
+    alice.wait();
+    let before = alice.tree();
+    assert_eq!(before, ["crew/", "crew/old=stays", "crew/plan=second"]);
+
+    bob.kill();
+    for place in ["docs", "docs/crew"] {
+        alice.run(&["unshare", place, "bob"]);
+    }
+    bob.shell("rm old; printf private > note");
+    share("docs/crew");
+    bob.start();
+    let said = bob.refused(&WAIT);
+    assert!(said.contains("you have access again") && said.contains("1 new, 0 changed, 1 deleted"), "{said}");
+    bob.run(&["sync", "confirm", "--undo"]);
+    bob.wait();
+    alice.wait();
+    assert_eq!(alice.tree(), before);
+    assert_eq!(bob.tree(), ["old=stays", "plan=second"]);
+}
+
+#[test]
 fn matched_files_go_to_the_local_trash_although_the_server_has_purged_them() {
     let world = World::new();
     let [mut a] = world.devices(["laptop"]);

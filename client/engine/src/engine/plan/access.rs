@@ -9,7 +9,7 @@ use crate::{
     system::Names,
 };
 use holdfast_client_sync::{Base, Id};
-use std::io::ErrorKind;
+use std::{collections::BTreeSet, io::ErrorKind};
 
 /// The directory in `.holdfast` for files that the user chose not to send. It is never emptied.
 const UNSENT: &[u8] = b"unsent";
@@ -34,6 +34,24 @@ impl Engine {
             return Ok(());
         }
         self.store.set_access_lost(true)?;
+        self.store.keep_durably()
+    }
+
+    /// Records the shares that the server has reported. If none of the known ones is left, access was interrupted.
+    pub(in crate::engine) fn note_grants(&self, grants: &[u64], is_read_only: bool) -> Result<()> {
+        // Owners, team members and older servers report none.
+        if grants.is_empty() {
+            return Ok(());
+        }
+        let (known, present) = (self.store.grants()?, grants.iter().copied().collect::<BTreeSet<u64>>());
+        if known == present {
+            return Ok(());
+        }
+        // A viewer's changes are refused, and that leads to the question after a promotion.
+        if !is_read_only && !known.is_empty() && known.is_disjoint(&present) {
+            self.store.set_access_lost(true)?;
+        }
+        self.store.set_grants(&present)?;
         self.store.keep_durably()
     }
 

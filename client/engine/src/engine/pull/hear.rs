@@ -10,6 +10,7 @@ use crate::{
 use holdfast_client_sync::{Conflicts, Id};
 use holdfast_core::ids::NodeId;
 use holdfast_proto::sync::{Change, Name, change};
+use std::collections::BTreeSet;
 
 /// For how many days the local trash keeps what was deleted elsewhere.
 const TRASH_DAYS: i64 = 30;
@@ -56,6 +57,7 @@ impl Engine {
                 if self.store.find_unselected()? {
                     self.keep_unselected()?;
                 }
+                self.note_grants(&page.grants, page.read_only)?;
                 self.hear_role(page.read_only)?;
                 return self.store.keep();
             }
@@ -135,6 +137,7 @@ impl Engine {
                 self.store.set_life(&Life { space, ..self.store.life()? })?;
                 // The user has agreed to sync with this space, or it is the first one.
                 self.store.set_access_lost(false)?;
+                self.store.set_grants(&BTreeSet::new())?;
                 if life.space == 0 {
                     self.store.compare_after(Id::Root)?;
                 }
