@@ -1,27 +1,12 @@
 import { useInfiniteQuery, useMutation } from '@tanstack/react-query';
 import { ArrowLeft } from 'lucide-react';
 import { useState } from 'react';
-import { Button as AriaButton } from 'react-aria-components';
-import { api, canWrite, queryClient, spaceChanged, unwrap, type Schemas, type Space } from '../../api';
+import { api, queryClient, spaceChanged, unwrap, type Schemas, type Space } from '../../api';
 import { formatCount, formatWhen } from '../../lib/format';
 import { joinPath, parentPath } from '../../lib/paths';
-import {
-  Button,
-  displayName,
-  ErrorState,
-  FileIcon,
-  IconButton,
-  Name,
-  Notice,
-  Skeleton,
-  toast,
-  toastError,
-} from '../../ui';
-import { useMorePages } from './paging';
+import { IconButton, Name, toast, toastError } from '../../ui';
+import { TrashList, TrashRow, useTrashPaging } from './TrashList';
 import './history.css';
-
-const FILES_PER_LOAD = 10_000;
-const ROWS_PER_PAGE = 100;
 
 /** A deleted file, or a folder that stands for the deleted files below it. */
 interface Row {
@@ -65,11 +50,9 @@ export function DeletedFiles({ space, root, onLeave }: DeletedFilesProps) {
       unwrap(api.GET('/api/v1/trash', { params: { query: { space: space.id, after } } })),
     getNextPageParam: (page) => page.next,
   });
-  const [fileLimit, setFileLimit] = useState(FILES_PER_LOAD);
-  const [rowLimit, setRowLimit] = useState(ROWS_PER_PAGE);
   const [opened, setOpened] = useState(root);
   const items = trash.data?.pages.flatMap((page) => page.items) ?? [];
-  useMorePages(trash, items.length < fileLimit);
+  const paging = useTrashPaging(trash, items.length);
 
   // Restoring a folder's last file leads back to the top.
   const folder = items.some(({ path }) => path.startsWith(`${opened}/`)) ? opened : root;
@@ -85,51 +68,29 @@ export function DeletedFiles({ space, root, onLeave }: DeletedFilesProps) {
           <Name>{folder}</Name>
         </div>
       )}
-      {rows.length > 0 && (
-        <ul className="list" aria-label="Deleted files">
-          {rows.slice(0, rowLimit).map((row) => {
-            const path = joinPath(folder, row.name);
-            return (
-              <TrashRow
-                key={row.isFolder ? `${path}/` : path}
-                space={space}
-                path={path}
-                row={row}
-                onOpen={() => setOpened(path)}
-              />
-            );
-          })}
-        </ul>
-      )}
-      {rows.length > rowLimit && (
-        <Button onPress={() => setRowLimit(rowLimit + ROWS_PER_PAGE)}>Show more</Button>
-      )}
-      {trash.error && <ErrorState error={trash.error} onRetry={trash.refetch} />}
-      {!trash.error && (trash.isPending || (trash.hasNextPage && items.length < fileLimit)) && <Skeleton />}
-      {trash.hasNextPage && items.length >= fileLimit && (
-        <>
-          <Notice>This list covers the first {formatCount(items.length, 'file')} in the trash.</Notice>
-          <Button onPress={() => setFileLimit(items.length + FILES_PER_LOAD)}>Load more files</Button>
-        </>
-      )}
-      {trash.isSuccess && !trash.hasNextPage && rows.length === 0 && (
-        <p className="muted">There are no deleted files here.</p>
-      )}
+      <TrashList
+        paging={paging}
+        noun="file"
+        rows={rows}
+        renderRow={(row) => {
+          const path = joinPath(folder, row.name);
+          return (
+            <FileRow
+              key={row.isFolder ? `${path}/` : path}
+              space={space}
+              path={path}
+              row={row}
+              onOpen={() => setOpened(path)}
+            />
+          );
+        }}
+        empty={<p className="muted">There are no deleted files here.</p>}
+      />
     </>
   );
 }
 
-function TrashRow({
-  space,
-  path,
-  row,
-  onOpen,
-}: {
-  space: Space;
-  path: string;
-  row: Row;
-  onOpen: () => void;
-}) {
+function FileRow({ space, path, row, onOpen }: { space: Space; path: string; row: Row; onOpen: () => void }) {
   const restore = useMutation({
     mutationFn: () =>
       unwrap(api.POST('/api/v1/files/undelete', { body: { space: space.id, paths: [path] } })),
@@ -139,36 +100,19 @@ function TrashRow({
     },
     onError: toastError,
   });
-  const label = (
-    <>
-      <FileIcon name={row.name} kind={row.isFolder ? 'folder' : 'file'} />
-      <span className="grow">
-        <Name>{row.name}</Name>
+  return (
+    <TrashRow
+      space={space}
+      name={row.name}
+      kind={row.isFolder ? 'folder' : 'file'}
+      details={
         <span className="muted small">
           {row.isFolder && `${formatCount(row.files, 'file')} · `}
           {formatWhen(row.deletedMs)}
         </span>
-      </span>
-    </>
-  );
-  return (
-    <li className="list-row">
-      {row.isFolder ? (
-        <AriaButton className="history-folder grow" onPress={onOpen}>
-          {label}
-        </AriaButton>
-      ) : (
-        label
-      )}
-      {canWrite(space) && (
-        <Button
-          aria-label={`Restore ${displayName(row.name)}`}
-          isPending={restore.isPending}
-          onPress={() => restore.mutate()}
-        >
-          Restore
-        </Button>
-      )}
-    </li>
+      }
+      restore={restore}
+      onOpen={row.isFolder ? onOpen : undefined}
+    />
   );
 }

@@ -1,8 +1,7 @@
 import { useInfiniteQuery, useMutation } from '@tanstack/react-query';
 import { Trash2 } from 'lucide-react';
 import { useState } from 'react';
-import { Button as AriaButton } from 'react-aria-components';
-import { api, ApiError, canWrite, isTeamSpace, spaceName, unwrap, type Schemas, type Space } from '../../api';
+import { api, ApiError, isTeamSpace, spaceName, unwrap, type Schemas, type Space } from '../../api';
 import { formatBytes, formatCount, formatWhen } from '../../lib/format';
 import { baseName, parentPath } from '../../lib/paths';
 import {
@@ -10,25 +9,18 @@ import {
   ConfirmDialog,
   displayName,
   EmptyState,
-  ErrorState,
-  FileIcon,
   IconButton,
-  Name,
   Notice,
   Page,
-  Skeleton,
   toast,
   toastError,
 } from '../../ui';
 import { describeAuthor } from './author';
 import { DeletedFiles, reloadTrash } from './DeletedFiles';
-import { useMorePages } from './paging';
+import { TrashList, TrashRow, useTrashPaging } from './TrashList';
 import './history.css';
 
 type Item = Schemas['DeletedItem'];
-
-const ITEMS_PER_LOAD = 10_000;
-const ROWS_PER_PAGE = 100;
 
 const quoted = (path: string) => `“${displayName(baseName(path))}”`;
 
@@ -40,14 +32,12 @@ export function TrashPage({ space }: { space: Space }) {
       unwrap(api.GET('/api/v1/trash/items', { params: { query: { space: space.id, after } } })),
     getNextPageParam: (page) => page.next,
   });
-  const [itemLimit, setItemLimit] = useState(ITEMS_PER_LOAD);
-  const [rowLimit, setRowLimit] = useState(ROWS_PER_PAGE);
   const [opened, setOpened] = useState<string>();
   const [purging, setPurging] = useState<Item | 'all'>();
   const items = (trash.data?.pages ?? [])
     .flatMap((page) => page.items)
     .sort((a, b) => b.deleted_ms - a.deleted_ms);
-  useMorePages(trash, items.length < itemLimit);
+  const paging = useTrashPaging(trash, items.length);
 
   const first = trash.data?.pages[0];
   // Until all hosts are upgraded, the server lists the trash only file by file.
@@ -67,35 +57,25 @@ export function TrashPage({ space }: { space: Space }) {
         {first?.purge_reserved && !mayPurge && (
           <Notice>Only administrators can delete permanently in this space.</Notice>
         )}
-        {items.length > 0 && (
-          <ul className="list" aria-label="Deleted files">
-            {items.slice(0, rowLimit).map((item) => (
-              <ItemRow
-                key={`${item.id}:${item.location}`}
-                space={space}
-                item={item}
-                onOpen={() => setOpened(item.path)}
-                onPurge={mayPurge ? () => setPurging(item) : undefined}
-              />
-            ))}
-          </ul>
-        )}
-        {items.length > rowLimit && (
-          <Button onPress={() => setRowLimit(rowLimit + ROWS_PER_PAGE)}>Show more</Button>
-        )}
-        {trash.error && <ErrorState error={trash.error} onRetry={trash.refetch} />}
-        {!trash.error && (trash.isPending || (trash.hasNextPage && items.length < itemLimit)) && <Skeleton />}
-        {trash.hasNextPage && items.length >= itemLimit && (
-          <>
-            <Notice>This list covers the first {formatCount(items.length, 'item')} in the trash.</Notice>
-            <Button onPress={() => setItemLimit(items.length + ITEMS_PER_LOAD)}>Load more items</Button>
-          </>
-        )}
-        {trash.isSuccess && !trash.hasNextPage && items.length === 0 && (
-          <EmptyState icon={Trash2} title="The trash is empty">
-            Deleted files and folders appear here, and you can restore them.
-          </EmptyState>
-        )}
+        <TrashList
+          paging={paging}
+          noun="item"
+          rows={items}
+          renderRow={(item) => (
+            <ItemRow
+              key={`${item.id}:${item.location}`}
+              space={space}
+              item={item}
+              onOpen={() => setOpened(item.path)}
+              onPurge={mayPurge ? () => setPurging(item) : undefined}
+            />
+          )}
+          empty={
+            <EmptyState icon={Trash2} title="The trash is empty">
+              Deleted files and folders appear here, and you can restore them.
+            </EmptyState>
+          }
+        />
       </>
     );
   }
@@ -180,36 +160,18 @@ function ItemRow({ space, item, onOpen, onPurge }: ItemRowProps) {
     author && `Deleted by ${author}`,
     formatWhen(item.deleted_ms),
   ];
-  const label = (
-    <>
-      <FileIcon name={name} kind={kind} />
-      <span className="grow">
-        <Name>{name}</Name>
-        <span className="muted small history-detail">{details.filter(Boolean).join(' · ')}</span>
-      </span>
-    </>
-  );
   return (
-    <li className="list-row">
-      {kind === 'folder' && files > 0 ? (
-        <AriaButton className="history-folder grow" onPress={onOpen}>
-          {label}
-        </AriaButton>
-      ) : (
-        label
-      )}
-      {canWrite(space) && (
-        <Button
-          aria-label={`Restore ${displayName(name)}`}
-          isPending={restore.isPending}
-          onPress={() => restore.mutate()}
-        >
-          Restore
-        </Button>
-      )}
+    <TrashRow
+      space={space}
+      name={name}
+      kind={kind}
+      details={<span className="muted small history-detail">{details.filter(Boolean).join(' · ')}</span>}
+      restore={restore}
+      onOpen={kind === 'folder' && files > 0 ? onOpen : undefined}
+    >
       {onPurge && (
         <IconButton label={`Delete ${displayName(name)} permanently`} icon={Trash2} onPress={onPurge} />
       )}
-    </li>
+    </TrashRow>
   );
 }
