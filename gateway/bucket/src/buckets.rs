@@ -1,6 +1,7 @@
 //! Bucket names, regions and chunk sizes, and the removal of a bucket.
 
 use crate::BucketView;
+pub use holdfast_core::bucket_names::is_valid_name;
 use holdfast_core::chunker::ChunkerProfile;
 use holdfast_gateway_common::REGION;
 use holdfast_gateway_pipeline::{Engine, EngineError};
@@ -34,18 +35,6 @@ pub async fn supports_chunker(meta: &Meta, chunker: ChunkerProfile) -> Result<bo
 /// Whether a bucket belongs to the system itself. Users cannot create or see such names.
 pub fn is_hidden(name: &str) -> bool {
     name.starts_with('.')
-}
-
-/// Whether a name follows S3's rules for new buckets.
-pub fn is_valid_name(name: &str) -> bool {
-    let edges = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit();
-    let bytes = name.as_bytes();
-    (3..=63).contains(&name.len())
-        && bytes.iter().all(|&byte| edges(byte) || byte == b'-' || byte == b'.')
-        && edges(bytes[0])
-        && edges(bytes[bytes.len() - 1])
-        && !name.contains("..")
-        && name.parse::<std::net::Ipv4Addr>().is_err()
 }
 
 /// Whether S3 refuses a valid name for a new bucket: it has a prefix or suffix of AWS's own ("General purpose bucket

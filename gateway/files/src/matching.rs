@@ -4,7 +4,7 @@ use crate::{Operation, Space, fail};
 use holdfast_core::ids::{NodeId, VersionId};
 use holdfast_gateway_bucket::{ErrorKind, Result};
 use holdfast_meta_raft_machine::{
-    ask::{MatchingVersions, RenamesSince},
+    ask::MatchingVersions,
     cluster_version::VERSION_MATCHING,
     matching::{Candidate, Matched, Moves, Sought},
 };
@@ -15,9 +15,6 @@ const FILES_MAX: usize = 1000;
 
 /// Keys in one metadata query, so that a query stays short.
 const KEYS_AT_ONCE: usize = 250;
-
-/// Pages of the journal in which one call looks for renames: the last 131,072 changes.
-const JOURNAL_PAGES_MAX: usize = 32;
 
 /// A file that a client has.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -112,15 +109,8 @@ impl Space {
     }
 
     async fn recent_moves(&self) -> Result<Moves> {
-        let (mut moves, mut before) = (Moves::new(self.base.clone(), self.share_around(&self.base)), None);
-        for _ in 0..JOURNAL_PAGES_MAX {
-            let page =
-                self.meta().ask(RenamesSince { bucket: self.bucket.bucket.id, since_ms: 0, before }).await?;
-            before = page.before;
-            if page.renames.into_iter().any(|rename| moves.step_back(rename).is_break()) || before.is_none() {
-                break;
-            }
-        }
+        let mut moves = Moves::new(self.base.clone(), self.share_around(&self.base));
+        self.search_renames(|rename| moves.step_back(rename).is_break()).await?;
         Ok(moves)
     }
 }

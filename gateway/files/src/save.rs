@@ -13,7 +13,7 @@ use crate::{
 };
 use async_recursion::async_recursion as boxed;
 use holdfast_core::{
-    file_names::{is_chosen_by_people, is_safe_save, is_temporary},
+    file_names::{self, is_chosen_by_people, is_safe_save, is_temporary},
     ids::NodeId,
 };
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, encryption::Encryption};
@@ -29,10 +29,10 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 /// The longest pause between two steps of a save. A program needs seconds, even over a slow connection.
-const STEP_WITHIN_MS: u64 = 60_000;
+const STEP_WITHIN_MS: u64 = file_names::SAVE_WITHIN_MS;
 
 /// The same between a deletion and an upload. It is shorter, because people also delete a file and upload another.
-const UPLOAD_WITHIN_MS: u64 = 10_000;
+const UPLOAD_WITHIN_MS: u64 = file_names::RECREATE_WITHIN_MS;
 
 /// A program deletes its backup when the save is done. Ten minutes leave time for a large upload.
 const BACKUP_DELETED_WITHIN_MS: u64 = 600_000;
@@ -88,10 +88,8 @@ pub(crate) fn is_save_over(from: &[u8], modified_ms: u64) -> bool {
 
 /// Whether the file at `from` only carries new content for `to`. Some programs add a random ending to the name.
 pub(crate) fn is_new_content(from: &[u8], file: &Object, to: &[u8]) -> bool {
-    let (name, wanted) = (split(from).1, split(to).1);
-    let extends = |name: &[u8]| name.strip_prefix(wanted).is_some_and(|rest| rest.starts_with(b"."));
     let is_fresh = unix_ms() < file.version.modified_ms + STEP_WITHIN_MS;
-    is_temporary_path(from) || is_fresh && (extends(name) || name.strip_prefix(b".").is_some_and(extends))
+    is_temporary_path(from) || is_fresh && file_names::extends_name(split(from).1, split(to).1)
 }
 
 /// Gives new content the custom properties and the executable bit of the file that it replaces.

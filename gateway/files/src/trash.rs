@@ -94,7 +94,7 @@ impl Space {
     pub async fn empty_trash(&self, after: Vec<u8>) -> Result<EmptyTrashReport> {
         self.require_purge(&self.base)?;
         let report = self.purge_files(&self.base, after, None).await?;
-        if report.after.is_none() && self.action.is_some() {
+        if report.after.is_none() && self.has_restorable_deletes() {
             self.purge_folders(&self.base, None).await?;
         }
         Ok(report)

@@ -70,6 +70,41 @@ fn body(mebibytes: usize) -> stream::BoxStream<'static, Result<Bytes, BoxError>>
 }
 
 #[tokio::test]
+async fn a_share_keeps_its_number_until_access_is_interrupted() {
+    let service = Service::start().await;
+    let docs = service.docs().await;
+    write(&docs, "d/file", "text").await.expect("a file");
+    let grants = async |name: &str| {
+        // The numbers are times in milliseconds.
+        tokio::time::sleep(std::time::Duration::from_millis(5)).await;
+        open(&service, "bob", name).await.expect("the share opens").grants()
+    };
+    docs.share(b"d", "bob", Role::Viewer).await.expect("a share");
+    let first = grants("docs/d").await;
+    assert_eq!(first.len(), 1);
+    assert!(docs.reopen().await.expect("the owner's space").grants().is_empty());
+
+    docs.share(b"d", "bob", Role::Editor).await.expect("a promotion");
+    docs.adopt_share(b"d", "bob").await.expect("an adoption");
+    docs.delete(&[b"d".to_vec()]).await.expect("the share is suspended");
+    let item = docs.list_trash_items(b"").await.expect("the trash").items.remove(0);
+    docs.restore_item(item.node, &item.location).await.expect("a restore");
+    assert_eq!(grants("docs/d").await, first);
+
+    docs.share(b"", "bob", Role::Viewer).await.expect("a second share");
+    let both = grants("docs/d").await;
+    assert!(both.len() == 2 && both.contains(&first[0]), "{both:?}");
+    docs.unshare(b"", "bob").await.expect("the second share ends");
+
+    docs.share(b"d", "bob", Role::Viewer).await.expect("a demotion");
+    let demoted = grants("docs/d").await;
+    assert_ne!(demoted, first);
+    docs.unshare(b"d", "bob").await.expect("the share ends");
+    docs.share(b"d", "bob", Role::Viewer).await.expect("a new share");
+    assert_ne!(grants("docs/d").await, demoted);
+}
+
+#[tokio::test]
 async fn a_share_is_bounded_by_its_issuer_and_can_be_adopted_and_declined() {
     let service = Service::start().await;
     let docs = team_space(&service).await;

@@ -35,7 +35,8 @@ impl Session {
         let MakeLink { space, path, password, until_ms, downloads } = call;
         let new = NewLink { path, kind: LinkKind::Download, password, until_ms, downloads };
         let CreatedLink { url, name } = self.at(&space).await?.create_link(new).await?;
-        say(stream, Reply::MadeLink(MadeLink { url, name })).await
+        let has_listen_address = !self.door.files.has_public_url();
+        say(stream, Reply::MadeLink(MadeLink { url, name, has_listen_address })).await
     }
 
     pub(super) async fn list_links(&self, stream: &mut Stream, call: ListLinks) -> Answer {

@@ -1,5 +1,6 @@
 //! Names in a ZIP archive that Windows, macOS and Linux can all extract, inside the chosen folder and without collisions.
 
+use holdfast_core::file_names::{FORBIDDEN_ON_WINDOWS, is_windows_device};
 use holdfast_gateway_files::composed;
 use std::collections::HashSet;
 
@@ -52,10 +53,11 @@ impl EntryNames {
 }
 
 fn safe_name(name: &str) -> String {
-    let mut name = name.replace(|letter: char| letter.is_control() || "\\:*?\"<>|".contains(letter), "_");
+    let is_forbidden = |letter: char| letter.is_control() || FORBIDDEN_ON_WINDOWS.contains(letter);
+    let mut name = name.replace(is_forbidden, "_");
     if name.trim_end_matches(['.', ' ']).is_empty() {
         name = "_".repeat(name.len() + 1);
-    } else if is_device(&name) {
+    } else if is_windows_device(&name) {
         name.insert(0, '_');
     }
     if name.len() > NAME_BYTES_MAX {
@@ -72,14 +74,6 @@ fn safe_name(name: &str) -> String {
         name.push('_');
     }
     name
-}
-
-/// Whether Windows takes the name for a device, whatever its extension.
-fn is_device(name: &str) -> bool {
-    let stem = name.split('.').next().unwrap_or_default().trim_end_matches(' ').to_ascii_uppercase();
-    let port = stem.strip_prefix("COM").or_else(|| stem.strip_prefix("LPT"));
-    ["CON", "PRN", "AUX", "NUL", "CONIN$", "CONOUT$"].contains(&stem.as_str())
-        || port.is_some_and(|digit| digit.chars().count() == 1 && "0123456789¹²³".contains(digit))
 }
 
 #[cfg(test)]

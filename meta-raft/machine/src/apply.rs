@@ -226,8 +226,14 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             }
             Command::DeleteObject { bucket, key, condition } => {
                 let precondition = Precondition { condition, ..Precondition::default() };
-                let removed =
-                    self.delete_object(bucket, &key, precondition, String::new(), Change::Delete, None)?;
+                let removed = self.delete_object(
+                    bucket,
+                    &key,
+                    precondition,
+                    (String::new(), None),
+                    Change::Delete,
+                    None,
+                )?;
                 Ok(Outcome::Deleted { existed: removed.existed })
             }
             Command::CreateUpload { bucket, key, id, attributes, checksum } => {
@@ -346,7 +352,7 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
                 let removed = match version {
                     None => {
                         let change = if demand == Demand::Current { Change::Expire } else { Change::Delete };
-                        self.delete_object(bucket, &key, precondition, owner, change, None)?
+                        self.delete_object(bucket, &key, precondition, (owner, None), change, None)?
                     }
                     Some(name) => self.delete_version(bucket, &key, name, precondition, bypass, demand)?,
                 };
@@ -370,6 +376,10 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
             Command::ChangeTreeAs { bucket, owner, changes, actor } => {
                 self.begin_action(bucket, actor)?;
                 self.change_tree(bucket, &owner, changes)
+            }
+            Command::DeleteObjectAs { bucket, key, precondition, owner, author } => {
+                let by = (owner, Some(author));
+                self.delete_object(bucket, &key, precondition, by, Change::Delete, None).map(Outcome::Removed)
             }
             Command::SetCaps { owner, caps } => self.set_caps(&owner, caps),
             Command::BackfillNodes(limit) => Ok(self.request_backfill(limit)),

@@ -639,6 +639,9 @@ questions! {
     /// See [`crate::matching::find`].
     false MatchingVersions { bucket: BucketId, sought: Vec<crate::matching::Sought> } => Vec<Option<crate::matching::Matched>>:
         |question, view| crate::matching::find(view, question.bucket, &question.sought);
+    /// [`SharesFor`] with times and issuers.
+    true DatedSharesFor { bucket: BucketId, user: String } => crate::records::DatedShares:
+        |question, view| people::shares_for(view, question.bucket, &question.user).map(Into::into);
 }
 
 #[cfg(test)]

@@ -222,3 +222,6 @@ pub const ATOMIC_UPLOAD_COMMITS: u32 = 24;
 
 /// Members answer the query that finds a client's files in a bucket's history.
 pub const VERSION_MATCHING: u32 = 24;
+
+/// Shares of folders record when they were given.
+pub const SHARE_TIMES: u32 = 24;

@@ -679,4 +679,13 @@ pub enum Command {
         changes: Vec<Guarded>,
         actor: Actor,
     },
+    /// [`Command::DeleteVersion`] without a version, whose delete marker names its author.
+    DeleteObjectAs {
+        bucket: BucketId,
+        key: Vec<u8>,
+        precondition: Precondition,
+        owner: String,
+        /// An [`AUTHOR`](crate::records::AUTHOR) document.
+        author: String,
+    },
 }

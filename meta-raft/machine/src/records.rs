@@ -78,7 +78,7 @@ pub use file_log::{
 };
 pub use import::{IMPORT, IMPORTED, Import};
 pub use layout::{Layout, Retired};
-pub use people::{Account, FileShare, IssuedFileShare, IssuedShares, Link, Share, Shares};
+pub use people::{Account, DatedShares, FileShare, IssuedFileShare, IssuedShares, Link, Share, Shares};
 pub use quotas::{BucketCounts, BucketQuota, CUSTOM_PROPERTIES, Caps, OwnerCounts, QUOTA};
 pub use settings::{AdminToken, Job, Maintenance, Settings};
 pub use trash::{Acted, DeletedFolder, DeletedTotals, LastAction};

@@ -19,8 +19,8 @@ use std::ops::ControlFlow;
 /// The document of a bucket in which only administrators may delete permanently.
 pub const PURGE_RESERVED: &str = "purge-reserved";
 
-/// The document in which a delete marker names its action.
-pub(crate) const ACTION: &str = "action";
+/// The document in which a delete marker names its action. The markers of S3 deletes have none.
+pub const ACTION: &str = "action";
 
 /// Begins the path of a suspended share or link. No key does: S3 keys are UTF-8, and all other names are free of NUL.
 const SUSPENDED: &[u8] = b"\xff\0trash";

@@ -163,6 +163,7 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::DeleteVersion { .. }
         | Command::ChangeTree { .. }
         | Command::ChangeTreeAs { .. }
+        | Command::DeleteObjectAs { .. }
         | Command::KeepSegments { .. }
         | Command::Share { .. }
         | Command::ShareFile { .. }
@@ -341,6 +342,7 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         | Ask::BucketById(_)
         | Ask::BucketOwners(_)
         | Ask::IssuedSharesFor(_)
+        | Ask::DatedSharesFor(_)
         | Ask::IssuedSharesOf(_)
         | Ask::IssuedFileShareOf(_)
         | Ask::IssuedFileSharesOf(_)

@@ -49,8 +49,14 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if self.config(bucket)?.versioning == Versioning::Off {
             return Err(Rejection::BucketState.into());
         }
-        let removed =
-            self.delete_object(bucket, key, Precondition::default(), owner, Change::Delete, Some(&import))?;
+        let removed = self.delete_object(
+            bucket,
+            key,
+            Precondition::default(),
+            (owner, None),
+            Change::Delete,
+            Some(&import),
+        )?;
         Ok(Outcome::Removed(removed))
     }
 

@@ -176,7 +176,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
                     bucket,
                     &path,
                     Precondition::default(),
-                    owner.to_owned(),
+                    (owner.to_owned(), None),
                     Change::Delete,
                     None,
                 )?;
@@ -273,7 +273,14 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         // An S3 client's marker is no file of anybody's: it goes with the directory, which may go with it.
         if walk.file.is_some() {
-            self.delete_object(bucket, path, Precondition::default(), String::new(), Change::Delete, None)?;
+            self.delete_object(
+                bucket,
+                path,
+                Precondition::default(),
+                (String::new(), None),
+                Change::Delete,
+                None,
+            )?;
         }
         let Some((name, _)) = self.entry_in(Tree::Live, bucket, path)? else {
             return if leaves_alone { self.trash_folder(bucket, path, &walk) } else { Ok(()) };

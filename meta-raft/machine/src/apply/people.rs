@@ -2,6 +2,7 @@
 
 use super::{Step, Tx};
 use crate::{
+    cluster_version::SHARE_TIMES,
     command::{Outcome, Rejection},
     keys::{self, Table},
     records::{Account, BucketUsage, Part, Record, Share, Shares},
@@ -115,6 +116,11 @@ impl<V: View + ?Sized> Tx<'_, V> {
         let is_new = known.is_none();
         let Shares(mut shares) = known.unwrap_or_default();
         let before = shares.len();
+        // A share keeps its time unless the guest loses write access.
+        let continued =
+            shares.iter().find(|share| share.path == path && (!share.writes || writes == Some(true)));
+        let now_ms = if self.header.cluster_version < SHARE_TIMES { 0 } else { self.wall_ms };
+        let granted_ms = continued.map_or(now_ms, |share| share.granted_ms);
         // A suspended share is removed by the path that its folder had, or by the one that administrators see.
         let is_revoked = |known: &[u8]| {
             writes.is_none()
@@ -136,7 +142,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 if shares.len() >= SHARES_MAX || is_new && with == SHARED_WITH_MAX {
                     return Err(Rejection::TooLarge.into());
                 }
-                shares.push(Share { path, writes, issuer });
+                shares.push(Share { path, writes, issuer, granted_ms });
             }
             // Whoever thinks that it ends something must know that it does not.
             None if shares.len() == before => return Err(Rejection::NoSuchKey.into()),

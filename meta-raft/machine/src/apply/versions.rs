@@ -258,7 +258,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         bucket: BucketId,
         key: &[u8],
         precondition: Precondition,
-        owner: String,
+        (owner, author): (String, Option<String>),
         change: Change,
         import: Option<&Import>,
     ) -> Step<Removed> {
@@ -297,6 +297,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             documents: by_rule
                 .into_iter()
                 .chain(self.actor_documents())
+                .chain(author.map(|author| (crate::records::AUTHOR.to_owned(), author)))
                 .chain(import.map(|import| (IMPORTED.to_owned(), import.id.clone())))
                 .collect(),
             ..Extra::default()

@@ -150,7 +150,7 @@ impl Command {
             Self::ShareFile { .. } => cluster_version::FILE_SHARES,
             Self::SetMaintenance { .. } => cluster_version::MAINTENANCE_MODE,
             Self::KeepSegments { .. } => cluster_version::STAGED_SEGMENTS,
-            Self::ChangeTreeAs { .. } => cluster_version::RESTORABLE_DELETES,
+            Self::ChangeTreeAs { .. } | Self::DeleteObjectAs { .. } => cluster_version::RESTORABLE_DELETES,
             Self::ChangeTree { changes, .. } if changes.iter().any(|of| of.change.uses_trash_records()) => {
                 cluster_version::RESTORABLE_DELETES
             }

@@ -369,6 +369,7 @@ fn a_removal_takes_only_what_it_demands() {
         | other @ Command::MakeUploadLink { .. }
         | other @ Command::ShareFile { .. }
         | other @ Command::ChangeTreeAs { .. }
+        | other @ Command::DeleteObjectAs { .. }
         | other @ Command::ChangeShares { .. }
         | other @ Command::SetCaps { .. }
         | other @ Command::ImportMarker { .. }

@@ -23,6 +23,10 @@ pub struct Share {
     /// Who gave the share; `None` for the bucket's owner. Only [`IssuedShares`] serializes it.
     #[serde(skip)]
     pub issuer: Option<String>,
+    /// When the share was given, or last reduced from editor to viewer; 0 if that was before cluster version 24. Only
+    /// [`DatedShares`] serializes it.
+    #[serde(skip)]
+    pub granted_ms: u64,
 }
 
 /// What of a bucket is shared with one user.
@@ -45,7 +49,32 @@ impl From<IssuedShares> for Shares {
     }
 }
 
-/// The stored form of a share record. A record without issuers stays `V1`, which every release reads.
+/// [`Shares`] with their times and issuers, as they are stored and sent from cluster version 24 on.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DatedShares(Vec<(u64, Option<String>, Share)>);
+
+impl From<Shares> for DatedShares {
+    fn from(Shares(shares): Shares) -> Self {
+        Self(shares.into_iter().map(|mut share| (share.granted_ms, share.issuer.take(), share)).collect())
+    }
+}
+
+impl From<DatedShares> for Shares {
+    fn from(DatedShares(shares): DatedShares) -> Self {
+        let join = |(granted_ms, issuer, share)| Share { issuer, granted_ms, ..share };
+        Self(shares.into_iter().map(join).collect())
+    }
+}
+
+/// The stored form of [`Shares`]. A record is written in the oldest form that can hold it.
+#[derive(Serialize, Deserialize)]
+enum StoredShares {
+    V1(Shares),
+    V2(IssuedShares),
+    V3(DatedShares),
+}
+
+/// The stored form of a file share. A record without issuers stays `V1`, which every release reads.
 #[derive(Serialize, Deserialize)]
 enum Stored<Plain, Issued> {
     V1(Plain),
@@ -56,18 +85,21 @@ impl Record for Shares {
     const WHAT: &'static str = "shares";
 
     fn to_bytes(&self) -> Vec<u8> {
-        let has_issuer = self.0.iter().any(|share| share.issuer.is_some());
-        codec::encode(&if has_issuer {
-            Stored::V2(IssuedShares::from(self.clone()))
+        let shares = self.clone();
+        codec::encode(&if self.0.iter().any(|share| share.granted_ms != 0) {
+            StoredShares::V3(shares.into())
+        } else if self.0.iter().any(|share| share.issuer.is_some()) {
+            StoredShares::V2(shares.into())
         } else {
-            Stored::V1(self)
+            StoredShares::V1(shares)
         })
     }
 
     fn from_bytes(bytes: &[u8]) -> Result<Self, KvError> {
-        Ok(match codec::decode::<Stored<Self, IssuedShares>>(Self::WHAT, bytes)? {
-            Stored::V1(shares) => shares,
-            Stored::V2(issued) => issued.into(),
+        Ok(match codec::decode::<StoredShares>(Self::WHAT, bytes)? {
+            StoredShares::V1(shares) => shares,
+            StoredShares::V2(issued) => issued.into(),
+            StoredShares::V3(dated) => dated.into(),
         })
     }
 }
@@ -145,11 +177,15 @@ mod tests {
 
     #[test]
     fn shares_without_an_issuer_keep_their_released_bytes() {
-        let shares = |issuer| Shares(vec![Share { path: b"d/".to_vec(), writes: true, issuer }]);
-        let (plain, issued) = (shares(None), shares(Some("ann".to_owned())));
+        let shares = |issuer: Option<&str>, granted_ms| {
+            let issuer = issuer.map(str::to_owned);
+            Shares(vec![Share { path: b"d/".to_vec(), writes: true, issuer, granted_ms }])
+        };
+        let (plain, issued, dated) = (shares(None, 0), shares(Some("ann"), 0), shares(Some("ann"), 7));
+        assert_eq!(issued.to_bytes(), [1, 1, 1, 3, b'a', b'n', b'n', 2, b'd', b'/', 1]);
         assert_eq!(plain.to_bytes(), [0, 1, 2, b'd', b'/', 1]);
         assert_eq!(codec::encode(&issued), codec::encode(&plain), "older questions keep their answers");
-        for record in [plain, issued] {
+        for record in [plain, issued, dated] {
             assert_eq!(Shares::from_bytes(&record.to_bytes()).expect("it is read"), record);
         }
     }
