@@ -145,7 +145,11 @@ pub fn spawn_shared(task: impl Future<Output = ()> + Send + 'static) {
 /// Polls `work` until it ends, or until `must_move`. Returns whether it ended.
 async fn run_until(mut work: Pin<&mut impl Future<Output = ()>>, must_move: impl Fn() -> bool) -> bool {
     poll_fn(|context| {
-        if !must_move() && work.as_mut().poll(context).is_ready() {
+        // The answer can change between two calls. `Pending` without a poll of `work` would never be woken.
+        if must_move() {
+            return Poll::Ready(false);
+        }
+        if work.as_mut().poll(context).is_ready() {
             return Poll::Ready(true);
         }
         if must_move() { Poll::Ready(false) } else { Poll::Pending }
@@ -175,6 +179,20 @@ pub async fn prioritized(work: Pin<Box<dyn Future<Output = ()> + Send>>) {
 mod tests {
     use super::*;
     use tokio::sync::{mpsc, oneshot};
+
+    #[test]
+    fn a_task_never_sleeps_without_having_polled_its_work() {
+        for answers in [[true, false], [false, false], [false, true], [true, true]] {
+            let (asked, polled) = (std::cell::Cell::new(0), std::cell::Cell::new(false));
+            let work = std::pin::pin!(poll_fn(|_| {
+                polled.set(true);
+                Poll::Pending
+            }));
+            let running = std::pin::pin!(run_until(work, || answers[asked.replace(1)]));
+            let outcome = running.poll(&mut std::task::Context::from_waker(std::task::Waker::noop()));
+            assert!(outcome.is_ready() || polled.get(), "{answers:?}");
+        }
+    }
 
     fn is_demoted() -> bool {
         std::thread::current().name() == Some("busy-callers")

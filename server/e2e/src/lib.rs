@@ -217,8 +217,9 @@ impl Drop for Server {
             let log = self.log();
             let lines: Vec<&str> = log.lines().collect();
             let tail = &lines[lines.len().saturating_sub(LOG_TAIL)..];
-            println!("the server's last words:\n{}", tail.join("\n"));
-            println!("and what it had counted:\n{counted}");
+            // On stderr, so that the panic's message comes first.
+            eprintln!("the server's last words:\n{}", tail.join("\n"));
+            eprintln!("and what it had counted:\n{counted}");
         } else {
             let log = self.log();
             assert!(!log.contains(SECRET_KEY) && !log.contains(devices::PASSWORD), "its log has a secret");
