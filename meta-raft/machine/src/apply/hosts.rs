@@ -106,6 +106,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         self.write(keys::host(id), host);
         self.skip_epochs(skip_epochs)?;
+        self.skip_counters()?;
         Ok(Outcome::Host(id))
     }
 
