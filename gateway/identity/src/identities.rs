@@ -49,6 +49,8 @@ pub struct Identities {
     /// The ids of the latest starts of sync listeners. A device that knows an id which is missing here has seen state
     /// that the cluster has lost.
     pub lives: Vec<String>,
+    /// Changes with every recovery of the metadata. See `SignedIn` in the sync protocol.
+    pub sync_epoch: String,
     /// `None` until the root key is first rotated.
     pub(crate) root_keys: Option<Vec<RootKey>>,
     pub sign_on: Arc<SignOn>,
@@ -58,8 +60,10 @@ pub struct Identities {
     pub rate_limits: Map<RateLimit>,
 }
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 struct SyncRecord {
+    #[serde(default)]
+    epoch: String,
     #[serde(default)]
     lives: Vec<String>,
 }
@@ -139,7 +143,8 @@ impl Identities {
                 set(&mut self.kms, rest, key);
             }
             _ if name == SYNC_RECORD => {
-                self.lives = self.parsed::<SyncRecord>(name).map(|record| record.lives).unwrap_or_default()
+                let SyncRecord { epoch, lives } = self.parsed(name).unwrap_or_default();
+                (self.sync_epoch, self.lives) = (epoch, lives);
             }
             _ if name == root_key::RECORD => self.root_keys = root_key::parse(&self.records),
             _ if name == sign_on::RECORD => self.sign_on = Arc::new(self.parsed(name).unwrap_or_default()),

@@ -19,12 +19,6 @@ use std::{sync::Arc, time::Instant};
 const LIVES: usize = 2000;
 
 /// What the sync doors of all gateways of a cluster share.
-pub struct Known {
-    pub epoch: String,
-    pub identity: Identity,
-}
-
-/// The same as the metadata keeps it.
 #[derive(Clone, Serialize, Deserialize)]
 struct Kept {
     epoch: String,
@@ -38,7 +32,7 @@ struct Kept {
 ///
 /// # Errors
 /// Where the metadata does not answer.
-pub async fn found(meta: &Meta) -> Result<Known, IdentityError> {
+pub async fn found(meta: &Meta) -> Result<Identity, IdentityError> {
     let fresh = Identity::make().map_err(|error| IdentityError::Invalid(error.to_string()))?;
     let fresh = Kept {
         epoch: hex::encode(rand::random::<[u8; 16]>()),
@@ -66,7 +60,7 @@ pub async fn found(meta: &Meta) -> Result<Known, IdentityError> {
     .await?;
     let certificate = hex::decode(kept.certificate).map_err(damaged)?;
     let key = hex::decode(kept.key).map_err(damaged)?;
-    Ok(Known { epoch: kept.epoch, identity: Identity { certificate, key } })
+    Ok(Identity { certificate, key })
 }
 
 /// Has devices know this life of the cluster from the one before: it was brought back from an earlier day.
@@ -86,6 +80,15 @@ pub async fn renew_epoch(meta: &Meta) -> Result<(), IdentityError> {
 }
 
 impl Session {
+    /// Ends the connection if the metadata was recovered since the sign-in, as of the last lookup. The call gets no
+    /// answer, because a device signs in again, and learns the new epoch, only after a broken connection.
+    pub(super) async fn end_if_recovered(&self, signed: &Signed) {
+        if self.door.gateway().identities.directory.now().sync_epoch != signed.epoch {
+            self.recovered.notify_one();
+            std::future::pending::<()>().await;
+        }
+    }
+
     /// A login attempt, for the audit log. An unknown name is left out, because it may be a mistyped password.
     fn login_action(&self, user: &str, name: &str) -> Action {
         match self.door.gateway().identities.directory.now().users.contains_key(user) {
@@ -201,8 +204,12 @@ impl Session {
         if self.admitted.get().is_none() {
             let _admitted_meanwhile = self.admitted.set(self.door.connections.admit()?);
         }
-        self.signed.store(Some(Arc::new(Signed { user: asked.user, device: asked.device })));
-        let (epoch, lives) = (self.door.epoch.clone(), identities.lives.clone());
+        let (epoch, lives) = (identities.sync_epoch.clone(), identities.lives.clone());
+        self.signed.store(Some(Arc::new(Signed {
+            user: asked.user,
+            device: asked.device,
+            epoch: epoch.clone(),
+        })));
         say(
             stream,
             Reply::SignedIn(SignedIn { epoch, lives, now_ms: unix_ms(), gateway: Some(self.door.id) }),

@@ -62,12 +62,12 @@ use std::{
     time::Duration,
 };
 use tokio::{
-    sync::{OwnedSemaphorePermit, Semaphore},
+    sync::{Notify, OwnedSemaphorePermit, Semaphore},
     task::JoinSet,
     time::{Instant, timeout_at},
 };
 
-pub use account::{Known, found, renew_epoch};
+pub use account::{found, renew_epoch};
 pub use limit::ConnectionLimit;
 
 /// The TLS version of every sync connection, for policy conditions. QUIC has no other.
@@ -114,8 +114,6 @@ const OVER_QUOTA: &str = "the owner of the space has reached the storage quota: 
 #[derive(Clone)]
 pub struct SyncDoor {
     files: Files,
-    /// Of this cluster's data; see `SignedIn` in the protocol.
-    epoch: String,
     guesses: Guesses,
     waiting: Arc<Semaphore>,
     strangers: Arc<Semaphore>,
@@ -227,6 +225,8 @@ impl From<GatewayError> for Refused {
 struct Signed {
     user: String,
     device: String,
+    /// The sync epoch that the device was told.
+    epoch: String,
 }
 
 /// One connection.
@@ -238,6 +238,8 @@ struct Session {
     admitted: OnceLock<OwnedSemaphorePermit>,
     /// Large calls that are read at once.
     large: Semaphore,
+    /// Ends the connection after a recovery of the metadata.
+    recovered: Notify,
 }
 
 /// A device at a space.
@@ -260,9 +262,8 @@ impl SyncDoor {
     /// # Errors
     /// Where the metadata does not say which cluster this is.
     pub async fn new(files: Files, connections: ConnectionLimit) -> Result<(Self, Identity), IdentityError> {
-        let Known { epoch, identity } = found(files.gateway().meta()).await?;
+        let identity = found(files.gateway().meta()).await?;
         let door = Self {
-            epoch,
             guesses: Guesses::default(),
             waiting: Arc::new(Semaphore::new(PASSWORDS_WAITING)),
             strangers: Arc::new(Semaphore::new(STRANGERS_MAX)),
@@ -340,6 +341,7 @@ impl SyncDoor {
             signed: ArcSwapOption::empty(),
             admitted: OnceLock::new(),
             large: Semaphore::new(LARGE_OF_ONE),
+            recovered: Notify::new(),
         });
         // One after another, and soon: who does not say who it is goes.
         let until = Instant::now() + STRANGE_FOR;
@@ -356,7 +358,12 @@ impl SyncDoor {
         peer.trust();
         // Calls end with their connection.
         let mut calls = JoinSet::new();
-        while let Some(stream) = peer.stream().await {
+        loop {
+            let stream = tokio::select! {
+                stream = peer.stream() => stream,
+                () = session.recovered.notified() => None,
+            };
+            let Some(stream) = stream else { break };
             while calls.try_join_next().is_some() {}
             calls.spawn(prioritized(session.clone().stream(stream)));
         }
@@ -475,13 +482,16 @@ impl Session {
     async fn verified(&self) -> Result<Arc<Signed>, Refused> {
         let (signed, caller) = self.caller()?;
         self.door.files.identify(&caller).await?;
+        self.end_if_recovered(&signed).await;
         Ok(signed)
     }
 
     /// The caller at a space that it may see: as things are now, so that whoever goes on for long asks again.
     async fn at(&self, name: &str) -> Result<At, Refused> {
         let (who, caller) = self.caller()?;
-        match self.door.files.open(&caller, name).await {
+        let opened = self.door.files.open(&caller, name).await;
+        self.end_if_recovered(&who).await;
+        match opened {
             Ok(space) => {
                 self.door
                     .gateway()
