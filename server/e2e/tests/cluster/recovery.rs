@@ -1,7 +1,16 @@
 //! Metadata that is lost, and what brings it back.
 
 use crate::common;
-use common::{Client, Server, cluster::Cluster, eventually, noise};
+use common::{
+    Client, Server,
+    cluster::Cluster,
+    devices::{PASSWORD, feed},
+    door, eventually, free_address,
+    hosts::{Host, Operator, operate},
+    noise,
+};
+use holdfast_client_link::Connection;
+use holdfast_proto::sync::{ListDevices, SignIn, call::Call as Asked, reply::Reply};
 use std::{
     path::Path,
     process::{Command, Output},
@@ -204,15 +213,78 @@ fn a_cluster_whose_members_are_all_wiped_comes_back_from_its_devices() {
 }
 
 #[test]
+fn a_cluster_is_recovered_at_new_addresses_without_the_operator_identity() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (operator, mut hosts) = Operator::of_three_hosts(dir.path(), "");
+    operator.client(&hosts[0]).create_bucket("kept");
+    put_all(&operator.client(&hosts[0]), 0..3);
+    let now = now_ms();
+    operator.until("archived metadata", |status| status["archived_until_ms"].as_u64() > Some(now));
+    hosts.iter_mut().for_each(Host::kill);
+    for host in &mut hosts {
+        wipe(&host.data());
+        host.listen = free_address();
+    }
+    let [h1, h2, h3] = &mut hosts;
+    let key = dir.path().join("operator/recovery.key").display().to_string();
+    let run = |host: &Host, more: &[&str]| {
+        let config = host.config();
+        let args = ["recover", "--from-devices", "--config", &config, "--key", &key];
+        operate(&dir.path().join("new-operator"), &[&args[..], more].concat())
+    };
+    for host in [&mut *h2, &mut *h3] {
+        host.configure(&format!("members = ['{}']", h1.listen), 2);
+        let (good, text) = run(host, &["--identity-only"]);
+        assert!(good, "{text}");
+        host.spawn(&[]);
+        host.until_logged("so it does not vote");
+        eventually("it listens", || std::net::TcpStream::connect(&host.listen).is_ok());
+    }
+    let storage = ["--storage", h2.listen.as_str(), "--storage", h3.listen.as_str()];
+    let diskless = Host::new(dir.path(), "diskless", "");
+    let (good, text) = run(&diskless, &storage);
+    assert!(!good && text.contains("the operator identity or one disk"), "{text}");
+    h1.configure("", 2);
+    let (good, text) = run(h1, &storage);
+    assert!(good && !text.contains("could not be reached"), "{text}");
+    h1.start(&[]);
+    h2.until_logged("ready ");
+    h3.until_logged("ready ");
+    let client = operator.client(h1);
+    eventually("the moved hosts serve", || client.request("GET", "/kept/2", &[], b"").status == 200);
+    check_all(&client, 0..3);
+}
+
+/// Signs in, and returns the sync epoch; `None` if the device is refused.
+async fn epoch(connection: &Connection, device: &SignIn) -> Option<String> {
+    let asked = Asked::SignIn(device.clone());
+    let Ok(Some(Reply::SignedIn(signed))) = door::call(connection, asked.clone()).await else { return None };
+    connection.greet(holdfast_proto::sync::Call { call: Some(asked) });
+    Some(signed.epoch)
+}
+
+#[test]
 fn one_member_that_is_left_goes_on_alone() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let cluster = Cluster::up(&dir.path().join("c"), &[]);
     cluster.client(0).create_bucket("kept");
+    let mut create = Command::new(common::holdfast());
+    create.args(["user", "create", "alice", "--password-stdin", "--operator"]).arg(cluster.operator());
+    assert!(feed(create, PASSWORD).status.success());
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+    let sync = cluster.sync("gateway-1");
+    let connect = || runtime.block_on(Connection::open(&sync, None, None)).expect("a connection");
+    let old_connection = connect();
+    let device = runtime.block_on(door::pair(&old_connection, "alice"));
+    let old_epoch = runtime.block_on(epoch(&old_connection, &device)).expect("a sign-in");
     put_all(&cluster.client(0), 0..9);
-    for member in ["meta-1", "meta-2", "meta-3"] {
-        cluster.script("kill", &[member]);
-    }
+    // The gateways keep running, and see changes that the survivor lacks.
+    cluster.script("kill", &["meta-2"]);
+    (0..50).for_each(|number| cluster.client(0).put(&format!("/kept/lost-{number}"), b"lost"));
+    cluster.order(&["user", "create", "bob"]);
+    check_all(&cluster.client(0), 0..1);
     for member in ["meta-1", "meta-3"] {
+        cluster.script("kill", &[member]);
         wipe(&cluster.dir(member).join("data"));
     }
     let config = cluster.dir("meta-2").join("config.toml").display().to_string();
@@ -226,6 +298,11 @@ fn one_member_that_is_left_goes_on_alone() {
     check_all(&cluster.client(1), 0..9);
     put_all(&cluster.client(0), 9..12);
     check_all(&cluster.client(1), 9..12);
+    let answer = runtime.block_on(door::call(&old_connection, Asked::ListDevices(ListDevices {})));
+    assert!(!matches!(answer, Ok(Some(_))), "a connection of the old epoch is served: {answer:?}");
+    assert_ne!(runtime.block_on(epoch(&connect(), &device)).expect("a sign-in"), old_epoch);
+    cluster.order(&["user", "disable", "alice"]);
+    assert_eq!(runtime.block_on(epoch(&connect(), &device)), None, "the gateway missed a revocation");
     let status = cluster.status();
     assert_eq!(status["voters"].as_array().map(Vec::len), Some(1), "{status}");
 }

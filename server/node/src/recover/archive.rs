@@ -43,11 +43,18 @@ const PIECES_AT_ONCE: usize = 16;
 /// How long a storage node may take to say what it has.
 const PATIENCE: Duration = Duration::from_secs(20);
 
+/// Storage nodes answer only callers with a certificate of the cluster, and the authority is in the root record.
+const NO_CERTIFICATE: &str = "--storage needs the operator identity or one disk of the cluster, because storage \
+    nodes answer only callers with a certificate. Pass the operator directory with --operator, or stop a storage \
+    node and pass one of its disks with --device DIR";
+
 /// What can be read: directories of devices that are not in use, and storage nodes that run.
 pub struct Sources {
     local: BTreeMap<DeviceId, Device>,
     storage: Vec<String>,
     operator: Option<HostIdentity>,
+    /// The cluster's transport, if there is no operator identity to name it.
+    transport: String,
 }
 
 /// An archive, and the devices that it is on.
@@ -90,7 +97,13 @@ impl Sources {
                 }
             }
         }
-        Ok(Self { local, storage: storage.to_vec(), operator })
+        Ok(Self { local, storage: storage.to_vec(), operator, transport: "tcp".to_owned() })
+    }
+
+    /// Sets the transport to use without an operator identity.
+    #[must_use]
+    pub fn over(self, transport: &str) -> Self {
+        Self { transport: transport.to_owned(), ..self }
     }
 
     /// What the newest root on the local devices says about the cluster.
@@ -110,11 +123,8 @@ impl Sources {
         };
         self.local.values().filter_map(Device::root).for_each(|(_, bytes)| take(bytes, "a device"));
         for address in &self.storage {
-            let Some(operator) = &self.operator else {
-                return Err(SystemError::Cluster(
-                    "--storage needs the operator identity: pass its directory with --operator".to_owned(),
-                ));
-            };
+            // Without it, the nodes are asked below, with the authority from a local root.
+            let Some(operator) = &self.operator else { break };
             let target = Target::Any(Role::Storage);
             let node = Remote::new(operator.tls()?, target, address.clone(), BufferPool::new(0));
             match node.call(Method::ReadRoot(proto::ReadRoot {}), Bytes::new(), PATIENCE).await {
@@ -124,15 +134,20 @@ impl Sources {
                 }
             }
         }
+        if roots.is_empty() && self.operator.is_none() && !self.storage.is_empty() {
+            return Err(SystemError::Cluster(NO_CERTIFICATE.to_owned()));
+        }
         let mut best = newest(roots, key)?;
         // The hosts that it names may know a newer one.
+        let remotes = self.remotes(&best.2).await?;
+        let nodes: BTreeMap<&str, &Remote> = remotes.values().map(|node| (node.address(), node)).collect();
+        let mut calls = Vec::new();
+        for node in nodes.into_values() {
+            calls.push(node.call(Method::ReadRoot(proto::ReadRoot {}), Bytes::new(), PATIENCE));
+        }
         let mut newer = Vec::new();
-        for (_, remote) in self.hosts(&best.2)? {
-            if let Ok((_, bytes)) =
-                remote.call(Method::ReadRoot(proto::ReadRoot {}), Bytes::new(), PATIENCE).await
-            {
-                newer.extend(Root::from_bytes(&bytes).ok().filter(|root| root.version > best.0.version));
-            }
+        for (_, bytes) in futures::future::join_all(calls).await.into_iter().flatten() {
+            newer.extend(Root::from_bytes(&bytes).ok().filter(|root| root.version > best.0.version));
         }
         if let Ok(found) = newest(newer, key) {
             best = found;
@@ -163,25 +178,39 @@ impl Sources {
         let nobody = HostId(u64::MAX);
         let day = Duration::from_secs(24 * 60 * 60);
         let certificate = authority::sign(&signed, &request, nobody, roles, day)?;
-        let transport = self.operator.as_ref().map_or("tcp", |operator| operator.transport.as_str());
+        let transport =
+            self.operator.as_ref().map_or(self.transport.as_str(), |operator| operator.transport.as_str());
         let transport = transport::named(transport).map_err(SystemError::Cluster)?;
         Ok(Tls::new(&key, &certificate, &signer.certificate)?.over(transport))
     }
 
-    /// The ways to the hosts that keep devices.
-    fn hosts(&self, contents: &Contents) -> Result<BTreeMap<HostId, Remote>, SystemError> {
+    /// The storage node of each device that is not local. A node that `--storage` names is asked which devices it has.
+    /// Only the other hosts are called at their archived addresses.
+    async fn remotes(&self, contents: &Contents) -> Result<BTreeMap<DeviceId, Remote>, SystemError> {
         let Some(signer) = &contents.authority else { return Ok(BTreeMap::new()) };
         let (tls, pool) = (self.member_tls(signer)?, BufferPool::new(0));
-        let keeps = |id: &HostId| contents.devices.iter().any(|(_, host)| host == id);
-        let hosts = contents.hosts.iter().filter(|(id, record)| keeps(id) && !record.revoked);
-        let remote = |(id, record): &(HostId, holdfast_meta_raft_machine::records::Host)| {
-            (*id, Remote::new(tls.clone(), Target::Host(*id), record.address.clone(), pool.clone()))
-        };
-        Ok(hosts.map(remote).collect())
+        let connect =
+            |target, address: &str| Remote::new(tls.clone(), target, address.to_owned(), pool.clone());
+        let mut calls = Vec::new();
+        for address in &self.storage {
+            calls.push(devices_on(connect(Target::Any(Role::Storage), address)));
+        }
+        let named: BTreeMap<DeviceId, Remote> =
+            futures::future::join_all(calls).await.into_iter().flatten().collect();
+        let mut hosts = BTreeMap::new();
+        for (id, record) in contents.hosts.iter().filter(|(_, record)| !record.revoked) {
+            hosts.insert(*id, connect(Target::Host(*id), &record.address));
+        }
+        // A named host's failed disks are not at its old address either.
+        hosts.extend(contents.devices.iter().filter_map(|(id, host)| Some((*host, named.get(id)?.clone()))));
+        let elsewhere = contents.devices.iter().filter(|(id, _)| !self.local.contains_key(id));
+        Ok(elsewhere
+            .filter_map(|(id, host)| Some((*id, named.get(id).or(hosts.get(host))?.clone())))
+            .collect())
     }
 
     async fn those_there(self, cluster: &str, contents: &Contents) -> Result<LooseDevices, SystemError> {
-        let mut devices = LooseDevices::new(self.reach(cluster, contents)?);
+        let mut devices = LooseDevices::new(self.reach(cluster, contents).await?);
         for (device, error) in devices.leave_out_absent().await {
             tracing::warn!(%device, %error, "ignoring an unreachable device: its shards are not read, and not marked missing");
         }
@@ -189,25 +218,40 @@ impl Sources {
     }
 
     /// The devices that the root names: those that are here, and those of storage nodes.
-    fn reach(
+    async fn reach(
         self,
         cluster: &str,
         contents: &Contents,
     ) -> Result<BTreeMap<DeviceId, DeviceAccess>, SystemError> {
-        let hosts = self.hosts(contents)?;
+        let remotes = self.remotes(contents).await?;
         let mut devices = BTreeMap::new();
-        for (id, host) in &contents.devices {
+        for (id, _) in &contents.devices {
             if let Some(device) = self.local.get(id) {
                 devices.insert(*id, DeviceAccess::Local(Arc::new(device.clone())));
                 continue;
             }
-            if let Some(remote) = hosts.get(host) {
+            if let Some(remote) = remotes.get(id) {
                 devices.insert(*id, DeviceAccess::Remote(RemoteDevice::new(*id, remote.clone())));
             } else {
                 tracing::warn!(device = %id, %cluster, "device not found");
             }
         }
         Ok(devices)
+    }
+}
+
+/// The devices that a storage node has, each with that node. A node that does not answer has none.
+async fn devices_on(node: Remote) -> Vec<(DeviceId, Remote)> {
+    match node.call(Method::ListDevices(proto::ListDevices {}), Bytes::new(), PATIENCE).await {
+        Ok((proto::reply::Result::Devices(list), _)) => {
+            list.devices.into_iter().map(|id| (DeviceId(id), node.clone())).collect()
+        }
+        answer => {
+            let error =
+                answer.err().map_or_else(|| "unexpected answer".to_owned(), |error| error.to_string());
+            tracing::warn!(address = node.address(), %error, "cannot list the devices of a storage node");
+            Vec::new()
+        }
     }
 }
 
@@ -224,7 +268,12 @@ pub async fn devices_of(meta: &MetaHandle, member: HostIdentity) -> Result<Loose
         archive: Archive::default(),
     };
     let cluster = member.cluster.clone();
-    let sources = Sources { local: BTreeMap::new(), storage: Vec::new(), operator: Some(member) };
+    let sources = Sources {
+        local: BTreeMap::new(),
+        storage: Vec::new(),
+        transport: member.transport.clone(),
+        operator: Some(member),
+    };
     sources.those_there(&cluster, &contents).await
 }
 
