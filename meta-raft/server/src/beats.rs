@@ -15,6 +15,50 @@ const AVERAGED: Duration = Duration::from_secs(10);
 /// How long the list of exceptional devices is reused. Every host asks for it twice a second.
 const EXCEPTIONS_KEPT: Duration = Duration::from_millis(100);
 
+/// A host's clock is estimated from the heartbeats of one or two periods of this length.
+const CLOCK_PERIOD: Duration = Duration::from_secs(10);
+
+/// A time that a host sent, and when it arrived.
+#[derive(Clone, Copy)]
+struct Reading {
+    sent_ms: u64,
+    at: Instant,
+}
+
+impl Reading {
+    fn projected(self, now: Instant) -> u64 {
+        self.sent_ms.saturating_add(now.saturating_duration_since(self.at).as_millis() as u64)
+    }
+}
+
+/// An estimate of a host's wall clock that does not depend on this member's. A delay makes a clock look slow, so the
+/// reading that projects to the latest time is the best.
+#[derive(Clone, Copy)]
+struct Clock {
+    period_began: Instant,
+    best: Reading,
+    /// The best of the period before. It bridges a burst of delayed heartbeats.
+    previous: Reading,
+}
+
+impl Clock {
+    fn follow(before: Option<Self>, now: Instant, sent_ms: u64) -> Self {
+        let best = Reading { sent_ms, at: now };
+        match before {
+            None => Self { period_began: now, best, previous: best },
+            Some(old) if now.saturating_duration_since(old.period_began) >= CLOCK_PERIOD => {
+                Self { period_began: now, best, previous: old.best }
+            }
+            Some(old) if sent_ms >= old.best.projected(now) => Self { best, ..old },
+            Some(old) => old,
+        }
+    }
+
+    fn shows(self, now: Instant) -> u64 {
+        self.best.projected(now).max(self.previous.projected(now))
+    }
+}
+
 #[derive(Default)]
 struct Table {
     exceptions: Option<(Instant, DeviceExceptions)>,
@@ -34,6 +78,8 @@ struct HostBeat {
     done: JobBytes,
     /// Bytes a second, over the last seconds.
     rates: [f64; 4],
+    /// Older hosts send no time.
+    clock: Option<Clock>,
 }
 
 fn numbers(done: &JobBytes) -> [u64; 4] {
@@ -57,7 +103,19 @@ impl HostBeat {
         }
         let address = Some(beat.address.clone()).filter(|address| !address.is_empty());
         let (meta_room, facts) = (beat.meta_room, beat.facts.clone());
-        Self { at: now, version: beat.version, address, stopped: beat.stops, meta_room, facts, done, rates }
+        let clock = before.and_then(|before| before.clock);
+        let clock = (beat.now_ms != 0).then(|| Clock::follow(clock, now, beat.now_ms));
+        Self {
+            at: now,
+            version: beat.version,
+            address,
+            stopped: beat.stops,
+            meta_room,
+            facts,
+            done,
+            rates,
+            clock,
+        }
     }
 }
 
@@ -139,7 +197,7 @@ impl Beats {
     /// All of it, for others.
     pub fn report(&self) -> (Vec<HostHealth>, Vec<DeviceHealth>) {
         let ms = |at: &Instant| at.elapsed().as_millis() as u64;
-        let table = self.table();
+        let (table, now) = (self.table(), Instant::now());
         let hosts = table.hosts.iter().map(|(id, host)| HostHealth {
             host: id.0,
             silent_ms: Some(ms(&host.at)),
@@ -147,6 +205,7 @@ impl Beats {
             version: host.version,
             meta_room: host.meta_room,
             facts: host.facts.clone(),
+            clock_ms: host.clock.map_or(0, |clock| clock.shows(now)),
         });
         let has_stopped = |host| table.hosts.get(host).is_some_and(|host| host.stopped);
         let devices = table.devices.values().map(|(beat, host, at)| DeviceHealth {
@@ -161,6 +220,33 @@ impl Beats {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_clock_estimate_ignores_delays_and_follows_a_correction() {
+        let start = Instant::now();
+        let mut clock = None;
+        // The second of arrival, the time that was sent, and the expected estimate.
+        for (second, sent_s, expected_s) in [
+            (0, 1000, 1000),
+            (4, 1001, 1004),
+            // A minute's heartbeats arrive at once.
+            (64, 1002, 1064),
+            (64, 1030, 1064),
+            (65, 1065, 1065),
+            // The clock is set back by 500 seconds.
+            (75, 575, 1075),
+            (85, 585, 585),
+            (86, 2000, 2000),
+        ] {
+            let now = start + Duration::from_secs(second);
+            let followed = Clock::follow(clock, now, sent_s * 1000);
+            assert_eq!(followed.shows(now), expected_s * 1000, "at {second} s");
+            clock = Some(followed);
+        }
+        let beats = Beats::default();
+        beats.heard(HostId(1), Beat::default());
+        assert_eq!(beats.report().0[0].clock_ms, 0, "an older host sends no time");
+    }
 
     #[test]
     fn a_host_that_stops_is_not_taken_for_alive_until_it_is_back() {
