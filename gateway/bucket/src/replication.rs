@@ -3,6 +3,8 @@
 //! A destination names the other cluster, which operators make known as a *remote*, where ARNs have the region:
 //! `arn:aws:s3:REMOTE::BUCKET`.
 
+pub mod existing;
+
 use super::{BucketView, settings::Ownership, xml::from_xml};
 use crate::{Gateway, encryption::Told};
 use holdfast_core::ids::{BucketId, NodeId};
@@ -14,8 +16,8 @@ use holdfast_meta_raft_machine::{
 };
 use holdfast_meta_raft_server::MetaError;
 use s3s::dto::{
-    DeleteMarkerReplicationStatus, ReplicationConfiguration, ReplicationRule, ReplicationRuleStatus,
-    ReplicationStatus, Tag,
+    DeleteMarkerReplicationStatus, ExistingObjectReplicationStatus, ReplicationConfiguration,
+    ReplicationRule, ReplicationRuleStatus, ReplicationStatus, Tag,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -141,6 +143,8 @@ pub struct Rule {
     pub markers: bool,
     /// Objects under keys of the key service are copied, and encrypted with this one there.
     pub kms_key: Option<String>,
+    /// Objects that are older than the rule are copied too.
+    pub existing: bool,
 }
 
 impl Rule {
@@ -204,6 +208,10 @@ pub fn read(rule: &ReplicationRule) -> Option<Rule> {
         // Rules of the older form have no say in it.
         markers: rule.filter.is_none() || markers.is_some_and(enabled),
         kms_key: key.filter(|_| keys.is_some_and(|keys| keys.status.as_str() == "Enabled")),
+        existing: rule
+            .existing_object_replication
+            .as_ref()
+            .is_some_and(|wanted| wanted.status.as_str() == ExistingObjectReplicationStatus::ENABLED),
     })
 }
 
@@ -348,6 +356,7 @@ mod tests {
             storage_class: None,
             markers: false,
             kms_key: None,
+            existing: false,
         }
     }
 

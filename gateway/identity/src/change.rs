@@ -3,9 +3,10 @@
 pub(super) use super::Records;
 use super::{Identities, Key, OWNER, User, cache::Cache};
 use crate::{
+    groups,
     logins::{self, LoginKind},
     revocation, root_key,
-    targets::{BrokerAddress, BrokerKind, Remote, Webhook},
+    targets::{BrokerAddress, BrokerKind, Remote, Webhook, backup_bucket},
 };
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_policy::check_identity_document;
@@ -471,7 +472,7 @@ pub async fn put_webhook(meta: &Meta, webhook: &Webhook) -> Result<(), IdentityE
 /// Makes another cluster known, or changes how it is reached.
 ///
 /// # Errors
-/// See [`create_user`]; and where its address is none, or a user is not known.
+/// See [`create_user`]; and where its address is none, or a user or group is not known.
 pub async fn put_remote(meta: &Meta, remote: &Remote) -> Result<(), IdentityError> {
     check_name(&remote.name)?;
     let address = reqwest::Url::parse(&remote.url).ok();
@@ -485,8 +486,16 @@ pub async fn put_remote(meta: &Meta, remote: &Remote) -> Result<(), IdentityErro
         return invalid("a remote's URL must be http:// or https:// and a host, without a path");
     }
     change(meta, |records| {
-        if let Some(user) = remote.users.iter().find(|user| !records.contains_key(&format!("user/{user}"))) {
-            return invalid(format!("there is no user {user}"));
+        for user in &remote.users {
+            match groups::name_of(user) {
+                Some(group) if !groups::exists(records, group) => {
+                    return invalid(format!("there is no group {group}"));
+                }
+                None if !records.contains_key(&format!("user/{user}")) => {
+                    return invalid(format!("there is no user {user}"));
+                }
+                Some(_) | None => {}
+            }
         }
         write(records, Remote::path(&remote.name), remote)
     })
@@ -496,8 +505,14 @@ pub async fn put_remote(meta: &Meta, remote: &Remote) -> Result<(), IdentityErro
 /// Forgets another cluster. What is to be copied there waits.
 ///
 /// # Errors
-/// See [`create_user`].
+/// See [`create_user`]; and if the backup uses the remote.
 pub async fn delete_remote(meta: &Meta, name: &str) -> Result<(), IdentityError> {
+    if backup_bucket(meta).await?.is_some_and(|(remote, _)| remote == name) {
+        return invalid(format!(
+            "the backup uses the remote {name}. Run `holdfast backup disable` first, or change the remote's \
+             address or key with `holdfast remote create`"
+        ));
+    }
     change(meta, |records| {
         records.remove(&Remote::path(name)).map(drop).ok_or(IdentityError::Unknown("remote"))
     })

@@ -3,6 +3,11 @@
 mod broker;
 
 pub use broker::{BrokerAddress, BrokerKind, Sasl};
+use holdfast_meta_raft_machine::{
+    ask::{BackupNow, IdentitiesAfter},
+    records::{BackupPhase, BackupTarget},
+};
+use holdfast_meta_raft_server::{Meta, MetaError};
 use serde::{Deserialize, Serialize};
 
 /// A webhook of operators', as the metadata keeps it.
@@ -31,7 +36,7 @@ pub struct Remote {
     pub region: String,
     pub access_key: String,
     pub secret_key: String,
-    /// The users whose buckets may be copied there, beside the system's owner.
+    /// The users, and the groups as `group:NAME`, whose buckets may be copied there, beside the system's owner.
     #[serde(default)]
     pub users: Vec<String>,
 }
@@ -46,4 +51,38 @@ impl Remote {
     pub fn serves(&self, owner: &str) -> bool {
         owner.is_empty() || self.users.iter().any(|user| user == owner)
     }
+}
+
+/// Why replication does not write to a bucket for which [`holds_backup`] is true.
+pub const BACKUP_BUCKET_REFUSAL: &str = "the bucket holds this cluster's backup. Replicate to another bucket";
+
+/// The remote and the bucket that the cluster's backup uses.
+pub(crate) async fn backup_bucket(meta: &Meta) -> Result<Option<(String, String)>, MetaError> {
+    let backup = match meta.ask(BackupNow {}).await {
+        // A member of an older release does not know the question, and its cluster has no backup.
+        Err(MetaError::Refused(_)) => None,
+        answer => answer?,
+    };
+    Ok(backup.filter(|backup| !matches!(backup.phase, BackupPhase::Off)).and_then(|backup| {
+        match backup.target {
+            BackupTarget::S3 { remote, bucket, .. } => Some((remote, bucket)),
+            BackupTarget::Directory { .. } => None,
+        }
+    }))
+}
+
+/// Whether the cluster's backup is in `bucket` of the store at `url`. Several remotes can have that URL.
+///
+/// # Errors
+/// If the metadata service does not answer.
+pub async fn holds_backup(meta: &Meta, url: &str, bucket: &str) -> Result<bool, MetaError> {
+    let Some((remote, _)) = backup_bucket(meta).await?.filter(|(_, used)| used == bucket) else {
+        return Ok(false);
+    };
+    let path = Remote::path(&remote);
+    let page = meta.ask(IdentitiesAfter { prefix: path.clone(), after: String::new() }).await?;
+    let text = page.records.into_iter().find(|(name, _)| *name == path).and_then(|(_, text)| text);
+    let remote = text.and_then(|text| serde_json::from_str::<Remote>(&text).ok());
+    let origin = |url: &str| reqwest::Url::parse(url).ok().map(|url| url.origin());
+    Ok(remote.is_some_and(|remote| origin(&remote.url) == origin(url)))
 }

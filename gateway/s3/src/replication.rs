@@ -12,16 +12,17 @@ use holdfast_gateway_bucket::{
     classes::STORAGE_CLASSES,
     replication::{
         DOCUMENT, Destination, IN_ORDER_HEADER, OUTDATED, REPLICA, Rule, SOURCE_HEADER, STATUS_HEADER,
-        hidden_source, read, rules, source_of, target,
+        existing, hidden_source, read, rules, source_of, target,
     },
     versions::name_of,
     write::Replica,
     xml::from_xml,
 };
-use holdfast_gateway_identity::targets::Remote;
+use holdfast_gateway_identity::targets::{BACKUP_BUCKET_REFUSAL, Remote, holds_backup};
 use holdfast_gateway_workers::replicate::{Fault, RemoteBucket};
 use holdfast_meta_raft_machine::{
     ask::{CursorOf, LookedUp, UsageOf},
+    cluster_version::EXISTING_OBJECT_REPLICATION,
     command::{Command, Condition},
     records::{Extra, Versioning},
 };
@@ -29,9 +30,9 @@ use hyper::{HeaderMap, StatusCode};
 use s3s::{
     S3Error, S3Request, S3Response, S3Result,
     dto::{
-        self, DeleteBucketReplicationInput, DeleteBucketReplicationOutput, ExistingObjectReplicationStatus,
-        GetBucketReplicationInput, GetBucketReplicationOutput, PutBucketReplicationInput,
-        PutBucketReplicationOutput, ReplicaModificationsStatus, ReplicationConfiguration, ReplicationRule,
+        self, DeleteBucketReplicationInput, DeleteBucketReplicationOutput, GetBucketReplicationInput,
+        GetBucketReplicationOutput, PutBucketReplicationInput, PutBucketReplicationOutput,
+        ReplicaModificationsStatus, ReplicationConfiguration, ReplicationRule,
     },
     s3_error,
 };
@@ -154,15 +155,8 @@ fn check_rules(wanted: &[ReplicationRule]) -> S3Result<()> {
         }
         let criteria = rule.source_selection_criteria.as_ref();
         let replicas = criteria.and_then(|wanted| wanted.replica_modifications.as_ref());
-        let existing = rule.existing_object_replication.as_ref();
-        if replicas.is_some_and(|wanted| wanted.status.as_str() == ReplicaModificationsStatus::ENABLED)
-            || existing
-                .is_some_and(|wanted| wanted.status.as_str() == ExistingObjectReplicationStatus::ENABLED)
-        {
-            return Err(s3_error!(
-                NotImplemented,
-                "Replication of existing objects and of changes to replicas is not implemented"
-            ));
+        if replicas.is_some_and(|wanted| wanted.status.as_str() == ReplicaModificationsStatus::ENABLED) {
+            return Err(s3_error!(NotImplemented, "Replication of changes to replicas is not implemented"));
         }
         let keys = criteria.and_then(|wanted| wanted.sse_kms_encrypted_objects.as_ref());
         if keys.is_some_and(|keys| keys.status.as_str() == "Enabled") && read.kms_key.is_none() {
@@ -173,7 +167,7 @@ fn check_rules(wanted: &[ReplicationRule]) -> S3Result<()> {
 }
 
 /// # Errors
-/// Where a destination is none of the bucket's owner, cannot be reached, is not Holdfast, or keeps no versions.
+/// Where a destination is none of the bucket's owner, cannot be reached, holds the backup, or is Holdfast without versioning.
 async fn check_targets(door: &S3Door, owner: &str, rules: &[Rule]) -> S3Result<()> {
     let identities = door.gateway.identities.directory.now();
     let targets: BTreeSet<&Destination> = rules.iter().map(|rule| &rule.to).collect();
@@ -191,15 +185,13 @@ async fn check_targets(door: &S3Door, owner: &str, rules: &[Rule]) -> S3Result<(
                 "The remote {remote} does not exist, or the bucket's owner is not allowed to use it"
             ));
         };
+        let is_backup = holds_backup(door.gateway.meta(), &remote.url, bucket).await;
+        if is_backup.map_err(|error| error::engine(error.into()))? {
+            return Err(invalid(&format!("The destination cannot be used: {BACKUP_BUCKET_REFUSAL}")));
+        }
         let target = RemoteBucket::new(&remote, bucket).map_err(|fault| invalid(&fault.to_string()))?;
         match target.probe().await {
-            Ok(found) if !found.is_holdfast => {
-                return Err(invalid(&format!(
-                    "The remote {} is not a Holdfast server. Replication needs one to copy deletions, tags and locks safely",
-                    remote.name
-                )));
-            }
-            Ok(found) if found.keeps_versions => {}
+            Ok(found) if found.takes_replicas() => {}
             Ok(_) => return Err(invalid("Destination bucket must have versioning enabled.")),
             Err(Fault::Refused(404, _)) => return Err(invalid("Destination bucket must exist.")),
             Err(fault) => return Err(invalid(&format!("The destination bucket cannot be used: {fault}"))),
@@ -240,6 +232,15 @@ async fn begin(door: &S3Door, bucket: &BucketView, rules: &[Rule]) -> S3Result<(
     Ok(())
 }
 
+/// Stores the rules, and starts or cancels the copies of existing objects that they ask for.
+async fn store(door: &S3Door, bucket: &BucketView, text: Option<String>, rules: &[Rule]) -> S3Result<()> {
+    set(door, bucket, DOCUMENT, text).await?;
+    for (name, text) in existing::follow_rules(&bucket.config, rules) {
+        set(door, bucket, &name, text).await?;
+    }
+    Ok(())
+}
+
 pub async fn put_bucket_replication(
     door: &S3Door,
     request: S3Request<PutBucketReplicationInput>,
@@ -258,9 +259,12 @@ pub async fn put_bucket_replication(
     }
     let text = to_xml(&config)?;
     let rules = rules(&text);
+    if rules.iter().any(|rule| rule.existing) && door.is_before(EXISTING_OBJECT_REPLICATION).await? {
+        return Err(invalid(existing::NEEDS_UPGRADE));
+    }
     check_targets(door, &bucket.config.owner, &rules).await?;
     begin(door, bucket, &rules).await?;
-    set(door, bucket, DOCUMENT, Some(text)).await?;
+    store(door, bucket, Some(text), &rules).await?;
     Ok(S3Response::new(PutBucketReplicationOutput::default()))
 }
 
@@ -268,6 +272,6 @@ pub async fn delete_bucket_replication(
     door: &S3Door,
     request: S3Request<DeleteBucketReplicationInput>,
 ) -> S3Result<S3Response<DeleteBucketReplicationOutput>> {
-    set(door, scene(&request)?.bucket()?, DOCUMENT, None).await?;
+    store(door, scene(&request)?.bucket()?, None, &[]).await?;
     Ok(S3Response::new(DeleteBucketReplicationOutput::default()))
 }

@@ -3,19 +3,28 @@
 //! A follower reads a bucket's changes in their order, from a cursor that is kept in the metadata and moves once they were
 //! taken. What was taken is read again where a member stopped in between: at least once, and in order for each key.
 
+mod delays;
 mod renamed;
 
+pub use delays::{Progress, Work};
 pub use renamed::{Ahead, Moved, Part, Renamed, parts};
 
+use crate::pause::is_paused;
 use async_recursion::async_recursion as boxed;
+use delays::{Backlog, Reporter};
 use holdfast_core::ids::BucketId;
+use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_machine::{
     ask::{BucketById, CursorOf, HeaderNow, JournalHeads, JournalLines, LookAt, VersionsOf},
     changes::ChangeCursor,
+    cluster_version::DELIVERY_REPORTS,
     command::{Command, ConfigChange, Request},
     records::{Bucket, BucketConfig, Extra, JournalLine, JournalRecord, Made, READERS, Version},
 };
-use holdfast_meta_raft_server::{BucketChange, Meta, MetaError, MetaHandle};
+use holdfast_meta_raft_server::{
+    BucketChange, Meta, MetaError, MetaHandle,
+    delivery::{DeliveryKind, DeliveryReport},
+};
 use prometheus::IntGaugeVec;
 use std::{
     collections::{BTreeMap, BTreeSet, hash_map::DefaultHasher},
@@ -25,7 +34,7 @@ use std::{
 use tokio::{
     sync::watch,
     task::JoinHandle,
-    time::{MissedTickBehavior, interval},
+    time::{Instant, MissedTickBehavior, interval, timeout_at},
 };
 
 /// How often it is asked which journals have new lines, and which buckets are to be followed.
@@ -36,8 +45,8 @@ const PACE_OF_BUCKETS: Duration = Duration::from_secs(1);
 const LANES: u64 = 8;
 
 /// The pause after something was not taken, and the longest one after many.
-const PAUSE: Duration = Duration::from_millis(500);
-const PAUSE_MAX: Duration = Duration::from_secs(60);
+pub(crate) const PAUSE: Duration = Duration::from_millis(500);
+pub(crate) const PAUSE_MAX: Duration = Duration::from_secs(60);
 
 /// Knows who follows a bucket's journal.
 pub trait Follows: Send + Sync {
@@ -54,6 +63,11 @@ pub trait Follower: Send {
     /// What operators know it by.
     fn title(&self) -> String;
 
+    fn kind(&self) -> DeliveryKind;
+
+    /// Where it notes its failures.
+    fn progress(&self) -> &Progress;
+
     /// The cursor where it begins, as long as it has none of its own; the journal's beginning where that is `None`.
     fn begins_at(&self) -> Option<&str> {
         None
@@ -67,6 +81,15 @@ pub trait Follower: Send {
     /// # Errors
     /// Where the metadata cannot be asked. The page is read again later, as for what [`Taken`] leaves.
     async fn take(&mut self, page: &Page) -> Result<Taken, MetaError>;
+
+    /// Takes a step of other work while the journal has no backlog. Returns when to call again; `None` if nothing is left.
+    ///
+    /// # Errors
+    /// If the metadata cannot be read.
+    async fn background(&mut self) -> Result<Option<Instant>, MetaError> {
+        self.progress().succeed(Work::Background);
+        Ok(None)
+    }
 }
 
 /// Records of a journal that were read at once, one at least, each with its version where that is still there.
@@ -152,6 +175,7 @@ struct News {
 struct Running {
     news: watch::Sender<News>,
     followers: BTreeMap<String, JoinHandle<()>>,
+    backlogs: BTreeMap<String, Backlog>,
 }
 
 impl Running {
@@ -205,18 +229,18 @@ impl Journals {
         let (mut ticks, mut lines) = (interval(PACE_OF_BUCKETS), interval(PACE));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         lines.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut state = LeaderState::default();
+        let (mut state, mut reporter) = (LeaderState::default(), None);
         loop {
             let step = tokio::select! {
                 _ = ticks.tick() => Step::Buckets,
                 _ = lines.tick() => Step::Lines,
             };
             if !self.meta.leads() {
-                state = LeaderState::default();
+                (state, reporter) = (LeaderState::default(), None);
                 continue;
             }
             let done = match step {
-                Step::Buckets => self.look(&mut state).await,
+                Step::Buckets => self.tend(&mut state, &mut reporter).await,
                 Step::Lines => self.hear(&mut state).await,
             };
             match done {
@@ -227,6 +251,30 @@ impl Journals {
                 }
             }
         }
+    }
+
+    /// Starts followers, or stops all of them during a pause, and reports those that fail or lag.
+    async fn tend(&self, state: &mut LeaderState, reporter: &mut Option<Reporter>) -> Result<(), MetaError> {
+        let meta = Meta::Local(self.meta.clone());
+        let reporter = match reporter {
+            Some(reporter) => reporter,
+            None => reporter.insert(Reporter::load(&meta).await?),
+        };
+        if is_paused(&self.meta) {
+            *state = LeaderState::default();
+        } else {
+            self.look(state, &reporter.stored).await?;
+        }
+        let (now_ms, mut delays) = (unix_ms(), Vec::new());
+        for running in state.running.values_mut() {
+            let Some(end) = running.news.borrow().next else { continue };
+            delays.extend(running.backlogs.values_mut().filter_map(|backlog| backlog.sample(end, now_ms)));
+        }
+        // A leader of an older release would never clear the report.
+        if self.meta.cluster_version() >= DELIVERY_REPORTS {
+            reporter.publish(&meta, delays).await?;
+        }
+        Ok(())
     }
 
     /// Wakes the followers of journals that have new lines.
@@ -252,6 +300,7 @@ impl Journals {
     async fn look(
         &self,
         LeaderState { running, pending, configured, .. }: &mut LeaderState,
+        stored: &DeliveryReport,
     ) -> Result<(), MetaError> {
         pending.extend(running.iter_mut().filter_map(|(id, of_bucket)| of_bucket.reap().then_some(*id)));
         let changes = self.meta.changed_buckets(BucketChange::Configuration, *configured).await?;
@@ -263,7 +312,11 @@ impl Journals {
         *configured = changes.cursor;
         for id in pending.clone() {
             match self.meta.glance(&BucketById { id })? {
-                Some((bucket, config)) if !self.start_followers(&bucket, &config, running).await? => continue,
+                Some((bucket, config))
+                    if !self.start_followers(&bucket, &config, running, stored).await? =>
+                {
+                    continue;
+                }
                 Some(_) => {}
                 // Its followers end when they look.
                 None => running.get(&id).into_iter().for_each(|of_bucket| of_bucket.tell(News::default())),
@@ -283,6 +336,7 @@ impl Journals {
         bucket: &Bucket,
         config: &BucketConfig,
         running: &mut BTreeMap<BucketId, Running>,
+        stored: &DeliveryReport,
     ) -> Result<bool, MetaError> {
         let followers: Vec<_> = self.kinds.iter().flat_map(|kind| kind.followers(bucket, config)).collect();
         // The configuration names the cursors, so that the journal keeps what they have not read.
@@ -298,8 +352,14 @@ impl Journals {
         let next = self.meta.glance(&JournalHeads { buckets: vec![bucket.id] })?.pop().flatten();
         let of_bucket = running.entry(bucket.id).or_default();
         of_bucket.tell(News { next, config: config.number });
+        of_bucket.backlogs.retain(|cursor, _| cursors.contains(&cursor.as_str()));
         for follower in followers {
             of_bucket.followers.entry(follower.cursor().to_owned()).or_insert_with(|| {
+                of_bucket
+                    .backlogs
+                    .entry(follower.cursor().to_owned())
+                    .or_insert_with(|| Backlog::new(bucket, follower.cursor(), follower.kind(), stored))
+                    .attach(bucket, &follower.title(), follower.progress().clone());
                 let (meta, bucket, news) = (self.meta.clone(), bucket.clone(), of_bucket.news.subscribe());
                 let unread =
                     Unread { all: self.unread.clone(), labels: [bucket.name.clone(), follower.title()] };
@@ -342,8 +402,10 @@ struct Reader {
 
 /// What became of a look at the journal.
 enum Look {
+    /// A full page was taken, or a part of one, so more may wait.
     Taken,
-    Nothing,
+    /// The journal was read to its end.
+    CaughtUp { is_empty: bool },
     /// Something was not taken.
     Refused,
     /// The bucket's configuration is another one now.
@@ -354,13 +416,14 @@ impl Reader {
     /// Has all taken that is new, and tries again what is not, until the bucket wants otherwise.
     async fn run(mut self) {
         let mut pause = PAUSE;
-        while self.meta.status().leads {
+        while self.meta.status().leads && !is_paused(&self.meta) {
             // What comes while it looks is looked at again.
             self.news.borrow_and_update();
             match self.look().await {
                 Ok(Look::Taken) => pause = PAUSE,
-                Ok(Look::Nothing) => {
-                    if self.news.changed().await.is_err() {
+                Ok(Look::CaughtUp { is_empty }) => {
+                    pause = PAUSE;
+                    if !self.rest(is_empty).await {
                         return;
                     }
                 }
@@ -379,6 +442,20 @@ impl Reader {
         }
     }
 
+    /// Takes a step of background work. If the journal `is_empty`, it then waits for news or the next step.
+    /// Returns false if the reader must end.
+    async fn rest(&mut self, is_empty: bool) -> bool {
+        match self.follower.background().await {
+            Ok(_) if !is_empty => true,
+            Ok(Some(due)) => !matches!(timeout_at(due, self.news.changed()).await, Ok(Err(_))),
+            Ok(None) => self.news.changed().await.is_ok(),
+            Err(error) => {
+                tracing::warn!(bucket = self.bucket.name, %error, "cannot copy existing objects: will retry");
+                false
+            }
+        }
+    }
+
     /// Has a few records taken.
     async fn look(&mut self) -> Result<Look, MetaError> {
         let (bucket, name) = (self.bucket.id, self.follower.cursor().to_owned());
@@ -387,6 +464,7 @@ impl Reader {
             from = self.meta.ask(CursorOf { bucket, name }).await?;
         }
         let from = from.unwrap_or(0);
+        self.follower.progress().reach(from);
         if let Some(next) = self.news.borrow().next {
             self.unread.show(next.saturating_sub(from));
         }
@@ -397,7 +475,10 @@ impl Reader {
         if look.bucket.is_none_or(|found| found.id != bucket) || look.config.is_some() {
             return Ok(Look::Outdated);
         }
-        let Some(&(first, _)) = records.first() else { return Ok(Look::Nothing) };
+        let Some(&(first, _)) = records.first() else {
+            self.follower.progress().succeed(Work::Journal);
+            return Ok(Look::CaughtUp { is_empty: true });
+        };
         if first > from {
             let (bucket, lost) = (&self.bucket.name, first - from);
             tracing::error!(
@@ -420,8 +501,13 @@ impl Reader {
             // What is kept of versions that are gone meanwhile is refused, and that is well.
             let _outcomes = self.meta.submit(requests).await?;
         }
+        if taken.refused.is_some() && position == from {
+            return Ok(Look::Refused);
+        }
         // Some were taken: the next is not to wait as long as those before.
-        Ok(if taken.refused.is_some() && position == from { Look::Refused } else { Look::Taken })
+        self.follower.progress().succeed(Work::Journal);
+        let is_last = taken.refused.is_none() && page.records.len() < self.follower.batch() as usize;
+        Ok(if is_last { Look::CaughtUp { is_empty: false } } else { Look::Taken })
     }
 }
 

@@ -5,6 +5,7 @@ pub mod journal;
 mod lifecycle;
 mod lifecycle_schedule;
 pub mod notify;
+mod pause;
 pub mod replicate;
 
 pub use lifecycle::Lifecycle;

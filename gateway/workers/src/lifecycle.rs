@@ -5,7 +5,10 @@
 //! What it removes or moves, the metadata checks again: a current version goes
 //! only if it is still the one that was looked at, and what is locked stays.
 
-use crate::lifecycle_schedule::{Outlook, Schedule};
+use crate::{
+    lifecycle_schedule::{Outlook, Schedule},
+    pause::is_paused,
+};
 use async_recursion::async_recursion as boxed;
 use futures::future::join_all;
 use holdfast_core::ids::{PoolId, VersionId};
@@ -101,7 +104,7 @@ impl Lifecycle {
             ticks.tick().await;
             let status = self.meta.status();
             known = known.filter(|state| status.leads && state.term == status.term);
-            if !status.leads {
+            if !status.leads || is_paused(&self.meta) {
                 continue;
             }
             let state = known.get_or_insert_with(|| LeaderState {
@@ -154,7 +157,7 @@ impl Lifecycle {
                     continue;
                 }
             }
-            if !self.meta.leads() {
+            if !self.meta.leads() || is_paused(&self.meta) {
                 break;
             }
             state.schedule.looked(id, outlook);

@@ -5,7 +5,8 @@ mod kafka;
 mod nats;
 
 use crate::journal::{
-    Ahead, Entry, Follower, Follows, Moved, Page, Part, Renamed, Taken, identity_record, lanes, leads, parts,
+    Ahead, Entry, Follower, Follows, Moved, Page, Part, Progress, Renamed, Taken, Work, identity_record,
+    lanes, leads, parts,
 };
 use delivery::{Failure, Sender, TIMEOUT};
 use futures::future::join_all;
@@ -25,7 +26,7 @@ use holdfast_meta_raft_machine::{
     command::{Command, Request},
     records::{Bucket, BucketConfig, Change, Extra, JournalRecord, Made, Version},
 };
-use holdfast_meta_raft_server::{MetaError, MetaHandle};
+use holdfast_meta_raft_server::{MetaError, MetaHandle, delivery::DeliveryKind};
 use hyper::Uri;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
@@ -84,6 +85,7 @@ struct Teller {
     webhook: Option<(u64, Option<Arc<Sender>>)>,
     /// How often records were refused for what they are.
     refusals: BTreeMap<u64, u32>,
+    progress: Progress,
 }
 
 /// What a webhook did with an event.
@@ -257,6 +259,7 @@ impl Follows for Notifier {
                 ahead: Ahead::default(),
                 webhook: None,
                 refusals: BTreeMap::new(),
+                progress: Progress::default(),
             }
         };
         let boxed = |subscription| Box::new(follower(subscription)) as Box<dyn Follower>;
@@ -276,6 +279,14 @@ impl Follower for Teller {
         let address = target.parse::<Uri>().unwrap_or_default();
         let shown = if target.contains("://") { address.host().unwrap_or("by address") } else { target };
         format!("webhook {shown} ({})", self.subscription.id)
+    }
+
+    fn kind(&self) -> DeliveryKind {
+        DeliveryKind::Events
+    }
+
+    fn progress(&self) -> &Progress {
+        &self.progress
     }
 
     fn batch(&self) -> u32 {
@@ -412,7 +423,12 @@ impl Teller {
             if self.subscription.wants(event.name, &key) && !self.taken.contains(&event.number) {
                 let posted = match webhook {
                     Some(webhook) if leads(&self.meta).await => self.post(webhook, &event).await,
-                    Some(_) | None => Posted::Later,
+                    Some(_) => Posted::Later,
+                    None => {
+                        let cause = "the webhook does not exist. Create it with `holdfast webhook create`";
+                        self.progress.fail(Work::Journal, cause);
+                        Posted::Later
+                    }
                 };
                 let refusals = self.refusals.get(&event.number).copied().unwrap_or_default();
                 match posted {
@@ -443,6 +459,7 @@ impl Teller {
             Err(Failure::Unavailable(error)) => (Posted::Later, error),
         };
         tracing::warn!(bucket, subscription, %error, "event delivery failed");
+        self.progress.fail(Work::Journal, &error);
         posted
     }
 }

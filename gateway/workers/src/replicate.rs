@@ -1,4 +1,4 @@
-//! Buckets copied to other clusters.
+//! Buckets copied to other clusters and other S3 stores.
 //!
 //! What was written, and says of itself that it is to be copied, is sent as the bucket's journal tells of it, to each
 //! destination from a cursor of its own: one that is away holds up no other. Each says of a version what became of it there.
@@ -6,31 +6,33 @@
 //! the version that it is of. The versions of a key go one after another.
 
 mod copy;
+mod existing;
 mod remote;
 
 pub use remote::{Fault, RemoteBucket, child_text};
 
 use crate::journal::{
-    Ahead, Entry, Follower, Follows, Moved, Page, Part, Renamed, Taken, lanes, leads, parts,
+    Ahead, Entry, Follower, Follows, Moved, Page, Part, Progress, Renamed, Taken, Work, lanes, leads, parts,
 };
 use copy::Outgoing;
+use existing::{Present, Scan, has_etag};
 use futures::future::join_all;
 use holdfast_gateway_bucket::{
     BucketView, Gateway,
     encryption::Encryption,
     replication::{
-        AMENDED, COMPLETED, CURSOR, DOCUMENT, Destination, FAILED, OUTDATED, REPLICA, Rule, SINCE,
+        AMENDED, COMPLETED, CURSOR, DOCUMENT, Destination, FAILED, OUTDATED, PENDING, REPLICA, Rule, SINCE,
         SOURCE_HEADER, STATUS, STATUS_HEADER, amendments, hidden_source, is_to_give_away, rules_for,
     },
-    versions::{name_of, show},
+    versions::{name_of, version_id},
 };
-use holdfast_gateway_identity::targets::Remote;
+use holdfast_gateway_identity::targets::{BACKUP_BUCKET_REFUSAL, Remote, holds_backup};
 use holdfast_meta_raft_machine::{
     ask::CursorOf,
     command::{Command, Request, VersionChange},
     records::{Bucket, BucketConfig, Change, EXPIRED, Extra, JournalRecord, Version},
 };
-use holdfast_meta_raft_server::{MetaError, MetaHandle};
+use holdfast_meta_raft_server::{Meta, MetaError, MetaHandle, delivery::DeliveryKind};
 use remote::is_from_holdfast;
 use reqwest::{Body, Method};
 use std::{
@@ -40,6 +42,7 @@ use std::{
         atomic::{AtomicU16, Ordering},
     },
 };
+use tokio::time::Instant;
 
 /// Records that are read at once.
 const BATCH: u32 = 64;
@@ -75,6 +78,12 @@ struct Copier {
     /// Where the journal was when there were rules last after there had been none; `None` before that is asked.
     since: Option<u64>,
     cluster: String,
+    /// The remote's URL, while there is a `target`.
+    url: String,
+    /// The destination is the bucket of the cluster's backup, so nothing is sent.
+    is_backup: bool,
+    scan: Option<Scan>,
+    progress: Progress,
 }
 
 /// What a record of the journal asks for.
@@ -91,6 +100,11 @@ impl<'a> Task<'a> {
         let Entry { number, record, version, .. } = *entry;
         let (version, extra) = version?;
         Some((record.key.as_slice(), Self { number, record, version, extra }))
+    }
+
+    /// Whether it comes from the scan of existing objects, and not from the journal.
+    fn is_existing(&self) -> bool {
+        self.number == existing::NUMBER
     }
 
     /// Whether a key has nothing any more, there as here.
@@ -132,6 +146,8 @@ struct Done {
     refused: Vec<u64>,
     /// Those of them that were not taken though all is well where they go.
     tried: Vec<u64>,
+    /// Versions that were given up.
+    failed: u64,
 }
 
 impl Done {
@@ -139,6 +155,7 @@ impl Done {
         self.told.extend(more.told);
         self.refused.extend(more.refused);
         self.tried.extend(more.tried);
+        self.failed += more.failed;
     }
 }
 
@@ -169,6 +186,10 @@ impl Follows for Replicator {
             given_up: AtomicU16::new(0),
             since: None,
             cluster: self.cluster.clone(),
+            url: String::new(),
+            is_backup: false,
+            scan: Scan::resume(config, to),
+            progress: Progress::default(),
         };
         destinations.into_iter().map(|to| Box::new(copier(to)) as Box<dyn Follower>).collect()
     }
@@ -184,6 +205,21 @@ impl Follower for Copier {
         format!("remote {}", self.to)
     }
 
+    fn kind(&self) -> DeliveryKind {
+        DeliveryKind::Replication
+    }
+
+    fn progress(&self) -> &Progress {
+        &self.progress
+    }
+
+    async fn background(&mut self) -> Result<Option<Instant>, MetaError> {
+        if self.scan.is_none() {
+            self.progress.succeed(Work::Background);
+        }
+        self.scan_step().await
+    }
+
     /// All destinations of a bucket had one cursor, before cluster version 12.
     fn begins_at(&self) -> Option<&str> {
         Some(CURSOR)
@@ -196,6 +232,7 @@ impl Follower for Copier {
     /// Copies what a few records tell of.
     async fn take(&mut self, page: &Page) -> Result<Taken, MetaError> {
         self.refresh_target(page.identities).await?;
+        self.check_backup().await?;
         let since = match self.since {
             Some(since) => since,
             None => {
@@ -236,16 +273,9 @@ impl Follower for Copier {
     }
 }
 
-/// Copies a delete marker to a store that is not Holdfast. New rules cannot name one, but a stored rule or a replaced remote can.
-///
-/// Such a store does not say which objects are replicas, so the marker hides whatever the key names, as on AWS.
-async fn delete_in_other_store(key: &str, target: &RemoteBucket) -> Result<(), Fault> {
-    if !target.keeps_versions().await? {
-        return Err(Fault::Setup(
-            "the destination bucket has no versioning, so a deletion would be permanent".to_owned(),
-        ));
-    }
-    target.send(Method::DELETE, key, &[], Vec::new(), (Body::default(), 0)).await.map(drop)
+/// How a copy names its version. Destinations order copies by it, so a null version is named by its ID too.
+fn source_name(version: &Version) -> String {
+    version_id(version.id)
 }
 
 impl Copier {
@@ -258,9 +288,17 @@ impl Copier {
         let (number, remote) =
             crate::journal::identity_record::<Remote>(&self.meta, Remote::path(name)).await?;
         let remote = remote.filter(|remote| remote.serves(&self.bucket.config.owner));
+        self.url = remote.as_ref().map(|remote| remote.url.clone()).unwrap_or_default();
         let target = remote.map(|remote| RemoteBucket::new(&remote, bucket));
         let warn = |fault: &Fault| tracing::warn!(remote = name, %fault, "cannot use the replication remote");
         self.target = (number, target.and_then(|target| target.inspect_err(warn).ok()).map(Arc::new));
+        Ok(())
+    }
+
+    /// The backup may have been enabled after the rule was saved.
+    async fn check_backup(&mut self) -> Result<(), MetaError> {
+        let meta = Meta::Local(self.meta.clone());
+        self.is_backup = holds_backup(&meta, &self.url, &self.to.bucket).await?;
         Ok(())
     }
 
@@ -324,6 +362,8 @@ impl Copier {
                     // A copy that may not be changed is one all the same.
                     let is_denied = task.is_amended() && matches!(fault, Fault::Refused(403, _));
                     if !fault.is_final() && !is_denied {
+                        let work = if task.is_existing() { Work::Background } else { Work::Journal };
+                        self.progress.fail(work, &fault.to_string());
                         let hope = self.hope(task, &fault).await;
                         if hope != Hope::None {
                             done.refused.push(task.number);
@@ -334,6 +374,7 @@ impl Copier {
                     if task.is_amended() {
                         continue;
                     }
+                    done.failed += 1;
                     Some(FAILED)
                 }
             };
@@ -350,8 +391,8 @@ impl Copier {
             return Hope::All;
         }
         let is_well = match &self.target.1 {
-            Some(target) => target.keeps_versions().await.is_ok_and(|keeps| keeps),
-            None => false,
+            Some(target) if !self.is_backup => target.probe().await.is_ok_and(|found| found.takes_replicas()),
+            Some(_) | None => false,
         };
         if !is_well {
             return Hope::All;
@@ -398,6 +439,12 @@ impl Copier {
         let is_marker = task.extra.marker;
         let is_replica = task.extra.documents.get(STATUS).is_some_and(|status| status == REPLICA);
         let wanted = match task.record.change {
+            // The journal still has the versions that are pending.
+            Change::Put if task.is_existing() => {
+                let status = task.extra.documents.get(&self.to.document());
+                let is_pending = status.is_some_and(|status| status == PENDING);
+                !is_pending && !is_marker && !is_replica && is_to_give_away(&self.bucket, &task.extra.owner)
+            }
             Change::Put => self.to.awaits(task.extra) && !is_marker,
             // One that was deleted for good is not there any more: a version that is has got another key.
             Change::Delete => is_marker || !is_replica,
@@ -414,10 +461,16 @@ impl Copier {
         if !wanted {
             return Ok(Copied::Never);
         }
-        let nothing = if task.is_amended() { Copied::Never } else { Copied::NoMore };
+        let nothing = if task.is_amended() || task.is_existing() { Copied::Never } else { Copied::NoMore };
         let rules = rules_for(&self.bucket.replication, key, &task.extra.tags);
         let Some(rule) = rules.into_iter().find(|rule| rule.to == self.to) else { return Ok(nothing) };
+        if task.is_existing() && !rule.existing && !self.scan.as_ref().is_some_and(|scan| scan.all_rules) {
+            return Ok(nothing);
+        }
         let target = || {
+            if self.is_backup {
+                return Err(Fault::Setup(BACKUP_BUCKET_REFUSAL.to_owned()));
+            }
             let missing = || {
                 format!(
                     "remote {} does not exist, or the bucket's owner is not allowed to use it",
@@ -443,6 +496,15 @@ impl Copier {
         if task.is_amended() {
             return self.amend(task, key, target()?).await;
         }
+        if task.is_existing() {
+            // A copy of an older version may have been written after the version that then failed.
+            let has_failed = task.extra.documents.get(&self.to.document()).is_some_and(|is| is == FAILED);
+            match self.present(task, key, target()?).await? {
+                Some(Present::Same) => return Ok(Copied::Done),
+                Some(Present::Newer) if !has_failed => return Ok(Copied::Never),
+                Some(Present::Newer | Present::Older) | None => {}
+            }
+        }
         self.put(task, key, rule, target()?, opening.as_ref()).await.map(|()| Copied::Done)
     }
 
@@ -456,13 +518,14 @@ impl Copier {
     async fn delete(&self, task: &Task<'_>, key: &str, target: &RemoteBucket) -> Result<(), Fault> {
         let Some(there) = target.head(key).await? else {
             // A bucket that is missing looks the same.
-            return target.keeps_versions().await.map(drop);
+            return target.probe().await.map(drop);
         };
         if !is_from_holdfast(&there) {
-            return delete_in_other_store(key, target).await;
+            // Other stores do not say which objects are replicas, so this deletes whatever the key names, as on AWS.
+            return target.send(Method::DELETE, key, &[], Vec::new(), (Body::default(), 0)).await.map(drop);
         }
         let text = |name: &str| there.get(name).and_then(|value| value.to_str().ok());
-        let (origin, marker) = (self.origin(), show(name_of(task.version.id, task.extra)));
+        let (origin, marker) = (self.origin(), source_name(task.version));
         let copied = text(SOURCE_HEADER).and_then(|source| source.strip_prefix(&origin));
         // It is the same where it has another key here now.
         let is_older = copied.is_some_and(|version| version <= marker.as_str());
@@ -494,12 +557,13 @@ impl Copier {
     /// written or deleted there since is left alone.
     async fn amend(&self, task: &Task<'_>, key: &str, target: &RemoteBucket) -> Result<Copied, Fault> {
         let Some(there) = target.head(key).await? else { return Ok(Copied::Never) };
-        if !is_from_holdfast(&there) {
-            return Err(Fault::NotHoldfast);
-        }
-        let source = there.get(SOURCE_HEADER).and_then(|value| value.to_str().ok());
-        if source != Some(&(self.origin() + &show(name_of(task.version.id, task.extra)))) {
-            return Ok(Copied::Never);
+        if is_from_holdfast(&there) {
+            let source = there.get(SOURCE_HEADER).and_then(|value| value.to_str().ok());
+            if source != Some(&(self.origin() + &source_name(task.version))) {
+                return Ok(Copied::Never);
+            }
+        } else if !has_etag(&there, &task.version.etag) {
+            return Err(Fault::UnknownCopy);
         }
         let lacks = self.to.lacks(task.extra);
         copy::amend(target, key, (task.extra, &lacks), &there).await.map(|()| Copied::Done)
@@ -514,8 +578,8 @@ impl Copier {
         opening: Option<&Encryption>,
     ) -> Result<(), Fault> {
         let Task { version, extra, .. } = *task;
-        let (origin, name) = (self.origin(), show(name_of(version.id, extra)));
-        if self.unsure {
+        let (origin, name) = (self.origin(), source_name(version));
+        if self.unsure && !task.is_existing() {
             let known = match target.head(key).await {
                 // Who may not look sends it again.
                 Err(Fault::Refused(403, _)) => None,

@@ -14,7 +14,7 @@ pub struct RemoteShown {
     pub region: String,
     /// As whom it is spoken to.
     pub access_key: String,
-    /// The users whose buckets may be copied there, beside the system's owner.
+    /// The users, and the groups as `group:NAME`, whose buckets may be copied there, beside the system's owner.
     pub users: Vec<String>,
     /// How rules for replication name a bucket there.
     pub destination: String,

@@ -1,6 +1,6 @@
 //! One version on its way to another cluster.
 
-use super::remote::{Fault, Pairs, RemoteBucket, child_text, text_of};
+use super::remote::{Fault, Pairs, RemoteBucket, child_text, is_from_holdfast, text_of};
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use futures::TryStreamExt;
 use holdfast_core::limits::PUT_BYTES_MAX;
@@ -66,15 +66,18 @@ pub async fn amend(
     there: &HeaderMap,
 ) -> Result<(), Fault> {
     let text = |name: &str| there.get(name).and_then(|value| value.to_str().ok());
-    let version = text("x-amz-version-id").unwrap_or("null");
+    let version = text("x-amz-version-id");
     let set = async |what: &str, xml: String| {
         let digest = BASE64_STANDARD.encode(Sha256::digest(&xml));
         let pairs = vec![
             ("x-amz-checksum-sha256".to_owned(), digest),
+            // Older stores demand it for these requests.
+            ("content-md5".to_owned(), BASE64_STANDARD.encode(<md5::Md5 as md5::Digest>::digest(&xml))),
             // What is no longer retained here need not be there.
             ("x-amz-bypass-governance-retention".to_owned(), "true".to_owned()),
         ];
-        let (query, bytes) = ([(what, ""), ("versionId", version)], xml.len() as u64);
+        let (mut query, bytes) = (vec![(what, "")], xml.len() as u64);
+        query.extend(version.map(|version| ("versionId", version)));
         target.send(Method::PUT, key, &query, pairs, (xml.into(), bytes)).await.map(drop)
     };
     if lacks.contains("tagging") {
@@ -150,6 +153,10 @@ impl Outgoing<'_> {
             {
                 send(None).await
             }
+            Err(fault) if fault.is_final() && checksum.is_some() => match target.probe().await {
+                Ok(found) if !found.is_holdfast => send(None).await,
+                Ok(_) | Err(_) => Err(fault),
+            },
             sent => sent,
         }
     }
@@ -295,6 +302,8 @@ impl Outgoing<'_> {
         let bytes = list.len() as u64;
         let answer =
             target.send(Method::POST, self.key, &[("uploadId", id)], pairs, (list.into(), bytes)).await?;
+        let is_holdfast = is_from_holdfast(answer.headers());
+        let is_encrypted = answer.headers().contains_key("x-amz-server-side-encryption");
         let text = text_of(answer).await?;
         // S3 may begin to answer before it knows.
         if let Some(code) = child_text(&text, "Code") {
@@ -305,7 +314,9 @@ impl Outgoing<'_> {
         let tag = child_text(&text, "ETag").ok_or_else(no_tag)?.replace('"', "");
         let is_plain = self.encryption.is_none_or(|(method, _)| method == "AES256");
         let wanted = self.version.etag.to_string().replace('"', "");
-        if is_plain && !self.version.parts.is_empty() && tag != wanted {
+        // Other stores may have ETags of another form, or encrypt by default.
+        let is_comparable = is_holdfast || !is_encrypted && tag.split('-').nth(1) == wanted.split('-').nth(1);
+        if is_plain && is_comparable && !self.version.parts.is_empty() && tag != wanted {
             return Err(Fault::Response(format!("the replica has the ETag {tag} instead of {wanted}")));
         }
         Ok(())

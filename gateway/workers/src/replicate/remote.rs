@@ -34,8 +34,8 @@ pub enum Fault {
     Key,
     #[error("the object's metadata is not valid in HTTP headers: {0}")]
     Headers(String),
-    #[error("the remote is not a Holdfast server")]
-    NotHoldfast,
+    #[error("the object at the destination has another ETag, so its tags and locks are left unchanged")]
+    UnknownCopy,
     /// What was to be sent could not be read here.
     #[error("cannot read the source object: {0}")]
     Source(String),
@@ -71,7 +71,7 @@ impl Fault {
             | Self::Key
             | Self::Headers(_)
             | Self::Source(_)
-            | Self::NotHoldfast => false,
+            | Self::UnknownCopy => false,
         }
     }
 
@@ -79,7 +79,7 @@ impl Fault {
     pub fn is_final(&self) -> bool {
         match self {
             Self::Refused(_, code) => FINAL.contains(&code.as_str()),
-            Self::Key | Self::Headers(_) | Self::NotHoldfast => true,
+            Self::Key | Self::Headers(_) | Self::UnknownCopy => true,
             Self::Unreachable(_) | Self::Response(_) | Self::Setup(_) | Self::Source(_) => false,
         }
     }
@@ -139,21 +139,19 @@ impl RemoteBucket {
         Err(Fault::Refused(status, child_text(&text, "Code").unwrap_or_default()))
     }
 
-    /// Whether the bucket keeps versions.
-    ///
-    /// # Errors
-    /// See [`send`](Self::send).
-    pub async fn keeps_versions(&self) -> Result<bool, Fault> {
-        Ok(self.probe().await?.keeps_versions)
-    }
-
     /// Asks for the bucket's versioning state.
     ///
     /// # Errors
     /// See [`send`](Self::send).
     pub async fn probe(&self) -> Result<Probe, Fault> {
         let nothing = (Body::default(), 0);
-        let answer = self.send(Method::GET, "", &[("versioning", "")], Pairs::new(), nothing).await?;
+        let answer = match self.send(Method::GET, "", &[("versioning", "")], Pairs::new(), nothing).await {
+            // Some stores have no versioning at all.
+            Err(Fault::Refused(405 | 501, _)) => {
+                return Ok(Probe { is_holdfast: false, keeps_versions: false });
+            }
+            answer => answer?,
+        };
         let is_holdfast = is_from_holdfast(answer.headers());
         Ok(Probe {
             is_holdfast,
@@ -178,6 +176,13 @@ impl RemoteBucket {
 pub struct Probe {
     pub is_holdfast: bool,
     pub keeps_versions: bool,
+}
+
+impl Probe {
+    /// Holdfast orders replicas by their versions, so it needs versioning. Other stores do not.
+    pub fn takes_replicas(&self) -> bool {
+        self.keeps_versions || !self.is_holdfast
+    }
 }
 
 /// Whether a response comes from Holdfast, which alone records the source version of a replica.

@@ -1,8 +1,9 @@
-//! The routes for remote clusters.
+//! The routes for remotes, replication and delivery backlogs.
 
 use super::{Answer, Problem};
 use crate::{
     Admin,
+    delivery::{DeliveryBacklogs, DestinationStatus},
     remotes::{RemoteOrder, RemoteShown},
 };
 use axum::{
@@ -12,7 +13,12 @@ use axum::{
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 pub fn routes() -> OpenApiRouter<Admin> {
-    OpenApiRouter::new().routes(routes!(remotes, create_remote)).routes(routes!(delete_remote))
+    OpenApiRouter::new()
+        .routes(routes!(remotes, create_remote))
+        .routes(routes!(delete_remote))
+        .routes(routes!(delivery_backlogs))
+        .routes(routes!(replication_status))
+        .routes(routes!(copy_existing))
 }
 
 /// Other clusters.
@@ -30,7 +36,34 @@ async fn create_remote(State(admin): State<Admin>, Json(order): Json<RemoteOrder
 
 /// Forgets another cluster. What is to be copied there waits until there is one of that name again.
 #[utoipa::path(delete, path = "/v1/remotes/{name}", params(("name" = String, Path)),
-    responses((status = 200), (status = 404, body = Problem)))]
+    responses((status = 200), (status = 400, body = Problem), (status = 404, body = Problem)))]
 async fn delete_remote(State(admin): State<Admin>, Path(name): Path<String>) -> Answer<()> {
     admin.delete_remote(name).await.map(Json)
+}
+
+/// The replication destinations, webhooks and brokers that fail or lag.
+#[utoipa::path(get, path = "/v1/backlogs", responses((status = 200, body = DeliveryBacklogs)))]
+async fn delivery_backlogs(State(admin): State<Admin>) -> Answer<DeliveryBacklogs> {
+    admin.delivery_backlogs().await.map(Json)
+}
+
+/// The state of each replication destination of a bucket.
+#[utoipa::path(get, path = "/v1/buckets/{bucket}/replication", params(("bucket" = String, Path)),
+    responses((status = 200, body = Vec<DestinationStatus>), (status = 404, body = Problem)))]
+async fn replication_status(
+    State(admin): State<Admin>,
+    Path(name): Path<String>,
+) -> Answer<Vec<DestinationStatus>> {
+    admin.replication_status(name).await.map(Json)
+}
+
+/// Starts or repeats the copy of a bucket's existing objects, under all of its replication rules.
+#[utoipa::path(post, path = "/v1/buckets/{bucket}/copy-existing", params(("bucket" = String, Path)),
+    responses((status = 200, body = Vec<DestinationStatus>), (status = 400, body = Problem), (status = 404, body = Problem),
+        (status = 409, body = Problem)))]
+async fn copy_existing(
+    State(admin): State<Admin>,
+    Path(name): Path<String>,
+) -> Answer<Vec<DestinationStatus>> {
+    admin.copy_existing(name).await.map(Json)
 }

@@ -18,13 +18,13 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-fn keep_versions(client: &Client, bucket: &str) {
+pub fn keep_versions(client: &Client, bucket: &str) {
     let xml = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
     client.create_bucket(bucket);
     assert_eq!(client.request("PUT", &format!("/{bucket}"), &[("versioning", "")], xml).status, 200);
 }
 
-fn remember(data: &Path, name: &str, remote: &Server, more: &[&str]) {
+pub fn remember(data: &Path, name: &str, remote: &Server, more: &[&str]) {
     let (way, url) = (data.display().to_string(), format!("http://{}", remote.s3));
     let order_of =
         ["remote", "create", name, "--url", &url, "--access-key", ACCESS_KEY, "--secret-key", SECRET_KEY];
@@ -65,7 +65,7 @@ impl Pair {
 }
 
 /// One rule, for all keys that begin with a prefix.
-fn configure(client: &Client, bucket: &str, target: &str, prefix: &str, more: &str) -> Response {
+pub fn configure(client: &Client, bucket: &str, target: &str, prefix: &str, more: &str) -> Response {
     let xml = format!(
         "<ReplicationConfiguration><Role>arn:aws:iam::000000000000:role/any</Role><Rule><ID>one</ID><Priority>1</Priority>\
          <Status>Enabled</Status><Filter><Prefix>{prefix}</Prefix></Filter>\
@@ -75,16 +75,16 @@ fn configure(client: &Client, bucket: &str, target: &str, prefix: &str, more: &s
     client.request("PUT", &format!("/{bucket}"), &[("replication", "")], xml.as_bytes())
 }
 
-fn status(client: &Client, path: &str) -> Option<String> {
+pub fn status(client: &Client, path: &str) -> Option<String> {
     client.request("HEAD", path, &[], b"").headers.get("x-amz-replication-status").cloned()
 }
 
-fn is_copied(client: &Client, path: &str) -> bool {
+pub fn is_copied(client: &Client, path: &str) -> bool {
     status(client, path).as_deref() == Some("COMPLETED")
 }
 
 /// How many versions and delete markers a bucket has.
-fn versions(client: &Client, bucket: &str) -> (usize, usize) {
+pub fn versions(client: &Client, bucket: &str) -> (usize, usize) {
     let page = client.request("GET", &format!("/{bucket}"), &[("versions", "")], b"");
     (
         page.elements("VersionId").len() - page.text().matches("<DeleteMarker>").count(),
@@ -536,8 +536,9 @@ fn what_cannot_be_copied_is_refused_at_once() {
     refused("box", "arn:aws:s3:nowhere::copy", "", 400, "The remote nowhere does not exist");
     refused("box", "arn:aws:s3:far::forgetful", "", 400, "must have versioning enabled");
     refused("box", "arn:aws:s3:far::missing", "", 400, "must exist");
-    let existing = "<ExistingObjectReplication><Status>Enabled</Status></ExistingObjectReplication>";
-    refused("box", "arn:aws:s3:far::copy", existing, 501, "NotImplemented");
+    let replicas = "<SourceSelectionCriteria><ReplicaModifications><Status>Enabled</Status>\
+                    </ReplicaModifications></SourceSelectionCriteria>";
+    refused("box", "arn:aws:s3:far::copy", replicas, 501, "NotImplemented");
 
     // A remote is for those whom the operator names.
     let (access, secret) = make_user(&way, "alice", &[]);
@@ -615,7 +616,7 @@ fn other_store(headers: &'static str) -> (String, Arc<Mutex<Vec<String>>>) {
 }
 
 #[test]
-fn another_store_is_refused_in_new_rules_and_gets_the_deletions_of_stored_ones() {
+fn another_store_is_accepted_and_gets_deletions() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let data = dir.path().join("data");
     let server = Server::start(&data, &[]);
@@ -635,8 +636,7 @@ fn another_store_is_refused_in_new_rules_and_gets_the_deletions_of_stored_ones()
     let (url, requests) = other_store("server: Other\r\nx-amz-request-id: 17A2B3C4D5E6F708\r\n");
     order(&way, &["remote", "delete", "far"]);
     create(&url);
-    let refused = configure(&client, "box", "arn:aws:s3:far::copy", "", "");
-    assert!(refused.status == 400 && refused.text().contains("not a Holdfast server"), "{}", refused.text());
+    assert_eq!(configure(&client, "box", "arn:aws:s3:far::copy", "", "").status, 200);
     client.delete("/box/old");
     eventually("the deletion reaches the other store", || {
         requests.lock().expect("a lock").iter().any(|line| line.starts_with("DELETE /copy/old "))
