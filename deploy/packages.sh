@@ -198,3 +198,4 @@ if ! [ -x "$clients/terraform/bin/terraform" ]; then
         unavailable "Terraform (install micromamba, which gets it from conda-forge)"
     fi
 fi
+"$(dirname "$0")/vault.sh" || unavailable Vault

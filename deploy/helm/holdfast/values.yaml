@@ -38,6 +38,17 @@ log:
   level: info
   format: json
 
+# Wraps the encryption keys with Vault or OpenBao, using the Kubernetes login. Other vault_ keys go into `config`.
+vault:
+  address: ""
+  role: holdfast
+  # The audience of the pods' tokens, if the role requires one.
+  audience: ""
+  # A Secret whose key `ca.crt` holds Vault's CA.
+  caSecret: ""
+# An existing service account for the pods. Bind Vault's role to it.
+serviceAccountName: ""
+
 # Applied when a pod starts. Removing an entry deletes nothing.
 state:
   policies: [] # name, document

@@ -6,8 +6,8 @@
 //! devices is sealed with the recovery key.
 
 use crate::{
-    Directory,
-    kms::{self, KmsKey},
+    Directory, external_keys,
+    kms::{self, KmsKey, Wrapper},
 };
 use async_recursion::async_recursion as boxed;
 use holdfast_gateway_common::seal::{Purpose, Seal};
@@ -25,7 +25,8 @@ pub const SYSTEM_KEY: &str = "holdfast/s3";
 /// The key of `aws:kms` where none is named.
 pub const DEFAULT_KEY: &str = "aws/s3";
 
-/// The key from which temporary credentials follow.
+/// The key from which temporary credentials follow. Vault never wraps it: signing in must not depend on Vault, and the metadata
+/// holds the secrets of access keys anyway.
 pub const SESSION_KEY: &str = "holdfast/sessions";
 
 /// Opened keys that are remembered.
@@ -40,6 +41,12 @@ pub enum KeyringError {
     Disabled(String),
     #[error("key service error: {0}")]
     Service(String),
+    /// The external key service gave no verdict. Keys that are open stay in use for a while.
+    #[error("the key service (Vault) is unavailable: {0}")]
+    Unavailable(String),
+    /// The external key service denies this host a key.
+    #[error("the key service (Vault) refused the request: {0}")]
+    Refused(String),
     #[error(transparent)]
     Meta(#[from] MetaError),
 }
@@ -58,6 +65,14 @@ pub trait KeyService: Send + Sync {
     /// # Errors
     /// Where the service does not, or the bytes are not its own.
     async fn unwrap(&self, key: &str, wrapped: &[u8]) -> Result<[u8; 32], KeyringError>;
+
+    /// Renews the login if that is due. It is called every few seconds.
+    ///
+    /// # Errors
+    /// If the service is unavailable or refuses the login.
+    async fn keep_alive(&self) -> Result<(), KeyringError> {
+        Ok(())
+    }
 }
 
 /// Material that is kept as it is.
@@ -78,14 +93,13 @@ impl KeyService for LocalKeys {
 pub struct Keyring {
     meta: Meta,
     directory: Arc<Directory>,
-    service: Arc<dyn KeyService>,
     /// By wrapped material: whatever else of a record changes, that is what makes the key.
     opened: Mutex<LruCache<String, Seal>>,
 }
 
 impl Keyring {
-    pub fn new(meta: Meta, directory: Arc<Directory>, service: Arc<dyn KeyService>) -> Self {
-        Self { meta, directory, service, opened: Mutex::new(LruCache::new(REMEMBERED)) }
+    pub fn new(meta: Meta, directory: Arc<Directory>) -> Self {
+        Self { meta, directory, opened: Mutex::new(LruCache::new(REMEMBERED)) }
     }
 
     /// The key's newest version, and its number. The system's own keys are made when they are first asked for.
@@ -96,7 +110,7 @@ impl Keyring {
     pub async fn newest(&self, id: &str) -> Result<(u32, Seal), KeyringError> {
         let ours = [SYSTEM_KEY, DEFAULT_KEY, SESSION_KEY].contains(&id);
         if ours && !self.directory.now().kms.contains_key(id) {
-            kms::ensure(&self.meta, &*self.service, id, holdfast_gateway_common::clock::unix_ms()).await?;
+            kms::ensure(&self.meta, id, holdfast_gateway_common::clock::unix_ms()).await?;
             self.directory.refresh(u64::MAX).await?;
         }
         let key = self.find(id)?;
@@ -126,12 +140,17 @@ impl Keyring {
 
     async fn open(&self, key: &KmsKey, number: u32) -> Result<Seal, KeyringError> {
         let damaged = || KeyringError::Service(format!("key {} has no version {number}", key.id));
-        let wrapped = &key.versions.get(number as usize).ok_or_else(damaged)?.wrapped;
+        let version = key.versions.get(number as usize).ok_or_else(damaged)?;
+        let wrapped = &version.wrapped;
+        if version.wrapper == Wrapper::Vault {
+            let external = external_keys::of(&self.meta)?;
+            return external.open(&key.id, wrapped).await;
+        }
         if let Some(seal) = self.opened().get(wrapped) {
             return Ok(seal.clone());
         }
         let bytes = hex::decode(wrapped).map_err(|_| damaged())?;
-        let seal = Seal::new(Purpose::Kept, &self.service.unwrap(&key.id, &bytes).await?);
+        let seal = Seal::new(Purpose::Kept, &LocalKeys.unwrap(&key.id, &bytes).await?);
         self.opened().put(wrapped.clone(), seal.clone());
         Ok(seal)
     }

@@ -66,6 +66,7 @@ pub struct HostConfig {
     pub apply: Option<super::state::StateFile>,
     /// Whether the settings may come from the environment, as in a container.
     pub from_environment: bool,
+    pub vault: Option<super::vault::VaultSettings>,
 }
 
 /// Keys that only one role uses.
@@ -185,6 +186,7 @@ impl HostConfig {
             apply: file.state_file(),
             from_environment: file.reads_environment(),
             resources: file.resources(),
+            vault: file.vault(),
         };
         for error in config.members.iter().filter_map(|member| reachable(member).err()) {
             file.error_if_new("members", &format!("{error} (in `members`)"));

@@ -16,6 +16,7 @@ mod secrets;
 pub mod single;
 pub mod state;
 pub mod values;
+pub mod vault;
 
 use crate::flags::{DevArgs, class_pool};
 use file::{Checked, File};
@@ -67,6 +68,7 @@ pub struct Config {
     pub apply: Option<state::StateFile>,
     /// Whether the settings may come from the environment, as in a container.
     pub from_environment: bool,
+    pub vault: Option<vault::VaultSettings>,
 }
 
 /// Where a gateway serves the web app and WebDAV.
@@ -283,6 +285,7 @@ impl Config {
             devices: devices_in(&dev.data, dev.devices as usize),
             apply: None,
             from_environment: false,
+            vault: None,
             s3: dev.s3,
             metrics: dev.metrics,
             sync: dev.sync.unwrap_or_else(|| beside(dev.s3, SYNC_OFFSET)),
@@ -389,6 +392,7 @@ impl Config {
             accept_lost: false,
             resources: file.resources(),
             keys: file.root_key(),
+            vault: file.vault(),
             apply: file.state_file(),
             from_environment: file.reads_environment(),
         };

@@ -38,6 +38,7 @@ impl Config {
             members: Vec::new(),
             resources: self.resources.clone(),
             formation: None,
+            vault: self.vault.clone(),
             apply: self.apply.clone(),
             from_environment: self.from_environment,
         }

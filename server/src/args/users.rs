@@ -19,7 +19,7 @@ pub enum UsersCommand {
     Policy(PolicyCommand),
     /// Manage encryption keys
     #[command(subcommand, after_help = examples::KMS)]
-    Kms(KmsCommand),
+    Kms(holdfast_server_commands::kms::KmsCommand),
     /// Manage webhooks for bucket notifications, and read a bucket's change journal
     #[command(subcommand, after_help = examples::WEBHOOK)]
     Webhook(WebhookCommand),
@@ -211,42 +211,6 @@ pub enum PolicyCommand {
         /// User name
         #[arg(long)]
         user: String,
-    },
-}
-
-#[derive(Debug, Subcommand)]
-pub enum KmsCommand {
-    /// Create, list, rotate, disable and enable keys for SSE-KMS
-    #[command(subcommand, after_help = examples::KMS)]
-    Key(KmsKeyCommand),
-}
-
-#[derive(Debug, Subcommand)]
-pub enum KmsKeyCommand {
-    /// Create an encryption key
-    Create {
-        /// Key ID, which S3 requests use to name the key
-        id: String,
-        /// Description of the key
-        #[arg(long, default_value = "")]
-        description: String,
-    },
-    /// List encryption keys; "holdfast/s3" is the key for SSE-S3
-    List,
-    /// Add a new version of a key for new writes; existing objects stay readable
-    Rotate {
-        /// Key ID
-        id: String,
-    },
-    /// Disable a key: objects that use it cannot be read or written
-    Disable {
-        /// Key ID
-        id: String,
-    },
-    /// Enable a disabled key
-    Enable {
-        /// Key ID
-        id: String,
     },
 }
 

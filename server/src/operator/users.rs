@@ -2,17 +2,16 @@
 
 use super::show::{say, show_rows, show_with_units};
 use crate::args::{
-    self, KeyCommand, KmsCommand, KmsKeyCommand, PolicyCommand, RemoteCommand, UserCommand, UsersCommand,
-    WebhookCommand,
+    self, KeyCommand, PolicyCommand, RemoteCommand, UserCommand, UsersCommand, WebhookCommand,
 };
 use holdfast_gateway_identity::administrators::AdminRole;
 use holdfast_server_admin::{
     client::{AdminClient, Fallback, Target, TargetOptions, encoded},
     events::WebhookOrder,
-    kms::{KmsKeyChange, KmsKeyOrder},
     remotes::RemoteOrder,
     users::{KeyChange, KeyOrder, RootKeyRotation, UserChange, UserOrder},
 };
+use holdfast_server_commands::kms;
 use holdfast_server_node::system::{SystemError, io_at, refuse};
 use hyper::Method;
 use serde_json::{Value, json};
@@ -44,7 +43,10 @@ pub async fn run(options: TargetOptions, json: bool, command: UsersCommand) -> R
         UsersCommand::User(command) => user(client, json, command).await,
         UsersCommand::Key(command) => key(client, json, command).await,
         UsersCommand::Policy(command) => policy(client, json, command).await,
-        UsersCommand::Kms(KmsCommand::Key(command)) => kms(client, json, command).await,
+        UsersCommand::Kms(command) => {
+            show(json, &kms::COLUMNS, kms::run(client, command).await?);
+            Ok(())
+        }
         UsersCommand::Audit(command) => super::audit::run(client, json, command).await,
         UsersCommand::Remote(command) => remote(client, json, command).await,
         UsersCommand::Webhook(command) => webhook(client, json, command).await,
@@ -340,27 +342,6 @@ async fn policy(client: &AdminClient, json: bool, command: PolicyCommand) -> Res
     };
     let columns: &[&str] = if answer["attached"].is_array() { &USER_COLUMNS } else { &["name", "document"] };
     show(json, columns, answer);
-    Ok(())
-}
-
-async fn kms(client: &AdminClient, json: bool, command: KmsKeyCommand) -> Result<(), SystemError> {
-    let change = async |id: &str, change: KmsKeyChange| {
-        client.send(Method::PATCH, &format!("/v1/kms-keys/{}", encoded(id)), &change).await
-    };
-    let answer: Value = match command {
-        KmsKeyCommand::Create { id, description } => {
-            client.send(Method::POST, "/v1/kms-keys", &KmsKeyOrder { id, description }).await?
-        }
-        KmsKeyCommand::List => client.send(Method::GET, "/v1/kms-keys", &()).await?,
-        KmsKeyCommand::Rotate { id } => change(&id, KmsKeyChange { rotate: true, enabled: None }).await?,
-        KmsKeyCommand::Disable { id } => {
-            change(&id, KmsKeyChange { rotate: false, enabled: Some(false) }).await?
-        }
-        KmsKeyCommand::Enable { id } => {
-            change(&id, KmsKeyChange { rotate: false, enabled: Some(true) }).await?
-        }
-    };
-    show(json, &["id", "enabled", "versions", "created_ms", "rotated_ms", "description"], answer);
     Ok(())
 }
 

@@ -89,7 +89,18 @@ holdfast/{{ .Release.Namespace }}/{{ include "holdfast.fullname" . }}
   {{- $scheme := empty .Values.ingress.tlsSecret | ternary "http" "https" }}
   {{- $_ := set $config "public_url" (printf "%s://%s" $scheme .Values.ingress.s3Host) }}
 {{- end }}
+{{- if (.Values.vault).address }}
+  {{- $_ := set $config "vault_address" .Values.vault.address }}
+  {{- $_ := set $config "vault_kubernetes_role" .Values.vault.role }}
+  {{- $_ := set $config "vault_kubernetes_token_file" "/etc/holdfast/secrets/vault-jwt" }}
+  {{- if .Values.vault.caSecret }}
+    {{- $_ := set $config "vault_ca_file" "/etc/holdfast/secrets/vault-ca.crt" }}
+  {{- end }}
+{{- end }}
 {{- range $key, $value := .Values.config }}
+  {{- if has $key (list "vault_token" "vault_secret_id") }}
+    {{- fail (printf "config.%s belongs in a Secret: use extraEnv" $key) }}
+  {{- end }}
   {{- if has $key (list "secret_key" "cluster_secret" "access_key") }}
     {{- fail (printf "config.%s belongs in a Secret: use existingSecret" $key) }}
   {{- end }}

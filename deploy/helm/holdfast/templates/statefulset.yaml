@@ -42,7 +42,7 @@ spec:
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
       securityContext:
         {{- toYaml .Values.podSecurityContext | nindent 8 }}
-      {{- range $key := list "imagePullSecrets" "tolerations" "priorityClassName" }}
+      {{- range $key := list "imagePullSecrets" "tolerations" "priorityClassName" "serviceAccountName" }}
       {{- with get $.Values $key }}
       {{ $key }}: {{ toJson . }}
       {{- end }}
@@ -140,6 +140,19 @@ spec:
                   items:
                     - {key: secret-key, path: secret-key}
                     - {key: cluster-secret, path: cluster-secret}
+              {{- if (.Values.vault).address }}
+              - serviceAccountToken:
+                  path: vault-jwt
+                  {{- with .Values.vault.audience }}
+                  audience: {{ quote . }}
+                  {{- end }}
+              {{- with .Values.vault.caSecret }}
+              - secret:
+                  name: {{ quote . }}
+                  items:
+                    - {key: ca.crt, path: vault-ca.crt}
+              {{- end }}
+              {{- end }}
               {{- $files := dict }}
               {{- range concat $.Values.state.users $.Values.state.keys }}
               {{- with .passwordFrom | default .secretFrom }}

@@ -3,7 +3,7 @@
 use super::{Answer, Problem};
 use crate::{
     Admin,
-    kms::{KmsKeyChange, KmsKeyOrder, KmsKeyShown},
+    kms::{KmsKeyChange, KmsKeyOrder, KmsKeyShown, KmsWrapping},
 };
 use axum::{
     Json,
@@ -12,7 +12,10 @@ use axum::{
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 pub fn routes() -> OpenApiRouter<Admin> {
-    OpenApiRouter::new().routes(routes!(kms_keys, create_kms_key)).routes(routes!(change_key))
+    OpenApiRouter::new()
+        .routes(routes!(kms_keys, create_kms_key))
+        .routes(routes!(change_key))
+        .routes(routes!(wrap_kms_keys))
 }
 
 /// Encryption keys.
@@ -37,4 +40,14 @@ async fn change_key(
     Json(wanted): Json<KmsKeyChange>,
 ) -> Answer<KmsKeyShown> {
     admin.change_kms_key(id, wanted).await.map(Json)
+}
+
+/// Wraps all existing and future encryption keys with Vault, or keeps them in the metadata again.
+#[utoipa::path(put, path = "/v1/kms-wrapping", request_body = KmsWrapping,
+    responses((status = 200, body = Vec<KmsKeyShown>), (status = 409, body = Problem), (status = 503, body = Problem)))]
+async fn wrap_kms_keys(
+    State(admin): State<Admin>,
+    Json(wanted): Json<KmsWrapping>,
+) -> Answer<Vec<KmsKeyShown>> {
+    admin.wrap_kms_keys(wanted).await.map(Json)
 }
