@@ -5,11 +5,12 @@ use std::path::Path;
 
 /// Each layered crate, and the layered crates that it may depend on. A front end (`dav`, `iam`, `s3`, `sync`, `web`) appears on
 /// the right only for `server`, which routes to them.
-const LAYERS: [(&str, &[&str]); 16] = [
+const LAYERS: [(&str, &[&str]); 17] = [
     ("common", &[]),
     ("pipeline", &["common"]),
     ("identity", &["common"]),
     ("maintenance", &["common", "pipeline"]),
+    ("backup", &["common", "pipeline", "identity"]),
     ("bucket", &["common", "pipeline", "identity"]),
     ("workers", &["common", "pipeline", "identity", "bucket"]),
     ("signon", &["common", "identity"]),

@@ -59,7 +59,7 @@ pub(crate) fn open(
     Ok(bytes)
 }
 
-fn cipher(key: &[u8; 32]) -> LessSafeKey {
+pub(crate) fn cipher(key: &[u8; 32]) -> LessSafeKey {
     LessSafeKey::new(UnboundKey::new(&AES_256_GCM, key).expect("the key has the cipher's length"))
 }
 

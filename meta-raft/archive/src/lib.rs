@@ -9,8 +9,11 @@
 //! Everything is sealed with AES-256-GCM under the archive's key. The key itself is sealed under the operators' recovery key,
 //! which the cluster does not have: devices that are stolen say nothing.
 //!
+//! [`backup`] has the format and the decisions of the backup to a second site, which uses the same pieces.
+//!
 //! This crate decides nothing about time, and draws no random numbers: nonces and names of streams come from outside.
 
+pub mod backup;
 mod key;
 mod piece;
 mod root;
@@ -19,10 +22,4 @@ pub use key::{ArchiveKey, Nonce, RecoveryKey, SealError, StreamId};
 pub use piece::{ATTEMPTS, LoggedEntry, Piece, is_worth_archiving};
 pub use root::{Contents, Origin, Root, RootVersion};
 
-use holdfast_core::ids::DomainId;
-
-/// The bucket that holds the archive's pieces. Its name is none that S3 allows.
-pub const BUCKET: &str = ".archive";
-
-/// What the archive's pieces are deduplicated with: nothing else.
-pub const DOMAIN: DomainId = DomainId(0);
+pub use holdfast_meta_raft_machine::records::{ARCHIVE_BUCKET as BUCKET, ARCHIVE_DOMAIN as DOMAIN};

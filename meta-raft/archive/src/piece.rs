@@ -5,7 +5,7 @@ use crate::{
     key::{open, seal},
 };
 use holdfast_core::{codec, ids::BucketId};
-use holdfast_meta_raft_machine::command::{Command, LogEntry};
+use holdfast_meta_raft_machine::command::{BackupChange, BackupStep, Command, LogEntry};
 use serde::{Deserialize, Serialize};
 
 /// Names that are tried for a piece before its stream is given up.
@@ -50,9 +50,17 @@ impl Piece {
         number: u64,
         nonce: Nonce,
     ) -> Result<Vec<u8>, SealError> {
-        let packed = zstd::bulk::compress(&codec::encode(self), 3);
-        let packed = packed.map_err(|_| SealError::Malformed(WHAT))?;
-        Ok(seal(&key.contents(), nonce, &place(stream, number), &packed))
+        Ok(seal(&key.contents(), nonce, &place(stream, number), &self.compress()?))
+    }
+
+    pub(crate) fn compress(&self) -> Result<Vec<u8>, SealError> {
+        zstd::bulk::compress(&codec::encode(self), 3).map_err(|_| SealError::Malformed(WHAT))
+    }
+
+    pub(crate) fn decompress(packed: &[u8]) -> Result<Self, SealError> {
+        let malformed = || SealError::Malformed(WHAT);
+        let plain = zstd::bulk::decompress(packed, PLAIN_MAX).map_err(|_| malformed())?;
+        codec::decode(WHAT, &plain).map_err(|_| malformed())
     }
 
     /// The piece that was [sealed](Self::seal) for this place.
@@ -60,10 +68,7 @@ impl Piece {
     /// # Errors
     /// Where it was sealed for another one, with another key, or is damaged.
     pub fn open(key: &ArchiveKey, stream: &StreamId, number: u64, sealed: &[u8]) -> Result<Self, SealError> {
-        let packed = open(WHAT, &key.contents(), &place(stream, number), sealed)?;
-        let malformed = || SealError::Malformed(WHAT);
-        let plain = zstd::bulk::decompress(&packed, PLAIN_MAX).map_err(|_| malformed())?;
-        codec::decode(WHAT, &plain).map_err(|_| malformed())
+        Self::decompress(&open(WHAT, &key.contents(), &place(stream, number), sealed)?)
     }
 }
 
@@ -89,7 +94,11 @@ fn is_own(command: &Command, bucket: BucketId) -> bool {
         Command::PutObject { bucket: written, .. } | Command::DeleteObject { bucket: written, .. }
             if *written == bucket
     );
-    again || pack || segment || object
+    let checkpoint = matches!(
+        command,
+        Command::Backup(change) if matches!(**change, BackupChange::Step { step: BackupStep::Checkpoint(_), .. })
+    );
+    again || pack || segment || object || checkpoint
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@
 //! rolled back alone: a batch of writes shares an fsync, never a fate.
 
 mod audit_log;
+mod backup;
 mod chunks;
 mod collect;
 mod ends;
@@ -207,7 +208,9 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
         if command.since_version() > self.header.cluster_version {
             return Err(Rejection::NeedsClusterVersion(command.since_version()).into());
         }
+        self.check_not_superseded(&command)?;
         match command {
+            Command::Backup(change) => self.change_backup(*change),
             Command::CreateBucket { name, domain, chunker } => {
                 self.create_bucket(name, domain, chunker, None)
             }
@@ -321,7 +324,10 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
                 self.write(keys::archive(), &archive);
                 Ok(Outcome::Done)
             }
-            Command::TakeOver { id, host, skip_epochs } => self.take_over(id, &host, skip_epochs),
+            Command::TakeOver { id, host, skip_epochs } => {
+                self.interrupt_backup()?;
+                self.take_over(id, &host, skip_epochs)
+            }
             Command::RestoreShards { pack, was, epoch, mask } => self.restore_shards(pack, was, epoch, mask),
             Command::ChangeDuty { id, was, duty } => self.change_duty(id, was, duty),
             Command::SetSettings { was, settings } => self.set_settings(&was, &settings),

@@ -6,6 +6,7 @@
 use crate::{
     activity::{self, EventPage},
     audit_log::{self, AuditFilter, AuditPage},
+    backup,
     buckets::{self, BucketPage},
     changes::{self, BucketChanges, ChangeCursor, TopologyDigest},
     expiring,
@@ -642,30 +643,18 @@ questions! {
     /// [`SharesFor`] with times and issuers.
     true DatedSharesFor { bucket: BucketId, user: String } => crate::records::DatedShares:
         |question, view| people::shares_for(view, question.bucket, &question.user).map(Into::into);
+    true BackupNow {} => Option<crate::records::Backup>: |_question, view| backup::settings(view);
+    /// See [`backup::state`].
+    false BackupStateNow { queued_from: u64 } => Option<backup::BackupState>: |question, view| backup::state(view, question.queued_from);
+    true BackupPackAccess {} => Option<backup::PackAccess>: |_question, view| backup::pack_access(view);
+    /// See [`backup::queue`].
+    false BackupQueue { groups: Option<BTreeSet<PgId>>, from: (u64, PackId), limit: u32 } => backup::QueuePage:
+        |question, view| backup::queue(view, question.groups.as_ref(), question.from, question.limit as usize);
+    false BackupPackStates { ids: Vec<PackId> } => Vec<backup::PackState>: |question, view| backup::pack_states(view, &question.ids);
+    /// See [`backup::deleted`].
+    false BackupDeletions { after: Option<PackId>, upto: u64 } => (Vec<PackId>, Option<PackId>):
+        |question, view| backup::deleted(view, question.after, question.upto);
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use holdfast_core::kv::MemStore;
-
-    #[test]
-    fn questions_and_answers_survive_the_wire() {
-        let ask = Ask::from(Listing { bucket: BucketId(1), wanted: ListRequest::default() });
-        assert_eq!(Ask::from_bytes(&ask.to_bytes()), Ok(ask.clone()));
-        let answer = ask.answer(&MemStore::default()).expect("memory reads");
-        assert_eq!(codec::decode::<Page>("a page", &answer), Ok(Page::default()));
-        assert!(Ask::from_bytes(&[0xff; 9]).is_err());
-    }
-
-    /// Kept: the numbers under which members of other versions know these questions.
-    #[test]
-    fn questions_keep_their_numbers() {
-        assert_eq!(Ask::from(HeaderNow {}).to_bytes(), [0]);
-        assert_eq!(Ask::from(TopologyBefore3 {}).to_bytes(), [13]);
-        assert_eq!(Ask::from(AccessKeys {}).to_bytes(), [21]);
-        assert_eq!(Ask::from(IdentitiesNow {}).to_bytes(), [34]);
-        assert_eq!(Ask::from(ConfiguredBuckets {}).to_bytes(), [37]);
-        assert_eq!(Ask::from(TopologyBefore21 {}).to_bytes(), [42]);
-    }
-}
+mod tests;

@@ -25,7 +25,7 @@
 //! 5. Add a row to `docs/formats/cluster-versions.md` and an entry to `CHANGELOG.md`.
 
 /// The newest cluster version that this binary can apply.
-pub const CLUSTER_VERSION: u32 = 24;
+pub const CLUSTER_VERSION: u32 = 25;
 
 /// The version of an empty state: buckets, objects, multipart uploads, packs, leases and garbage collection.
 pub const INITIAL: u32 = 1;
@@ -222,6 +222,9 @@ pub const ATOMIC_UPLOAD_COMMITS: u32 = 24;
 
 /// Members answer the query that finds a client's files in a bucket's history.
 pub const VERSION_MATCHING: u32 = 24;
+
+/// `Command::Backup` runs the backup to a second site. New packs are queued for it.
+pub const BACKUP: u32 = 25;
 
 /// Shares of folders record when they were given.
 pub const SHARE_TIMES: u32 = 24;

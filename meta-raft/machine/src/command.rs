@@ -24,6 +24,7 @@ use holdfast_core::{
 use serde::{Deserialize, Serialize};
 
 mod audited;
+mod backup;
 mod demand;
 mod file_log;
 mod kinds;
@@ -36,6 +37,7 @@ mod tree;
 pub mod upload_commit;
 
 pub use audited::Audited;
+pub use backup::{BackupChange, BackupStep, Shipment};
 pub use demand::Demand;
 pub use file_log::FileLogChange;
 pub use outcome::{Collected, Committed, Outcome, Rejection, Removed};
@@ -688,4 +690,5 @@ pub enum Command {
         /// An [`AUTHOR`](crate::records::AUTHOR) document.
         author: String,
     },
+    Backup(Box<BackupChange>),
 }

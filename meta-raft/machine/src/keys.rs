@@ -112,6 +112,8 @@ pub enum Table {
     Node = b'@',
     /// Deleted folders: see [`crate::trash`].
     Trash = b'%',
+    /// The backup to a second site: see [`crate::backup`].
+    Backup = b'&',
 }
 
 /// A tree of names. Each has directories of its own; a name with versions is in one of them.

@@ -12,6 +12,7 @@ mod apply;
 pub mod ask;
 pub mod audit;
 pub mod audit_log;
+pub mod backup;
 pub mod buckets;
 pub mod changes;
 pub mod cluster_version;

@@ -25,7 +25,7 @@ use std::{
     ops::ControlFlow,
 };
 
-fn read<R: Record>(view: &(impl View + ?Sized), key: &[u8]) -> Result<Option<R>, KvError> {
+pub(crate) fn read<R: Record>(view: &(impl View + ?Sized), key: &[u8]) -> Result<Option<R>, KvError> {
     view.get(key)?.map(|bytes| R::from_bytes(&bytes)).transpose()
 }
 

@@ -56,6 +56,7 @@ pub const FILE: &str = "file";
 
 mod archive;
 mod audit_log;
+mod backup;
 mod cluster;
 mod file_log;
 mod import;
@@ -66,7 +67,12 @@ mod settings;
 mod trash;
 mod versions;
 
-pub use archive::{Archive, ArchivedState, Keyring, LogStream};
+pub use archive::{ARCHIVE_BUCKET, ARCHIVE_DOMAIN, Archive, ArchivedState, Keyring, LogStream};
+pub use backup::{
+    Backup, BackupKey, BackupLimits, BackupPhase, BackupProblem, BackupProgress, BackupSnapshot, BackupStream,
+    BackupTarget, BackupTotals, Checkpoint, Generation, LogMark, LogRun, QueuedPack, RemoteAccess, Verification,
+    VerifyRequest,
+};
 pub use audit_log::{AuditClass, AuditEntry, AuditEvent, AuditRetention, AuditState};
 pub use cluster::{
     AccessKey, Authority, ClassPool, Device, DeviceSpec, Duty, Host, Pg, PgBefore3, PgSpec, Pool, PoolSpec,

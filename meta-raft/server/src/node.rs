@@ -75,6 +75,8 @@ pub struct Known {
     /// The last entry in the archive, and until when, in milliseconds since 1970, all is there.
     pub archived: AtomicU64,
     pub archived_until: AtomicU64,
+    /// The last entry that the backup to a second site no longer needs.
+    pub backed_up: AtomicU64,
     /// The version that all members understand.
     pub cluster_version: AtomicU32,
     pub rooms: Rooms,
@@ -154,6 +156,7 @@ impl MetaNode {
             known: Arc::new(Known {
                 archived: AtomicU64::new(u64::MAX),
                 archived_until: AtomicU64::default(),
+                backed_up: AtomicU64::new(u64::MAX),
                 cluster_version: AtomicU32::new(version),
                 rooms: Rooms::default(),
                 changes: Changes::new(applied),
@@ -452,6 +455,11 @@ impl MetaHandle {
     /// Tells the log how far the archive is: what is behind that is not compacted away.
     pub fn archived(&self, upto: u64) {
         self.known.archived.store(upto, Ordering::Release);
+    }
+
+    /// Keeps the entries after `upto` for the backup to a second site, within the same limit as for the archive.
+    pub fn backed_up(&self, upto: u64) {
+        self.known.backed_up.store(upto, Ordering::Release);
     }
 
     /// Takes note that everything committed before a time, in milliseconds since 1970, is in the archive; 0 where this member

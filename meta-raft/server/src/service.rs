@@ -11,7 +11,7 @@ use holdfast_core::{
 };
 use holdfast_meta_raft_machine::{
     ask::{Ask, AuthorityNow, HostOf, IsToken, Topology, TopologyNow},
-    command::{self, Command, FileLogChange, Outcome, Rejection, Request},
+    command::{BackupChange, self, Command, FileLogChange, Outcome, Rejection, Request},
     records::{AuditClass, Authority, Host},
 };
 use holdfast_meta_raft_pump::MemberId;
@@ -210,6 +210,16 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::PlacePack { .. }
         | Command::RestoreShards { .. }
         | Command::SettlePg { .. } => storage,
+        Command::Backup(change) => match **change {
+            BackupChange::Shipped(_) => storage,
+            BackupChange::Problem(_) => storage || gateway || meta,
+            BackupChange::Enable { .. }
+            | BackupChange::Disable
+            | BackupChange::SetLimits(_)
+            | BackupChange::RequestVerification { .. }
+            | BackupChange::ResumeJobs => operator || meta,
+            BackupChange::Restored { .. } | BackupChange::Step { .. } => false,
+        },
         // Only of itself.
         Command::MoveHost { id, address, .. } => caller.host() == Some(*id) && address.len() <= ADDRESS_MAX,
         Command::UpdateHost { id, name, .. } => caller.host() == Some(*id) && name.len() <= NAME_MAX,
@@ -257,6 +267,9 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         Ask::DamagedObjects(_) | Ask::BucketUsageAfter(_) | Ask::LinksAfter(_) => {
             caller.has(Role::Operator) || caller.has(Role::Meta)
         }
+        Ask::BackupNow(_) | Ask::BackupStateNow(_) | Ask::BackupDeletions(_) => {
+            caller.has(Role::Operator) || caller.has(Role::Meta)
+        }
         Ask::AdminTokens(_) => caller.has(Role::Operator),
         Ask::AuditStateNow(_) | Ask::AuditEntries(_) | Ask::FileLogEntries(_) | Ask::ShareListing(_) => {
             caller.has(Role::Operator) || caller.has(Role::Meta)
@@ -265,6 +278,9 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
             [Role::Gateway, Role::Operator, Role::Meta].iter().any(|role| caller.has(*role))
         }
         Ask::HeaderNow(_)
+        | Ask::BackupPackAccess(_)
+        | Ask::BackupQueue(_)
+        | Ask::BackupPackStates(_)
         | Ask::BucketNamed(_)
         | Ask::AllBuckets(_)
         | Ask::CurrentVersion(_)

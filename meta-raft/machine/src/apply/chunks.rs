@@ -66,6 +66,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             self.kv.put(keys::degraded(spare(&pack), new.id), Vec::new());
         }
         self.rank(new.id, None, &pack);
+        self.back_up_pack(new.id, &pack)?;
         self.write(key, &pack);
         Ok(Outcome::Registered { adopted })
     }
@@ -239,6 +240,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
             if pack.entries > 0 || layout::of(&self.kv, id.pg().pool())?.awaits_archive {
                 return Err(Rejection::PackInUse.into());
             }
+            self.release_backed_up_pack(id, &pack)?;
             if let Some(level) = reclaim_level(&pack) {
                 self.kv.delete(keys::reclaim(level, id));
             }

@@ -51,6 +51,29 @@ impl Command {
         )
     }
 
+    /// Whether it creates, changes or deletes objects or buckets.
+    pub fn changes_objects(&self) -> bool {
+        matches!(
+            self,
+            Self::MakeBucket { .. }
+                | Self::RemoveBucket { .. }
+                | Self::PutObject { .. }
+                | Self::PutVersion { .. }
+                | Self::DeleteObject { .. }
+                | Self::DeleteObjectAs { .. }
+                | Self::DeleteVersion { .. }
+                | Self::ChangeVersion { .. }
+                | Self::ImportMarker { .. }
+                | Self::CreateUpload { .. }
+                | Self::StartUpload { .. }
+                | Self::PutPart { .. }
+                | Self::CompleteUpload { .. }
+                | Self::CommitUpload(_)
+                | Self::ChangeTree { .. }
+                | Self::ChangeTreeAs { .. }
+        )
+    }
+
     /// Whether it is what comes before data is added.
     pub fn prepares_data(&self) -> bool {
         // What compaction packs anew takes the place of more.
@@ -142,6 +165,7 @@ impl Command {
             Self::MakeUploadLink { .. } => cluster_version::UPLOAD_LINKS,
             Self::ChangeShares { .. } => cluster_version::SHARE_ISSUERS,
             Self::FileLog(_) => cluster_version::FILE_LOG,
+            Self::Backup(_) => cluster_version::BACKUP,
             Self::BackfillNodes(_) => cluster_version::NODE_INDEX,
             Self::SetCaps { .. } => cluster_version::BUCKET_QUOTAS,
             Self::ConfigureBucket { change: ConfigChange::Document(name, Some(_)), .. } if name == QUOTA => {

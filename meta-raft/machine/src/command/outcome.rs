@@ -166,4 +166,9 @@ pub enum Rejection {
     Full,
     #[error("{0}")]
     OverLimit(Limit),
+    #[error(
+        "this cluster is read-only, because another site was restored from its backup and has replaced it: use \
+         that site"
+    )]
+    Superseded,
 }

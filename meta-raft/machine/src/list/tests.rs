@@ -374,6 +374,7 @@ fn a_removal_takes_only_what_it_demands() {
         | other @ Command::SetCaps { .. }
         | other @ Command::ImportMarker { .. }
         | other @ Command::BackfillNodes(_)
+        | other @ Command::Backup(_)
         | other @ Command::Audited(_)
         | other @ Command::FileLog(_)
         | other @ Command::SetAuditRetention { .. }

@@ -1,8 +1,14 @@
 //! The metadata's archive in the pool: under which key, and how far it is.
 
 use super::Record;
-use holdfast_core::{codec, kv::KvError};
+use holdfast_core::{codec, ids::DomainId, kv::KvError};
 use serde::{Deserialize, Serialize};
+
+/// The bucket that holds the archive's pieces. Its name is none that S3 allows.
+pub const ARCHIVE_BUCKET: &str = ".archive";
+
+/// The deduplication domain of the archive's pieces, which nothing else uses.
+pub const ARCHIVE_DOMAIN: DomainId = DomainId(0);
 
 /// The key under which the metadata is archived.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,0 +1,23 @@
+//! The backup to a second site: uploads packs and metadata to an S3 store or a directory, and reads them back.
+//!
+//! Every storage host runs a [`Shipper`] for the packs of its placement groups. The metadata leader runs the [`Coordinator`],
+//! which ships the metadata, writes checkpoints, deletes expired objects and verifies the target. The format and the
+//! decisions are in `holdfast_meta_raft_archive::backup`.
+
+mod coordinator;
+mod error;
+mod pacer;
+mod problems;
+mod prune;
+mod replay;
+mod repository;
+mod shipper;
+mod snapshot;
+pub mod store;
+mod verify;
+
+pub use coordinator::Coordinator;
+pub use error::BackupError;
+pub use replay::{Catalog, PackCheck, Replayed};
+pub use repository::{Packs, Repository};
+pub use shipper::Shipper;

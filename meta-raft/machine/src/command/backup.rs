@@ -1,0 +1,80 @@
+//! Changes of the backup to a second site.
+
+use crate::records::{
+    BackupKey, BackupLimits, BackupTarget, Checkpoint, Generation, RemoteAccess, Verification,
+};
+use holdfast_core::ids::PackId;
+use serde::{Deserialize, Serialize};
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum BackupChange {
+    /// Rejected while the backup ships. `key` and `site` are used only the first time.
+    Enable {
+        target: BackupTarget,
+        access: Option<RemoteAccess>,
+        limits: BackupLimits,
+        key: BackupKey,
+        site: u64,
+    },
+    Disable,
+    SetLimits(BackupLimits),
+    RequestVerification { read_all: bool },
+    ResumeJobs,
+    /// Storage hosts report packs, each with the index under which it was queued.
+    Shipped(Vec<(PackId, u64, Shipment)>),
+    /// Any host reports a failure.
+    Problem(String),
+    /// Follows a restore. A `read_only` copy has written no marker.
+    Restored {
+        target: BackupTarget,
+        access: Option<RemoteAccess>,
+        key: BackupKey,
+        generation: Generation,
+        read_only: bool,
+    },
+    /// The leader's step in the backup's run `run`.
+    Step { run: u64, step: BackupStep },
+}
+
+impl From<BackupChange> for super::Command {
+    fn from(change: BackupChange) -> Self {
+        Self::Backup(Box::new(change))
+    }
+}
+
+/// How a pack left the queue.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Shipment {
+    Uploaded,
+    AlreadyThere,
+    Lost,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum BackupStep {
+    /// The remote's address or key has changed.
+    SetAccess(RemoteAccess),
+    /// The marker of this generation number is on the target.
+    Claimed(u32),
+    /// Queues the next existing packs.
+    Scan { limit: u32 },
+    /// From seeding to following.
+    Follow,
+    /// From following to seeding, so that queued packs can be deleted.
+    Release,
+    /// The target has lost objects, so every pack is queued again.
+    Restart,
+    Superseded,
+    Refilled,
+    Checkpoint(Box<Checkpoint>),
+    /// Queues packs whose copies are missing or damaged.
+    Requeue(Vec<PackId>),
+    /// Records as deleted the packs on the target that the cluster does not have.
+    Orphans(Vec<PackId>),
+    /// The copies of these deleted packs are gone.
+    Forget(Vec<PackId>),
+    /// The earliest restorable time after a deletion of expired objects, or why it failed.
+    Pruned(Result<u64, String>),
+    /// `request` is the index of the request that it answers.
+    Verified { result: Verification, request: Option<u64> },
+}
