@@ -57,7 +57,9 @@ impl BackupError {
     pub(crate) fn is_routine(&self) -> bool {
         matches!(
             self,
-            Self::Rejected(_) | Self::Meta(_) | Self::Engine(EngineError::Meta(_) | EngineError::ShuttingDown)
+            Self::Rejected(_)
+                | Self::Meta(_)
+                | Self::Engine(EngineError::Meta(_) | EngineError::ShuttingDown)
         )
     }
 }

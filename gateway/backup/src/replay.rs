@@ -3,10 +3,7 @@
 use crate::{BackupError, Repository};
 use async_recursion::async_recursion as boxed;
 use futures::{StreamExt, TryStreamExt, stream::BoxStream};
-use holdfast_core::{
-    ids::PackId,
-    kv::View,
-};
+use holdfast_core::{ids::PackId, kv::View};
 use holdfast_meta_raft_archive::{
     Piece,
     backup::{CheckpointName, Name, OVERHEAD, PACKS},
@@ -106,13 +103,14 @@ impl Repository {
         Ok(catalog)
     }
 
-    pub(crate) fn pieces(
+    fn pieces(
         &self,
         generation: Generation,
         stream: BackupStream,
         numbers: Range<u64>,
     ) -> BoxStream<'_, Result<Piece, BackupError>> {
-        let pieces = futures::stream::iter(numbers).map(move |number| self.piece(generation, stream, number));
+        let pieces = futures::stream::iter(numbers)
+            .map(move |number| self.read_piece(Name::Piece(generation, stream, number)));
         pieces.buffered(PIECES_AT_ONCE).boxed()
     }
 
@@ -131,7 +129,9 @@ impl Repository {
         let inconsistent = |text: String| Err(BackupError::Inconsistent(text));
         let mut pieces = self.pieces(generation, snapshot.stream, 0..snapshot.pieces);
         while let Some(piece) = pieces.try_next().await? {
-            let Piece::State(records) = piece else { return inconsistent("the snapshot has log entries".into()) };
+            let Piece::State(records) = piece else {
+                return inconsistent("the snapshot has log entries".into());
+            };
             restore.records(records)?;
         }
         if restore.settle()? != snapshot.index {

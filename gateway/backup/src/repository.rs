@@ -11,7 +11,7 @@ use holdfast_meta_raft_archive::{
     Piece, RecoveryKey,
     backup::{self as format, CheckpointName, Envelope, Name, OpenedKeys},
 };
-use holdfast_meta_raft_machine::records::{Backup, BackupKey, BackupStream, Checkpoint, Generation};
+use holdfast_meta_raft_machine::records::{Backup, BackupKey, Checkpoint, Generation};
 use std::sync::Arc;
 use tokio::task::spawn_blocking;
 
@@ -21,7 +21,9 @@ const LISTED_MAX: usize = 10_000;
 /// The backup's objects below `prefix` in the order of their names, each with its size.
 fn list<'a>(store: &'a dyn Store, prefix: &'a str) -> BoxStream<'a, Result<(Name, u64), BackupError>> {
     let listed = store.list(prefix).err_into();
-    listed.try_filter_map(|object| ready(Ok(Name::parse(&object.name).map(|name| (name, object.bytes))))).boxed()
+    listed
+        .try_filter_map(|object| ready(Ok(Name::parse(&object.name).map(|name| (name, object.bytes)))))
+        .boxed()
 }
 
 async fn get(store: &dyn Store, name: Name) -> Result<Bytes, BackupError> {
@@ -95,7 +97,10 @@ impl Repository {
     ///
     /// # Errors
     /// If the target fails or has no backup, or the key is wrong.
-    pub async fn unlock(store: Arc<dyn Store>, recovery: &RecoveryKey) -> Result<(Self, OpenedKeys), BackupError> {
+    pub async fn unlock(
+        store: Arc<dyn Store>,
+        recovery: &RecoveryKey,
+    ) -> Result<(Self, OpenedKeys), BackupError> {
         let names: Vec<(Name, u64)> = list(&*store, format::KEYS).take(LISTED_MAX).try_collect().await?;
         for (name, _) in &names {
             let Some(bytes) = store.get(&name.to_string()).await? else { continue };
@@ -134,7 +139,8 @@ impl Repository {
     /// If the target fails.
     pub async fn generations(&self) -> Result<Vec<Generation>, BackupError> {
         let names: Vec<(Name, u64)> = self.list(format::GENERATIONS).take(LISTED_MAX).try_collect().await?;
-        let generation = |(name, _)| if let Name::Generation(generation) = name { Some(generation) } else { None };
+        let generation =
+            |(name, _)| if let Name::Generation(generation) = name { Some(generation) } else { None };
         Ok(names.into_iter().filter_map(generation).collect())
     }
 
@@ -154,7 +160,8 @@ impl Repository {
     /// If the target fails.
     pub async fn claim(&self, site: u64, after: u32) -> Result<Generation, BackupError> {
         let number = after.checked_add(1);
-        let number = number.ok_or_else(|| BackupError::Inconsistent("no generation number is left".to_owned()))?;
+        let number =
+            number.ok_or_else(|| BackupError::Inconsistent("no generation number is left".to_owned()))?;
         let generation = Generation { number, site };
         let name = Name::Generation(generation);
         self.store.put(&name.to_string(), format::seal(&self.key, name, rand::random(), &[]).into()).await?;
@@ -170,10 +177,11 @@ impl Repository {
         Ok(bytes)
     }
 
-    pub(crate) async fn piece(&self, generation: Generation, stream: BackupStream, number: u64) -> Result<Piece, BackupError> {
-        let (key, name) = (self.key, Name::Piece(generation, stream, number));
-        let sealed = get(&*self.store, name).await?;
-        spawn_blocking(move || format::open_piece(&key, name, &sealed)).await?.map_err(|_| BackupError::Damaged(name))
+    pub(crate) async fn read_piece(&self, name: Name) -> Result<Piece, BackupError> {
+        let (key, sealed) = (self.key, get(&*self.store, name).await?);
+        spawn_blocking(move || format::open_piece(&key, name, &sealed))
+            .await?
+            .map_err(|_| BackupError::Damaged(name))
     }
 
     pub(crate) async fn put_checkpoint(&self, checkpoint: &Checkpoint) -> Result<(), BackupError> {
@@ -183,12 +191,14 @@ impl Repository {
 
     pub(crate) async fn checkpoint(&self, name: CheckpointName) -> Result<Checkpoint, BackupError> {
         let sealed = get(&*self.store, Name::Checkpoint(name)).await?;
-        format::open_checkpoint(&self.key, name, &sealed).map_err(|_| BackupError::Damaged(Name::Checkpoint(name)))
+        format::open_checkpoint(&self.key, name, &sealed)
+            .map_err(|_| BackupError::Damaged(Name::Checkpoint(name)))
     }
 
     /// In ascending order.
     pub(crate) async fn checkpoint_names(&self) -> Result<Vec<CheckpointName>, BackupError> {
-        let checkpoint = |(name, _)| ready(Ok(if let Name::Checkpoint(name) = name { Some(name) } else { None }));
+        let checkpoint =
+            |(name, _)| ready(Ok(if let Name::Checkpoint(name) = name { Some(name) } else { None }));
         self.list(format::CHECKPOINTS).try_filter_map(checkpoint).try_collect().await
     }
 }

@@ -15,5 +15,7 @@ mod tracker;
 
 pub use name::{CHECKPOINTS, CheckpointName, GENERATIONS, KEYS, METADATA, Name, PACKS};
 pub use plan::{Expiry, choose, is_piece_needed, plan_expiry};
-pub use seal::{Envelope, OVERHEAD, OpenedKeys, open, open_checkpoint, open_piece, seal, seal_checkpoint, seal_piece};
+pub use seal::{
+    Envelope, OVERHEAD, OpenedKeys, open, open_checkpoint, open_piece, seal, seal_checkpoint, seal_piece,
+};
 pub use tracker::Tracker;

@@ -11,7 +11,9 @@ const SPARE_CHECKPOINTS: usize = 6;
 /// If no checkpoint covers `at`, this is the newest one that ends before it.
 pub fn choose(checkpoints: &[Checkpoint], at: Option<u64>) -> Option<&Checkpoint> {
     let Some(at) = at else {
-        return checkpoints.iter().max_by_key(|found| (found.generation, found.mark.index, found.snapshot.index));
+        return checkpoints
+            .iter()
+            .max_by_key(|found| (found.generation, found.mark.index, found.snapshot.index));
     };
     let begun = checkpoints.iter().filter(|found| found.snapshot.time_ms <= at);
     begun.max_by_key(|found| (found.mark.time_ms.min(at), found.generation, found.snapshot.index))
@@ -51,7 +53,12 @@ pub fn plan_expiry(mut names: Vec<CheckpointName>, current: CheckpointName, rete
 }
 
 /// Whether a retained checkpoint, or a later one, can need a piece. `retained` has those of [`Expiry::retained`].
-pub fn is_piece_needed(retained: &[Checkpoint], generation: Generation, stream: BackupStream, number: u64) -> bool {
+pub fn is_piece_needed(
+    retained: &[Checkpoint],
+    generation: Generation,
+    stream: BackupStream,
+    number: u64,
+) -> bool {
     let is_latest = retained.iter().all(|checkpoint| checkpoint.generation < generation);
     is_latest
         || retained.iter().filter(|checkpoint| checkpoint.generation == generation).any(|checkpoint| {

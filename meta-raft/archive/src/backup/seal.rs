@@ -63,8 +63,13 @@ pub fn seal_checkpoint(key: &BackupKey, nonce: Nonce, checkpoint: &Checkpoint) -
 
 /// # Errors
 /// As [`open`].
-pub fn open_checkpoint(key: &BackupKey, name: CheckpointName, sealed: &[u8]) -> Result<Checkpoint, SealError> {
-    Checkpoint::from_bytes(&open(key, Name::Checkpoint(name), sealed)?).map_err(|_| SealError::Malformed(OBJECT))
+pub fn open_checkpoint(
+    key: &BackupKey,
+    name: CheckpointName,
+    sealed: &[u8],
+) -> Result<Checkpoint, SealError> {
+    Checkpoint::from_bytes(&open(key, Name::Checkpoint(name), sealed)?)
+        .map_err(|_| SealError::Malformed(OBJECT))
 }
 
 /// Leads from the recovery key to the backup's key.

@@ -9,16 +9,20 @@ use holdfast_meta_raft_machine::records::{
 use proptest::prelude::*;
 
 fn any_name() -> impl Strategy<Value = Name> {
-    (0..5, any::<u32>(), any::<[u64; 4]>(), any::<[u8; 16]>()).prop_map(|(kind, number, [site, a, b, c], id)| {
-        let generation = Generation { number, site };
-        match kind {
-            0 => Name::Keys(a),
-            1 => Name::Generation(generation),
-            2 => Name::Checkpoint(CheckpointName { generation, snapshot_index: a, index: b, clock_ms: c }),
-            3 => Name::Piece(generation, BackupStream { began: a, random: b }, c),
-            _ => Name::Pack(PackId(id)),
-        }
-    })
+    (0..5, any::<u32>(), any::<[u64; 4]>(), any::<[u8; 16]>()).prop_map(
+        |(kind, number, [site, a, b, c], id)| {
+            let generation = Generation { number, site };
+            match kind {
+                0 => Name::Keys(a),
+                1 => Name::Generation(generation),
+                2 => {
+                    Name::Checkpoint(CheckpointName { generation, snapshot_index: a, index: b, clock_ms: c })
+                }
+                3 => Name::Piece(generation, BackupStream { began: a, random: b }, c),
+                _ => Name::Pack(PackId(id)),
+            }
+        },
+    )
 }
 
 proptest! {
@@ -75,7 +79,8 @@ fn checkpoint(number: u32, from: u64, to: u64) -> Checkpoint {
 #[test]
 fn a_restore_takes_the_checkpoint_that_covers_its_time_or_the_last_before() {
     let all = [checkpoint(1, 10, 22), checkpoint(1, 20, 30), checkpoint(2, 50, 60)];
-    for (at, wanted) in [(5, None), (10, Some(0)), (21, Some(1)), (40, Some(1)), (50, Some(2)), (99, Some(2))] {
+    for (at, wanted) in [(5, None), (10, Some(0)), (21, Some(1)), (40, Some(1)), (50, Some(2)), (99, Some(2))]
+    {
         assert_eq!(choose(&all, Some(at)), wanted.map(|at: usize| &all[at]), "{at}");
     }
     assert_eq!(choose(&all, None), Some(&all[2]));
@@ -85,7 +90,9 @@ fn a_restore_takes_the_checkpoint_that_covers_its_time_or_the_last_before() {
 fn retention_keeps_what_restorable_times_need() {
     let all = [checkpoint(1, 10, 22), checkpoint(2, 20, 30), checkpoint(2, 28, 50), checkpoint(2, 48, 60)];
     let names: Vec<_> = all.iter().map(CheckpointName::of).collect();
-    for (retention, expired, packs_upto) in [(40, 0, None), (30, 1, Some(20)), (29, 2, Some(28)), (0, 3, Some(48))] {
+    for (retention, expired, packs_upto) in
+        [(40, 0, None), (30, 1, Some(20)), (29, 2, Some(28)), (0, 3, Some(48))]
+    {
         let expiry = plan_expiry(names.clone(), names[3], retention);
         let (checkpoints, retained) = (names[..expired].to_vec(), names[expired..].to_vec());
         assert_eq!(expiry, Expiry { checkpoints, retained, packs_upto });
@@ -94,5 +101,8 @@ fn retention_keeps_what_restorable_times_need() {
     let needed = |of: &Checkpoint, stream, number| is_piece_needed(&all[2..], of.generation, stream, number);
     let snapshots: Vec<_> = all.iter().map(|of| needed(of, of.snapshot.stream, 0)).collect();
     assert_eq!(snapshots, [false, false, true, true]);
-    assert_eq!([27, 28, 99].map(|number| needed(&all[2], all[2].logs[0].stream, number)), [false, true, true]);
+    assert_eq!(
+        [27, 28, 99].map(|number| needed(&all[2], all[2].logs[0].stream, number)),
+        [false, true, true]
+    );
 }

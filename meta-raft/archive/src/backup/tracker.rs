@@ -91,7 +91,8 @@ impl Tracker {
         }
         let (index, clock_ms, state_hash) = (header.applied_index, header.clock_ms, header.state_hash);
         self.waiting.push(LogMark { index, time_ms, clock_ms, state_hash });
-        let passed = self.waiting.partition_point(|mark| state.oldest_queued.is_none_or(|oldest| mark.index < oldest));
+        let passed =
+            self.waiting.partition_point(|mark| state.oldest_queued.is_none_or(|oldest| mark.index < oldest));
         self.ready = self.waiting.drain(..passed).next_back().or(self.ready);
         if self.waiting.len() > MARKS_MAX {
             self.waiting = self.waiting.iter().step_by(2).copied().collect();
@@ -131,7 +132,8 @@ impl Tracker {
                 || chain.earlier.len() >= RUNS_MAX
                 || clock_ms > chain.snapshot.clock_ms + SNAPSHOT_EVERY_MS.min(retention_ms / 2)
         };
-        let is_due = self.uploading.is_none() && self.next.is_none() && self.current.as_ref().is_none_or(is_old);
+        let is_due =
+            self.uploading.is_none() && self.next.is_none() && self.current.as_ref().is_none_or(is_old);
         if is_due {
             self.uploading = Some(self.piece);
         }
@@ -159,7 +161,8 @@ impl Tracker {
     /// time lies between the two.
     pub fn checkpoints(&self) -> Vec<Checkpoint> {
         let Some(mark) = self.ready.filter(|mark| mark.index <= self.shipped) else { return Vec::new() };
-        let reached = self.current.iter().chain(&self.next).filter(|chain| chain.snapshot.index <= mark.index);
+        let reached =
+            self.current.iter().chain(&self.next).filter(|chain| chain.snapshot.index <= mark.index);
         reached
             .map(|chain| {
                 let (stream, first_piece) = (self.stream, chain.first_piece);

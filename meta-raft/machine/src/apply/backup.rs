@@ -300,7 +300,12 @@ impl<V: View + ?Sized> Tx<'_, V> {
         })
     }
 
-    fn note_verification(&mut self, backup: &mut Backup, result: Verification, request: Option<u64>) -> Step<()> {
+    fn note_verification(
+        &mut self,
+        backup: &mut Backup,
+        result: Verification,
+        request: Option<u64>,
+    ) -> Step<()> {
         let is_broken = result.metadata_damaged > 0;
         if let BackupPhase::Following { since } = &mut backup.phase
             && is_broken

@@ -18,7 +18,9 @@ pub enum BackupChange {
     },
     Disable,
     SetLimits(BackupLimits),
-    RequestVerification { read_all: bool },
+    RequestVerification {
+        read_all: bool,
+    },
     ResumeJobs,
     /// Storage hosts report packs, each with the index under which it was queued.
     Shipped(Vec<(PackId, u64, Shipment)>),
@@ -33,7 +35,10 @@ pub enum BackupChange {
         read_only: bool,
     },
     /// The leader's step in the backup's run `run`.
-    Step { run: u64, step: BackupStep },
+    Step {
+        run: u64,
+        step: BackupStep,
+    },
 }
 
 impl From<BackupChange> for super::Command {
@@ -57,7 +62,9 @@ pub enum BackupStep {
     /// The marker of this generation number is on the target.
     Claimed(u32),
     /// Queues the next existing packs.
-    Scan { limit: u32 },
+    Scan {
+        limit: u32,
+    },
     /// From seeding to following.
     Follow,
     /// From following to seeding, so that queued packs can be deleted.
@@ -76,5 +83,8 @@ pub enum BackupStep {
     /// The earliest restorable time after a deletion of expired objects, or why it failed.
     Pruned(Result<u64, String>),
     /// `request` is the index of the request that it answers.
-    Verified { result: Verification, request: Option<u64> },
+    Verified {
+        result: Verification,
+        request: Option<u64>,
+    },
 }

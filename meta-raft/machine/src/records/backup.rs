@@ -60,11 +60,15 @@ pub struct Generation {
 pub enum BackupPhase {
     Off,
     /// Existing packs are being queued, and have been up to `after`.
-    Scanning { after: Option<PackId> },
+    Scanning {
+        after: Option<PackId>,
+    },
     /// Every pack is shipped or queued, but a queued pack may be deleted. No checkpoint is written.
     Seeding,
     /// From the log entry `since` on, a pack is shipped before it is deleted.
-    Following { since: u64 },
+    Following {
+        since: u64,
+    },
     /// A restored copy reads from the backup, and never writes to it.
     ReadOnly,
     /// Another site has taken the backup over. This one refuses changes of objects.

@@ -1,0 +1,200 @@
+//! Ships the log, writes checkpoints, and starts snapshots, verifications and deletions.
+
+use super::Steps;
+use crate::{BackupError, prune, snapshot, verify};
+use holdfast_gateway_common::clock::unix_ms;
+use holdfast_meta_raft_archive::{
+    LoggedEntry, Piece,
+    backup::{CheckpointName, Name, Tracker},
+};
+use holdfast_meta_raft_machine::{
+    backup::BackupState,
+    command::BackupStep,
+    records::{BackupSnapshot, Checkpoint},
+};
+use std::time::{Duration, Instant};
+use tokio::task::JoinSet;
+
+/// The time between checkpoints, and between those of a cluster in which nothing changes.
+const CHECKPOINT_EVERY: Duration = Duration::from_secs(10);
+const IDLE_CHECKPOINT_EVERY: Duration = Duration::from_secs(30);
+
+/// The log is shipped this often while checkpoints wait for packs, so that it is not compacted away first.
+const LOG_EVERY: Duration = Duration::from_secs(20);
+
+/// The time between verifications, and after one that found faults.
+const VERIFY_EVERY_MS: u64 = 24 * 60 * 60 * 1000;
+const VERIFY_AGAIN_MS: u64 = 10 * 60 * 1000;
+
+/// Expired objects are deleted eight times within the retention, but at least this often.
+const PRUNE_EVERY_MAX_MS: u64 = 60 * 60 * 1000;
+
+/// The pause after a verification that could not finish.
+const RETRY_AFTER: Duration = Duration::from_secs(30);
+
+pub(super) struct Following {
+    steps: Steps,
+    tracker: Tracker,
+    /// These sets hold one task at most, and abort it when dropped.
+    snapshot: JoinSet<Result<BackupSnapshot, BackupError>>,
+    /// A verification or a deletion. They never overlap, so a verification does not miss what has just expired.
+    upkeep: JoinSet<Result<(), BackupError>>,
+    upkeep_failed: Option<Instant>,
+    pruned: Option<Instant>,
+    log_shipped: Instant,
+    checkpointed: Option<Instant>,
+}
+
+impl Following {
+    /// `None` unless the backup is following. `state` and `time_ms` are as in [`Tracker::observe`].
+    pub fn new(
+        steps: Steps,
+        state: &BackupState,
+        term: u64,
+        time_ms: u64,
+    ) -> Result<Option<Self>, BackupError> {
+        let resume = match &state.progress.checkpoint {
+            Some(last) if state.backup.continues(last) => steps.meta.entries(last.mark.index, 0)?.is_some(),
+            Some(_) | None => false,
+        };
+        let Some(mut tracker) = Tracker::new(state, term, rand::random(), resume) else { return Ok(None) };
+        Ok(tracker.observe(state, time_ms).then(|| Self {
+            steps,
+            tracker,
+            snapshot: JoinSet::new(),
+            upkeep: JoinSet::new(),
+            upkeep_failed: None,
+            pruned: None,
+            log_shipped: Instant::now(),
+            checkpointed: None,
+        }))
+    }
+
+    /// See [`Tracker::observe`].
+    pub fn observe(&mut self, state: &BackupState, time_ms: u64) -> bool {
+        self.tracker.observe(state, time_ms)
+    }
+
+    /// Returns false if the log has a gap, so that the backup must continue from a new snapshot.
+    pub async fn step(&mut self, state: &BackupState) -> Result<bool, BackupError> {
+        let last = state.progress.checkpoint.as_ref().filter(|last| state.backup.continues(last));
+        if last.is_none() {
+            self.steps.meta.backed_up(self.tracker.needs_log_after());
+        }
+        // A checkpoint's own entry follows its mark.
+        let is_idle = last.is_some_and(|last| state.header.applied_index <= last.mark.index + 1);
+        let every = if is_idle { IDLE_CHECKPOINT_EVERY } else { CHECKPOINT_EVERY };
+        let is_due =
+            self.tracker.has_new_snapshot() || self.checkpointed.is_none_or(|at| at.elapsed() >= every);
+        let ready = self
+            .tracker
+            .ready_index()
+            .filter(|_| is_due && (last.is_some() || self.tracker.has_new_snapshot()));
+        if ready.is_some() || (!is_idle && self.log_shipped.elapsed() > LOG_EVERY) {
+            if !self.ship_log(state.header.applied_index).await? {
+                tracing::warn!(
+                    "metadata log entries were deleted before they were backed up; taking a new snapshot"
+                );
+                return Ok(false);
+            }
+            if ready.is_some() {
+                self.write_checkpoints(last).await?;
+            }
+        }
+        self.tend_snapshot(state)?;
+        match last {
+            Some(last) => self.tend_upkeep(state, last).map(|()| true),
+            None => Ok(true),
+        }
+    }
+
+    /// Ships the log up to `index` at least, unless it has a gap.
+    async fn ship_log(&mut self, index: u64) -> Result<bool, BackupError> {
+        while self.tracker.shipped() < index {
+            let Some(entries) = self.steps.meta.entries(self.tracker.shipped(), snapshot::PIECE_BYTES)?
+            else {
+                return Ok(false);
+            };
+            let Some(last) = entries.last().map(|entry| entry.index) else { break };
+            let bytes = entries.iter().map(|entry| entry.data.len() as u64).sum();
+            let entries = entries.into_iter().map(|entry| LoggedEntry {
+                index: entry.index,
+                term: entry.term,
+                data: entry.data,
+            });
+            let (stream, number) = self.tracker.next_piece();
+            let name = Name::Piece(self.tracker.generation(), stream, number);
+            self.steps.repository.put_piece(name, Piece::Log(entries.collect())).await?;
+            self.tracker.piece_shipped(last, bytes);
+        }
+        self.log_shipped = Instant::now();
+        Ok(true)
+    }
+
+    async fn write_checkpoints(&mut self, previous: Option<&Checkpoint>) -> Result<(), BackupError> {
+        let mut checkpoints = self.tracker.checkpoints();
+        if checkpoints.is_empty() {
+            return Ok(());
+        }
+        self.steps.check_generation().await?;
+        if let Some(previous) = previous
+            && !self.steps.repository.exists(Name::Checkpoint(CheckpointName::of(previous))).await?
+        {
+            return self.steps.restart().await;
+        }
+        for checkpoint in &checkpoints {
+            self.steps.repository.put_checkpoint(checkpoint).await?;
+        }
+        if let Some(newest) = checkpoints.pop() {
+            self.steps.submit(BackupStep::Checkpoint(Box::new(newest.clone()))).await?;
+            self.tracker.checkpoint_written(&newest);
+            self.checkpointed = Some(Instant::now());
+        }
+        Ok(())
+    }
+
+    fn tend_snapshot(&mut self, state: &BackupState) -> Result<(), BackupError> {
+        if let Some(ended) = self.snapshot.try_join_next() {
+            let ended = ended.map_err(BackupError::from).and_then(|result| result);
+            self.tracker.snapshot_ended(ended.as_ref().ok().copied());
+            ended?;
+        }
+        let limits = state.backup.limits;
+        if self.tracker.start_snapshot(state.header.clock_ms, limits.retention_ms) {
+            let Steps { meta, repository, generation, .. } = self.steps.clone();
+            self.snapshot.spawn(snapshot::upload(
+                meta,
+                repository,
+                generation,
+                state.header.clone(),
+                limits.bytes_per_s,
+            ));
+        }
+        Ok(())
+    }
+
+    fn tend_upkeep(&mut self, state: &BackupState, last: &Checkpoint) -> Result<(), BackupError> {
+        if let Some(ended) = self.upkeep.try_join_next() {
+            // `state` may be older than the task's result.
+            let ended = ended.map_err(BackupError::from).and_then(|result| result);
+            self.upkeep_failed = ended.is_err().then(Instant::now);
+            return ended;
+        }
+        if !self.upkeep.is_empty() || self.upkeep_failed.is_some_and(|at| at.elapsed() < RETRY_AFTER) {
+            return Ok(());
+        }
+        let (progress, retention_ms) = (&state.progress, state.backup.limits.retention_ms);
+        let is_unverified = progress.verification.as_ref().is_none_or(|verified| {
+            let every_ms = if verified.is_clean() { VERIFY_EVERY_MS } else { VERIFY_AGAIN_MS };
+            unix_ms().abs_diff(verified.ended_ms) > every_ms
+        });
+        let prune_every = Duration::from_millis((retention_ms / 8).min(PRUNE_EVERY_MAX_MS));
+        if progress.verify_request.is_some() || is_unverified {
+            self.upkeep.spawn(verify::run(self.steps.clone(), last.clone(), progress.verify_request));
+        } else if self.pruned.is_none_or(|at| at.elapsed() > prune_every) {
+            self.pruned = Some(Instant::now());
+            self.upkeep.spawn(prune::run(self.steps.clone(), last.clone(), retention_ms));
+        }
+        Ok(())
+    }
+}

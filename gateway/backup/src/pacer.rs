@@ -1,0 +1,34 @@
+//! Limits the rate of uploads.
+
+use std::{
+    sync::{Mutex, PoisonError},
+    time::Duration,
+};
+use tokio::time::{Instant, sleep_until};
+
+pub(crate) struct Pacer {
+    bytes_per_s: u64,
+    /// When the bytes so far have had their time.
+    free_at: Mutex<Instant>,
+}
+
+impl Pacer {
+    /// A rate of 0 is unlimited.
+    pub fn new(bytes_per_s: u64) -> Self {
+        Self { bytes_per_s, free_at: Mutex::new(Instant::now()) }
+    }
+
+    /// Waits until earlier uploads have had their time, and books the time for `bytes`.
+    pub async fn admit(&self, bytes: u64) {
+        if self.bytes_per_s == 0 {
+            return;
+        }
+        let turn = {
+            let mut free_at = self.free_at.lock().unwrap_or_else(PoisonError::into_inner);
+            let turn = Instant::now().max(*free_at);
+            *free_at = turn + Duration::from_secs_f64(bytes as f64 / self.bytes_per_s as f64);
+            turn
+        };
+        sleep_until(turn).await;
+    }
+}
