@@ -76,7 +76,8 @@ impl Steps {
     /// The target's generations. Fails, and makes this site read-only, if another site has started a later one.
     async fn generations(&self) -> Result<Vec<Generation>, BackupError> {
         let generations = self.repository.generations().await?;
-        let later = generations.iter().rev().take_while(|other| other.site != self.generation.site);
+        let own = self.generation;
+        let later = generations.iter().rev().take_while(|other| other.site != own.site && **other > own);
         for other in Vec::from_iter(later.copied()) {
             if self.repository.is_authentic(other).await? {
                 tracing::error!(
