@@ -1,10 +1,31 @@
 //! The targets of a backup: an S3 store or a directory.
 
+mod client;
+mod directory;
+mod location;
+mod prepare;
+mod roll_back;
+mod s3;
+
+pub use location::normalize_prefix;
+
+use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
+use directory::Directory;
 use futures::stream::BoxStream;
-use holdfast_meta_raft_machine::records::{BackupTarget, RemoteAccess};
+use holdfast_meta_raft_machine::records::RemoteAccess;
+use s3::S3;
 use std::{path::PathBuf, sync::Arc};
 use thiserror::Error;
+
+/// The object that marks a backup's root. A directory without it counts as not mounted. Buckets have it too, so that
+/// a copy of one in a directory opens.
+pub const MARKER: &str = "holdfast-backup";
+
+const MARKER_TEXT: &[u8] = b"This is a Holdfast backup. Do not change or delete its files.\n";
+
+/// The largest object that is read into memory. A backup's objects have about 8 MiB at most.
+const OBJECT_BYTES_MAX: u64 = 128 << 20;
 
 /// A failure of the target. The text names the target, the cause and the fix, and has no secret.
 #[derive(Debug, Clone, Error)]
@@ -42,7 +63,11 @@ pub trait Store: Send + Sync {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Location {
     /// `prefix` is empty or ends in `/`.
-    S3 { access: RemoteAccess, bucket: String, prefix: String },
+    S3 {
+        access: RemoteAccess,
+        bucket: String,
+        prefix: String,
+    },
     Directory(PathBuf),
 }
 
@@ -53,19 +78,67 @@ pub enum Protection {
     None,
     /// The bucket keeps versions, but the credentials can delete them.
     VersionsDeletable,
-    /// The bucket keeps versions, and the credentials cannot delete them or turn versioning off.
+    /// The bucket keeps versions, and the credentials cannot delete them. Whether they can suspend versioning or add
+    /// a lifecycle rule is not known, because a test would change the bucket's configuration.
     Versioned,
-    /// New objects are under Object Lock.
+    /// New objects are under Object Lock, which the credentials cannot bypass. Whether they can change the bucket's
+    /// default retention for later objects is not known.
     Locked,
     /// The target did not say.
     Unknown,
 }
 
-// The helper `store` implements these on `Location`:
-//   pub fn of(target: &BackupTarget, access: Option<&RemoteAccess>) -> Result<Self, StoreError>
-//   pub fn parse(url: &str, region: Option<&str>) -> Result<Self, StoreError>    credentials from the AWS_* variables
-//   pub fn open(&self) -> Result<Arc<dyn Store>, StoreError>                     no I/O
-//   pub async fn prepare(&self) -> Result<Protection, StoreError>                before `backup enable`: a write, read, list and delete test
-//   pub async fn roll_back(&self, to_ms: u64, dry_run: bool) -> Result<RolledBack, StoreError>
-//   impl Display                                                                 the URL that `parse` takes
-// pub struct RolledBack { pub restored: u64, pub hidden: u64, pub unchanged: u64 }
+/// Numbers of objects after [`Location::roll_back`].
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct RolledBack {
+    /// An older version became the current one.
+    pub restored: u64,
+    /// The object did not exist at the time, and got a delete marker.
+    pub hidden: u64,
+    pub unchanged: u64,
+}
+
+impl Location {
+    /// Does not contact the target.
+    ///
+    /// # Errors
+    /// If the address is not valid, or TLS cannot be set up.
+    pub fn open(&self) -> Result<Arc<dyn Store>, StoreError> {
+        match self {
+            Self::S3 { access, bucket, prefix } => Ok(Arc::new(S3::new(self, access, bucket, prefix)?)),
+            Self::Directory(root) => Ok(Arc::new(Directory::new(root))),
+        }
+    }
+
+    /// Makes the target ready for a backup: writes the [`MARKER`], and writes, reads, lists and deletes a test object.
+    ///
+    /// # Errors
+    /// If one of these steps fails.
+    #[boxed]
+    pub async fn prepare(&self) -> Result<Protection, StoreError> {
+        match self {
+            Self::S3 { access, bucket, prefix } => {
+                prepare::bucket(self, &S3::new(self, access, bucket, prefix)?).await
+            }
+            Self::Directory(root) => prepare::directory(self, &Directory::new(root)).await,
+        }
+    }
+
+    /// Makes the backup's objects in a versioned bucket those of the time `to_ms`, by the store's clock. It only adds
+    /// versions, so another roll-back undoes it. Newer packs and objects that are not the backup's stay.
+    ///
+    /// # Errors
+    /// If the target keeps no versions, or fails. Running it again continues the work.
+    #[boxed]
+    pub async fn roll_back(&self, to_ms: u64, dry_run: bool) -> Result<RolledBack, StoreError> {
+        match self {
+            Self::S3 { access, bucket, prefix } => {
+                roll_back::run(&S3::new(self, access, bucket, prefix)?, to_ms, dry_run).await
+            }
+            Self::Directory(root) => Err(StoreError(format!(
+                "{} is a directory, which keeps no versions to roll back to. Use a snapshot of its file system instead",
+                root.display()
+            ))),
+        }
+    }
+}
