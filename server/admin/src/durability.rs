@@ -1,7 +1,8 @@
 //! The durability estimate, for `holdfast durability`, `status` and the admin API.
 
 use crate::{AdminError, Cluster, Code, error::fail};
-use holdfast_meta_raft_machine::ask::{DegradedPacks, PackOf};
+use holdfast_meta_raft_machine::ask::{BackupStateNow, DegradedPacks, PackOf};
+use holdfast_meta_raft_server::MetaError;
 use holdfast_server_health::{
     Facts,
     figures::{DurabilityReport, Figures},
@@ -19,7 +20,14 @@ impl Cluster {
             let found = futures::future::try_join_all(reads).await?;
             packs.extend(worst.iter().zip(found).filter_map(|((_, id), pack)| Some((*id, pack?))));
         }
-        Ok(Figures::of(facts, &packs))
+        let Some(mut figures) = Figures::of(facts, &packs) else { return Ok(None) };
+        match self.meta.ask(BackupStateNow { queued_from: u64::MAX }).await {
+            Ok(Some(state)) => figures.observe_backup(&state, facts.now_ms),
+            // A member of an older release refuses the question. Its cluster has no backup.
+            Ok(None) | Err(MetaError::Refused(_)) => {}
+            Err(error) => return Err(error.into()),
+        }
+        Ok(Some(figures))
     }
 
     /// The `durable` line of `status`, if there is a pool.
@@ -35,6 +43,11 @@ impl Cluster {
         for text in what_if {
             figures.suppose(text).map_err(AdminError::invalid)?;
         }
-        Ok(figures.report())
+        let estimate =
+            move || DurabilityReport { eleven_nines: Some(figures.eleven_nines()), ..figures.report() };
+        match tokio::task::spawn_blocking(estimate).await {
+            Ok(report) => Ok(report),
+            Err(error) => fail(Code::Internal, format!("the estimate failed: {error}")),
+        }
     }
 }

@@ -1,13 +1,19 @@
 //! The durability estimate of a running cluster: its inputs, where each came from, and `--what-if`.
 
+mod backup;
 mod observe;
 mod report;
+mod steps;
+#[cfg(test)]
+mod target_tests;
 #[cfg(test)]
 mod tests;
 
+pub use backup::{BackupEstimate, BackupKind, LostWithSite, SiteLoss};
 pub use report::DurabilityReport;
+pub use steps::{DurabilityAction, DurabilityStep, DurabilityStepKind, ElevenNines};
 
-use holdfast_core::{profile::Profile, size};
+use holdfast_core::{profile::Profile, size, topology::FailureDomain};
 use holdfast_meta_raft_planner::durability::{
     Durability, YEAR_HOURS, either, object_loss,
     stripe::{Hazard, Hazards, Stripe},
@@ -38,6 +44,14 @@ struct PoolFigures {
     hosts: usize,
     /// The most disks in one host.
     disks_per_host: usize,
+    /// The fewest disks in one host, and the disks of all hosts.
+    fewest_disks: usize,
+    disks: usize,
+    domain: FailureDomain,
+    /// The serving devices in each rack or zone, if that is the failure domain.
+    wide_domains: Vec<usize>,
+    /// The stored bytes without parity.
+    data_bytes: f64,
     /// Bytes on the fullest disk, and the size of the largest.
     live: u64,
     disk_size: u64,
@@ -75,6 +89,12 @@ pub struct Figures {
     voters_down: u32,
     degraded_packs: u64,
     unreadable_packs: u64,
+    /// Hosts of any role. Each could be a metadata member.
+    all_hosts: usize,
+    survives_a_zone: bool,
+    backup: Option<backup::BackupFigures>,
+    /// Replaces the assumed durability of the backup's target.
+    backup_nines: Option<f64>,
     /// By the names of `--what-if`.
     sources: BTreeMap<&'static str, Source>,
 }
@@ -107,34 +127,34 @@ impl Figures {
         }
     }
 
-    /// The yearly loss of an object in the pool's worst placement group: when nothing is missing, and as things are.
-    fn object_loss(&self, pool: &PoolFigures) -> (f64, f64) {
+    /// The loss within `hours` of an object in the pool's worst placement group: when nothing is missing, and as things are.
+    fn object_loss(&self, pool: &PoolFigures, hours: f64) -> (f64, f64) {
         let hazards = self.hazards(pool);
         let worst = |stripes: &BTreeSet<Stripe>, hours| {
             let loss = stripes.iter().map(|stripe| stripe.loss(&hazards, hours)).fold(0.0, f64::max);
             object_loss(loss, self.packs, pool.groups)
         };
-        let whole = worst(&pool.whole, YEAR_HOURS);
+        let whole = worst(&pool.whole, hours);
         let exposed = self.wait_hours(pool.held_hours, !pool.needs_hardware)
             + self.rebuild_hours(pool) * pool.devices_down.max(1) as f64;
-        (whole, either(whole, worst(&pool.damaged, exposed.min(YEAR_HOURS))))
+        (whole, either(whole, worst(&pool.damaged, exposed.min(hours))))
     }
 
-    /// The yearly loss of every copy of the metadata: when all voters are up, and as things are.
-    fn metadata_loss(&self) -> (f64, f64) {
+    /// The loss within `hours` of every copy of the metadata: when all voters are up, and as things are.
+    fn metadata_loss(&self, hours: f64) -> (f64, f64) {
         let hazard = |rate| Hazard { rate, hours: self.replace_hours };
         let hazards = Hazards { host: hazard(self.host_afr), disk: hazard(self.afr), shard: hazard(0.0) };
         let loss =
             |copies: u32, hours| Stripe::spread(copies as usize, 1, copies as usize).loss(&hazards, hours);
-        let whole = loss(self.voters, YEAR_HOURS);
+        let whole = loss(self.voters, hours);
         // The voter that answered is up, even if its own heartbeat is late.
         let up = self.voters.saturating_sub(self.voters_down).max(1);
-        (whole, if up < self.voters { either(whole, loss(up, self.replace_hours)) } else { whole })
+        (whole, if up < self.voters { either(whole, loss(up, self.replace_hours.min(hours))) } else { whole })
     }
 
-    /// The losses of the first pool and the metadata: when nothing is missing, and as things are.
-    fn losses(&self) -> (Durability, Durability) {
-        let (object, metadata) = (self.object_loss(&self.first), self.metadata_loss());
+    /// The losses within `hours` of the first pool and the metadata: when nothing is missing, and as things are.
+    fn losses(&self, hours: f64) -> (Durability, Durability) {
+        let (object, metadata) = (self.object_loss(&self.first, hours), self.metadata_loss(hours));
         // Only some damaged packs are read. An unreadable one that no pool accounts for counts against the first.
         let is_unreadable = |pool: &PoolFigures| pool.damaged.iter().any(|stripe| stripe.spare().is_none());
         let unexplained = self.unreadable_packs > 0 && !self.others.iter().any(is_unreadable);
@@ -143,11 +163,28 @@ impl Figures {
     }
 
     /// Replaces the first pool's layout with an even one that has no damage and room to rebuild.
+    ///
+    /// With a supposed number of disks, it is the worst layout that the planner may choose, with the room that is left.
     fn spread(&mut self) {
         let pool = &mut self.first;
         pool.whole = [Stripe::spread(pool.profile.total(), pool.profile.data(), pool.hosts)].into();
         pool.damaged.clear();
         (pool.spare_disk, pool.spare_host, pool.devices_down) = (true, true, 0);
+        pool.disks = pool.hosts.saturating_mul(pool.fewest_disks);
+        if self.sources.contains_key("disks") {
+            let (total, others) = (pool.profile.total(), pool.hosts.saturating_sub(1));
+            let disks = pool.fewest_disks.min(total + 1);
+            // A pool that does not fit over nodes is placed over devices.
+            let over_nodes = pool.hosts * disks.min(pool.profile.parity()) >= total;
+            let limit = if over_nodes { pool.profile.parity() } else { total };
+            let on_host = disks.min(limit).max(total.div_ceil(others + 1));
+            let shards = (0..total).map(|shard| (shard / on_host, shard % on_host % disks.max(1)));
+            pool.whole = [Stripe::new(shards, pool.profile.data())].into();
+            let elsewhere = others * disks.min(limit);
+            pool.spare_host = elsewhere >= total;
+            pool.spare_disk = elsewhere + disks.saturating_sub(1).min(limit) >= total;
+        }
+        self.survives_a_zone &= pool.domain == FailureDomain::Zone;
         (self.degraded_packs, self.unreadable_packs) = (0, 0);
         self.sources.insert("layout", Source::WhatIf);
     }
@@ -174,6 +211,14 @@ impl Figures {
                 self.first.hosts = count()? as usize;
                 self.spread();
             }
+            "disks" => {
+                let disks = count()? as usize;
+                (self.first.fewest_disks, self.first.disks_per_host) = (disks, disks);
+                self.sources.insert("disks", Source::WhatIf);
+                self.spread();
+            }
+            "backup" => self.suppose_backup(value)?,
+            "backup_nines" => self.backup_nines = Some(number()?.clamp(0.0, 99.0)),
             "groups" => self.first.groups = count()?,
             "voters" if count()? > VOTERS_MAX => return Err(format!("voters must be at most {VOTERS_MAX}")),
             "voters" => (self.voters, self.voters_down) = (count()?, 0),
@@ -195,8 +240,8 @@ impl Figures {
             "replace" => self.replace_hours = hours()?,
             _ => {
                 return Err(format!(
-                    "{name:?} is not an input of the estimate: use profile, hosts, groups, voters, packs, \
-                     afr, host_afr, latent, rate (MB/s), live (TB), detect, scrub and replace"
+                    "{name:?} is not an input of the estimate: use profile, hosts, disks, groups, voters, packs, \
+                     afr, host_afr, latent, rate (MB/s), live (TB), detect, scrub, replace, backup and backup_nines"
                 ));
             }
         }

@@ -1,8 +1,11 @@
 //! Reads the inputs of the durability estimate from a cluster's state and heartbeats.
 
-use super::{Figures, PoolFigures, Source};
+use super::{Figures, PoolFigures, Source, backup};
 use crate::{Facts, Liveness};
-use holdfast_core::ids::{DeviceId, HostId, PackId};
+use holdfast_core::{
+    ids::{DeviceId, HostId, PackId},
+    topology::FailureDomain,
+};
 use holdfast_meta_raft_machine::{
     ask::PoolShown,
     records::{Duty, Job, Pack},
@@ -21,7 +24,7 @@ const HOST_AFR: f64 = 0.001;
 const LATENT: f64 = 1e-5;
 
 /// Bytes a second of a rebuild, until one has been measured.
-const REBUILD_RATE: f64 = 50e6;
+pub(super) const REBUILD_RATE: f64 = 50e6;
 
 /// A smaller rebuild says too little about the rate.
 const REBUILD_SAMPLE: u64 = 4 << 20;
@@ -30,7 +33,7 @@ const REBUILD_SAMPLE: u64 = 4 << 20;
 const REPLACE_HOURS: f64 = 24.0;
 
 /// The defaults of `out_after` and `scrub_period`, for hosts that are too old to report theirs.
-const DETECT_HOURS: f64 = 1.0 / 6.0;
+pub(super) const DETECT_HOURS: f64 = 1.0 / 6.0;
 const SCRUB_HOURS: f64 = 14.0 * 24.0;
 
 const HOUR_MS: u64 = 3_600_000;
@@ -68,9 +71,10 @@ impl Figures {
             facts.topology.pools().map(|pool| pool_figures(facts, &live, &pool, packs, detect_hours));
         let first = pools.next()?;
         let (rate, rate_source) = rebuild_rate(facts, &reports, first.profile.data());
-        let measured =
-            ["profile", "layout", "hosts", "groups", "voters", "live"].map(|name| (name, Source::Measured));
-        let assumed = ["afr", "host_afr", "latent", "replace", "packs"].map(|name| (name, Source::Assumed));
+        let measured = ["profile", "layout", "hosts", "groups", "voters", "live", "backup"]
+            .map(|name| (name, Source::Measured));
+        let assumed = ["afr", "host_afr", "latent", "replace", "packs", "backup_nines"]
+            .map(|name| (name, Source::Assumed));
         let found = [("detect", detect), ("scrub", scrub), ("rate", rate_source)];
         Some(Self {
             first,
@@ -89,6 +93,10 @@ impl Figures {
             voters_down: voters.iter().filter(|id| !live.is_member_up(HostId(**id))).count() as u32,
             degraded_packs: facts.packs.degraded,
             unreadable_packs: facts.packs.lost + facts.packs.blocked,
+            all_hosts: facts.topology.hosts.iter().filter(|(_, host)| !host.revoked).count(),
+            survives_a_zone: backup::survives_a_zone(facts),
+            backup: None,
+            backup_nines: None,
             sources: measured.into_iter().chain(assumed).chain(found).collect(),
         })
     }
@@ -200,12 +208,25 @@ fn pool_figures(
     }
     let mut hosts: BTreeMap<HostId, usize> = BTreeMap::new();
     disks.keys().for_each(|(host, _)| *hosts.entry(*host).or_default() += 1);
+    let (profile, domain) = (pool.pool.profile, pool.pool.domain);
+    let mut wide_domains: BTreeMap<String, usize> = BTreeMap::new();
+    for (id, device) in pool.devices.iter() {
+        if domain > FailureDomain::Node && device.duty == Duty::Serving {
+            *wide_domains.entry(domain.of(&device.place, *id)).or_default() += 1;
+        }
+    }
+    let stored: f64 = disks.values().map(|(stored, _)| *stored as f64).sum();
     PoolFigures {
         class: pool.class.map(str::to_owned),
-        profile: pool.pool.profile,
+        profile,
         groups: pool.pool.pg_count,
         hosts: hosts.len(),
         disks_per_host: hosts.values().copied().max().unwrap_or(1),
+        fewest_disks: hosts.values().copied().min().unwrap_or(1),
+        disks: disks.len(),
+        domain,
+        wide_domains: wide_domains.into_values().collect(),
+        data_bytes: stored * profile.data() as f64 / profile.total() as f64,
         live: disks.values().map(|(stored, _)| *stored).max().unwrap_or(0),
         disk_size: disks.values().map(|(_, size)| *size).max().unwrap_or(0),
         spare_disk: disks.keys().all(|lost| has_room(pool, |id, _| places.get(&id) != Some(lost))),

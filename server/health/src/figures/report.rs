@@ -1,8 +1,8 @@
 //! The durability estimate as JSON, as text, and as the line of `status`.
 
-use super::{Figures, PoolFigures, Source};
+use super::{BackupEstimate, ElevenNines, Figures, PoolFigures, SiteLoss, Source, steps::TARGET_NINES};
 use bytesize::ByteSize;
-use holdfast_meta_raft_planner::durability::{nines, stripe::Stripe};
+use holdfast_meta_raft_planner::durability::{YEAR_HOURS, nines, stripe::Stripe};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
@@ -10,7 +10,7 @@ use utoipa::ToSchema;
 /// The annual durability of an object in the first pool's worst placement group. Nines are `-log10` of the chance of loss.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct DurabilityReport {
-    /// Of the object's shards and the metadata together, with the current damage.
+    /// Of the object's shards and the metadata together, with the current damage and without the backup.
     pub nines: f64,
     pub object_nines: f64,
     pub metadata_nines: f64,
@@ -51,6 +51,13 @@ pub struct DurabilityReport {
     /// Where each input came from, by the names of `--what-if`.
     pub sources: BTreeMap<String, Source>,
     pub advice: Vec<String>,
+    /// `nines` with the backup. Null unless the backup counts. No other figure in nines includes the backup.
+    pub nines_with_backup: Option<f64>,
+    /// Null if there is no backup.
+    pub backup: Option<BackupEstimate>,
+    /// Absent in the answers of older servers, as is `eleven_nines`.
+    pub site_loss: Option<SiteLoss>,
+    pub eleven_nines: Option<ElevenNines>,
 }
 
 fn most(pool: &PoolFigures, of: fn(&Stripe) -> usize) -> usize {
@@ -58,18 +65,20 @@ fn most(pool: &PoolFigures, of: fn(&Stripe) -> usize) -> usize {
 }
 
 impl Figures {
+    /// The estimate without `eleven_nines`, which takes longer: see [`Self::eleven_nines`].
     pub fn report(&self) -> DurabilityReport {
-        let (pool, (repaired, now)) = (&self.first, self.losses());
+        let (pool, (repaired, now)) = (&self.first, self.losses(YEAR_HOURS));
         let mut full = self.clone();
         full.first.live = pool.live.max(pool.disk_size);
-        let other =
-            |pool: &PoolFigures| (pool.class.clone().unwrap_or_default(), nines(self.object_loss(pool).1));
+        let other = |pool: &PoolFigures| {
+            (pool.class.clone().unwrap_or_default(), nines(self.object_loss(pool, YEAR_HOURS).1))
+        };
         DurabilityReport {
             nines: nines(now.loss()),
             object_nines: nines(now.object),
             metadata_nines: nines(now.metadata),
             nines_when_repaired: nines(repaired.loss()),
-            nines_when_full: nines(full.losses().0.loss()),
+            nines_when_full: nines(full.losses(YEAR_HOURS).0.loss()),
             other_pools: self.others.iter().map(other).collect(),
             shards: pool.profile.total(),
             spare: pool.profile.parity(),
@@ -95,6 +104,10 @@ impl Figures {
             damage: self.damage(),
             sources: self.sources.iter().map(|(name, source)| ((*name).to_owned(), *source)).collect(),
             advice: self.advice(nines(repaired.object), nines(repaired.metadata)),
+            nines_with_backup: self.nines_with_backup(now.loss()),
+            backup: self.backup_estimate(),
+            site_loss: Some(self.site_loss()),
+            eleven_nines: None,
         }
     }
 
@@ -121,7 +134,8 @@ impl Figures {
     fn advice(&self, object_nines: f64, metadata_nines: f64) -> Vec<String> {
         let pool = &self.first;
         let (on_host, on_disk) = (most(pool, Stripe::most_on_a_host), most(pool, Stripe::most_on_a_disk));
-        let low = object_nines < 11.0;
+        let falls_short = self.backup.is_none() || self.steady_nines() < TARGET_NINES;
+        let low = falls_short && object_nines < TARGET_NINES;
         let all = [
             (!self.damage().is_empty(), "Repair the current damage: see `holdfast status`.".to_owned()),
             (self.rebuild_paused, "The rebuild is paused. Run `holdfast job resume rebuild`.".to_owned()),
@@ -142,7 +156,7 @@ impl Figures {
                  `holdfast durability --what-if profile=8+4,hosts=12`."
                     .to_owned(),
             ),
-            (metadata_nines < 11.0, format!("The metadata does not reach eleven nines: use 5 voters instead of {}.", self.voters)),
+            (falls_short && metadata_nines < TARGET_NINES, format!("The metadata does not reach eleven nines: use 5 voters instead of {}.", self.voters)),
         ];
         all.into_iter().filter_map(|(applies, text)| applies.then_some(text)).collect()
     }
@@ -158,6 +172,7 @@ impl DurabilityReport {
             (self.most_shards_on_a_host > self.spare).then(|| "losing one host would lose data".to_owned()),
         );
         notes.extend(self.other_pools.iter().map(|(class, nines)| format!("{class}: {nines:.1}")));
+        notes.extend(self.nines_with_backup.map(|nines| format!("{nines:.1} for both with the backup")));
         notes.push("failure rates are assumed: see `holdfast durability`".to_owned());
         format!(
             "{:.1} nines a year for an object's shards, {:.1} for all metadata ({})",
@@ -182,6 +197,8 @@ impl DurabilityReport {
         lines.extend(
             self.other_pools.iter().map(|(class, nines)| result(&format!("shards in {class}"), *nines)),
         );
+        lines.extend(self.nines_with_backup.map(|nines| result("both, with the backup", nines)));
+        lines.extend(self.site_loss.iter().map(|loss| format!("{:<26}{}", "lost with the site", loss.text)));
         lines.push(format!("\n{:<10}{:<12}VALUE", "INPUT", "SOURCE"));
         lines.extend(self.inputs().map(|(name, value)| {
             let source = match self.sources.get(name) {
@@ -192,9 +209,30 @@ impl DurabilityReport {
             };
             format!("{name:<10}{source:<12}{value}")
         }));
+        lines.extend(self.backup.iter().map(|backup| self.backup_text(backup)));
         lines.push(format!("\nA failed disk's shards are missing for {:.2} h.", self.window_hours));
         lines.extend(self.advice.iter().cloned());
+        lines.extend(
+            self.eleven_nines.iter().map(|found| format!("\n{}", found.text(!self.damage.is_empty()))),
+        );
         lines.join("\n")
+    }
+
+    fn backup_text(&self, backup: &BackupEstimate) -> String {
+        if let Some(why) = &backup.not_counted {
+            return format!("\nThe backup does not count, because {why}. See `holdfast backup status`.");
+        }
+        let origin = match self.sources.get("backup_nines") == Some(&Source::WhatIf) {
+            true => "as given with --what-if",
+            false => "which is assumed: set your own with --what-if backup_nines=N",
+        };
+        format!(
+            "\nThe backup's target ({}) has {:.1} nines a year, {origin}.\n\
+             It is assumed to fail independently of the cluster, and to have each write after {} s.",
+            backup.kind.name(),
+            backup.target_nines,
+            backup.window_seconds
+        )
     }
 
     fn inputs(&self) -> [(&'static str, String); 15] {

@@ -23,7 +23,7 @@ fn first_host(facts: &mut Facts) -> &mut HostFacts {
 }
 
 /// 4+2 on hosts whose disks hold 1 of 8 TB.
-fn filled(hosts: u32, disks: u32, domain: FailureDomain) -> Facts {
+pub(super) fn filled(hosts: u32, disks: u32, domain: FailureDomain) -> Facts {
     let mut facts = cluster(hosts, disks, "4+2", domain);
     beats(&mut facts).for_each(|beat| (beat.live, beat.total) = (1_000_000_000_000, 8_000_000_000_000));
     facts
