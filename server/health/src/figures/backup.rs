@@ -18,8 +18,8 @@ use utoipa::ToSchema;
 /// The oldest recovery point with which a backup counts. The estimate assumes that every write waits this long.
 const WINDOW_SECONDS: u64 = 5 * 60;
 
-/// The leader verifies daily. One missed run is tolerated.
-const VERIFIED_WITHIN_HOURS: u64 = 48;
+/// The leader verifies daily. The health check warns after the same time.
+const VERIFIED_WITHIN_HOURS: u64 = 72;
 
 /// Large providers state eleven nines, but the store may as well be a small self-hosted cluster.
 const S3_NINES: f64 = 6.0;
