@@ -240,7 +240,9 @@ async fn a_roll_back_can_be_repeated_and_undone() {
     assert_eq!(location.roll_back(1500, true).await.unwrap(), expected);
     assert_eq!(contents().await, attacked);
     // The first copy follows the versioning state, the marker's page and three pages of keys. It fails with status 200.
-    mock.bucket().faults.extend(vec![None; 5].into_iter().chain([Some(Answer::error(200, "InternalError"))]));
+    mock.bucket()
+        .faults
+        .extend(std::iter::repeat_n(None, 5).chain([Some(Answer::error(200, "InternalError"))]));
     assert_eq!(location.roll_back(1500, false).await.unwrap(), expected);
     assert_eq!(contents().await, ["good", "good", "", "good", "", "evil", "evil"]);
     assert_eq!(
