@@ -244,6 +244,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="clock_skew"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastClockSkew, eval_time: 14m}
+      - alertname: HoldfastClockSkew
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: A host's clock differs from the others by more than 30 seconds.
+              runbook_url: docs/operations/runbook.md#holdfastclockskew
+
+  - interval: 1m
+    input_series:
       - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="sync_connections_near_limit"}'
         values: 0x9 1x90
     alert_rule_test:
@@ -306,6 +320,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'holdfast_delivery_delay_seconds{job="holdfast", instance="h1", kind="replication"}'
+        values: 300x9 301x90
+    alert_rule_test:
+      - {alertname: HoldfastDeliveryDelayed, eval_time: 14m}
+      - alertname: HoldfastDeliveryDelayed
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, kind: replication}
+            exp_annotations:
+              summary: A target of replication is failing or lagging.
+              runbook_url: docs/operations/runbook.md#holdfastdeliverydelayed
+
+  - interval: 1m
+    input_series:
       - series: 'holdfast_health_level{job="holdfast", instance="h1"}'
         values: 0x9 1x90
     alert_rule_test:
@@ -317,3 +345,129 @@ tests:
             exp_annotations:
               summary: The cluster's health has not been ok for an hour.
               runbook_url: docs/operations/runbook.md#holdfastwarning
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="backup_superseded"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastBackupSuperseded, eval_time: 9m}
+      - alertname: HoldfastBackupSuperseded
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: holdfast}
+            exp_annotations:
+              summary: Another site has taken over the backup, and this site is read-only.
+              runbook_url: docs/operations/runbook.md#holdfastbackupsuperseded
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="backup_failing"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastBackupFailing, eval_time: 14m}
+      - alertname: HoldfastBackupFailing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: The backup's target is failing.
+              runbook_url: docs/operations/runbook.md#holdfastbackupfailing
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="backup_behind"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastBackupBehind, eval_time: 19m}
+      - alertname: HoldfastBackupBehind
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: The backup's recovery point is more than 5 minutes old, or does not advance.
+              runbook_url: docs/operations/runbook.md#holdfastbackupbehind
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="backup_reseeding"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastBackupBehind, eval_time: 19m}
+      - alertname: HoldfastBackupBehind
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: The backup's recovery point is more than 5 minutes old, or does not advance.
+              runbook_url: docs/operations/runbook.md#holdfastbackupbehind
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="backup_damaged"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastBackupDamaged, eval_time: 14m}
+      - alertname: HoldfastBackupDamaged
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: The backup lacks data that a restore needs.
+              runbook_url: docs/operations/runbook.md#holdfastbackupdamaged
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="backup_packs_lost"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastBackupDamaged, eval_time: 14m}
+      - alertname: HoldfastBackupDamaged
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: The backup lacks data that a restore needs.
+              runbook_url: docs/operations/runbook.md#holdfastbackupdamaged
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="backup_unverified"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastBackupUnverified, eval_time: 69m}
+      - alertname: HoldfastBackupUnverified
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: The backup has not been verified for 3 days.
+              runbook_url: docs/operations/runbook.md#holdfastbackupunverified
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="backup_not_pruned"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastBackupAttention, eval_time: 69m}
+      - alertname: HoldfastBackupAttention
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: Expired backup objects cannot be deleted, or jobs are paused after a restore.
+              runbook_url: docs/operations/runbook.md#holdfastbackupattention
+
+  - interval: 1m
+    input_series:
+      - series: 'holdfast_health_reasons{job="holdfast", instance="h1", code="backup_jobs_paused"}'
+        values: 0x9 1x90
+    alert_rule_test:
+      - {alertname: HoldfastBackupAttention, eval_time: 69m}
+      - alertname: HoldfastBackupAttention
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: Expired backup objects cannot be deleted, or jobs are paused after a restore.
+              runbook_url: docs/operations/runbook.md#holdfastbackupattention

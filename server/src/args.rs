@@ -17,8 +17,7 @@ pub use server::{ServerOptions, command_line, parse, subcommand, with_server_opt
 pub use sharing::{LinkCommand, ShareArgs, ShareCommand};
 pub use tools::ToolCommand;
 pub use users::{
-    ConsoleRole, KeyCommand, KmsCommand, KmsKeyCommand, PolicyCommand, RemoteCommand, UserCommand,
-    UsersCommand, WebhookCommand,
+    ConsoleRole, KeyCommand, PolicyCommand, RemoteCommand, UserCommand, UsersCommand, WebhookCommand,
 };
 
 use clap::{Args as ClapArgs, Parser, Subcommand};
@@ -26,6 +25,7 @@ use holdfast_core::{profile::Profile, roles::Role, size, topology::FailureDomain
 use holdfast_meta_raft_machine::records::Job;
 use holdfast_server_admin::tokens::TOKEN_LIFE_MAX;
 use holdfast_server_commands::{
+    backup::{self, BackupCommand},
     examples,
     migrate::{self, MigrateArgs},
 };
@@ -88,6 +88,9 @@ pub enum Command {
     /// changes the source, or an object that a client has written to Holdfast.
     #[command(after_help = migrate::EXAMPLES)]
     Migrate(Box<MigrateArgs>),
+    /// Back up the whole cluster continuously to an S3 store or a directory
+    #[command(subcommand, after_help = backup::EXAMPLES)]
+    Backup(BackupCommand),
     /// Restore lost metadata from the devices or from one surviving member
     ///
     /// --from-devices rebuilds the metadata from its backup in the storage pool. Changes from about the last
@@ -240,7 +243,8 @@ pub enum OperatorCommand {
         /// Names: profile (K+M), hosts, groups, voters, packs (per object), afr (annual disk failure rate, such as
         /// 0.02), host_afr (the same for a host with all its disks),
         /// latent (share of shards that go bad per year), rate (rebuild speed in MB/s), live (TB per
-        /// device), and the durations detect, scrub and replace.
+        /// device), disks (per host), backup (s3, directory or none), backup_nines (durability of the backup's
+        /// target), and the durations detect, scrub and replace.
         #[arg(long, value_delimiter = ',', value_name = "NAME=VALUE")]
         what_if: Vec<String>,
     },

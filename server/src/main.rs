@@ -7,7 +7,7 @@ mod tools;
 use args::{Command, FoundCommand, OperatorArgs, OperatorCommand, ServerOptions, TokenCommand};
 use clap::parser::ValueSource;
 use holdfast_server_admin::client::TargetOptions;
-use holdfast_server_commands::migrate;
+use holdfast_server_commands::{backup, migrate};
 use holdfast_server_config as config;
 use holdfast_server_config::{Config, host::HostConfig};
 use holdfast_server_node::{cluster, logging, recover, single, system, traces};
@@ -78,6 +78,7 @@ fn main() -> ExitCode {
             Connection::open(target, json)?.apply(&args, state).await
         }),
         Command::Migrate(args) => with(Ok(()), async |()| migrate::run(target, json, *args).await),
+        Command::Backup(command) => with(Ok(()), async |()| backup::run(target, json, command).await),
         Command::Tool(command) => finish(tools::run(command)),
         Command::Recover(recover) => with(Ok(()), async |()| recover::run(recover, &operator).await),
         Command::ResumeCollection(resume) => finish(single::resume_collection(&resume.data)),

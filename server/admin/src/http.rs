@@ -6,6 +6,7 @@
 mod access;
 mod audit;
 mod audit_export;
+mod backup;
 mod buckets;
 mod bulk;
 mod cluster;
@@ -260,6 +261,7 @@ fn routes() -> OpenApiRouter<Admin> {
         .merge(access::routes())
         .merge(audit::routes())
         .merge(audit_export::routes())
+        .merge(backup::routes())
         .merge(buckets::routes())
         .merge(bulk::routes())
         .merge(cluster::routes())

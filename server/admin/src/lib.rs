@@ -7,8 +7,10 @@ pub mod access;
 pub mod apply;
 pub mod audit;
 pub mod audit_export;
+pub mod backup;
 pub mod buckets;
 pub mod client;
+pub mod delivery;
 mod durability;
 mod error;
 pub mod events;
@@ -47,7 +49,10 @@ use holdfast_meta_raft_machine::{
 use holdfast_meta_raft_server::{Meta, MetaHandle, RemoteMeta};
 use holdfast_net::Tls;
 use holdfast_server_config::host_identity::{HostIdentity, IdentityError};
-use std::sync::{Arc, OnceLock};
+use std::{
+    path::PathBuf,
+    sync::{Arc, OnceLock},
+};
 
 /// The admin service. It runs on each metadata member, and in a command that has the operator identity. Cheap to clone.
 #[derive(Clone)]
@@ -61,6 +66,8 @@ pub struct Admin {
     seeds: Arc<[String]>,
     /// The metadata member in this process.
     member: Option<MetaHandle>,
+    /// The data directory of that member.
+    data_dir: Option<PathBuf>,
     /// Set on a member once the cluster has a pool.
     s3: Arc<OnceLock<LocalS3>>,
     /// The caller has the operator identity or a member's data directory, and not only a token or a console role.
@@ -82,6 +89,7 @@ impl Admin {
             authority: identity.authority()?.into(),
             seeds: identity.members.as_slice().into(),
             member: None,
+            data_dir: None,
             s3: Arc::default(),
             has_local_access: false,
             caller: None,
@@ -92,6 +100,12 @@ impl Admin {
     #[must_use]
     pub fn on_member(self, member: MetaHandle, s3: Arc<OnceLock<LocalS3>>) -> Self {
         Self { member: Some(member), s3, ..self }
+    }
+
+    /// Names the member's data directory, which must not hold the backup.
+    #[must_use]
+    pub fn with_data_dir(self, dir: PathBuf) -> Self {
+        Self { data_dir: Some(dir), ..self }
     }
 
     /// Makes `apply` and imports stop when `caller` is revoked.

@@ -11,7 +11,7 @@ use holdfast_meta_raft_planner::plan;
 use holdfast_meta_raft_server::MetaError;
 use holdfast_proto::{DeviceBeat, HealthNow};
 use holdfast_server_health::{
-    Liveness, assess,
+    Liveness, assess, backup,
     capacity::Capacity,
     model::{
         Device, Group, GroupDetail, GroupShard, JobStatus, Member, Node, Plan, PlannedChange, Pool, Status,
@@ -77,6 +77,7 @@ impl Cluster {
             free: sum(|device| device.free),
             devices,
             archived_until_ms: health.archived_until_ms,
+            backup: self.backup_status_of(&facts).await?,
             collection_stopped: facts.header.collection_stopped.clone(),
             cluster_version: facts.header.cluster_version,
         })
@@ -164,14 +165,14 @@ impl Cluster {
     }
 
     pub async fn groups(&self) -> Result<Vec<Group>, AdminError> {
-        let health = self.health().await?;
-        let live = Liveness::new(&self.topology, &health);
+        let (health, backup) = (self.health().await?, backup::read(&self.metadata()).await?);
+        let live = Liveness::new(&self.topology, &health).with_backup(backup.as_ref());
         Ok(self.topology.pgs.iter().map(|(id, pg)| self.group_row(*id, pg, &live)).collect())
     }
 
     pub async fn group(&self, id: u32) -> Result<GroupDetail, AdminError> {
-        let health = self.health().await?;
-        let live = Liveness::new(&self.topology, &health);
+        let (health, backup) = (self.health().await?, backup::read(&self.metadata()).await?);
+        let live = Liveness::new(&self.topology, &health).with_backup(backup.as_ref());
         let found = self.topology.pgs.iter().find(|(known, _)| known.0 == id);
         let Some((id, pg)) = found else {
             return fail(Code::NotFound, format!("there is no placement group {id}"));

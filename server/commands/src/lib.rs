@@ -1,5 +1,6 @@
 //! The parts of the `holdfast` command that depend on nothing else in the binary: `migrate`, units, and the examples in the help.
 
+pub mod backup;
 pub mod examples;
 pub mod migrate;
 pub mod units;

@@ -77,7 +77,8 @@ impl<'a> Checks<'a> {
     /// Names the devices in use that `wanted` selects.
     fn describe_all(&self, wanted: impl Fn(DeviceId) -> bool) -> String {
         let devices = self.facts.topology.devices.iter();
-        let devices = devices.filter(|(id, _)| self.in_use.contains(id) && wanted(*id));
+        let devices =
+            devices.filter(|(id, _)| self.in_use.contains(id) && !self.live.is_in_backup(*id) && wanted(*id));
         some_of(devices.map(|(id, device)| self.describe(*id, device)))
     }
 
@@ -232,6 +233,9 @@ impl<'a> Checks<'a> {
                 }
             }
             let action = match full.is_empty() {
+                true if down.is_empty() && live.refill_progress().groups_left > 0 => {
+                    "add hosts or disks until the pool's profile fits, or change it with `holdfast pool set`"
+                }
                 true => "bring the devices back; see `holdfast device list`",
                 false => "delete data, or add disks with `holdfast device add HOST DIR`",
             };
@@ -242,6 +246,8 @@ impl<'a> Checks<'a> {
     fn data(&mut self) {
         let (groups, packs) = (self.live.groups(), self.facts.packs);
         let down = self.describe_all(|id| !self.live.is_usable(id));
+        // An upload of the same data marks a pack that waits for its refill as degraded.
+        let is_refilling = self.live.refill_progress().groups_left > 0;
         let mut count = |count: u64, code, text: &str, action: &str| {
             if count > 0 {
                 self.add(code, format!("{count} {text}"), action);
@@ -269,7 +275,9 @@ impl<'a> Checks<'a> {
         count(groups.degraded as u64, Code::GroupsDegraded, text, "see `holdfast device list`");
         let wait = "wait; `holdfast job list` shows the progress";
         count(groups.moving as u64, Code::GroupsMoving, "placement groups are moving", wait);
-        count(packs.degraded.saturating_sub(packs.lost), Code::PacksDegraded, "packs lack shards", wait);
+        if !is_refilling {
+            count(packs.degraded.saturating_sub(packs.lost), Code::PacksDegraded, "packs lack shards", wait);
+        }
         if let Some(why) = &self.facts.stuck {
             self.add(Code::PlacementStuck, why, "see `holdfast repair plan`");
         }

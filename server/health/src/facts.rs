@@ -1,6 +1,9 @@
 //! The inputs of the health model, and the states of hosts, devices and placement groups that follow from them.
 
-use crate::model::Groups;
+use crate::{
+    backup::{self, RefillProgress},
+    model::Groups,
+};
 use holdfast_core::{
     ids::{DeviceId, HostId, PgId},
     roles::Role,
@@ -9,10 +12,11 @@ use holdfast_meta_raft_machine::{
     ask::{
         DegradedPacks, HeaderNow, MaintenanceNow, PackDamageNow, PackOf, PoolShown, SettingsNow, Topology,
     },
+    backup_report::BackupReport,
     health::PackDamage,
-    records::{Header, Maintenance, Pg, Settings},
+    records::{Duty, Header, Maintenance, Pg, Settings},
 };
-use holdfast_meta_raft_server::{Meta, MetaError};
+use holdfast_meta_raft_server::{Meta, MetaError, delivery::DeliveryReport};
 use holdfast_proto::{DeviceBeat, HealthNow, HostFacts, HostHealth};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -33,6 +37,9 @@ pub struct Facts {
     pub header: Header,
     pub settings: Settings,
     pub packs: PackDamage,
+    pub delivery: DeliveryReport,
+    /// `None` if the cluster has never had a backup.
+    pub backup: Option<BackupReport>,
     /// Maintenance windows that have not ended.
     pub maintenance: Vec<(HostId, Maintenance)>,
     /// Why the planner cannot place a group. [`Facts::gather`] leaves it empty, because planning is costly.
@@ -42,7 +49,7 @@ pub struct Facts {
 }
 
 /// Members of an older version refuse queries that they do not know.
-fn unless_refused<T: Default>(answer: Result<T, MetaError>) -> Result<T, MetaError> {
+pub(super) fn unless_refused<T: Default>(answer: Result<T, MetaError>) -> Result<T, MetaError> {
     match answer {
         Err(MetaError::Refused(_)) => Ok(T::default()),
         other => other,
@@ -60,7 +67,8 @@ impl Facts {
         heartbeats: HealthNow,
         limit: u32,
     ) -> Result<Self, MetaError> {
-        let unreachable = Liveness::new(&topology, &heartbeats).unreachable();
+        let backup = backup::read(meta).await?;
+        let unreachable = Liveness::new(&topology, &heartbeats).with_backup(backup.as_ref()).unreachable();
         let (header, settings, maintenance, packs) = tokio::join!(
             meta.ask(HeaderNow {}),
             meta.ask(SettingsNow {}),
@@ -68,12 +76,24 @@ impl Facts {
             Self::count_packs(meta, unreachable, limit)
         );
         let now_ms = UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis() as u64);
+        let delivery = unless_refused(DeliveryReport::read(meta).await)?;
         let mut maintenance = unless_refused(maintenance)?;
         maintenance.retain(|(id, window)| {
             window.until_ms > now_ms && topology.host(*id).is_some_and(|host| !host.revoked)
         });
         let (header, settings) = (header?.unwrap_or_default(), unless_refused(settings)?);
-        Ok(Self { topology, heartbeats, header, settings, packs: packs?, maintenance, stuck: None, now_ms })
+        Ok(Self {
+            topology,
+            heartbeats,
+            header,
+            settings,
+            packs: packs?,
+            delivery,
+            backup,
+            maintenance,
+            stuck: None,
+            now_ms,
+        })
     }
 
     /// Counts damaged packs, given the devices that cannot be read.
@@ -102,7 +122,7 @@ impl Facts {
     }
 
     pub fn liveness(&self) -> Liveness<'_> {
-        Liveness::new(&self.topology, &self.heartbeats)
+        Liveness::new(&self.topology, &self.heartbeats).with_backup(self.backup.as_ref())
     }
 }
 
@@ -135,6 +155,8 @@ pub struct Liveness<'a> {
     up: BTreeSet<DeviceId>,
     /// Up, and neither out nor removed.
     usable: BTreeSet<DeviceId>,
+    /// During a refill, the removed devices. Their packs are read from the backup.
+    in_backup: BTreeSet<DeviceId>,
 }
 
 impl<'a> Liveness<'a> {
@@ -150,7 +172,7 @@ impl<'a> Liveness<'a> {
         }
         let usable = topology.devices.iter().filter(|(id, device)| up.contains(id) && !device.duty.is_gone());
         let usable = usable.map(|(id, _)| *id).collect();
-        let mut live = Self { topology, hosts, beats, up, usable };
+        let mut live = Self { topology, hosts, beats, up, usable, in_backup: BTreeSet::new() };
         // Heartbeats only show that a host can call others. Its devices are of no use if no gateway can call it.
         let gateways =
             topology.hosts.iter().filter(|(id, host)| host.roles.has(Role::Gateway) && live.is_host_up(*id));
@@ -164,6 +186,37 @@ impl<'a> Liveness<'a> {
             live.usable.remove(id);
         }
         live
+    }
+
+    /// Takes a refill after a restore into account.
+    #[must_use]
+    pub fn with_backup(mut self, backup: Option<&BackupReport>) -> Self {
+        if backup.is_some_and(|backup| backup.refilling) {
+            let removed = self.topology.devices.iter().filter(|(_, device)| device.duty == Duty::Removed);
+            self.in_backup = removed.map(|(id, _)| *id).collect();
+        }
+        self
+    }
+
+    /// Whether the backup stands in for the device.
+    pub fn is_in_backup(&self, id: DeviceId) -> bool {
+        self.in_backup.contains(&id)
+    }
+
+    /// Whether a group's old or new devices are those of the site before a restore.
+    fn awaits_refill(&self, pg: &Pg) -> bool {
+        let before = pg.older.iter().chain(&pg.previous).map(|generation| &generation.devices);
+        before.chain([&pg.devices]).any(|devices| self.are_in_backup(devices))
+    }
+
+    fn are_in_backup(&self, devices: &[DeviceId]) -> bool {
+        !devices.is_empty() && devices.iter().all(|id| self.is_in_backup(*id))
+    }
+
+    pub fn refill_progress(&self) -> RefillProgress {
+        let groups = &self.topology.pgs;
+        let groups_left = groups.iter().filter(|(_, pg)| self.awaits_refill(pg)).count();
+        RefillProgress { groups_left, groups: groups.len() }
     }
 
     /// Whether `from` is up and reports that it cannot connect to `to`.
@@ -226,19 +279,27 @@ impl<'a> Liveness<'a> {
         found.map(|path| path.path.as_str())
     }
 
-    /// The devices that cannot be read.
+    /// The devices that cannot be read, except those for which the backup stands in.
     pub fn unreachable(&self) -> Vec<DeviceId> {
-        self.topology.devices.iter().map(|(id, _)| *id).filter(|id| !self.is_usable(*id)).collect()
+        self.topology
+            .devices
+            .iter()
+            .map(|(id, _)| *id)
+            .filter(|id| !self.is_usable(*id) && !self.is_in_backup(*id))
+            .collect()
     }
 
     /// The state of a group. While it moves, the worst of its old and new device sets counts.
     pub fn group_state(&self, id: PgId, pg: &Pg) -> GroupState {
-        let lost = |devices: &[DeviceId]| devices.iter().filter(|id| !self.is_usable(**id)).count();
+        let lost = |devices: &[DeviceId]| match self.are_in_backup(devices) {
+            true => 0,
+            false => devices.iter().filter(|id| !self.is_usable(**id)).count(),
+        };
         let before = pg.older.iter().chain(&pg.previous).map(|generation| lost(&generation.devices)).max();
         let lost = lost(&pg.devices).max(before.unwrap_or(0));
         let spare = self.topology.profile_of_group(id).map_or(0, |profile| profile.parity());
         match lost {
-            0 if pg.previous.is_none() => GroupState::Clean,
+            0 if pg.previous.is_none() && !self.awaits_refill(pg) => GroupState::Clean,
             0 => GroupState::Moving,
             lost if lost > spare => GroupState::Unreadable,
             lost if lost == spare => GroupState::AtRisk,

@@ -99,7 +99,7 @@ impl Impact {
         // Stopping a host does not make these worse.
         reasons.retain(|reason| {
             reason.level == Level::Critical
-                && !matches!(reason.code, Code::DataLost | Code::CertificateExpired)
+                && !matches!(reason.code, Code::DataLost | Code::CertificateExpired | Code::BackupSuperseded)
         });
         let voters = &facts.heartbeats.voters;
         let down = voters.iter().map(|id| HostId(*id)).filter(|id| !live.is_member_up(*id));

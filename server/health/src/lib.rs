@@ -3,11 +3,15 @@
 //! Everything here is a pure function of [`Facts`]. `what-if` and `ok-to-stop` assess a copy of the facts in
 //! which some hosts and devices are down.
 
+pub mod backup;
 pub mod capacity;
 mod checks;
+pub mod clocks;
+mod delivery;
 mod facts;
 pub mod figures;
 pub mod impact;
+mod key_service;
 mod layout;
 pub mod limits;
 pub mod model;
@@ -67,6 +71,7 @@ codes! {
     NoQuorum "no_quorum" Critical,
     MetadataUnavailable "metadata_unavailable" Critical,
     NoPool "no_pool" Critical,
+    BackupSuperseded "backup_superseded" Critical,
     DataLost "data_lost" Critical,
     GroupsUnreadable "groups_unreadable" Critical,
     PacksUnreadable "packs_unreadable" Critical,
@@ -76,7 +81,9 @@ codes! {
     CertificateExpired "certificate_expired" Critical,
     HostDown "host_down" Warning,
     HostUnreachable "host_unreachable" Warning,
+    KeyServiceFailing "key_service_failing" Warning,
     MemberStopped "member_stopped" Warning,
+    ClockSkew "clock_skew" Warning,
     DeviceDown "device_down" Warning,
     DeviceOut "device_out" Warning,
     DeviceFull "device_full" Warning,
@@ -91,7 +98,19 @@ codes! {
     PacksDegraded "packs_degraded" Warning,
     PlacementStuck "placement_stuck" Warning,
     ArchiveBehind "archive_behind" Warning,
+    BackupFailing "backup_failing" Warning,
+    BackupBehind "backup_behind" Warning,
+    BackupReseeding "backup_reseeding" Warning,
+    BackupDamaged "backup_damaged" Warning,
+    BackupUnverified "backup_unverified" Warning,
+    BackupPacksLost "backup_packs_lost" Warning,
+    BackupNotPruned "backup_not_pruned" Warning,
+    BackupJobsPaused "backup_jobs_paused" Warning,
+    BackupRefilling "backup_refilling" Warning,
     JobPaused "job_paused" Warning,
+    ReplicationFailing "replication_failing" Warning,
+    EventsFailing "events_failing" Warning,
+    DeliveryBehind "delivery_behind" Warning,
     CollectionStopped "collection_stopped" Warning,
     CertificateExpiring "certificate_expiring" Warning,
     MixedVersions "mixed_versions" Warning,
@@ -157,7 +176,19 @@ impl Reason {
                 | Code::MetadataDiskNearlyFull
                 | Code::SyncConnectionsNearLimit
                 | Code::ArchiveBehind
+                | Code::BackupFailing
+                | Code::BackupBehind
+                | Code::BackupReseeding
+                | Code::BackupDamaged
+                | Code::BackupUnverified
+                | Code::BackupPacksLost
+                | Code::BackupNotPruned
+                | Code::BackupJobsPaused
+                | Code::BackupRefilling
                 | Code::JobPaused
+                | Code::ReplicationFailing
+                | Code::EventsFailing
+                | Code::DeliveryBehind
                 | Code::CertificateExpiring
                 | Code::MixedVersions
                 | Code::Maintenance
@@ -209,7 +240,11 @@ pub fn assess(facts: &Facts) -> Health {
     let live = facts.liveness();
     let mut reasons = checks::all(facts, &live);
     reasons.extend(layout::check(&facts.topology));
+    reasons.extend(clocks::check(facts, &live));
     reasons.extend(limits::check(facts, &live));
+    reasons.extend(key_service::check(facts, &live));
+    reasons.extend(delivery::check(facts));
+    reasons.extend(backup::check(facts, &live));
     Health::of(reasons)
 }
 

@@ -42,6 +42,9 @@ pub struct Status {
     pub free: u64,
     /// What was committed before is in the metadata's archive: milliseconds since 1970; 0 where nothing is.
     pub archived_until_ms: u64,
+    /// The backup to a second site.
+    #[serde(default)]
+    pub backup: crate::backup::BackupStatus,
     /// Why garbage collection is stopped, where it is.
     pub collection_stopped: Option<String>,
     pub cluster_version: u32,

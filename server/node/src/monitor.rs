@@ -1,5 +1,7 @@
 //! Every host assesses the cluster in the background. Probes and metrics answer from the latest result, without waiting.
 
+mod clock;
+mod key_service;
 mod metrics;
 
 use crate::system::SystemError;
@@ -87,6 +89,7 @@ impl Monitor {
             release: env!("CARGO_PKG_VERSION").to_owned(),
             out_after_ms: config.out_after.as_millis() as u64,
             scrub_period_ms: config.scrub_period.as_millis() as u64,
+            has_key_service: config.vault.is_some(),
             ..HostFacts::default()
         };
         let monitor = Arc::new(Self {
@@ -144,13 +147,13 @@ impl Monitor {
     }
 
     /// Why this host cannot serve: a code and a message. Damaged data and lost disks are no such reason,
-    /// because another host would do no better.
+    /// because another host would do no better. A superseded site is one, because the other site would.
     fn why_unready(&self, snapshot: Option<&Snapshot>) -> Option<(&'static str, String)> {
         let phase = self.phase();
         if phase == Phase::Stopping {
             return Some(("shutting_down", "this host is shutting down".to_owned()));
         }
-        let blocking = [Code::NoQuorum, Code::MetadataUnavailable, Code::NoPool];
+        let blocking = [Code::NoQuorum, Code::MetadataUnavailable, Code::NoPool, Code::BackupSuperseded];
         if let Some(reason) = blocking.into_iter().find_map(|code| snapshot?.health.find(code)) {
             return Some((reason.code.name(), reason.message.clone()));
         }
@@ -210,6 +213,8 @@ impl Monitor {
                 if snapshot.facts.as_ref().is_none_or(|facts| facts.heartbeats.leader == self.host.0) {
                     log_changes(logged.as_ref().map(|logged| &logged.health), &snapshot.health);
                 }
+                let before = logged.as_ref().map(|logged| &logged.health);
+                clock::log_if_wrong(&self.own.load(), before, &snapshot.health);
                 logged = Some(snapshot.clone());
             }
             let hosts = snapshot.facts.as_ref().map_or(0, |facts| facts.heartbeats.hosts.len() as u32);

@@ -1,7 +1,8 @@
 //! Arguments of `holdfast audit`.
 
 use clap::Subcommand;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use holdfast_server_commands::units::time_ms;
+use std::time::Duration;
 
 pub const EXAMPLES: &str = "\
 Examples:
@@ -73,17 +74,4 @@ pub enum AuditCommand {
         #[arg(long, value_name = "N")]
         max_entries: Option<u64>,
     },
-}
-
-/// Reads a UTC date, a UTC time or an age, as milliseconds since 1970.
-fn time_ms(text: &str) -> Result<u64, String> {
-    let time = match humantime::parse_duration(text) {
-        Ok(age) => Ok(SystemTime::now().checked_sub(age).unwrap_or(UNIX_EPOCH)),
-        Err(_) => humantime::parse_rfc3339_weak(text)
-            .or_else(|_| humantime::parse_rfc3339(&format!("{text}T00:00:00Z"))),
-    };
-    let time = time.map_err(
-        |_| "write a time in UTC, such as 2026-03-01 or 2026-03-01T12:00:00Z, or an age such as 24h",
-    )?;
-    Ok(time.duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64))
 }

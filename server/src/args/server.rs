@@ -23,6 +23,7 @@ pub struct ServerOptions {
 /// Whether the command with these words has [`ServerOptions`]. Other commands use the same names for their own flags.
 fn calls_server(words: &[&str]) -> bool {
     match words {
+        ["backup", command] => *command != "rollback",
         ["apply" | "migrate", ..] | ["cluster", "token" | "recovery-key", ..] => true,
         [first, ..] => OperatorCommand::has_subcommand(first) || UsersCommand::has_subcommand(first),
         [] => false,
@@ -96,6 +97,8 @@ mod tests {
             "holdfast --data d user list",
             "holdfast --data=d --json status",
             "holdfast --operator o --data d cluster token create --role meta",
+            "holdfast --data d backup set --limit off",
+            "holdfast backup enable --dir /mnt/nas --data d",
             "holdfast --data d user delete -- -name",
         ] {
             let arguments = with_server_options_last(line.split(' ').map(OsString::from));

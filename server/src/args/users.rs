@@ -232,12 +232,24 @@ pub enum RemoteCommand {
         /// Region for signing requests to the remote
         #[arg(long, default_value = "us-east-1")]
         region: String,
-        /// Allow this user's buckets to replicate to the remote; can be repeated
+        /// Allow the buckets of this user, or of group:NAME, to replicate to the remote; can be repeated
         #[arg(long = "user", value_name = "NAME")]
         users: Vec<String>,
     },
     /// List remote clusters
     List,
+    /// List the replication destinations, webhooks and brokers that fail or lag
+    Backlog,
+    /// Show the state of a bucket's replication destinations
+    Status {
+        /// Bucket name
+        bucket: String,
+    },
+    /// Start or repeat the copy of a bucket's existing objects to its destinations
+    CopyExisting {
+        /// Bucket name
+        bucket: String,
+    },
     /// Delete a remote cluster
     Delete {
         /// Name of the remote

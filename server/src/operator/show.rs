@@ -5,7 +5,7 @@ use bytesize::ByteSize;
 use comfy_table::{Table, presets};
 use holdfast_core::text::in_one_line;
 use holdfast_server_admin::overview::Overview;
-use holdfast_server_commands::units;
+use holdfast_server_commands::{backup, units};
 use holdfast_server_health::model::{GroupDetail, Plan, Pool};
 use holdfast_server_node::system::SystemError;
 use serde::Serialize;
@@ -206,5 +206,6 @@ impl Connection {
             0 => "archive   the metadata is not archived yet".to_owned(),
             _ => format!("archive   the metadata is archived up to {:.1} s ago", lag as f64 / 1000.0),
         });
+        say(format!("backup    {}", backup::line(&status.backup)));
     }
 }

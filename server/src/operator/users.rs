@@ -346,17 +346,31 @@ async fn policy(client: &AdminClient, json: bool, command: PolicyCommand) -> Res
 }
 
 async fn remote(client: &AdminClient, json: bool, command: RemoteCommand) -> Result<(), SystemError> {
+    let mut columns: &[&str] = &["name", "url", "access_key", "users", "destination"];
     let answer: Value = match command {
         RemoteCommand::Create { name, url, access_key, secret_key, region, users } => {
             let order = RemoteOrder { name, url, region, access_key, secret_key, users };
             client.send(Method::POST, "/v1/remotes", &order).await?
         }
         RemoteCommand::List => client.send(Method::GET, "/v1/remotes", &()).await?,
+        RemoteCommand::Backlog => {
+            columns = &["bucket", "target", "waiting", "oldest_s", "cause"];
+            let mut answer: Value = client.send(Method::GET, "/v1/backlogs", &()).await?;
+            if json { answer } else { answer["backlogs"].take() }
+        }
+        RemoteCommand::Status { bucket } => {
+            columns = &["destination", "waiting", "existing", "scanned", "failed"];
+            client.send(Method::GET, &format!("/v1/buckets/{}/replication", encoded(&bucket)), &()).await?
+        }
+        RemoteCommand::CopyExisting { bucket } => {
+            columns = &["destination", "existing"];
+            client.send(Method::POST, &format!("/v1/buckets/{}/copy-existing", encoded(&bucket)), &()).await?
+        }
         RemoteCommand::Delete { name } => {
             client.send(Method::DELETE, &format!("/v1/remotes/{}", encoded(&name)), &()).await?
         }
     };
-    show(json, &["name", "url", "access_key", "users", "destination"], answer);
+    show(json, columns, answer);
     Ok(())
 }
 

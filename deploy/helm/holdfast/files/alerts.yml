@@ -121,12 +121,67 @@ groups:
           summary: The metadata archive is behind.
           runbook_url: docs/operations/runbook.md#holdfastarchivebehind
 
+      - alert: HoldfastBackupSuperseded
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code="backup_superseded"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Another site has taken over the backup, and this site is read-only.
+          runbook_url: docs/operations/runbook.md#holdfastbackupsuperseded
+
+      - alert: HoldfastBackupFailing
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code="backup_failing"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The backup's target is failing.
+          runbook_url: docs/operations/runbook.md#holdfastbackupfailing
+
+      - alert: HoldfastBackupBehind
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"backup_behind|backup_reseeding"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The backup's recovery point is more than 5 minutes old, or does not advance.
+          runbook_url: docs/operations/runbook.md#holdfastbackupbehind
+
+      - alert: HoldfastBackupDamaged
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"backup_damaged|backup_packs_lost"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The backup lacks data that a restore needs.
+          runbook_url: docs/operations/runbook.md#holdfastbackupdamaged
+
+      - alert: HoldfastBackupUnverified
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code="backup_unverified"}) > 0
+        for: 60m
+        labels: {severity: warning}
+        annotations:
+          summary: The backup has not been verified for 3 days.
+          runbook_url: docs/operations/runbook.md#holdfastbackupunverified
+
+      - alert: HoldfastBackupAttention
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"backup_not_pruned|backup_jobs_paused"}) > 0
+        for: 60m
+        labels: {severity: warning}
+        annotations:
+          summary: Expired backup objects cannot be deleted, or jobs are paused after a restore.
+          runbook_url: docs/operations/runbook.md#holdfastbackupattention
+
       - alert: HoldfastCollectionStopped
         expr: max by (job) (holdfast_collection_stopped{job=~"holdfast.*"}) == 1
         labels: {severity: warning}
         annotations:
           summary: Garbage collection stopped after a failed audit.
           runbook_url: docs/operations/runbook.md#holdfastcollectionstopped
+
+      - alert: HoldfastClockSkew
+        expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code="clock_skew"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A host's clock differs from the others by more than 30 seconds.
+          runbook_url: docs/operations/runbook.md#holdfastclockskew
 
       - alert: HoldfastCertificateExpiring
         expr: max by (job) (holdfast_health_reasons{job=~"holdfast.*", code=~"certificate_expiring|certificate_expired"}) > 0
@@ -161,6 +216,14 @@ groups:
         annotations:
           summary: More than 1% of metadata commits take over half a second.
           runbook_url: docs/operations/runbook.md#holdfastmetadataslow
+
+      - alert: HoldfastDeliveryDelayed
+        expr: max by (job, kind) (holdfast_delivery_delay_seconds{job=~"holdfast.*"}) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A target of {{ $labels.kind }} is failing or lagging."
+          runbook_url: docs/operations/runbook.md#holdfastdeliverydelayed
 
       - alert: HoldfastDeliveryBehind
         expr: max by (job, bucket, reader) (holdfast_journal_unread_changes{job=~"holdfast.*"}) > 1000

@@ -2,7 +2,12 @@
 
 use super::Monitor;
 use holdfast_meta_raft_machine::{CLUSTER_VERSION, records::Duty};
-use holdfast_server_health::{Code, Facts, capacity::Capacity};
+use holdfast_meta_raft_server::delivery::DeliveryKind;
+use holdfast_server_health::{
+    Code, Facts,
+    backup::{BackupState, BackupStatus},
+    capacity::Capacity,
+};
 use prometheus::{
     GaugeVec, IntGauge, Opts, Registry,
     core::{Collector, Desc},
@@ -64,6 +69,11 @@ impl Collector for HealthMetrics {
             "When each certificate of this host expires",
             self.monitor.own_facts().certificates.into_iter().map(|life| (life.kind, life.not_after)),
         );
+        let own = self.monitor.own_facts();
+        if own.has_key_service || !own.key_service_error.is_empty() {
+            let help = "1 if this host can use the external key service";
+            page.one("holdfast_key_service_up", help, own.key_service_error.is_empty().into());
+        }
         let Some(snapshot) = snapshot else { return page.0 };
         let health = &snapshot.health;
         page.one("holdfast_health_level", "Cluster health: 0 ok, 1 warning, 2 critical", health.level as u64);
@@ -74,8 +84,38 @@ impl Collector for HealthMetrics {
         page.one("holdfast_cluster_quorum", help, snapshot.facts.is_some().into());
         if let Some(facts) = &snapshot.facts {
             cluster(&mut page, facts);
+            backup(&mut page, &BackupStatus::of(facts));
+            page.0.extend(super::clock::metric(self.monitor.host, facts));
         }
         page.0
+    }
+}
+
+fn backup(page: &mut Page, status: &BackupStatus) {
+    let states = BackupState::ALL.map(|state| (state.name(), u64::from(state == status.state)));
+    page.by(("holdfast_backup_state", "state"), "1 for the backup's current state", states);
+    let verification = status.verification.as_ref();
+    for (name, help, value) in [
+        (
+            "holdfast_backup_recovery_point_timestamp_seconds",
+            "Changes before this time can be restored; 0 if there is no recovery point",
+            status.recovery_point_ms.unwrap_or(0) / 1000,
+        ),
+        (
+            "holdfast_backup_verification_timestamp_seconds",
+            "When the last verification ended; 0 if there was none",
+            verification.map_or(0, |last| last.ended_ms / 1000),
+        ),
+        (
+            "holdfast_backup_verification_failed",
+            "1 if the last verification found that the recovery point was not whole",
+            u64::from(verification.is_some_and(|last| !last.ok)),
+        ),
+        ("holdfast_backup_queued_packs", "Packs that wait for their upload", status.queued_packs),
+        ("holdfast_backup_queued_bytes", "Bytes that wait for their upload", status.queued_bytes),
+        ("holdfast_backup_shipped_bytes", "Bytes of packs that were uploaded", status.shipped_bytes),
+    ] {
+        page.one(name, help, value);
     }
 }
 
@@ -83,6 +123,13 @@ fn cluster(page: &mut Page, facts: &Facts) {
     let (live, topology) = (facts.liveness(), &facts.topology);
     page.one("holdfast_cluster_leader", "Host ID of the metadata leader", facts.heartbeats.leader);
     page.one("holdfast_cluster_version", "The active cluster version", facts.header.cluster_version.into());
+
+    let oldest_s = |kind: DeliveryKind| {
+        let delay = facts.delivery.delays.iter().find(|delay| delay.kind == kind);
+        (kind.name(), delay.map_or(0, |delay| facts.now_ms.saturating_sub(delay.since_ms) / 1000))
+    };
+    let help = "Age of the oldest change that waits for a failing or lagging target";
+    page.by(("holdfast_delivery_delay_seconds", "kind"), help, DeliveryKind::ALL.map(oldest_s));
 
     let up_and_down = |states: Vec<bool>| {
         let up = states.iter().filter(|up| **up).count() as u64;

@@ -1,0 +1,316 @@
+//! The backup to a second site: turning it on and off, its limits, its verification and its status.
+
+mod target;
+
+pub use holdfast_server_health::backup::{BackupState, BackupStatus, BackupVerification};
+
+use crate::{Admin, AdminError, Cluster, Code, error::fail, submit, submit_all};
+use holdfast_gateway_backup::store::{Location, Protection};
+use holdfast_gateway_common::{REGION, clock::unix_ms};
+use holdfast_meta_raft_machine::{
+    ask::{BackupNow, HasKeyring},
+    cluster_version,
+    command::{BackupChange, Request},
+    records::{Backup, BackupKey, BackupLimits, BackupPhase},
+};
+use holdfast_server_health::{Facts, backup};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+const DAY_MS: u64 = 24 * 60 * 60 * 1000;
+
+/// A backup to turn on. It needs `remote` and `bucket`, or `dir`.
+#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct NewBackup {
+    pub remote: Option<String>,
+    pub bucket: Option<String>,
+    pub prefix: Option<String>,
+    /// An absolute path that every host has mounted.
+    pub dir: Option<String>,
+    /// How far back a restore can go. The default is the previous value, or 14 days.
+    pub retention_s: Option<u64>,
+    /// The bandwidth limit of the whole cluster; 0 for none.
+    pub bytes_per_s: Option<u64>,
+    /// Leave the current target even during a refill, or after another site has taken it over.
+    pub force: bool,
+}
+
+/// New limits. Absent ones stay as they are.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct BackupLimitsChange {
+    pub retention_s: Option<u64>,
+    /// 0 removes the limit.
+    pub bytes_per_s: Option<u64>,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct DisableBackup {
+    /// Also during a refill, or after another site has taken the backup over.
+    pub force: bool,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct VerifyBackup {
+    /// Read every pack, and not only a sample.
+    pub all: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct BackupEnabled {
+    pub status: BackupStatus,
+    /// How the target resists an attacker with the cluster's credentials: `none`, `versions_deletable`, `versioned`,
+    /// `locked` or `unknown`. It is null if the target was already in use, because it is not tested again.
+    pub protection: Option<String>,
+    /// The command that restores this backup.
+    pub recover_command: String,
+    /// Sentences to show to the operator.
+    pub notes: Vec<String>,
+}
+
+impl BackupLimitsChange {
+    fn applied_to(self, old: BackupLimits) -> Result<BackupLimits, AdminError> {
+        let retention_ms = self.retention_s.map_or(old.retention_ms, |seconds| seconds.saturating_mul(1000));
+        if !(BackupLimits { retention_ms, bytes_per_s: 0 }).is_valid() {
+            return fail(Code::InvalidRequest, "the retention must be between 1 minute and 3650 days");
+        }
+        let limits = BackupLimits { retention_ms, bytes_per_s: self.bytes_per_s.unwrap_or(old.bytes_per_s) };
+        if !limits.is_valid() {
+            return fail(Code::InvalidRequest, "the bandwidth limit must be at least 64 KiB/s, or off");
+        }
+        Ok(limits)
+    }
+}
+
+/// The name of a protection, and its meaning.
+fn explain(protection: Protection) -> (&'static str, &'static str) {
+    match protection {
+        Protection::None => (
+            "none",
+            "An attacker who controls this cluster can destroy the backup. To prevent that, use a bucket with Object Lock, or \
+             with versioning and credentials that cannot delete versions.",
+        ),
+        Protection::VersionsDeletable => (
+            "versions_deletable",
+            "The bucket keeps versions, but these credentials can delete them, so an attacker who controls this cluster can \
+             destroy the backup. Deny them s3:DeleteObjectVersion and s3:PutBucketVersioning.",
+        ),
+        Protection::Versioned => (
+            "versioned",
+            "The bucket keeps versions that these credentials cannot delete. After an attack, \"holdfast backup rollback\" \
+             brings the backup back.",
+        ),
+        Protection::Locked => (
+            "locked",
+            "The bucket's Object Lock protects each object for the lock's period. After an attack, \"holdfast backup \
+             rollback\" brings the backup back.",
+        ),
+        Protection::Unknown => (
+            "unknown",
+            "The target did not say whether it keeps versions. Assume that an attacker who controls this cluster can destroy \
+             the backup.",
+        ),
+    }
+}
+
+/// Refuses to leave a target that the cluster depends on, or that keeps it read-only.
+fn check_may_leave(backup: &Backup, force: bool) -> Result<(), AdminError> {
+    if backup.refilling && !force {
+        return fail(
+            Code::Conflict,
+            "the disks are still being refilled, and some data is only in the current backup: wait until \"holdfast backup \
+             status\" shows no refill, or pass --force to lose access to that data",
+        );
+    }
+    if backup.phase == BackupPhase::Superseded && !force {
+        return fail(
+            Code::Conflict,
+            "another site has taken the backup over, and this would make this site writable again: the two sites would \
+             diverge. Stop the other site first, then pass --force",
+        );
+    }
+    Ok(())
+}
+
+/// A word for a POSIX shell.
+fn quoted(word: &str) -> String {
+    match word.chars().all(|c| c.is_ascii_alphanumeric() || "-_./:".contains(c)) {
+        true => word.to_owned(),
+        false => format!("'{}'", word.replace('\'', "'\\''")),
+    }
+}
+
+fn recover_command(location: &Location) -> String {
+    let region = match location {
+        Location::S3 { access, .. } if access.region != REGION => {
+            format!(" --region {}", quoted(&access.region))
+        }
+        Location::S3 { .. } | Location::Directory(_) => String::new(),
+    };
+    format!("holdfast recover --from-backup {}{region} --key FILE", quoted(&location.to_string()))
+}
+
+impl Cluster {
+    /// The backup's status, with its target.
+    pub(crate) async fn backup_status_of(&self, facts: &Facts) -> Result<BackupStatus, AdminError> {
+        let mut status = BackupStatus::of(facts);
+        if status.state != BackupState::Off
+            && let Some(backup) = self.meta.ask(BackupNow {}).await?
+        {
+            let location = Location::of(&backup.target, backup.access.as_ref());
+            status.target = location.ok().map(|location| location.to_string());
+        }
+        Ok(status)
+    }
+}
+
+impl Admin {
+    /// The backup's status.
+    ///
+    /// # Errors
+    /// If the metadata cannot be reached.
+    pub async fn backup_status(&self) -> Result<BackupStatus, AdminError> {
+        let (cluster, backup) = (self.look().await?, backup::read(&self.metadata()).await?);
+        let facts =
+            Facts { topology: cluster.topology.clone(), backup, now_ms: unix_ms(), ..Facts::default() };
+        cluster.backup_status_of(&facts).await
+    }
+
+    /// The settings, which hold secrets.
+    async fn backup_settings(&self) -> Result<Option<Backup>, AdminError> {
+        let (meta, version) = (self.metadata(), cluster_version::BACKUP);
+        if !meta.has_version(version).await? {
+            let message = format!("a backup needs cluster version {version}: upgrade every host first");
+            return fail(Code::UpgradeRequired, message);
+        }
+        Ok(meta.ask(BackupNow {}).await?)
+    }
+
+    async fn shipping_backup(&self) -> Result<Backup, AdminError> {
+        let message =
+            "this cluster writes no backup: see \"holdfast backup status\" and \"holdfast backup enable\"";
+        let backup = self.backup_settings().await?.filter(|backup| backup.phase.ships());
+        backup.ok_or_else(|| AdminError::new(Code::Conflict, message))
+    }
+
+    async fn change_backup(&self, change: BackupChange) -> Result<BackupStatus, AdminError> {
+        submit(&self.metadata(), change.into()).await?;
+        self.backup_status().await
+    }
+
+    /// Tests a target and starts the backup to it. For the current target it only changes the limits.
+    ///
+    /// # Errors
+    /// If the target fails its test or is unsuitable, or the cluster must not leave its current target.
+    pub async fn enable_backup(&self, new: NewBackup) -> Result<BackupEnabled, AdminError> {
+        let (meta, known) = (self.metadata(), self.backup_settings().await?);
+        let change = BackupLimitsChange { retention_s: new.retention_s, bytes_per_s: new.bytes_per_s };
+        let limits = change.applied_to(known.as_ref().map(|known| known.limits).unwrap_or_default())?;
+        let (target, access) = self.backup_target(&new).await?;
+        let location = Location::of(&target, access.as_ref()).map_err(target::unusable)?;
+        if !meta.ask(HasKeyring {}).await? {
+            let message = "the cluster has no recovery key, which a restore needs: run \"holdfast cluster recovery-key\"";
+            return fail(Code::Conflict, message);
+        }
+        let current = known.as_ref().filter(|known| known.phase != BackupPhase::Off);
+        let (mut notes, mut protection) = (Vec::new(), None);
+        let changes = match current {
+            Some(current) if current.target == target && current.phase.ships() => {
+                vec![BackupChange::SetLimits(limits)]
+            }
+            Some(current) if current.target == target => return Err(target::taken(&location)),
+            Some(_) | None => {
+                current.map_or(Ok(()), |current| check_may_leave(current, new.force))?;
+                let (name, meaning) =
+                    explain(self.test_backup_target(&target, &location, known.as_ref()).await?);
+                protection = Some(name.to_owned());
+                notes.push(meaning.to_owned());
+                if current.is_some() {
+                    notes.push("The previous target keeps its objects, and is no longer updated.".to_owned());
+                }
+                if self.member.is_none() {
+                    notes.push(
+                        "The target was tested from this computer. Every host must reach it too.".to_owned(),
+                    );
+                }
+                let (key, site) = (BackupKey(rand::random()), rand::random());
+                let enable = BackupChange::Enable { target, access, limits, key, site };
+                current.map(|_| BackupChange::Disable).into_iter().chain([enable]).collect()
+            }
+        };
+        let requests: Vec<Request> =
+            changes.into_iter().map(|change| Request::idempotent(change.into())).collect();
+        submit_all(&meta, requests).await?;
+        let hosts = self.look().await?.topology.hosts.iter().filter(|(_, host)| !host.revoked).count();
+        notes.extend(advice(&location, limits, hosts));
+        let status = self.backup_status().await?;
+        Ok(BackupEnabled { status, protection, recover_command: recover_command(&location), notes })
+    }
+
+    /// Changes the retention or the bandwidth limit.
+    ///
+    /// # Errors
+    /// If a limit is out of range, or there is no backup.
+    pub async fn set_backup_limits(&self, change: BackupLimitsChange) -> Result<BackupStatus, AdminError> {
+        let message = "there is no backup: see \"holdfast backup enable\"";
+        let backup = self.backup_settings().await?.filter(|backup| backup.phase != BackupPhase::Off);
+        let backup = backup.ok_or_else(|| AdminError::new(Code::Conflict, message))?;
+        self.change_backup(BackupChange::SetLimits(change.applied_to(backup.limits)?)).await
+    }
+
+    /// Stops the backup. The target keeps its objects.
+    ///
+    /// # Errors
+    /// Without `force`, during a refill or after another site has taken the backup over.
+    pub async fn disable_backup(&self, force: bool) -> Result<BackupStatus, AdminError> {
+        let backup = self.backup_settings().await?.filter(|backup| backup.phase != BackupPhase::Off);
+        let Some(backup) = backup else { return self.backup_status().await };
+        check_may_leave(&backup, force)?;
+        self.change_backup(BackupChange::Disable).await
+    }
+
+    /// Asks the metadata leader for a verification.
+    ///
+    /// # Errors
+    /// If the cluster writes no backup.
+    pub async fn verify_backup(&self, read_all: bool) -> Result<BackupStatus, AdminError> {
+        self.shipping_backup().await?;
+        self.change_backup(BackupChange::RequestVerification { read_all }).await
+    }
+
+    /// Resumes lifecycle rules, events and replication after a restore.
+    ///
+    /// # Errors
+    /// If the metadata cannot be reached.
+    pub async fn resume_jobs_after_restore(&self) -> Result<BackupStatus, AdminError> {
+        if self.backup_settings().await?.is_some_and(|backup| backup.jobs_paused) {
+            return self.change_backup(BackupChange::ResumeJobs).await;
+        }
+        self.backup_status().await
+    }
+}
+
+fn advice(location: &Location, limits: BackupLimits, hosts: usize) -> Vec<String> {
+    let mut notes = vec![match location {
+        Location::S3 { .. } => "Keep the recovery key (recovery.key) and the target's credentials off site. A restore needs \
+                                both, and reads the credentials from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY."
+            .to_owned(),
+        Location::Directory(_) => {
+            "Keep the recovery key (recovery.key) off site, and apart from the backup. A restore needs it.".to_owned()
+        }
+    }];
+    if let Location::Directory(path) = location
+        && hosts > 1
+    {
+        notes.push(format!("Each of the {hosts} hosts must mount the same directory at {}.", path.display()));
+    }
+    if limits.retention_ms < DAY_MS {
+        notes.push(
+            "The retention is less than a day, so damage that is noticed later cannot be undone.".to_owned(),
+        );
+    }
+    notes
+}

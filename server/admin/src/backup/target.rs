@@ -1,0 +1,215 @@
+//! The checks that a target must pass before a backup is written to it.
+
+use super::NewBackup;
+use crate::{Admin, AdminError, Code, error::fail};
+use async_recursion::async_recursion as boxed;
+use bytes::Bytes;
+use futures::TryStreamExt;
+use holdfast_gateway_backup::{
+    Repository,
+    store::{Location, Protection, Store, normalize_prefix},
+};
+use holdfast_gateway_bucket::replication;
+use holdfast_gateway_identity::targets::Remote;
+use holdfast_meta_raft_archive::backup::KEYS;
+use holdfast_meta_raft_machine::{
+    ask::{BucketNamed, ConfiguredBuckets, CurrentVersion},
+    records::{Backup, BackupKey, BackupTarget, RemoteAccess},
+};
+use std::{
+    fmt::Display,
+    path::{Component, Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
+
+/// Shorter than the admin API's limit for a request, so that the error names the target.
+const TEST_TIMEOUT: Duration = Duration::from_secs(24);
+
+pub(super) fn unusable(error: impl Display) -> AdminError {
+    AdminError::invalid(error.to_string())
+}
+
+pub(super) fn taken(location: &Location) -> AdminError {
+    let message = format!(
+        "{location} holds the backup of another cluster or site: choose another prefix or directory, or restore that \
+         backup with \"holdfast recover --from-backup\""
+    );
+    AdminError::new(Code::Conflict, message)
+}
+
+fn directory_of(text: &str) -> Result<String, AdminError> {
+    let path = Path::new(text);
+    if !path.is_absolute()
+        || text.contains(char::is_control)
+        || path.components().any(|part| part == Component::ParentDir)
+    {
+        return fail(Code::InvalidRequest, "the backup's directory must be an absolute path without \"..\"");
+    }
+    Ok(path.components().collect::<PathBuf>().display().to_string())
+}
+
+/// The path with the symbolic links of its existing part resolved.
+fn resolved(path: &Path) -> PathBuf {
+    let real = |base: &Path| Some(base.canonicalize().ok()?.join(path.strip_prefix(base).ok()?));
+    path.ancestors().find_map(real).unwrap_or_else(|| path.to_owned())
+}
+
+/// Refuses a target with a backup that this site has not written.
+async fn check_owner(
+    store: Arc<dyn Store>,
+    target: &BackupTarget,
+    location: &Location,
+    known: Option<&Backup>,
+) -> Result<(), AdminError> {
+    // Listing the generations needs no key.
+    let repository = Repository::new(store.clone(), BackupKey([0; 32]));
+    let newest = repository.generations().await.map_err(unusable)?.into_iter().max();
+    let is_free = match newest {
+        Some(newest) => known.is_some_and(|known| known.generation.site == newest.site),
+        // This cluster may have written its keys, and stopped before its first marker.
+        None if known.is_some_and(|known| known.target == *target) => true,
+        None => store.list(KEYS).try_next().await.map_err(unusable)?.is_none(),
+    };
+    if is_free { Ok(()) } else { Err(taken(location)) }
+}
+
+impl Admin {
+    async fn stored_remotes(&self) -> Result<Vec<Remote>, AdminError> {
+        let identities = holdfast_gateway_identity::current(&self.metadata()).await?;
+        let records = identities.records.below("remote/");
+        let remotes = records.filter_map(|(_, text)| serde_json::from_str::<Remote>(text).ok()).collect();
+        Ok(remotes)
+    }
+
+    /// The target that a request names, and the remote's address and key.
+    pub(super) async fn backup_target(
+        &self,
+        new: &NewBackup,
+    ) -> Result<(BackupTarget, Option<RemoteAccess>), AdminError> {
+        let (name, bucket) = match (&new.remote, &new.bucket, &new.dir) {
+            (Some(name), Some(bucket), None) => (name, bucket),
+            (None, None, Some(dir)) if new.prefix.is_none() => {
+                return Ok((BackupTarget::Directory { path: directory_of(dir)? }, None));
+            }
+            _ => return fail(Code::InvalidRequest, "name either a remote and a bucket, or a directory"),
+        };
+        let prefix = normalize_prefix(new.prefix.as_deref().unwrap_or_default()).map_err(unusable)?;
+        let Some(remote) = self.stored_remotes().await?.into_iter().find(|remote| remote.name == *name)
+        else {
+            return fail(
+                Code::NotFound,
+                format!("there is no remote {name:?}: add it with \"holdfast remote create\""),
+            );
+        };
+        let Remote { name, url, region, access_key, secret_key, .. } = remote;
+        let target = BackupTarget::S3 { remote: name, bucket: bucket.clone(), prefix };
+        Ok((target, Some(RemoteAccess { url, region, access_key, secret_key })))
+    }
+
+    /// Tests that the target works, survives this cluster, and is used by nothing else.
+    #[boxed]
+    pub(super) async fn test_backup_target(
+        &self,
+        target: &BackupTarget,
+        location: &Location,
+        known: Option<&Backup>,
+    ) -> Result<Protection, AdminError> {
+        let test = async {
+            match location {
+                Location::S3 { access, bucket, .. } => {
+                    self.check_not_replicated_to(&access.url, bucket).await?
+                }
+                Location::Directory(path) => self.check_directory(path).await?,
+            }
+            let protection = location.prepare().await.map_err(unusable)?;
+            let store = location.open().map_err(unusable)?;
+            if let Location::S3 { bucket, prefix, .. } = location {
+                self.check_not_this_cluster(&*store, bucket, prefix).await?;
+            }
+            check_owner(store, target, location, known).await?;
+            Ok::<_, AdminError>(protection)
+        };
+        tokio::time::timeout(TEST_TIMEOUT, test).await.unwrap_or_else(|_| {
+            let seconds = TEST_TIMEOUT.as_secs();
+            let message = format!(
+                "the test of {location} did not end within {seconds} seconds: check that it is reachable"
+            );
+            fail(Code::InvalidRequest, message)
+        })
+    }
+
+    async fn check_directory(&self, path: &Path) -> Result<(), AdminError> {
+        if self.member.is_none() {
+            return fail(
+                Code::InvalidRequest,
+                "a directory must be tested on a host of the cluster: run this command on a metadata member with \
+                 --data DIR, or use --admin URL",
+            );
+        }
+        let mut own = Vec::from_iter(self.data_dir.clone());
+        if !self.look().await?.topology.devices.is_empty() {
+            let hosts = self.meta.health().await?.hosts;
+            let devices = hosts.into_iter().filter_map(|host| host.facts).flat_map(|facts| facts.paths);
+            own.extend(
+                devices.map(|device| PathBuf::from(device.path)).filter(|dir| dir.file_name().is_some()),
+            );
+        }
+        let path = path.to_owned();
+        let find = move || {
+            let path = resolved(&path);
+            own.into_iter().find(|dir| path.starts_with(resolved(dir)))
+        };
+        match tokio::task::spawn_blocking(find).await {
+            Ok(None) => Ok(()),
+            Ok(Some(dir)) => Err(AdminError::invalid(format!(
+                "the backup's directory is inside {}, which holds this cluster's data: choose a directory on another disk",
+                dir.display()
+            ))),
+            Err(error) => fail(Code::Internal, error.to_string()),
+        }
+    }
+
+    /// A replicated object could replace or delete an object of the backup.
+    async fn check_not_replicated_to(&self, url: &str, bucket: &str) -> Result<(), AdminError> {
+        let mut remotes = self.stored_remotes().await?;
+        remotes.retain(|remote| remote.url.trim_end_matches('/') == url.trim_end_matches('/'));
+        for (source, config) in self.meta.ask(ConfiguredBuckets {}).await? {
+            let Some(text) = config.documents.get(replication::DOCUMENT) else { continue };
+            let writes_there = |rule: &replication::Rule| {
+                rule.to.bucket == bucket && remotes.iter().any(|remote| remote.name == rule.to.remote)
+            };
+            if replication::rules(text).iter().any(writes_there) {
+                let message = format!(
+                    "the bucket {} replicates to {bucket}, and could overwrite the backup: choose another bucket",
+                    source.name
+                );
+                return fail(Code::Conflict, message);
+            }
+        }
+        Ok(())
+    }
+
+    /// Addresses do not tell behind a proxy, so this writes an object to the target and looks for it here.
+    async fn check_not_this_cluster(
+        &self,
+        store: &dyn Store,
+        bucket: &str,
+        prefix: &str,
+    ) -> Result<(), AdminError> {
+        let Some(own) = self.meta.ask(BucketNamed { name: bucket.to_owned() }).await? else { return Ok(()) };
+        let name = format!("probe/{:016x}", rand::random::<u64>());
+        store.put(&name, Bytes::from_static(b"probe")).await.map_err(unusable)?;
+        let key = format!("{prefix}{name}").into_bytes();
+        let found = self.meta.ask(CurrentVersion { bucket: own.id, key }).await;
+        if let Err(error) = store.delete(&name).await {
+            tracing::warn!(%error, "cannot delete a test object from the backup's target");
+        }
+        if found?.is_some() {
+            let message =
+                "the remote is this cluster itself, so the backup would be lost with it: choose another site";
+            return fail(Code::InvalidRequest, message);
+        }
+        Ok(())
+    }
+}

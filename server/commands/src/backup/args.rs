@@ -1,0 +1,111 @@
+//! The arguments of `holdfast backup`.
+
+use crate::units;
+use clap::{ArgGroup, Args, Subcommand};
+use holdfast_core::size;
+use std::time::Duration;
+
+pub const EXAMPLES: &str = "\
+Examples:
+  # Back up to an S3 store, after \"holdfast remote create offsite ...\"
+  holdfast backup enable --remote offsite --bucket holdfast-backup --limit 50MB/s
+
+  # Back up a single host to a NAS or a USB disk
+  holdfast backup enable --dir /mnt/nas/holdfast --data ./data
+
+  # Wait until all changes so far are in the backup, then check it
+  holdfast backup wait --timeout 1h
+  holdfast backup verify";
+
+#[derive(Debug, Subcommand)]
+pub enum BackupCommand {
+    /// Start a continuous, encrypted backup to an S3 store or a directory
+    ///
+    /// The target is tested first. For the current target, this only changes the limits.
+    Enable(EnableArgs),
+    /// Show the state, the recovery point and the last verification
+    Status,
+    /// Change the retention or the bandwidth limit
+    #[command(group(ArgGroup::new("change").args(["retention", "limit"]).required(true).multiple(true)))]
+    Set(LimitArgs),
+    /// Stop the backup; the target keeps its objects
+    Disable {
+        /// Also during a refill, which loses access to data, or on a superseded site, which makes it writable again
+        #[arg(long)]
+        force: bool,
+    },
+    /// Compare the target with the cluster, and exit with 1 if there are faults
+    ///
+    /// Missing and damaged objects are uploaded again.
+    Verify {
+        /// Read every pack, and not only a sample
+        #[arg(long)]
+        all: bool,
+        /// Return at once; "holdfast backup status" shows the result later
+        #[arg(long)]
+        no_wait: bool,
+    },
+    /// Wait until all changes that were acknowledged so far are in the backup
+    Wait {
+        /// Fail after this time
+        #[arg(long, value_name = "DURATION", default_value = "10m", value_parser = humantime::parse_duration)]
+        timeout: Duration,
+    },
+    /// Resume lifecycle rules, events and replication after a restore
+    ResumeJobs,
+    /// Return a versioned backup bucket to an earlier time, for example after an attack
+    ///
+    /// It needs no cluster, and reads the credentials from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Stop the
+    /// cluster that writes to the bucket first, or revoke its credentials.
+    Rollback(RollbackArgs),
+}
+
+#[derive(Debug, Args)]
+pub struct EnableArgs {
+    /// S3 store, from "holdfast remote create"
+    #[arg(long, value_name = "NAME", requires = "bucket", required_unless_present = "dir")]
+    pub remote: Option<String>,
+    /// Existing bucket in that store
+    #[arg(long, value_name = "BUCKET", requires = "remote")]
+    pub bucket: Option<String>,
+    /// Prefix of the backup's objects in the bucket
+    #[arg(long, value_name = "PREFIX", requires = "remote")]
+    pub prefix: Option<String>,
+    /// Absolute path of a directory that every host has mounted
+    #[arg(long, value_name = "PATH", conflicts_with_all = ["remote", "bucket", "prefix"])]
+    pub dir: Option<String>,
+    #[command(flatten)]
+    pub limits: LimitArgs,
+    /// Leave the current target even during a refill, or on a superseded site
+    #[arg(long)]
+    pub force: bool,
+}
+
+#[derive(Debug, Args)]
+pub struct LimitArgs {
+    /// How far back a restore can go; 14d at first
+    #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
+    pub retention: Option<Duration>,
+    /// Bandwidth limit of the whole cluster, such as 50MB/s, or "off"; a number without a unit is MB/s
+    #[arg(long, value_name = "RATE", value_parser = rate)]
+    pub limit: Option<u64>,
+}
+
+#[derive(Debug, Args)]
+pub struct RollbackArgs {
+    /// URL of the backup, as "holdfast backup status" shows it
+    pub url: String,
+    /// Time in UTC, such as 2026-03-01T12:00:00Z, or an age such as 24h
+    #[arg(long, value_name = "TIME", value_parser = units::time_ms)]
+    pub to: u64,
+    /// Region of the S3 store
+    #[arg(long, value_name = "REGION")]
+    pub region: Option<String>,
+    /// Count the changes without making them
+    #[arg(long)]
+    pub dry_run: bool,
+}
+
+fn rate(text: &str) -> Result<u64, String> {
+    if text == "off" { Ok(0) } else { size::parse_rate(text, size::MB) }
+}

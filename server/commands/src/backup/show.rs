@@ -1,0 +1,106 @@
+//! The backup's status as text for people.
+
+use crate::units::{duration, rate, size, time};
+use holdfast_server_admin::backup::{BackupEnabled, BackupState, BackupStatus, BackupVerification};
+
+const NO_BACKUP: &str = "none: see \"holdfast backup enable --help\"";
+
+fn state(state: BackupState) -> &'static str {
+    match state {
+        BackupState::Off => "off",
+        BackupState::Seeding => "seeding",
+        BackupState::Following => "following",
+        BackupState::ReadOnly => "read-only copy",
+        BackupState::Superseded => "superseded",
+    }
+}
+
+pub(super) fn recovery_point(status: &BackupStatus) -> String {
+    match status.recovery_point_ms.zip(status.recovery_point_age_s) {
+        Some((point, age)) => format!("{} ({} ago)", time(point), duration(age)),
+        None => "none yet".to_owned(),
+    }
+}
+
+/// The backup's line in `holdfast status`.
+pub fn line(status: &BackupStatus) -> String {
+    match status.state {
+        BackupState::Off => NO_BACKUP.to_owned(),
+        BackupState::ReadOnly | BackupState::Superseded => state(status.state).to_owned(),
+        BackupState::Seeding | BackupState::Following => {
+            let verified = match &status.verification {
+                Some(last) if last.ok => format!("verified {}", time(last.ended_ms)),
+                Some(_) => "verification failed".to_owned(),
+                None => "not verified yet".to_owned(),
+            };
+            let (point, waiting) = (recovery_point(status), size(status.queued_bytes));
+            format!("{}, recovery point {point}, {waiting} waiting, {verified}", state(status.state))
+        }
+    }
+}
+
+pub(super) fn verification(last: &BackupVerification) -> String {
+    let mut text = format!("{}: {} packs found, {} read", time(last.ended_ms), last.packs, last.packs_read);
+    let faults = [
+        (last.packs_missing, "packs missing"),
+        (last.packs_damaged, "packs damaged"),
+        (last.metadata_damaged, "metadata objects of the recovery point damaged"),
+        (last.history_damaged, "metadata objects of earlier times damaged"),
+    ];
+    for (count, fault) in faults.into_iter().filter(|(count, _)| *count > 0) {
+        text += &format!(", {count} {fault}");
+    }
+    match &last.first_fault {
+        Some(fault) => format!("{text}; first fault: {fault}"),
+        None if has_faults(last) => text,
+        None => format!("{text}, no faults"),
+    }
+}
+
+pub(super) fn has_faults(last: &BackupVerification) -> bool {
+    !last.ok || last.history_damaged > 0
+}
+
+pub(super) fn status(status: &BackupStatus) -> String {
+    let mut rows = vec![("state", Some(state(status.state).to_owned())), ("target", status.target.clone())];
+    let packs = |count: u64, bytes: u64| Some(format!("{count} packs, {}", size(bytes)));
+    if status.state.ships() {
+        let limit = if status.bytes_per_s == 0 { "off".to_owned() } else { rate(status.bytes_per_s) };
+        let verified = status.verification.as_ref().map_or_else(|| "not yet".to_owned(), verification);
+        rows.extend([
+            ("recovery point", Some(recovery_point(status))),
+            ("earliest time", status.earliest_ms.map(time)),
+            ("retention", Some(duration(status.retention_s))),
+            ("limit", Some(limit)),
+            ("waiting", packs(status.queued_packs, status.queued_bytes)),
+            ("shipped", packs(status.shipped_packs, status.shipped_bytes)),
+            (
+                "lost",
+                (status.lost_packs > 0).then(|| format!("{} packs, before their upload", status.lost_packs)),
+            ),
+            ("verified", Some(verified)),
+            ("verifying", status.verifying.then(|| "a requested verification has not ended".to_owned())),
+            ("cannot delete", status.prune_problem.clone()),
+        ]);
+    }
+    let refill = status
+        .refill
+        .map(|refill| format!("{} of {} placement groups left", refill.groups_left, refill.groups));
+    let paused = "lifecycle rules, events and replication: run \"holdfast backup resume-jobs\"";
+    rows.extend([
+        ("problem", status.problem.as_ref().map(|problem| problem.text.clone())),
+        ("refill", refill),
+        ("paused", status.jobs_paused.then(|| paused.to_owned())),
+    ]);
+    let lines = rows.into_iter().filter_map(|(name, value)| Some(format!("{name:<16}{}", value?)));
+    Vec::from_iter(lines).join("\n")
+}
+
+pub(super) fn enabled(enabled: &BackupEnabled) -> String {
+    format!(
+        "{}\n\n{}\n\nTo restore, with the recovery key as FILE:\n  {}",
+        status(&enabled.status),
+        enabled.notes.join("\n"),
+        enabled.recover_command
+    )
+}
