@@ -1,6 +1,7 @@
 //! What all doors share: metadata, devices, budgets.
 
 use crate::{
+    fallback::Fallback,
     latency::{HedgeBudget, Latency, Stragglers},
     md5_lanes::Md5Lanes,
     metrics::GatewayMetrics,
@@ -22,7 +23,11 @@ use holdfast_meta_raft_machine::{
 };
 use holdfast_meta_raft_server::{Meta, MetaError};
 use holdfast_storage_node_server::Foreground;
-use std::{path::PathBuf, sync::Arc, time::Duration};
+use std::{
+    path::PathBuf,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 use thiserror::Error;
 use tokio::sync::Semaphore;
 
@@ -121,6 +126,8 @@ pub enum EngineError {
     CacheDir { dir: PathBuf, source: std::io::Error },
     #[error("the process is shutting down")]
     ShuttingDown,
+    #[error("the data must be read from the backup, which is unavailable: try again later")]
+    BackupUnavailable,
 }
 
 impl EngineError {
@@ -150,6 +157,7 @@ pub struct Shared {
     pub buffers: BufferPool,
     pub md5: Md5Lanes,
     pub(crate) read_cache: Option<ReadCache>,
+    pub(crate) fallback: OnceLock<Arc<Fallback>>,
     pub metrics: GatewayMetrics,
     /// One permit a MiB of upload buffers.
     pub upload_memory: Arc<Semaphore>,
@@ -179,6 +187,7 @@ impl Engine {
             upload_slots: Arc::new(Semaphore::new(config.uploads_max)),
             download_memory: Arc::new(Semaphore::new(config.download_budget_mib)),
             config,
+            fallback: OnceLock::new(),
             clock: MetaClock::default(),
             latency: Latency::default(),
             stragglers: Stragglers::default(),

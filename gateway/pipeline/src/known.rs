@@ -1,6 +1,9 @@
 //! Which chunks need not be written once more.
 
-use crate::engine::{EngineError, Shared};
+use crate::{
+    BackupMode,
+    engine::{EngineError, Shared},
+};
 use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::{ChunkId, DomainId, PackId};
 use holdfast_meta_raft_machine::{
@@ -33,7 +36,9 @@ impl Shared {
             let away = self.away(id, &pack).await?;
             if (Pack { missing: pack.missing | away, ..pack }).is_weak() {
                 *known = false;
-                weak.insert(id, (id, pack.epoch, away));
+                let is_refilling = self.backup_mode().await? == BackupMode::Refilling;
+                let mask = if is_refilling { weakening(&pack, away) } else { away };
+                weak.insert(id, (id, pack.epoch, mask));
             }
         }
         // Who reaches too few devices to write is cut off, and knows nothing of them.
@@ -56,5 +61,30 @@ impl Shared {
         let away = devices.iter().enumerate();
         let away = away.filter(|(_, device)| self.placement.devices.get(**device).is_none());
         Ok(away.fold(0, |mask, (index, _)| mask | 1 << index))
+    }
+}
+
+/// The shards to report so that a pack counts as weak, but not as lost: the backup has it.
+fn weakening(pack: &Pack, away: u32) -> u32 {
+    let spare = pack.present().saturating_sub(pack.profile.data());
+    let shards = (0..pack.profile.total()).map(|index| 1u32 << index);
+    shards.filter(|shard| shard & away & !pack.missing != 0).take(spare).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use holdfast_core::{ids::Epoch, profile::Profile};
+
+    #[test]
+    fn a_pack_that_waits_for_the_refill_becomes_weak_and_not_lost() {
+        let profile = Profile::new(4, 2).expect("a profile");
+        for missing in [0, 0b1, 0b10_0000] {
+            let (domain, epoch) = (DomainId(1), Epoch(1));
+            let mut pack =
+                Pack { domain, profile, epoch, shard_len: 4096, missing, entries: 1, live: 1, data: 1 };
+            pack.missing |= weakening(&pack, profile.mask());
+            assert!(pack.is_weak() && !pack.is_lost(), "{missing:b}");
+        }
     }
 }

@@ -7,6 +7,7 @@ mod ahead;
 pub mod digest;
 mod download;
 pub mod engine;
+mod fallback;
 mod known;
 mod latency;
 mod md5_lanes;
@@ -20,6 +21,7 @@ mod transfer;
 pub mod upload;
 
 pub use engine::{Engine, EngineConfig, EngineError};
+pub use fallback::{BackupCopy, BackupMode, BackupSource, REFILL_AT_ONCE};
 pub use metrics::GatewayMetrics;
 pub use placement::{DeviceSlots, Placement};
 pub use read_cache::ReadCacheConfig;
@@ -27,4 +29,4 @@ pub use read_cache::ReadCacheConfig;
 /// A boxed future on the read path. It is `Sync` because the body of an S3 response must be.
 ///
 /// Large futures are boxed, here or with `#[boxed]`, so that they are compiled once instead of in every crate that awaits them.
-type ReadFuture<'a, T> = std::pin::Pin<Box<dyn Future<Output = T> + Send + Sync + 'a>>;
+pub type ReadFuture<'a, T> = std::pin::Pin<Box<dyn Future<Output = T> + Send + Sync + 'a>>;

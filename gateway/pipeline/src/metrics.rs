@@ -33,6 +33,9 @@ pub struct GatewayMetrics {
     pub devices_out: IntGauge,
     pub journal_unread: IntGaugeVec,
     pub file_log_dropped: IntCounter,
+    pub backup_fetched_packs: IntCounter,
+    pub backup_fetched_bytes: IntCounter,
+    pub backup_fetch_failures: IntCounterVec,
     pub(crate) read_cache: ReadCacheMetrics,
 }
 
@@ -82,6 +85,12 @@ impl GatewayMetrics {
             Opts::new("holdfast_throttled_requests_total", "Requests refused by a limit or a full budget");
         let throttled = IntCounterVec::new(throttled, &["limit"])?;
         registry.register(Box::new(throttled.clone()))?;
+        let failures = Opts::new(
+            "holdfast_backup_fetch_failures_total",
+            "Packs that could not be fetched from the backup",
+        );
+        let backup_fetch_failures = IntCounterVec::new(failures, &["reason"])?;
+        registry.register(Box::new(backup_fetch_failures.clone()))?;
         Ok(Self {
             requests,
             request_seconds,
@@ -131,6 +140,15 @@ impl GatewayMetrics {
                 "holdfast_file_log_dropped_total",
                 "File log entries dropped because the queue was full",
             )?,
+            backup_fetched_packs: counter(
+                "holdfast_backup_fetched_packs_total",
+                "Packs fetched from the backup",
+            )?,
+            backup_fetched_bytes: counter(
+                "holdfast_backup_fetched_bytes_total",
+                "Bytes of packs fetched from the backup",
+            )?,
+            backup_fetch_failures,
             read_cache: ReadCacheMetrics::new(registry)?,
         })
     }

@@ -3,6 +3,7 @@
 use crate::{
     ReadFuture,
     engine::{EngineError, Shared, new_pack_id},
+    fallback::Reader,
     placement::Group,
 };
 use bytes::Bytes;
@@ -427,8 +428,22 @@ impl Shared {
     /// Reads chunks that follow one another in one pack; each is verified to be itself.
     ///
     /// # Errors
-    /// [`EngineError::Gone`] where the pack is no longer there, [`EngineError::Unreadable`] where too much of it is bad.
+    /// [`EngineError::Gone`] where the pack is no longer there, [`EngineError::Unreadable`] where too much of it is bad
+    /// and the backup has no intact copy, [`EngineError::BackupUnavailable`] if the backup is needed and does not answer.
     pub async fn read_chunks(self: &Arc<Self>, run: &[Located]) -> Result<Vec<Bytes>, EngineError> {
+        let (Some(first), Some(last)) = (run.first(), run.last()) else { return Ok(Vec::new()) };
+        let error = match self.read_chunks_from_devices(run).await {
+            Err(error @ (EngineError::Unreadable(_) | EngineError::Gone)) => error,
+            other => return other,
+        };
+        let pack = self.fetch_from_backup(first.pack, first.epoch, Reader::Client).await?.ok_or(error)?;
+        let range = first.entry.offset as usize..(last.entry.offset + last.entry.stored) as usize;
+        // A copy, because a slice would keep the whole pack in memory.
+        let chunks = pack.0.get(range).and_then(|bytes| open_run(run, &[Bytes::copy_from_slice(bytes)]));
+        chunks.ok_or(EngineError::Unreadable(first.pack))
+    }
+
+    async fn read_chunks_from_devices(self: &Arc<Self>, run: &[Located]) -> Result<Vec<Bytes>, EngineError> {
         let (Some(first), Some(last)) = (run.first(), run.last()) else { return Ok(Vec::new()) };
         self.config.foreground.served();
         let offset = first.entry.offset;
@@ -456,7 +471,7 @@ impl Shared {
     }
 
     /// All data shards of a pack, as one range, and what its table says of it. Table and chunks are verified, so that a
-    /// device that lies is not believed when others are rebuilt from it.
+    /// device that lies is not believed when others are rebuilt from it. If the devices cannot supply the pack, the backup does.
     pub fn read_pack<'a>(
         self: &'a Arc<Self>,
         id: PackId,
@@ -490,7 +505,8 @@ impl Shared {
                     return Ok(found);
                 }
             }
-            Err(EngineError::Unreadable(id))
+            let fetched = self.fetch_from_backup(id, pack.epoch, Reader::Job).await?;
+            fetched.map(Arc::unwrap_or_clone).ok_or(EngineError::Unreadable(id))
         })
     }
 }

@@ -308,7 +308,12 @@ impl Placement {
     /// Whether this process looks after a group: its first device that is in service is here.
     pub fn is_mine(&self, id: PgId) -> bool {
         let table = self.table.load();
-        let Some(pg) = table.pg(id) else { return false };
+        let Some(mut pg) = table.pg(id) else { return false };
+        // A retired group that lost all its devices gets no others. The host of a current group empties it.
+        if id < table.first(id.pool()) && self.are_removed(&pg.devices) {
+            let current = table.writable(id.pool());
+            pg = current.get(id.0 as usize % current.len().max(1)).map_or(pg, |(_, other)| other);
+        }
         // A device that was given up has no host that would look after the group.
         let serves = |device: &&DeviceId| !self.is_given_up(**device) && self.devices.get(**device).is_some();
         let first = pg.devices.iter().find(serves);
@@ -344,6 +349,16 @@ impl Placement {
     /// Whether a device will never come back, by an operator's word.
     pub fn is_removed(&self, id: DeviceId) -> bool {
         self.given_up.load().get(&id) == Some(&Duty::Removed)
+    }
+
+    /// Bit `i`: `devices[i]` was removed.
+    pub fn removed(&self, devices: &[DeviceId]) -> u32 {
+        devices.iter().enumerate().fold(0, |mask, (i, id)| mask | u32::from(self.is_removed(*id)) << i)
+    }
+
+    /// Whether all these devices were removed.
+    pub fn are_removed(&self, devices: &[DeviceId]) -> bool {
+        devices.iter().all(|id| self.is_removed(*id))
     }
 
     /// Whether shards may be on devices that are not there.

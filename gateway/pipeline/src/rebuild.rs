@@ -2,6 +2,7 @@
 
 use crate::engine::{EngineError, Shared};
 use bytes::Bytes;
+use futures::future::join_all;
 use holdfast_core::ids::{Epoch, PackId};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_machine::records::Pack;
@@ -26,16 +27,16 @@ impl Shared {
         let mut outputs: Vec<&mut [u8]> = parity.iter_mut().map(Vec::as_mut_slice).collect();
         let pool = self.placement.pool_of(id.pg()).ok_or(EngineError::Unreadable(id))?;
         pool.code.encode(&inputs, &mut outputs).map_err(|_| EngineError::Unreadable(id))?;
-        let mut mask = 0;
+        let mut writes = Vec::new();
         for (index, device) in targets {
             let payload = match index.checked_sub(k) {
                 None => data.slice(index * shard_len..(index + 1) * shard_len),
                 Some(row) => Bytes::from(std::mem::take(&mut parity[row])),
             };
             let shard = ShardId { pack: id, index: index as u8 };
-            mask |= u32::from(self.rewrite(device, shard, epoch, payload).await) << index;
+            writes.push(async move { u32::from(self.rewrite(device, shard, epoch, payload).await) << index });
         }
-        Ok(mask)
+        Ok(join_all(writes).await.into_iter().fold(0, |mask, shard| mask | shard))
     }
 
     /// Writes a shard, also where the device has another one of that name whose checksums are right; whether it is durable.

@@ -37,10 +37,12 @@ pub struct Change {
 /// Plans the next changes of all pools.
 pub fn plan(topology: &Topology) -> Plan {
     let of_pool = |of: PoolShown<'_>| change(of.pool.profile, of.pool.domain, &of.devices, of.groups);
-    // Retired groups are being emptied. They move only to replace devices that are gone.
+    // Retired groups are being emptied. They move only to replace devices that are gone, and not if all were removed:
+    // their packs then go from the backup straight to the current groups.
     let of_retired = |of: PoolShown<'_>| {
         let is_gone = |id: &DeviceId| of.devices.get(id).is_some_and(|device| device.duty.is_gone());
         let damaged = of.groups.iter().filter(|(_, pg)| pg.devices.iter().any(is_gone));
+        let damaged = damaged.filter(|(_, pg)| !is_vacant(pg, &of.devices));
         let damaged: Vec<(PgId, Pg)> = damaged.cloned().collect();
         Plan { stuck: Vec::new(), ..change(of.pool.profile, of.pool.domain, &of.devices, &damaged) }
     };
@@ -80,6 +82,15 @@ pub fn change(
     Plan { changes, stuck }
 }
 
+fn is_removed(id: &DeviceId, devices: &BTreeMap<DeviceId, Device>) -> bool {
+    devices.get(id).is_some_and(|device| device.duty == Duty::Removed)
+}
+
+/// Whether all of a group's devices were removed, as after a restore from the backup.
+fn is_vacant(pg: &Pg, devices: &BTreeMap<DeviceId, Device>) -> bool {
+    pg.devices.iter().all(|id| is_removed(id, devices))
+}
+
 /// Why a device gives a slot away.
 fn why(device: Option<&Device>) -> &'static str {
     match device.map(|device| device.duty) {
@@ -111,7 +122,10 @@ impl Candidate<'_> {
 
 struct Group {
     id: PgId,
+    /// It moves, and keeps its targets until it is settled.
     is_moving: bool,
+    /// It gets a whole new set of devices, or none.
+    is_vacant: bool,
     slots: Vec<usize>,
     before: Vec<usize>,
 }
@@ -155,7 +169,8 @@ impl<'a> Work<'a> {
         let group = |(id, pg): &(PgId, Pg)| {
             let slots: Vec<usize> = pg.devices.iter().map(|id| at[id]).collect();
             slots.iter().for_each(|at| devices[*at].load += 1);
-            Group { id: *id, is_moving: pg.previous.is_some(), before: slots.clone(), slots }
+            let is_moving = pg.previous.is_some() && !pg.may_change_targets(|id| is_removed(id, records));
+            Group { id: *id, is_moving, is_vacant: is_vacant(pg, records), before: slots.clone(), slots }
         };
         let groups = table.iter().map(group).collect();
         Self { domain, parity: profile.parity(), devices, groups }
@@ -171,9 +186,20 @@ impl<'a> Work<'a> {
         let slots = &self.groups[group].slots;
         let others =
             || slots.iter().enumerate().filter(|(other, _)| *other != slot).map(|(_, device)| *device);
-        let together =
-            others().filter(|other| self.devices[*other].domain == self.devices[to].domain).count();
+        // New hosts may have the places of the removed ones, which are all replaced in this plan.
+        let counts = |other: &usize| !self.groups[group].is_vacant || self.devices[*other].share.is_some();
+        let together = others()
+            .filter(counts)
+            .filter(|other| self.devices[*other].domain == self.devices[to].domain)
+            .count();
         together < self.parity && others().all(|other| other != to)
+    }
+
+    /// The most shards of one group that the serving devices can hold under the rules.
+    fn room(&self) -> usize {
+        let mut domains: BTreeMap<usize, usize> = BTreeMap::new();
+        self.serving().for_each(|at| *domains.entry(self.devices[at].domain).or_default() += 1);
+        domains.into_values().map(|devices| devices.min(self.parity)).sum()
     }
 
     fn take(&mut self, Step { group, slot, to }: Step) {
@@ -185,6 +211,16 @@ impl<'a> Work<'a> {
     /// Gives a group's slots of leaving devices to others; of a group that moves, only those of devices that are gone.
     /// Answers what no device may take over, in words for the operator.
     fn replace_leaving(&mut self, group: usize) -> Vec<String> {
+        let (id, shards) = (self.groups[group].id, self.groups[group].slots.len());
+        if self.groups[group].is_vacant && self.room() < shards {
+            return vec![format!(
+                "group {id}: all its devices were removed, and the others can hold {} of its {shards} shards with at most \
+                 {} in one {}: add hosts or devices, or choose another layout with \"holdfast pool set\"",
+                self.room(),
+                self.parity,
+                self.domain
+            )];
+        }
         let mut stuck = Vec::new();
         for slot in 0..self.groups[group].slots.len() {
             let old = &self.devices[self.groups[group].slots[slot]];

@@ -380,6 +380,35 @@ mod tests {
     }
 
     #[test]
+    fn groups_without_devices_are_assigned_whole_and_follow_hosts_that_join() {
+        let (profile, domain) = (Profile::new(4, 2).expect("a profile"), FailureDomain::Rack);
+        let mut all = devices(&[1; 6], 6);
+        let mut table = first_table(profile, domain, &all, 32).expect("a table");
+        all.values_mut().for_each(|device| device.duty = Duty::Removed);
+        // The new devices are in racks of the same names.
+        let join = |all: &mut BTreeMap<DeviceId, Device>, rack: usize| {
+            let new = devices(&[1; 16], 4).into_iter().skip(8);
+            all.extend(new.filter(|(_, device)| device.place.rack == format!("r{rack}")));
+        };
+        for rack in 0..2 {
+            join(&mut all, rack);
+            let plan = change(profile, domain, &all, &table);
+            assert_eq!((plan.changes.len(), plan.stuck.len()), (0, 32));
+            assert!(plan.stuck[0].contains("holdfast pool set"), "{:?}", plan.stuck);
+        }
+        for (_, pg) in &mut table {
+            pg.previous = Some(Previous { since: Epoch(2), devices: pg.devices.clone() });
+        }
+        for (rack, slots) in [(2, vec![32; 6]), (3, vec![24; 8])] {
+            join(&mut all, rack);
+            let plan = change(profile, domain, &all, &table);
+            apply(&mut table, &plan);
+            assert_eq!(lint(profile, domain, &all, &table), Vec::<String>::new());
+            assert_eq!(load(&table).into_values().collect::<Vec<_>>(), slots);
+        }
+    }
+
+    #[test]
     fn the_linter_sees_each_breach() {
         let devices = devices(&[1; 4], 1);
         let profile = Profile::new(2, 1).expect("a profile");

@@ -33,6 +33,9 @@ const PACE: Duration = Duration::from_millis(500);
 /// The log is kept for a member that was silent, for this long after it is heard again.
 const CATCH_UP: Duration = Duration::from_secs(120);
 
+/// Groups that are reassigned with one entry of the log. After a restore all groups are reassigned at once.
+const REASSIGNED_AT_ONCE: usize = 256;
+
 /// A host that was heard of within this time is up.
 const UP: Duration = Duration::from_secs(5);
 
@@ -128,8 +131,12 @@ impl Steward {
     }
 
     async fn command(&self, command: Command) -> Result<(), MetaError> {
-        let outcome = self.meta.request(Request::idempotent(command)).await?;
-        if let Err(rejection) = outcome.accepted() {
+        self.commands(vec![command]).await
+    }
+
+    async fn commands(&self, commands: Vec<Command>) -> Result<(), MetaError> {
+        let outcomes = self.meta.submit(commands.into_iter().map(Request::idempotent).collect()).await?;
+        for rejection in outcomes.into_iter().filter_map(|outcome| outcome.accepted().err()) {
             tracing::debug!(%rejection, "cluster housekeeping command rejected");
             self.was_rejected.store(true, Ordering::Relaxed);
         }
@@ -239,10 +246,13 @@ impl Steward {
         if let Some(text) = stuck.first() {
             tracing::debug!(%text, "cannot find enough devices for a placement group");
         }
+        let mut commands = Vec::new();
         for (pg, change) in changes_to_start(topology, changes) {
             tracing::info!(pg = %change.pg, moves = change.reason, "moving placement group");
-            let command = Command::ReassignPg { pg: change.pg, epoch: pg.epoch, devices: change.devices };
-            self.command(command).await?;
+            commands.push(Command::ReassignPg { pg: change.pg, epoch: pg.epoch, devices: change.devices });
+        }
+        for some in commands.chunks(REASSIGNED_AT_ONCE) {
+            self.commands(some.to_vec()).await?;
         }
         Ok(())
     }

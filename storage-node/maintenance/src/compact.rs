@@ -1,18 +1,22 @@
 //! Compaction: what is alive in packs that are partly dead moves to new ones, and the old ones are deleted.
 
-use super::{Maintenance, queues::QueuePage};
+use super::{Maintenance, PACE, queues::QueuePage};
+use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use holdfast_core::{
     ids::{ChunkId, DomainId, Epoch, PackId},
     pack::Entry,
 };
 use holdfast_gateway_object::PackBuilder;
-use holdfast_gateway_pipeline::engine::{EngineError, Shared};
+use holdfast_gateway_pipeline::{
+    BackupMode,
+    engine::{EngineError, Shared},
+};
 use holdfast_meta_raft_machine::{
     ask::{ChunksOf, HeaderNow, PackOf},
     command::{Command, Request},
     queues::Queue,
-    records::{Job, Pack},
+    records::{Job, Pack, Pg},
 };
 use holdfast_meta_raft_planner::budget::Work;
 use holdfast_storage_node_store::{ShardId, WriteClass};
@@ -48,6 +52,7 @@ impl Maintenance {
             for id in candidates {
                 packs.extend(shared.meta.ask(PackOf { id }).await?.map(|pack| (id, pack)));
             }
+            let packs = self.without_held(packs).await?;
             if !packs.is_empty() {
                 self.empty(packs).await?;
             }
@@ -78,16 +83,37 @@ impl Maintenance {
     }
 
     /// Moves what is alive in packs to new ones, and deletes those in which nothing is left.
+    #[boxed]
     pub(super) async fn empty(&self, packs: Vec<(PackId, Pack)>) -> Result<(), EngineError> {
         let shared = &self.engine.shared;
         let mut targets: BTreeMap<DomainId, Target> = BTreeMap::new();
-        for (id, pack) in packs.iter().filter(|(_, pack)| pack.entries > 0 && !pack.is_lost()) {
-            self.upkeep.admit(pack.live, Work::Other).await;
+        let mut unread = Vec::new();
+        let mode = shared.backup_mode().await?;
+        for (id, pack) in &packs {
+            let is_in_backup = mode != BackupMode::Off && pack.needs_backup();
+            if pack.entries == 0 || (pack.is_lost() && !is_in_backup) {
+                continue;
+            }
+            let is_on_removed = |pg: Pg| shared.placement.are_removed(pg.devices_at(pack.epoch));
+            if mode == BackupMode::Refilling && shared.placement.pg(id.pg()).is_some_and(is_on_removed) {
+                self.upkeep.admit_refill(pack.live).await;
+            } else {
+                self.upkeep.admit(pack.live, Work::Other).await;
+            }
             self.upkeep.count(Job::Compaction, pack.live);
             match move_out(shared, *id, pack, &mut targets).await {
                 Ok(()) => self.engine.metrics().compacted_packs.inc(),
                 Err(error @ (EngineError::Meta(_) | EngineError::Kv(_))) => return Err(error),
-                Err(error) => tracing::warn!(pack = %id, %error, "cannot compact pack; will retry"),
+                // Health reports it, and the backup may have it again later.
+                Err(EngineError::Unreadable(_)) if pack.is_lost() => unread.push(*id),
+                Err(EngineError::BackupUnavailable) => tokio::time::sleep(PACE).await,
+                Err(error) => {
+                    let is_lost = matches!(error, EngineError::Unreadable(_))
+                        && self.record_loss(*id, pack.epoch).await?.is_some();
+                    if !is_lost {
+                        tracing::warn!(pack = %id, %error, "cannot compact pack; will retry");
+                    }
+                }
             }
         }
         // One pool that takes nothing keeps no other from getting its room back.
@@ -101,12 +127,20 @@ impl Maintenance {
                 Err(error) => tracing::warn!(%domain, %error, "cannot compact packs; will retry"),
             }
         }
-        self.delete_empty(&packs.into_iter().map(|(id, pack)| (id, pack.epoch)).collect()).await?;
+        let emptied: BTreeMap<PackId, Epoch> = packs
+            .into_iter()
+            .filter(|(id, _)| !unread.contains(id))
+            .map(|(id, pack)| (id, pack.epoch))
+            .collect();
+        self.delete_empty(&emptied).await?;
         failed.map_or(Ok(()), Err)
     }
 
     /// Deletes those of `packs` in which nothing is left.
     async fn delete_empty(&self, packs: &BTreeMap<PackId, Epoch>) -> Result<(), EngineError> {
+        if packs.is_empty() {
+            return Ok(());
+        }
         let shared = &self.engine.shared;
         let delete = |id: &PackId| Request::idempotent(Command::DeletePacks { packs: vec![*id] });
         let outcomes = shared.meta.submit(packs.keys().map(delete).collect()).await?;

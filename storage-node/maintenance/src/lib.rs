@@ -11,6 +11,7 @@ mod merge;
 mod queues;
 mod rebuild_timer;
 mod reconcile;
+mod refill;
 mod relocate;
 mod repair;
 mod rewrite;
@@ -26,7 +27,10 @@ pub use upkeep::{Done, Upkeep};
 use async_recursion::async_recursion as boxed;
 use futures::future::join_all;
 use holdfast_core::ids::{DeviceId, PackId};
-use holdfast_gateway_pipeline::engine::{Engine, EngineError};
+use holdfast_gateway_pipeline::{
+    REFILL_AT_ONCE,
+    engine::{Engine, EngineError},
+};
 use holdfast_meta_raft_machine::ask::SettingsNow;
 use holdfast_meta_raft_server::MetaError;
 use std::{
@@ -35,6 +39,7 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::{
+    sync::Semaphore,
     task::JoinSet,
     time::{MissedTickBehavior, interval, timeout},
 };
@@ -72,13 +77,16 @@ pub struct Maintenance {
     out: Arc<Mutex<BTreeSet<DeviceId>>>,
     /// The pack after which the search for small packs continues.
     merge_cursor: Arc<Mutex<Option<PackId>>>,
+    /// One permit for each pack that is being refilled from the backup.
+    refill_slots: Arc<Semaphore>,
 }
 
 impl Maintenance {
     pub fn new(engine: Engine, config: MaintenanceConfig) -> Self {
         let upkeep = Upkeep::new(engine.foreground().clone());
         let (later, away_since, unopened, out, merge_cursor) = Default::default();
-        Self { engine, config: Arc::new(config), upkeep, later, away_since, unopened, out, merge_cursor }
+        let (config, refill_slots) = (Arc::new(config), Arc::new(Semaphore::new(REFILL_AT_ONCE)));
+        Self { engine, config, upkeep, later, away_since, unopened, out, merge_cursor, refill_slots }
     }
 
     /// Runs all duties until the future is dropped.

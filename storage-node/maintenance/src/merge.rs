@@ -77,7 +77,8 @@ impl Maintenance {
                 budget = budget.saturating_sub(page.len());
                 let is_last = page.len() < PAGE as usize;
                 after = page.last().map(|(id, _)| *id);
-                for (id, pack) in page.into_iter().filter(|(_, pack)| can_be_merged(pack)) {
+                let small: Vec<_> = page.into_iter().filter(|(_, pack)| can_be_merged(pack)).collect();
+                for (id, pack) in self.without_held(small).await? {
                     let some = gathered.entry(pack.domain).or_default();
                     if !some.has_room_for(&pack) {
                         self.empty(std::mem::take(some).packs).await?;

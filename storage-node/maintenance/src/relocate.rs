@@ -4,10 +4,10 @@
 //! made anew; only then is the pack said to be in its new place. When no pack is left behind, the group is settled, and
 //! what lies in the old places belongs to nobody: its device removes it.
 
-use super::{Maintenance, PACE};
+use super::{Maintenance, PACE, refill};
 use bytes::Bytes;
-use holdfast_core::ids::{DeviceId, PackId, PgId};
-use holdfast_gateway_pipeline::engine::EngineError;
+use holdfast_core::ids::{DeviceId, Epoch, PackId, PgId};
+use holdfast_gateway_pipeline::{BackupMode, REFILL_AT_ONCE, engine::EngineError};
 use holdfast_meta_raft_machine::{
     ask::Packs,
     command::{Command, Outcome, Request},
@@ -54,7 +54,10 @@ impl Maintenance {
             moving.retain(|moving| {
                 passed.get(&moving.group).is_none_or(|(at, _)| !others_wait && at.elapsed() > REST_MAX)
             });
-            let running = groups_to_run(&moving, &turns.borrow(), self.upkeep.disks());
+            // Groups with few packs must keep all downloads of a refill busy too.
+            let is_refilling = self.engine.shared.backup_mode().await? == BackupMode::Refilling;
+            let at_once = self.upkeep.disks().max(if is_refilling { REFILL_AT_ONCE } else { 0 });
+            let running = groups_to_run(&moving, &turns.borrow(), at_once);
             turns.send_replace(running.clone());
             for id in running {
                 started.entry(id).or_insert_with(|| {
@@ -81,7 +84,10 @@ impl Maintenance {
         let placement = &self.engine.shared.placement;
         let moving = |(id, pg): &(PgId, Pg)| {
             let old = &pg.previous.as_ref().filter(|_| placement.is_mine(*id))?.devices;
-            let lost = old.iter().filter(|device| placement.devices.get(**device).is_none()).count();
+            let lost = match placement.are_removed(pg.devices_at(Epoch(0))) {
+                true => old.len(),
+                false => old.iter().filter(|device| placement.devices.get(**device).is_none()).count(),
+            };
             Some(Moving { lost, group: *id })
         };
         placement.table().iter().filter_map(moving).collect()
@@ -99,11 +105,14 @@ impl Maintenance {
         let mut whole = true;
         loop {
             let page = self.engine.meta().ask(Packs { pg: Some(id), after, limit: PAGE }).await?;
-            for (pack_id, pack) in page.iter().filter(|(_, pack)| pg.is_behind(pack.epoch)) {
-                let is_outdated = || self.engine.shared.placement.pg(id).as_ref() != Some(pg);
-                if turns.wait_for(|turns| turns.contains(&id) || is_outdated()).await.is_err()
-                    || is_outdated()
-                {
+            let shared = &self.engine.shared;
+            let is_refilling = shared.backup_mode().await? == BackupMode::Refilling;
+            let (in_backup, on_devices): (Vec<(PackId, Pack)>, Vec<(PackId, Pack)>) =
+                page.iter().filter(|(_, pack)| pg.is_behind(pack.epoch)).cloned().partition(|(_, pack)| {
+                    is_refilling && shared.placement.are_removed(pg.devices_at(pack.epoch))
+                });
+            for (pack_id, pack) in &on_devices {
+                if !self.wait_for_turn(id, pg, &mut turns).await {
                     return Ok(false);
                 }
                 if self.upkeep.is_paused(self.job_of(pack, pg)) {
@@ -119,6 +128,12 @@ impl Maintenance {
                     }
                 }
             }
+            for some in in_backup.chunks(refill::STEP) {
+                if !self.wait_for_turn(id, pg, &mut turns).await {
+                    return Ok(false);
+                }
+                whole &= self.refill(some, pg).await?;
+            }
             match page.last() {
                 Some((last, _)) if page.len() == PAGE as usize => after = Some(*last),
                 Some(_) | None => break,
@@ -128,6 +143,13 @@ impl Maintenance {
             self.settle(id, pg).await?;
         }
         Ok(true)
+    }
+
+    /// Waits until the group has a turn. Returns `false` if its record has changed.
+    async fn wait_for_turn(&self, id: PgId, pg: &Pg, turns: &mut watch::Receiver<BTreeSet<PgId>>) -> bool {
+        let is_outdated = || self.engine.shared.placement.pg(id).as_ref() != Some(pg);
+        let has_ended = turns.wait_for(|turns| turns.contains(&id) || is_outdated()).await.is_err();
+        !has_ended && !is_outdated()
     }
 
     /// What moving a pack is: where its old places are gone, its shards are made anew.
@@ -181,6 +203,11 @@ impl Maintenance {
                 Ok(made) => made,
                 // Too little of it can be read, wherever it is: what there is moves, so that the others can.
                 Err(EngineError::Unreadable(_)) if self.is_gone(id, pack, old).await => 0,
+                // Once it is recorded as lost, the next pass moves it.
+                Err(error @ EngineError::Unreadable(_)) => {
+                    self.record_loss(id, pack.epoch).await?;
+                    return Err(error);
+                }
                 Err(error) => return Err(error),
             };
             unwritten |= wanted & !made;

@@ -95,6 +95,13 @@ impl Upkeep {
         self.admit(bytes, if spare == 0 { Work::Urgent } else { Work::Rebuild }).await;
     }
 
+    /// Waits until `bytes` may be written to refill the devices from the backup. Only an operator's limit applies.
+    pub(crate) async fn admit_refill(&self, bytes: u64) {
+        if self.settings().upkeep_bytes_per_s != 0 {
+            self.admit(bytes, Work::Urgent).await;
+        }
+    }
+
     /// Counts rebuilt shards, and the time since their rebuild `began`.
     pub fn count_rebuild(&self, bytes: u64, began: Instant) {
         self.count(Job::Rebuild, bytes);

@@ -20,6 +20,17 @@ use std::{collections::BTreeSet, ops::ControlFlow};
 /// Times that a group's targets are replaced while it moves: a bound on its record.
 const GENERATIONS_MAX: usize = 8;
 
+impl Pg {
+    /// Whether any of the group's devices may be replaced although it moves. After a restore the first hosts that join
+    /// get all groups, and could not hold their data if later hosts had to wait for the end of the move.
+    pub fn may_change_targets(&self, is_removed: impl Fn(&DeviceId) -> bool) -> bool {
+        let Some(oldest) = self.older.first().or(self.previous.as_ref()) else { return false };
+        self.older.len() < GENERATIONS_MAX
+            && !oldest.devices.is_empty()
+            && oldest.devices.iter().all(is_removed)
+    }
+}
+
 impl<V: View + ?Sized> Tx<'_, V> {
     pub(super) fn create_pool(
         &mut self,
@@ -220,6 +231,19 @@ impl<V: View + ?Sized> Tx<'_, V> {
         Ok(Outcome::Done)
     }
 
+    fn may_change_targets(&self, pg: &Pg) -> Step<bool> {
+        if self.header.cluster_version < cluster_version::BACKUP {
+            return Ok(false);
+        }
+        let mut removed = BTreeSet::new();
+        for id in pg.devices_at(Epoch(0)) {
+            if self.read::<Device>(&keys::device(*id))?.is_some_and(|device| device.duty == Duty::Removed) {
+                removed.insert(*id);
+            }
+        }
+        Ok(pg.may_change_targets(|id| removed.contains(id)))
+    }
+
     pub(super) fn reassign_pg(&mut self, id: PgId, epoch: Epoch, devices: Vec<DeviceId>) -> Step<Outcome> {
         let key = keys::pg(id);
         let mut pg: Pg = self.read(&key)?.ok_or(Rejection::NoSuchPg)?;
@@ -231,8 +255,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
         }
         let since = Epoch(epoch.0 + 1);
         if let Some(previous) = pg.previous.clone() {
-            // While a group moves, only targets that were given up are replaced.
-            for (old, _) in pg.devices.iter().zip(&devices).filter(|(old, new)| old != new) {
+            // While a group moves, only targets that were given up are replaced, unless it is refilled.
+            let is_open = self.may_change_targets(&pg)?;
+            for (old, _) in pg.devices.iter().zip(&devices).filter(|(old, new)| old != new && !is_open) {
                 let duty = self.read::<Device>(&keys::device(*old))?.map(|device| device.duty);
                 if !matches!(duty, None | Some(Duty::Out | Duty::Removed)) {
                     return Err(Rejection::PgMoving(id).into());

@@ -19,7 +19,9 @@ use crate::{
     single::SingleHost,
     system::{SystemError, flatten, io_at, panicked, refuse, told_to_stop},
 };
+use futures::FutureExt;
 use holdfast_core::{buffer::BufferPool, ids::HostId, roles::Role, simd, size::MIB};
+use holdfast_gateway_backup::{Fallback, Shipper};
 use holdfast_gateway_bucket::Gateway;
 use holdfast_gateway_identity::{Credentials, root_key};
 use holdfast_gateway_pipeline::{DeviceSlots, Engine, EngineConfig, GatewayMetrics, ReadCacheConfig};
@@ -129,6 +131,7 @@ pub async fn run(
     let Assembled { engine, opener } = assembled;
     if let Some(open_device) = opener {
         running.duties.spawn(host.clone().maintain(engine.clone(), open_device));
+        running.duties.spawn(Shipper::new(engine.clone()).run().map(Ok));
     }
     // Storage nodes have no part in the owner's keys.
     let gateway = match running.node.is_some() || s3.is_some() {
@@ -390,6 +393,7 @@ impl Host {
         };
         let metrics = GatewayMetrics::new(&self.registry)?;
         let engine = Engine::new(config, Meta::Remote(self.remote.clone()), own, metrics).await?;
+        engine.set_backup_source(Box::new(Fallback::new(engine.meta().clone())));
         self.watch.attach(engine.clone());
         // It watches as long as the process runs.
         drop(watching);

@@ -6,6 +6,7 @@ use crate::{
     system::{SystemError, io_at, refuse},
 };
 use futures::FutureExt;
+use holdfast_gateway_backup::Coordinator;
 use holdfast_gateway_bucket::Gateway;
 use holdfast_gateway_pipeline::Engine;
 use holdfast_gateway_server::LocalS3;
@@ -117,7 +118,7 @@ pub(super) fn complete_formation(running: &mut Running) {
     }
 }
 
-/// Starts the metadata backup, lifecycle rules, notifications and replication.
+/// Starts the metadata archive, the backup, lifecycle rules, notifications and replication.
 pub(super) fn start_workers(
     host: &Host,
     node: &MetaNode,
@@ -128,6 +129,7 @@ pub(super) fn start_workers(
     host.local_s3.get_or_init(|| LocalS3::new(gateway.clone()));
     let archivist = Archivist::new(node.handle(), engine.clone(), host.cluster.clone());
     duties.spawn(async move { archivist.run().await.map_err(SystemError::from) });
+    duties.spawn(Coordinator::new(node.handle(), engine.clone(), host.cluster.clone()).run().map(Ok));
     let lifecycle = Lifecycle::new(node.handle(), engine.clone(), host.config.lifecycle_day);
     duties.spawn(async move { lifecycle.run().await.map_err(SystemError::from) });
     let notifier = Notifier::new(node.handle())?;

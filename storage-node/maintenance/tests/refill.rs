@@ -1,0 +1,249 @@
+//! Reads from the backup and the refill after a restore, with one metadata member and a backup in memory.
+
+use bytes::Bytes;
+use futures::future::{BoxFuture, join_all};
+use holdfast_core::{
+    ids::{ChunkId, DeviceId, HostId, Incarnation, PackId, PoolId},
+    profile::Profile,
+    topology::{FailureDomain, Place},
+};
+use holdfast_gateway_object::PackBuilder;
+use holdfast_gateway_pipeline::{
+    BackupCopy, BackupMode, BackupSource, DeviceSlots, Engine, EngineConfig, EngineError, GatewayMetrics,
+    ReadFuture,
+};
+use holdfast_meta_raft_machine::{
+    CLUSTER_VERSION,
+    ask::Packs,
+    command::{Command, PoolChange, Request},
+    records::{ChunkRef, DeviceSpec, Duty, Pack, Pg, Pool, PoolSpec},
+};
+use holdfast_meta_raft_planner::{first_table, plan};
+use holdfast_meta_raft_server::{MemberId, Meta, MetaConfig, MetaError, MetaMetrics, MetaNode, NoPeers};
+use holdfast_storage_node_maintenance::{Maintenance, MaintenanceConfig};
+use holdfast_storage_node_server::{Device, DeviceSeries};
+use holdfast_storage_node_store::WriteClass;
+use prometheus::Registry;
+use std::{
+    collections::BTreeMap,
+    ops::Range,
+    path::Path,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst},
+    },
+    time::{Duration, Instant},
+};
+use tempfile::TempDir;
+use tokio::{task::JoinHandle, time::sleep};
+
+/// Each pack has one chunk. The backup lacks the first pack, and has a damaged copy of the second.
+const PACKS: u8 = 8;
+const LOST: u8 = 2;
+
+#[derive(Default)]
+struct Target {
+    copies: BTreeMap<PackId, Bytes>,
+    is_down: AtomicBool,
+    requests: AtomicUsize,
+}
+
+struct Source(Arc<Target>);
+
+impl BackupSource for Source {
+    fn mode(&self) -> ReadFuture<'_, Result<BackupMode, MetaError>> {
+        Box::pin(async { Ok(BackupMode::Refilling) })
+    }
+
+    fn get(&self, id: PackId) -> BoxFuture<'_, BackupCopy> {
+        self.0.requests.fetch_add(1, SeqCst);
+        let copy = match self.0.is_down.load(SeqCst) {
+            true => BackupCopy::Unavailable,
+            false => self.0.copies.get(&id).cloned().map_or(BackupCopy::Lost, BackupCopy::Found),
+        };
+        Box::pin(async move { copy })
+    }
+}
+
+/// A cluster whose devices were all removed.
+struct Restored {
+    engine: Engine,
+    target: Arc<Target>,
+    _member: MetaNode,
+    dir: TempDir,
+}
+
+fn chunk(number: u8) -> Vec<u8> {
+    vec![number; 20_000]
+}
+
+async fn new_engine(meta: Meta) -> Engine {
+    let metrics = GatewayMetrics::new(&Registry::new()).expect("metrics");
+    let config = EngineConfig::new(Duration::from_secs(3600));
+    Engine::new(config, meta, DeviceSlots::new([]), metrics).await.expect("an engine")
+}
+
+async fn run(engine: &Engine, command: Command) {
+    let outcome = engine.meta().request(Request::idempotent(command)).await.expect("an answer");
+    outcome.accepted().expect("the command is accepted");
+    engine.refresh_placement().await.expect("the placement");
+}
+
+async fn add_disks(engine: &Engine, dir: &Path, ids: Range<u32>) {
+    let series = DeviceSeries::new(&Registry::new()).expect("metrics");
+    for id in ids.map(DeviceId) {
+        let path = dir.join(format!("disk-{id}"));
+        let (disk, _) = Device::open(&path, "test", id, Incarnation([1; 16]), series.of(id)).expect("a disk");
+        let place = Place { zone: "z".to_owned(), rack: "r".to_owned(), node: "n".to_owned() };
+        let device = DeviceSpec { incarnation: disk.incarnation(), place, weight: 1 };
+        engine.devices().set(id, Some(disk));
+        run(engine, Command::PutDevice { id, device }).await;
+    }
+}
+
+async fn new_table(engine: &Engine, profile: Profile) -> Vec<Pg> {
+    let devices = engine.meta().topology().await.expect("the topology").devices.into_iter().collect();
+    let table = first_table(profile, FailureDomain::Device, &devices, 4).expect("a table");
+    table.into_iter().map(|(_, pg)| pg).collect()
+}
+
+async fn packs(engine: &Engine) -> Vec<(PackId, Pack)> {
+    engine.meta().ask(Packs { pg: None, after: None, limit: 100 }).await.expect("the packs")
+}
+
+impl Restored {
+    async fn new() -> Self {
+        let dir = TempDir::new().expect("a directory");
+        let config = MetaConfig::new(dir.path().join("meta"), MemberId(HostId::LOCAL.0), true, [1; 16]);
+        let metrics = MetaMetrics::new(&Registry::new()).expect("metrics");
+        let member = MetaNode::start(&config, Arc::new(NoPeers), metrics).expect("the member starts");
+        let old = new_engine(Meta::Local(member.handle())).await;
+        run(&old, Command::RaiseClusterVersion { version: CLUSTER_VERSION }).await;
+        add_disks(&old, dir.path(), 0..3).await;
+        let pool = PoolSpec { profile: Profile::new(2, 1).expect("a profile"), pg_count: 4 };
+        let table = (0..).zip(new_table(&old, pool.profile).await);
+        let pgs = table.map(|(number, pg)| (PoolId::FIRST.group(number), pg.spec())).collect();
+        run(&old, Command::CreatePool { pool, pgs }).await;
+        let mut ids = Vec::new();
+        for data in (0..PACKS).map(chunk) {
+            let mut builder = PackBuilder::new(old.shared.buffers.take());
+            builder.add(ChunkId::of(&data), &data);
+            let written = old.shared.write_pack(builder, PoolId::FIRST.domain(), WriteClass::User).await;
+            let written = written.expect("the pack is written");
+            ids.push(written.id());
+            run(&old, Command::RegisterPack(written.registration())).await;
+        }
+        let mut target = Target::default();
+        for (id, pack) in packs(&old).await.into_iter().filter(|(id, _)| *id != ids[0]) {
+            let mut copy = old.shared.read_pack(id, &pack).await.expect("the pack is read").0.to_vec();
+            if id == ids[1] {
+                *copy.last_mut().expect("a byte") ^= 1;
+            }
+            target.copies.insert(id, copy.into());
+        }
+        for id in (0..3).map(DeviceId) {
+            run(&old, Command::SetDuty { id, duty: Duty::Removed }).await;
+        }
+        let (engine, target) = (new_engine(Meta::Local(member.handle())).await, Arc::new(target));
+        engine.set_backup_source(Box::new(Source(target.clone())));
+        Self { engine, target, _member: member, dir }
+    }
+
+    async fn read(&self, number: u8) -> Result<(), EngineError> {
+        let data = chunk(number);
+        let wanted = [ChunkRef { id: ChunkId::of(&data), plain: data.len() as u32 }];
+        assert_eq!(self.engine.shared.read_wherever(PoolId::FIRST.domain(), &wanted).await?.concat(), data);
+        Ok(())
+    }
+
+    fn maintain(&self) -> JoinHandle<Result<(), EngineError>> {
+        let config = MaintenanceConfig {
+            open_device: Arc::new(|id| panic!("device {id} stays in service")),
+            scrub_period: Duration::from_secs(3600),
+            reconcile_every: Duration::from_secs(3600),
+        };
+        tokio::spawn(Maintenance::new(self.engine.clone(), config).run())
+    }
+
+    /// The packs that are lost, and the other packs on removed devices.
+    async fn lost_and_left(&self) -> (usize, usize) {
+        let (packs, placement) = (packs(&self.engine).await, &self.engine.shared.placement);
+        let is_left = |(id, pack): &&(PackId, Pack)| {
+            let pg = placement.pg(id.pg()).expect("the group exists");
+            !pack.is_lost() && placement.are_removed(pg.devices_at(pack.epoch))
+        };
+        (packs.iter().filter(|(_, pack)| pack.is_lost()).count(), packs.iter().filter(is_left).count())
+    }
+
+    /// Refills through an outage of the target, and then reads without the backup.
+    async fn refill(&self) {
+        let deadline = Instant::now() + Duration::from_secs(60);
+        self.target.is_down.store(true, SeqCst);
+        let jobs = self.maintain();
+        while self.target.requests.load(SeqCst) < usize::from(PACKS) {
+            assert!(Instant::now() < deadline, "the refill does not request every pack");
+            sleep(Duration::from_millis(20)).await;
+        }
+        sleep(Duration::from_millis(1200)).await;
+        assert_eq!(self.lost_and_left().await, (0, usize::from(PACKS)));
+        jobs.abort();
+        self.target.is_down.store(false, SeqCst);
+        let jobs = self.maintain();
+        let is_moving = || self.engine.shared.placement.table().iter().any(|(_, pg)| pg.previous.is_some());
+        while self.lost_and_left().await != (usize::from(LOST), 0) || is_moving() {
+            assert!(Instant::now() < deadline, "{:?}", self.lost_and_left().await);
+            sleep(Duration::from_millis(20)).await;
+        }
+        jobs.abort();
+        self.target.is_down.store(true, SeqCst);
+        for number in LOST..PACKS {
+            self.read(number).await.expect("the new disks have the chunk");
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reads_share_a_download_and_tell_an_outage_from_a_loss() {
+    let cluster = Restored::new().await;
+    for read in join_all((0..10).map(|_| cluster.read(LOST))).await {
+        read.expect("the backup has the chunk");
+    }
+    cluster.read(LOST).await.expect("the pack is cached");
+    assert_eq!(cluster.target.requests.load(SeqCst), 1);
+    assert_eq!(cluster.engine.metrics().backup_fetched_packs.get(), 1);
+    for number in 0..LOST {
+        assert!(matches!(cluster.read(number).await, Err(EngineError::Unreadable(_))));
+    }
+    assert_eq!(cluster.target.requests.load(SeqCst), 3);
+    cluster.target.is_down.store(true, SeqCst);
+    assert!(matches!(cluster.read(LOST + 1).await, Err(EngineError::BackupUnavailable)));
+    cluster.target.is_down.store(false, SeqCst);
+    cluster.read(LOST + 1).await.expect("a failure is not cached");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn groups_are_refilled_and_follow_disks_that_come_later() {
+    let cluster = Restored::new().await;
+    for (ids, is_enough) in [(3..5, false), (5..6, true), (6..9, true)] {
+        add_disks(&cluster.engine, cluster.dir.path(), ids).await;
+        let changes = plan(&cluster.engine.meta().topology().await.expect("the topology")).changes;
+        assert_eq!(changes.is_empty(), !is_enough);
+        for change in changes {
+            let epoch = cluster.engine.shared.placement.pg(change.pg).expect("the group exists").epoch;
+            run(&cluster.engine, Command::ReassignPg { pg: change.pg, epoch, devices: change.devices }).await;
+        }
+    }
+    cluster.refill().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn retired_groups_without_devices_are_rewritten_from_the_backup() {
+    let cluster = Restored::new().await;
+    add_disks(&cluster.engine, cluster.dir.path(), 3..5).await;
+    let profile = Profile::new(1, 1).expect("a profile");
+    let groups = new_table(&cluster.engine, profile).await.into_iter().map(Pg::spec).collect();
+    let pool = Pool { profile, pg_count: 4, domain: FailureDomain::Device };
+    let change = PoolChange::Set { after: 0, pool, groups, devices: 2 };
+    run(&cluster.engine, Command::ChangePool { id: PoolId::FIRST, change }).await;
+    cluster.refill().await;
+}
