@@ -158,7 +158,7 @@ impl Restored {
 
     fn maintain(&self) -> JoinHandle<Result<(), EngineError>> {
         let config = MaintenanceConfig {
-            open_device: Arc::new(|id| panic!("device {id} stays in service")),
+            open_device: Arc::new(|id: DeviceId| panic!("device {id} stays in service")),
             scrub_period: Duration::from_secs(3600),
             reconcile_every: Duration::from_secs(3600),
         };
