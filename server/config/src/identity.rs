@@ -4,7 +4,7 @@
 //! missing metadata store is a loss to be reported, and never a reason to begin anew over devices that hold data.
 
 use crate::{Config, host_identity::HostIdentity};
-use holdfast_core::profile::Profile;
+use holdfast_core::{ids::HostId, profile::Profile};
 use holdfast_kv::durable;
 use holdfast_storage_node_server::Superblock;
 use serde::{Deserialize, Serialize};
@@ -17,6 +17,9 @@ const FORMAT: u32 = 1;
 /// The operator's identity, in the data directory of a host that started alone.
 pub const OPERATOR_DIR: &str = "operator";
 
+/// Exists in the data directory from the start of a restore from a backup until it has finished.
+pub const RESTORING: &str = "restore-unfinished";
+
 #[derive(Debug, Clone, Serialize, Deserialize, PartialEq, Eq)]
 #[serde(deny_unknown_fields)]
 pub struct Identity {
@@ -26,6 +29,9 @@ pub struct Identity {
     pub devices: u32,
     /// The system has been set up; until then nothing in it can be data.
     pub ready: bool,
+    /// The host's id, if a restore from a backup has given it a new one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    host: Option<u64>,
 }
 
 #[derive(Debug, Error)]
@@ -54,6 +60,11 @@ pub enum IdentityError {
         "{0} holds metadata, but no {FILE}: restore that file, or choose an empty directory. Nothing was changed"
     )]
     StrayMetadata(String),
+    #[error(
+        "a restore into {0} has not finished: run \"holdfast recover --from-backup\" again. To start without it, empty that \
+         directory"
+    )]
+    Restoring(String),
 }
 
 impl Identity {
@@ -62,11 +73,28 @@ impl Identity {
         data.join(FILE).exists()
     }
 
+    /// The id of the single host whose data directory is `data`.
+    pub fn host_in(data: &Path) -> HostId {
+        let text = std::fs::read_to_string(data.join(FILE)).unwrap_or_default();
+        toml::from_str::<Self>(&text).map_or(HostId::LOCAL, |identity| identity.host())
+    }
+
+    pub fn host(&self) -> HostId {
+        self.host.map_or(HostId::LOCAL, HostId)
+    }
+
+    /// # Errors
+    /// If the file exists and cannot be removed.
+    pub fn remove(data: &Path) -> io::Result<()> {
+        if Self::exists(data) { std::fs::remove_file(data.join(FILE)) } else { Ok(()) }
+    }
+
     /// Reads the identity of a data directory, or gives it one.
     ///
     /// # Errors
     /// Where it does not fit what is there, or what was asked for.
     pub fn read_or_make(config: &Config) -> Result<Self, IdentityError> {
+        check_not_restoring(&config.data)?;
         let path = config.data.join(FILE);
         let shown = path.display().to_string();
         let text = match std::fs::read_to_string(&path) {
@@ -99,8 +127,9 @@ impl Identity {
     }
 
     /// The identity of a system whose metadata was recovered from its devices.
-    pub fn recovered(cluster: String, profile: Profile, devices: u32) -> Self {
-        Self { format: FORMAT, cluster, profile: profile.to_string(), devices, ready: true }
+    pub fn recovered(cluster: String, profile: Profile, devices: u32, host: HostId) -> Self {
+        let host = (host != HostId::LOCAL).then_some(host.0);
+        Self { format: FORMAT, cluster, profile: profile.to_string(), devices, ready: true, host }
     }
 
     fn fresh(config: &Config) -> Self {
@@ -110,6 +139,7 @@ impl Identity {
             profile: config.profile.to_string(),
             devices: config.devices.len() as u32,
             ready: false,
+            host: None,
         }
     }
 
@@ -124,6 +154,18 @@ impl Identity {
 /// Whether a data directory holds the metadata of a member.
 pub fn has_metadata(data: &std::path::Path) -> bool {
     data.join("meta/db/CURRENT").exists()
+}
+
+/// Keeps a host from starting empty, or half restored, where the operator expects the restored data.
+///
+/// # Errors
+/// If a restore into `data` has begun and not finished.
+pub fn check_not_restoring(data: &Path) -> Result<(), IdentityError> {
+    if data.join(RESTORING).exists() {
+        Err(IdentityError::Restoring(data.display().to_string()))
+    } else {
+        Ok(())
+    }
 }
 
 /// A system is set up over fresh devices only.

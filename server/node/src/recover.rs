@@ -1,6 +1,9 @@
-//! Bringing back a cluster whose metadata is lost: from the archive on its devices, or from one member that is left.
+//! Bringing back a cluster whose metadata is lost: from the archive on its devices, from one member that is left, or from its
+//! backup at a second site.
 
 mod archive;
+mod backup;
+pub(crate) mod pools;
 mod settle;
 
 use crate::{
@@ -14,6 +17,7 @@ use archive::{Found, Sources};
 use holdfast_core::{
     ids::HostId,
     roles::{Role, Roles},
+    text,
 };
 use holdfast_gateway_sync as sync;
 use holdfast_kv::durable;
@@ -29,8 +33,13 @@ use holdfast_meta_raft_server::{
     MemberId, Meta, MetaConfig, MetaError, MetaMetrics, MetaNode, NoPeers, survive,
 };
 use holdfast_server_config::{
-    ConfigError, check::Source, credentials, flags::RecoverArgs, host::HostConfig,
-    host_identity::HostIdentity, identity::Identity,
+    ConfigError,
+    check::Source,
+    credentials,
+    flags::RecoverArgs,
+    host::HostConfig,
+    host_identity::HostIdentity,
+    identity::{Identity, RESTORING},
 };
 use prometheus::Registry;
 use std::{
@@ -43,6 +52,9 @@ const SKIPPED_HOSTS: u64 = 1000;
 
 /// Epochs that placement groups skip: more than any group can have gone through unarchived.
 const SKIPPED_EPOCHS: u64 = 1 << 20;
+
+/// The name of a single host.
+const SINGLE_HOST: &str = "local";
 
 /// Removes a directory, if it is there.
 fn remove(dir: &Path) -> Result<(), SystemError> {
@@ -57,6 +69,9 @@ fn remove(dir: &Path) -> Result<(), SystemError> {
 /// # Errors
 /// Where there is not enough to recover from. What is there is not changed then.
 pub async fn run(args: RecoverArgs, operator: &Path) -> Result<(), SystemError> {
+    if let Some(url) = &args.from_backup {
+        return backup::run(url, &args, operator).await;
+    }
     let invalid = |error: ConfigError| SystemError::Cluster(error.to_string());
     let source =
         (args.config.is_some() || args.env).then(|| Source { config: args.config.clone(), env: args.env });
@@ -86,18 +101,18 @@ pub async fn run(args: RecoverArgs, operator: &Path) -> Result<(), SystemError> 
     let key = recovery_key(args.key.as_ref().unwrap_or(kept))?;
     let _lock = lock(&config.data)?;
     let dirs = [dirs_of(&config)?, args.device.clone()].concat();
-    let sources = Sources::open(&dirs, &args.storage, HostIdentity::read(operator)?).await?;
+    let sources =
+        Sources::open(&dirs, &args.storage, HostIdentity::read(operator)?).await?.over(&config.transport);
     if args.identity_only {
         return recover_identity(&config, sources, &key);
     }
     let found = sources.find(&key).await?;
-    let is_alone = found.contents.hosts.iter().all(|(id, host)| *id == HostId::LOCAL || host.revoked);
-    if single && is_alone {
+    if single && single_host_id(&found.contents.hosts).is_some() {
         return recover_single(&config.data, &found, &key).await;
     }
     recover_host(&config, &found, operator, single).await?;
     if single {
-        restore_single_files(&config.data, &found, &key)?;
+        restore_single_files(&config.data, &found, &key, HostId::LOCAL)?;
     }
     Ok(())
 }
@@ -128,42 +143,63 @@ impl Recovering {
         remove(&self.target)?;
         std::fs::rename(&self.meta.dir, &self.target).map_err(io_at(&self.target))?;
         let parent = self.target.parent().unwrap_or(&self.target);
-        durable::sync_dir(parent).map_err(io_at(parent))
+        durable::sync_dir(parent).map_err(io_at(parent))?;
+        let marker = parent.join(RESTORING);
+        if marker.exists() {
+            std::fs::remove_file(&marker).and_then(|()| durable::sync_dir(parent)).map_err(io_at(&marker))?;
+        }
+        Ok(())
     }
 }
 
 fn recovery_key(path: &Path) -> Result<RecoveryKey, SystemError> {
-    let text = std::fs::read_to_string(path).map_err(io_at(path))?;
-    text.parse().map_err(|error| SystemError::Cluster(format!("{}: {error}", path.display())))
+    let text = text::decode(&std::fs::read(path).map_err(io_at(path))?);
+    let key = text.and_then(|text| text.parse::<RecoveryKey>().map_err(|error| error.to_string()));
+    key.map_err(|error| SystemError::Cluster(format!("{}: {error}", path.display())))
+}
+
+/// The id of the only host, if these are the hosts of a single-host server. A restore from a backup gives it a new id.
+fn single_host_id(hosts: &[(HostId, Host)]) -> Option<HostId> {
+    let live: Vec<&(HostId, Host)> = hosts.iter().filter(|(_, host)| !host.revoked).collect();
+    match live[..] {
+        [] => Some(HostId::LOCAL),
+        [(id, host)] if *id == HostId::LOCAL || host.name == SINGLE_HOST => Some(*id),
+        _ => None,
+    }
+}
+
+/// The record of a single host. Its next start fills in the address.
+fn single_host_record() -> Result<Host, SystemError> {
+    let place = "local/local/local".parse();
+    Ok(Host {
+        name: SINGLE_HOST.to_owned(),
+        roles: [Role::Meta, Role::Storage, Role::Gateway].into_iter().collect(),
+        address: String::new(),
+        place: place.map_err(|_| SystemError::Cluster("internal error: invalid default place".to_owned()))?,
+        revoked: false,
+    })
 }
 
 /// Recovers a host that is the only one of its cluster. It keeps its number.
 async fn recover_single(data: &Path, found: &Found, key: &RecoveryKey) -> Result<(), SystemError> {
     check_same_cluster(data, found)?;
-    let recovering = Recovering::begin(data)?;
+    let mut recovering = Recovering::begin(data)?;
     let restored = archive::restore(found, &recovering.meta).await?;
     let hosts = query::hosts(restored.state()).map_err(MetaError::from)?;
-    if hosts.iter().any(|(id, host)| *id != HostId::LOCAL && !host.revoked) {
+    let Some(id) = single_host_id(&hosts) else {
         return refuse("these devices belong to a cluster of several hosts: recover it with --config FILE");
-    }
+    };
+    recovering.meta.member = MemberId(id.0);
     restored.finish(recovering.meta.member)?;
     let node = start(&recovering.meta)?;
     // Version 0.1.0 kept no record of a single host. The next start fills it in.
-    let unrecorded = Host {
-        name: "local".to_owned(),
-        roles: Roles::NONE,
-        address: String::new(),
-        place: "local/local/local"
-            .parse()
-            .map_err(|_| SystemError::Cluster("internal error: invalid default place".to_owned()))?,
-        revoked: false,
-    };
-    let host = hosts.into_iter().find(|(id, _)| *id == HostId::LOCAL).map_or(unrecorded, |(_, host)| host);
-    take_over_with(&node, Command::TakeOver { id: HostId::LOCAL, host, skip_epochs: SKIPPED_EPOCHS }).await?;
+    let unrecorded = Host { roles: Roles::NONE, ..single_host_record()? };
+    let host = hosts.into_iter().find(|(known, _)| *known == id).map_or(unrecorded, |(_, host)| host);
+    take_over_with(&node, Command::TakeOver { id, host, skip_epochs: SKIPPED_EPOCHS }).await?;
     settle::compare(&node.handle(), &found.devices).await?;
     let has_root_key = restore_root_key(data, &node)?;
     drop(node);
-    restore_single_files(data, found, key)?;
+    restore_single_files(data, found, key, id)?;
     recovering.finish()?;
     println!(
         "The metadata is recovered. Start the host as before, with \"holdfast dev --data {}\" or \
@@ -190,13 +226,18 @@ fn restore_root_key(data: &Path, node: &MetaNode) -> Result<bool, SystemError> {
 }
 
 /// Writes the other files that a single host has in its data directory.
-fn restore_single_files(data: &Path, found: &Found, key: &RecoveryKey) -> Result<(), SystemError> {
+fn restore_single_files(
+    data: &Path,
+    found: &Found,
+    key: &RecoveryKey,
+    host: HostId,
+) -> Result<(), SystemError> {
     let path = data.join(credentials::RECOVERY_FILE);
     if !path.exists() {
         durable::replace(&path, format!("{key}\n").as_bytes(), 0o600).map_err(io_at(&path))?;
     }
     let (profile, devices) = (found.contents.pool.profile, found.contents.devices.len() as u32);
-    Identity::recovered(found.cluster.clone(), profile, devices).write(data).map_err(io_at(data))
+    Identity::recovered(found.cluster.clone(), profile, devices, host).write(data).map_err(io_at(data))
 }
 
 /// Refuses a data directory that belongs to another cluster than the devices.

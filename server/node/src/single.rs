@@ -7,6 +7,7 @@ mod setup;
 
 use crate::{
     cluster::{self, DEVICES_MAX, Ports},
+    recover,
     system::{SystemError, io_at, lock, refuse},
 };
 use holdfast_core::ids::HostId;
@@ -83,8 +84,8 @@ pub async fn run(mut config: Config, join: Option<(String, String)>) -> Result<(
 }
 
 /// Starts the metadata member of a host that has no other members.
-fn start_member(data: &Path) -> Result<MetaNode, SystemError> {
-    let config = MetaConfig::new(data.join("meta"), MemberId(HostId::LOCAL.0), true, rand::random());
+fn start_member(data: &Path, host: HostId) -> Result<MetaNode, SystemError> {
+    let config = MetaConfig::new(data.join("meta"), MemberId(host.0), true, rand::random());
     Ok(MetaNode::start(&config, Arc::new(NoPeers), MetaMetrics::new(&Registry::new())?)?)
 }
 
@@ -96,12 +97,13 @@ pub fn resume_collection(data: &Path) -> Result<(), SystemError> {
     if !has_metadata(data) {
         return Err(SystemError::NoSystem(data.display().to_string()));
     }
-    let has_peers = |host: HostIdentity| host.host() != HostId::LOCAL || host.members.len() > 1;
+    let id = Identity::host_in(data);
+    let has_peers = |host: HostIdentity| host.host() != id || host.members.len() > 1;
     if !Identity::exists(data) || HostIdentity::read(data)?.is_some_and(has_peers) {
         return refuse("this host belongs to a cluster: use \"holdfast job resume-collection\"");
     }
     let _lock = lock(data)?;
-    let node = start_member(data)?;
+    let node = start_member(data, id)?;
     futures::executor::block_on(submit(&Meta::Local(node.handle()), Command::ResumeCollection))?;
     println!("Garbage collection resumes at the next start.");
     Ok(())
@@ -154,6 +156,9 @@ impl SingleHost {
     }
 
     async fn apply_pools(&self, meta: &Meta) -> Result<(), SystemError> {
+        if let Err(error) = recover::pools::fit(meta, Some(self.config.profile), &self.config.pools).await {
+            tracing::error!(%error, "a restored pool takes no writes: add disks, or run \"holdfast pool set\"");
+        }
         let topology = meta.topology().await?;
         let wanted = self.config.profile;
         if let Some(have) = topology.pools().next().map(|shown| shown.pool.profile)

@@ -9,7 +9,10 @@ mod proof;
 pub use admission::Admission;
 
 use super::{found, ports::listening};
-use crate::system::{SystemError, io_at, refuse, told_to_stop};
+use crate::{
+    recover,
+    system::{SystemError, io_at, refuse, told_to_stop},
+};
 use admission::NewHost;
 use bytes::Bytes;
 use holdfast_core::{
@@ -22,7 +25,7 @@ use holdfast_core::{
 use holdfast_gateway_server::{listen, serve_metrics};
 use holdfast_kv::durable;
 use holdfast_meta_raft_machine::ask::AuthorityNow;
-use holdfast_meta_raft_server::{MetaHandle, RemoteMeta};
+use holdfast_meta_raft_server::{Meta, MetaHandle, RemoteMeta};
 use holdfast_net::{Listener, NetError, Remote, Target, Tls, authority, transport, unauthenticated_client};
 use holdfast_proto::{Join, Joined, call::Method, failure::Code, reply};
 use holdfast_server_admin::{Cluster, pools::NewPool};
@@ -31,7 +34,7 @@ use holdfast_server_config::{
     formation::Formation,
     host::HostConfig,
     host_identity::HostIdentity,
-    identity::OPERATOR_DIR,
+    identity::{OPERATOR_DIR, check_not_restoring},
 };
 use holdfast_storage_node_server::Device;
 use prometheus::Registry;
@@ -64,6 +67,7 @@ enum Answer {
 /// # Errors
 /// If the data directory belongs to another cluster, or a port is in use.
 pub async fn form(mut config: HostConfig) -> Result<Option<HostConfig>, SystemError> {
+    check_not_restoring(&config.data)?;
     let Some(formation) = config.formation.clone() else { return Ok(Some(config)) };
     let identity = HostIdentity::read(&config.data)?;
     // All hosts may have the same roles in their configuration. Only those in `members` join with the role meta.
@@ -281,7 +285,9 @@ pub async fn complete(
     while let Err(why) = create_pool(&config, &member, &remote, &cluster).await {
         let text = why.to_string();
         if member.leads() && text != logged {
-            tracing::info!("waiting to create the first pool: {text}");
+            let is_restored = member.local_topology().is_ok_and(|topology| topology.pool.is_some());
+            let step = if is_restored { "place the restored pools" } else { "create the first pool" };
+            tracing::info!("waiting to {step}: {text}");
             logged = text;
         }
         sleep(RETRY).await;
@@ -289,7 +295,8 @@ pub async fn complete(
     pending().await
 }
 
-/// Succeeds when there is a pool. The leader creates it once the initial hosts have reported their devices.
+/// Succeeds when there is a pool. Once the initial hosts have reported their devices, the leader creates it, or changes
+/// restored pools that do not fit them.
 async fn create_pool(
     config: &HostConfig,
     member: &MetaHandle,
@@ -299,7 +306,10 @@ async fn create_pool(
     // Read before the topology: a host reports its devices only after it has registered all of them.
     let heartbeats = remote.health().await?;
     let cluster = Cluster::look(remote.clone(), name.to_owned()).await?;
-    let Some(formation) = config.formation.as_ref().filter(|_| cluster.topology.pool.is_none()) else {
+    let is_restored = !recover::pools::unplaced(&cluster.topology).is_empty();
+    let Some(formation) =
+        config.formation.as_ref().filter(|_| cluster.topology.pool.is_none() || is_restored)
+    else {
         return Ok(());
     };
     let hosts: Vec<_> = cluster.topology.hosts.iter().filter(|(_, host)| !host.revoked).collect();
@@ -322,6 +332,9 @@ async fn create_pool(
         {
             return refuse(format!("{} has not reported a device yet", host.name));
         }
+    }
+    if is_restored {
+        return recover::pools::fit(&Meta::Remote(remote.clone()), formation.profile, &[]).await;
     }
     let wanted = NewPool { profile: formation.profile, domain: None, groups: None, class: None, on: None };
     let message = cluster.create_pool(&wanted).await?;

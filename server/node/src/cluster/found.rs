@@ -19,7 +19,7 @@ use holdfast_server_config::{
     credentials::{self, Keys},
     host::HostConfig,
     host_identity::{HostIdentity, Parts},
-    identity::{Identity, OPERATOR_DIR, has_metadata},
+    identity::{Identity, OPERATOR_DIR, check_not_restoring, has_metadata},
 };
 use holdfast_storage_node_server::Device;
 use prometheus::Registry;
@@ -95,6 +95,7 @@ pub fn update_local_operator(config: &HostConfig) {
 
 /// Refuses a data directory that another cluster has used.
 pub(super) fn check_unused(config: &HostConfig) -> Result<(), SystemError> {
+    check_not_restoring(&config.data)?;
     let data = config.data.display();
     if Identity::exists(&config.data) {
         return refuse(format!(

@@ -42,7 +42,7 @@ pub fn pool_of(profile: Profile) -> Pool {
 
 /// Makes the data directory a cluster of one host.
 pub async fn make_cluster(config: &Config, identity: &mut Identity, keys: &Keys) -> Result<(), SystemError> {
-    let node = start_member(&config.data)?;
+    let node = start_member(&config.data, identity.host())?;
     let meta = Meta::Local(node.handle());
     submit(&meta, Command::RaiseClusterVersion { version: CLUSTER_VERSION }).await?;
     if meta.ask(KeyringNow {}).await?.is_none() {
@@ -55,6 +55,11 @@ pub async fn make_cluster(config: &Config, identity: &mut Identity, keys: &Keys)
             create_pool(config, &identity.cluster, &meta).await?;
         }
         identity.ready = true;
+        identity.write(&config.data).map_err(io_at(&config.data))?;
+    }
+    if identity.host() != HostId::LOCAL {
+        // The first start after a restore. The pool keeps its old profile on purpose, so later starts must not warn about it.
+        identity.profile = config.profile.to_string();
         identity.write(&config.data).map_err(io_at(&config.data))?;
     }
     let host = config.host();
@@ -71,7 +76,7 @@ pub async fn make_cluster(config: &Config, identity: &mut Identity, keys: &Keys)
     };
     drop(node);
     issue_operator(&authority, &host, &config.data.join(OPERATOR_DIR))?;
-    let mut host_identity = issue_host(&authority, &host, HostId::LOCAL)?;
+    let mut host_identity = issue_host(&authority, &host, identity.host())?;
     host_identity.started = true;
     Ok(host_identity.write(&config.data)?)
 }

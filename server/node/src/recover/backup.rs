@@ -1,0 +1,217 @@
+//! `holdfast recover --from-backup`: restores a cluster's metadata onto other hardware. The packs follow after the first start.
+//!
+//! Nothing is written to the backup before the replay has succeeded and the packs have been found.
+
+mod choice;
+mod destination;
+mod drill;
+mod summary;
+mod take_over;
+
+use super::{Recovering, SKIPPED_HOSTS, recovery_key, restore_root_key, start};
+use crate::system::{SystemError, refuse, told_to_stop};
+use bytesize::ByteSize;
+use choice::{now_ms, show_time};
+use destination::Destination;
+use holdfast_core::ids::HostId;
+use holdfast_gateway_backup::{Catalog, PackCheck, Repository, store::Location};
+use holdfast_meta_raft_archive::{RecoveryKey, backup::OpenedKeys};
+use holdfast_meta_raft_machine::{
+    backup, query,
+    records::{Checkpoint, Generation},
+    restore::{self, NewSite},
+};
+use holdfast_meta_raft_server::{MemberId, MetaConfig, MetaError, Restore};
+use holdfast_server_config::flags::RecoverArgs;
+use std::{fmt::Display, path::Path};
+use summary::Summary;
+use take_over::TakeOver;
+
+/// Later generations for which host ids are skipped. Markers are not authenticated, and ids must stay small.
+const GENERATIONS_SKIPPED_MAX: u32 = 100;
+
+fn failed(error: impl Display) -> SystemError {
+    SystemError::Cluster(error.to_string())
+}
+
+/// Restores from the backup at `url`, or runs a drill.
+pub async fn run(url: &str, args: &RecoverArgs, operator: &Path) -> Result<(), SystemError> {
+    let work = async {
+        if args.drill {
+            return drill::run(&Source::open(url, args).await?, args).await;
+        }
+        let destination = Destination::of(args, operator)?;
+        restore(&Source::open(url, args).await?, &destination, args).await
+    };
+    tokio::select! {
+        result = Box::pin(work) => result,
+        () = told_to_stop() => refuse("interrupted: run the same command again"),
+    }
+}
+
+/// An unlocked backup, and the checkpoint to restore.
+struct Source {
+    location: Location,
+    repository: Repository,
+    recovery: RecoveryKey,
+    keys: OpenedKeys,
+    catalog: Catalog,
+    checkpoint: Checkpoint,
+    at: Option<u64>,
+}
+
+impl Source {
+    async fn open(url: &str, args: &RecoverArgs) -> Result<Self, SystemError> {
+        let Some(key) = &args.key else { return refuse("pass the recovery key with --key FILE") };
+        let recovery = recovery_key(key)?;
+        let location = Location::parse(url, args.region.as_deref()).map_err(failed)?;
+        println!("Opening the backup at {location}.");
+        let store = location.open().map_err(failed)?;
+        let (repository, keys) = Repository::unlock(store, &recovery).await.map_err(failed)?;
+        let catalog = repository.catalog().await.map_err(failed)?;
+        let checkpoint = choice::select(&catalog, args.at).map_err(SystemError::Cluster)?.clone();
+        println!("It belongs to cluster {}, and covers {}.", keys.cluster, choice::ranges(&catalog));
+        Ok(Self { location, repository, recovery, keys, catalog, checkpoint, at: args.at })
+    }
+
+    /// Rebuilds the metadata in `config.dir`, and compares its packs with the backup's listing.
+    async fn replay(&self, config: &MetaConfig) -> Result<(Restore, Summary), SystemError> {
+        let Checkpoint { snapshot, log_bytes, .. } = self.checkpoint;
+        println!("Replaying {} of metadata.", ByteSize(snapshot.bytes + log_bytes));
+        let mut restore = Restore::begin(config)?;
+        let replayed = self.repository.replay(&self.checkpoint, self.at, &mut restore).await;
+        let replayed = replayed.map_err(|error| match error.is_damage() {
+            true => failed(format!(
+                "{error}. Nothing was restored. Another time may work: pass --at TIME. The snapshot in use is from {}",
+                show_time(snapshot.time_ms)
+            )),
+            false => failed(error),
+        })?;
+        if let Some(at) = self.at.filter(|at| replayed.time_ms < *at) {
+            println!(
+                "The backup does not cover {}. The nearest earlier time is {}.",
+                show_time(at),
+                show_time(replayed.time_ms)
+            );
+        }
+        println!("Checking that the backup has every pack.");
+        let packs = self.repository.check_packs(restore.state()).await.map_err(failed)?;
+        let summary = Summary::of(restore.state(), replayed.time_ms, packs).map_err(MetaError::from)?;
+        summary.print();
+        Ok((restore, summary))
+    }
+}
+
+fn describe_missing(packs: &PackCheck) -> String {
+    let first: Vec<String> = packs.first_missing.iter().map(ToString::to_string).collect();
+    format!(
+        "{} of {} packs are missing from the backup or have the wrong size, such as {}",
+        packs.missing,
+        packs.packs,
+        first.join(", ")
+    )
+}
+
+/// The new host's id. It is above every id that the old site, or a site restored from it since, can have issued.
+fn new_host_id(last: HostId, later_generations: u32, is_copy: bool) -> HostId {
+    let sites = u64::from(later_generations.min(GENERATIONS_SKIPPED_MAX)) + 1;
+    HostId(last.0 + sites * SKIPPED_HOSTS + if is_copy { SKIPPED_HOSTS / 2 } else { 0 })
+}
+
+async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs) -> Result<(), SystemError> {
+    if !args.force && !args.copy {
+        choice::check_stopped(&source.catalog, now_ms()).map_err(SystemError::Cluster)?;
+    }
+    let _lock = destination.prepare(&source.keys.cluster, args.copy)?;
+    let mut recovering = Recovering::begin(destination.data())?;
+    let (mut state, summary) = source.replay(&recovering.meta).await?;
+    if summary.packs.missing > 0 && !args.accept_missing {
+        return refuse(format!(
+            "{}. Nothing was restored. Try another time with --at, or restore the rest with --accept-missing. \
+             \"holdfast object damaged\" then lists the affected files",
+            describe_missing(&summary.packs)
+        ));
+    }
+    let hosts = query::hosts(state.state()).map_err(MetaError::from)?;
+    let Some(authority) = query::authority(state.state()).map_err(MetaError::from)? else {
+        return refuse("the restored metadata has no certificate authority: try another time with --at");
+    };
+    let site = NewSite {
+        domain: destination.domain(args.domain, &hosts),
+        has_device_classes: !destination.is_single(),
+    };
+    let records = restore::records(state.state(), site).map_err(MetaError::from)?;
+    state.records(records)?;
+    let pools = summary::pools(state.state()).map_err(MetaError::from)?;
+
+    let recorded = backup::settings(state.state()).map_err(MetaError::from)?;
+    let listed = source.repository.generations().await.map_err(failed)?;
+    let known = listed.into_iter().chain(recorded.map(|backup| backup.generation));
+    let restored = source.checkpoint.generation;
+    let newest = known.fold(restored, Generation::max).number;
+    let last = hosts.last().map_or(HostId::LOCAL, |(id, _)| *id);
+    let id = new_host_id(last, newest - restored.number, args.copy);
+    recovering.meta.member = MemberId(id.0);
+    state.finish(recovering.meta.member)?;
+    let generation = if args.copy {
+        // If the copy starts a backup of its own later, it must not pass for the original site.
+        Generation { site: rand::random(), ..restored }
+    } else {
+        println!("Taking over the backup. If the old site returns, it becomes read-only.");
+        source.repository.claim(rand::random(), newest).await.map_err(failed)?
+    };
+
+    println!("Replacing the old hosts and disks with this host.");
+    let node = start(&recovering.meta)?;
+    let (location, keys) = (&source.location, &source.keys);
+    TakeOver { id, host: destination.record()?, location, keys, generation, read_only: args.copy }
+        .run(&node)
+        .await?;
+    if destination.is_single() {
+        restore_root_key(destination.data(), &node)?;
+    }
+    drop(node);
+    destination.write_identities(id, &authority, &source.recovery, &pools)?;
+    recovering.finish()?;
+
+    println!("\nRestored to {}. Next steps:", show_time(summary.time_ms));
+    let mut steps = destination.first_steps(&pools);
+    steps.push(
+        "Files can be read at once, while the disks are refilled from the backup. Follow it with \"holdfast backup status\"."
+            .to_owned(),
+    );
+    if summary.packs.missing > 0 {
+        steps.push(
+            "After the refill, list the files of the missing packs with \"holdfast object damaged\"."
+                .to_owned(),
+        );
+    }
+    if args.copy {
+        steps.push("This copy only reads the backup. Keep the users' DNS names away from it.".to_owned());
+    } else {
+        steps.extend(
+            [
+                "Disable again any user, key, device or link that was revoked after that time.",
+                "Point the old DNS names at this site. Paired devices then continue by themselves.",
+                "Resume lifecycle rules, events and replication with \"holdfast backup resume-jobs\".",
+            ]
+            .map(str::to_owned),
+        );
+    }
+    for (number, step) in (1..).zip(steps) {
+        println!("  {number}. {step}");
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_restore_of_one_state_gets_another_host_id() {
+        let ids = [(0, false), (0, true), (1, false), (u32::MAX, false)]
+            .map(|(later, is_copy)| new_host_id(HostId(3), later, is_copy).0);
+        assert_eq!(ids, [1003, 1503, 2003, 101_003]);
+    }
+}

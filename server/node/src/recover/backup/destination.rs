@@ -1,0 +1,250 @@
+//! The host that a backup is restored onto: its checks, its files, and how it is started.
+
+use super::{failed, summary::RestoredPool};
+use crate::{
+    cluster::found::{issue_host, issue_operator},
+    recover::{self, devices_below, single_host_record},
+    system::{SystemError, io_at, lock, refuse},
+};
+use holdfast_core::{ids::HostId, roles::Role, topology::FailureDomain};
+use holdfast_kv::durable::{self, DirLock};
+use holdfast_meta_raft_archive::RecoveryKey;
+use holdfast_meta_raft_machine::records::{Authority, Host};
+use holdfast_server_config::{
+    check::Source,
+    credentials,
+    flags::RecoverArgs,
+    host::HostConfig,
+    host_identity::HostIdentity,
+    identity::{Identity, OPERATOR_DIR, RESTORING, has_metadata},
+};
+use holdfast_storage_node_server::Device;
+use std::path::{Path, PathBuf};
+
+pub struct Destination {
+    data: PathBuf,
+    devices: Vec<PathBuf>,
+    /// `None` for a single host.
+    cluster: Option<ClusterHost>,
+    /// The command that starts the host.
+    start: String,
+}
+
+struct ClusterHost {
+    config: HostConfig,
+    /// The directory of the operator identity.
+    operator: PathBuf,
+}
+
+impl Destination {
+    pub fn of(args: &RecoverArgs, operator: &Path) -> Result<Self, SystemError> {
+        let source = Source { config: args.config.clone(), env: args.env };
+        let file =
+            args.config.as_ref().map(|file| format!(" --config {}", file.display())).unwrap_or_default();
+        let start = format!("holdfast server{file}{}", if args.env { " --env" } else { "" });
+        let destination = if let Some(data) = &args.data {
+            let devices = devices_below(data).unwrap_or_default();
+            let start = format!("holdfast dev --data {}", data.display());
+            Self { data: data.clone(), devices, cluster: None, start }
+        } else if args.config.is_none() && !args.env {
+            return refuse(
+                "choose where to restore: pass --config FILE, --env, or --data DIR for \"holdfast dev\"",
+            );
+        } else if source.is_host() {
+            let config = source.cluster_host().map_err(failed)?;
+            let is_member = config.formation.is_none() || config.members.contains(&config.advertise);
+            if !config.roles.has(Role::Meta) || !is_member {
+                return refuse(
+                    "restore on a metadata member: a host with the role meta, and in `members` if there is a cluster secret",
+                );
+            }
+            let operator =
+                if config.formation.is_some() { config.data.join(OPERATOR_DIR) } else { operator.to_owned() };
+            let (data, devices) = (config.data.clone(), config.devices.clone());
+            Self { data, devices, cluster: Some(ClusterHost { config, operator }), start }
+        } else {
+            let host = source.single_host().map_err(failed)?.host();
+            Self { data: host.data, devices: host.devices, cluster: None, start }
+        };
+        if destination.is_single() && args.domain.is_some_and(|domain| domain != FailureDomain::Device) {
+            return refuse("the failure domain of a single host is the device: leave out --domain");
+        }
+        Ok(destination)
+    }
+
+    pub fn data(&self) -> &Path {
+        &self.data
+    }
+
+    pub fn is_single(&self) -> bool {
+        self.cluster.is_none()
+    }
+
+    pub fn record(&self) -> Result<Host, SystemError> {
+        self.cluster.as_ref().map_or_else(single_host_record, |host| Ok(host.config.record()))
+    }
+
+    /// The failure domain of the restored pools, if it changes. `old` has the hosts of the old site.
+    pub fn domain(&self, wanted: Option<FailureDomain>, old: &[(HostId, Host)]) -> Option<FailureDomain> {
+        let Some(ClusterHost { config, .. }) = &self.cluster else { return Some(FailureDomain::Device) };
+        let live: Vec<&Host> = old.iter().map(|(_, host)| host).filter(|host| !host.revoked).collect();
+        // With the old host's domain, the first of several new hosts would get all shards of a pack.
+        let grows = match &config.formation {
+            Some(formation) => live.len() == 1 && formation.initial_hosts > 1,
+            None => matches!(live[..], [only] if only.name != config.name),
+        };
+        wanted.or(grows.then_some(FailureDomain::Node))
+    }
+
+    /// Locks the data directory, checks that nothing would be overwritten, and marks the restore as unfinished.
+    pub fn prepare(&self, cluster: &str, is_copy: bool) -> Result<DirLock, SystemError> {
+        let (data, marker) = (self.data(), self.data.join(RESTORING));
+        let lock = lock(data)?;
+        if marker.exists() {
+            // No server has run here since the interrupted restore began.
+            recover::remove(&data.join("meta"))?;
+            HostIdentity::remove(data)?;
+            Identity::remove(data).map_err(io_at(data))?;
+        }
+        if has_metadata(data) || Identity::exists(data) || HostIdentity::exists(data) {
+            return refuse(format!(
+                "{} is the data directory of an existing host. Move it away, or choose an empty one. Nothing was changed",
+                data.display()
+            ));
+        }
+        if let Some(dir) = self.devices.iter().find(|dir| Device::is_there(dir)) {
+            return refuse(format!(
+                "{} holds an existing device, and a restore needs empty disks. Move its contents away, or choose another \
+                 directory. Nothing was changed",
+                dir.display()
+            ));
+        }
+        if let Some(ClusterHost { config, operator }) = &self.cluster {
+            // A restore replaces the old site's operator identity. Beside a copy, that identity is still in use.
+            let is_in_use = |known: HostIdentity| {
+                known.cluster != cluster || (is_copy && !known.members.contains(&config.advertise))
+            };
+            if HostIdentity::read(operator)?.is_some_and(is_in_use) {
+                return refuse(format!(
+                    "{} holds the operator identity of another site: choose another directory with --operator",
+                    operator.display()
+                ));
+            }
+            durable::create_dir(operator).map_err(io_at(operator))?;
+        }
+        durable::replace(&marker, b"", 0o600).map_err(io_at(&marker))?;
+        Ok(lock)
+    }
+
+    /// Writes the identities and the recovery key. A single host gets its certificates at its first start.
+    pub fn write_identities(
+        &self,
+        id: HostId,
+        authority: &Authority,
+        key: &RecoveryKey,
+        pools: &[RestoredPool],
+    ) -> Result<(), SystemError> {
+        let Some(ClusterHost { config, operator }) = &self.cluster else {
+            let Some(first) = pools.first() else {
+                return refuse("the restored metadata has no pool: try a later time with --at");
+            };
+            write_recovery_key(&self.data, key)?;
+            let identity = Identity::recovered(
+                authority.cluster.clone(),
+                first.pool.profile,
+                self.devices.len() as u32,
+                id,
+            );
+            return identity.write(&self.data).map_err(io_at(&self.data));
+        };
+        write_recovery_key(operator, key)?;
+        issue_operator(authority, config, operator)?;
+        println!("Wrote a new operator identity to {}.", operator.display());
+        let mut identity = issue_host(authority, config, id)?;
+        identity.started = true;
+        Ok(identity.write(&self.data)?)
+    }
+
+    /// The steps that bring the restored pools into service.
+    pub fn first_steps(&self, pools: &[RestoredPool]) -> Vec<String> {
+        let mut steps = vec![format!("Start this host: {}", self.start)];
+        let needs = pools.iter().map(RestoredPool::needs).collect::<Vec<_>>().join(" ");
+        let Some(ClusterHost { config, operator }) = &self.cluster else {
+            steps[0] += &format!(
+                "\n     {needs} With fewer, the start chooses a profile that fits, and the data is uploaded again."
+            );
+            return steps;
+        };
+        let holdfast = format!("holdfast --operator {}", operator.display());
+        if config.formation.is_some() {
+            steps.push(format!(
+                "Start the other hosts with empty disks. They join by themselves.\n     {needs} If the initial hosts have \
+                 less, the cluster chooses a profile that fits."
+            ));
+        } else {
+            steps.push(format!(
+                "Add each other host, with empty disks:\n       {holdfast} cluster token create --role ROLE\n       \
+                 holdfast server --config FILE --join {} --token TOKEN",
+                config.advertise
+            ));
+            steps.push(format!(
+                "{needs} Writes begin when these have joined. If the cluster stays smaller, run:\n       {holdfast} pool set \
+                 --profile K+M --domain DOMAIN{}",
+                if pools.len() > 1 { " [--class CLASS]" } else { "" }
+            ));
+        }
+        for class in pools.iter().filter_map(|pool| pool.device_class.as_ref()) {
+            steps.push(format!("Give disks the class {class}: {holdfast} device class DEVICE {class}"));
+        }
+        steps
+    }
+}
+
+/// Keeps the recovery key in `dir`. Another key there is renamed, not lost.
+fn write_recovery_key(dir: &Path, key: &RecoveryKey) -> Result<(), SystemError> {
+    let path = dir.join(credentials::RECOVERY_FILE);
+    if recover::recovery_key(&path).is_ok_and(|kept| kept == *key) {
+        return Ok(());
+    }
+    credentials::set_aside(&path).map_err(io_at(&path))?;
+    durable::replace(&path, format!("{key}\n").as_bytes(), 0o600).map_err(io_at(&path))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use holdfast_server_config::identity::check_not_restoring;
+
+    #[test]
+    fn only_the_leftovers_of_an_interrupted_restore_are_replaced() {
+        let dir = tempfile::tempdir().unwrap();
+        let data = dir.path();
+        let single =
+            Destination { data: data.to_owned(), devices: Vec::new(), cluster: None, start: String::new() };
+        let identity = Identity::recovered("c".to_owned(), "4+2".parse().unwrap(), 6, HostId(1001));
+
+        drop(single.prepare("c", false).unwrap());
+        identity.write(data).unwrap();
+        assert!(check_not_restoring(data).is_err());
+        drop(single.prepare("c", false).unwrap());
+        assert!(!Identity::exists(data));
+
+        identity.write(data).unwrap();
+        std::fs::remove_file(data.join(RESTORING)).unwrap();
+        assert!(single.prepare("c", false).is_err());
+        assert!(check_not_restoring(data).is_ok());
+        assert_eq!(Identity::host_in(data), HostId(1001));
+    }
+
+    #[test]
+    fn a_key_file_opens_in_any_encoding() {
+        let dir = tempfile::tempdir().unwrap();
+        let (path, key) = (dir.path().join("key"), RecoveryKey::new([7; 32]));
+        let text = format!("\u{feff}{key}\r\n");
+        let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        for bytes in [text.into_bytes(), utf16] {
+            std::fs::write(&path, bytes).unwrap();
+            assert_eq!(recover::recovery_key(&path).unwrap(), key);
+        }
+    }
+}

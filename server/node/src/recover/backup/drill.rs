@@ -1,0 +1,137 @@
+//! A restore drill: replays the metadata into a temporary directory, checks it, and reads packs. The backup is only read.
+
+use super::{
+    Source,
+    choice::show_duration,
+    describe_missing, failed,
+    summary::{self, Summary},
+};
+use crate::system::{SystemError, io_at, panicked, refuse};
+use bytesize::ByteSize;
+use futures::{StreamExt, stream};
+use holdfast_core::ids::HostId;
+use holdfast_gateway_backup::BackupError;
+use holdfast_kv::{Family, durable};
+use holdfast_meta_raft_archive::backup::Name;
+use holdfast_meta_raft_machine::{audit::audit, backup::PACKS_MAX, query};
+use holdfast_meta_raft_server::{MemberId, MetaConfig, MetaError};
+use holdfast_server_config::flags::RecoverArgs;
+use std::{
+    fs::DirBuilder,
+    os::unix::fs::DirBuilderExt,
+    path::{Path, PathBuf},
+    time::Instant,
+};
+
+/// Packs that are read without `--read-all`. If 5 % of all packs are damaged, 99 of 100 drills notice.
+const SAMPLE: u64 = 100;
+
+/// Packs that are downloaded at the same time. Each takes a few megabytes.
+const PACKS_AT_ONCE: usize = 8;
+
+/// A directory that is removed when this is dropped. Only its owner can read it, because the metadata has secrets.
+struct Scratch(PathBuf);
+
+impl Scratch {
+    fn below(parent: &Path) -> Result<Self, SystemError> {
+        durable::create_dir(parent).map_err(io_at(parent))?;
+        let dir = parent.join(format!("holdfast-drill-{:016x}", rand::random::<u64>()));
+        DirBuilder::new().mode(0o700).create(&dir).map_err(io_at(&dir))?;
+        Ok(Self(dir))
+    }
+}
+
+impl Drop for Scratch {
+    fn drop(&mut self) {
+        if let Err(error) = std::fs::remove_dir_all(&self.0) {
+            eprintln!("holdfast: cannot remove {}, which holds secrets: {error}", self.0.display());
+        }
+    }
+}
+
+/// # Errors
+/// With every fault that was found.
+pub async fn run(source: &Source, args: &RecoverArgs) -> Result<(), SystemError> {
+    let scratch = Scratch::below(&args.data.clone().unwrap_or_else(std::env::temp_dir))?;
+    let config = MetaConfig::new(scratch.0.join("meta"), MemberId(HostId::LOCAL.0), false, rand::random());
+    let began = Instant::now();
+    let (restore, summary) = source.replay(&config).await?;
+    let state = restore.state();
+    println!(
+        "  Duration: {} until a restored host can start",
+        show_duration(began.elapsed().as_millis() as u64)
+    );
+    print_hardware(state, &summary)?;
+
+    let damaged = |name| BackupError::Damaged(Name::Checkpoint(name)).to_string();
+    let mut faults: Vec<String> = source.catalog.damaged.iter().copied().map(damaged).collect();
+    if summary.packs.missing > 0 {
+        faults.push(describe_missing(&summary.packs));
+    }
+    println!("Checking the reference counts.");
+    let view = state.clone();
+    let audited = tokio::task::spawn_blocking(move || audit(&view)).await.map_err(panicked)?;
+    if let Err(mismatch) = audited.map_err(MetaError::from)? {
+        faults.push(format!("the metadata is inconsistent: {}", mismatch.0));
+    }
+    let total = summary.packs.packs;
+    let wanted = if args.read_all { total } else { total.min(SAMPLE) };
+    println!("Reading {wanted} of {total} packs.");
+    faults.extend(read_packs(source, state, wanted, total).await?);
+    if !faults.is_empty() {
+        return refuse(format!("the drill failed:\n  {}", faults.join("\n  ")));
+    }
+    println!("The drill passed. Nothing was changed.");
+    Ok(())
+}
+
+fn print_hardware(state: &Family, summary: &Summary) -> Result<(), MetaError> {
+    let pools = summary::pools(state)?;
+    let with_parity = pools
+        .iter()
+        .map(|of| summary.packs.bytes / of.pool.profile.data() as u64 * of.pool.profile.total() as u64);
+    let hosts = query::hosts(state)?.iter().filter(|(_, host)| !host.revoked).count();
+    println!("  Space:    up to {} with parity", ByteSize(with_parity.max().unwrap_or(0)));
+    println!("  Hosts:    {hosts} at the old site; a single host can restore it too");
+    for pool in pools {
+        println!("  {}", pool.needs());
+    }
+    Ok(())
+}
+
+/// Downloads and authenticates `wanted` random packs of `total`. Returns the fault, if some are damaged.
+async fn read_packs(
+    source: &Source,
+    state: &Family,
+    mut wanted: u64,
+    mut total: u64,
+) -> Result<Option<String>, SystemError> {
+    let packs = &source.repository.packs();
+    let (mut after, mut damaged, mut first) = (None, 0u64, None);
+    while wanted > 0 {
+        let page = query::packs(state, None, after, PACKS_MAX).map_err(MetaError::from)?;
+        let Some((last, _)) = page.last() else { break };
+        after = Some(*last);
+        // Selection sampling: each pack is taken with the probability `wanted / total` of those that are left.
+        let mut chosen = Vec::new();
+        for (id, _) in page.iter().filter(|(_, pack)| pack.needs_backup()) {
+            if rand::random::<u64>() % total.max(1) < wanted {
+                chosen.push(*id);
+                wanted -= 1;
+            }
+            total = total.saturating_sub(1);
+        }
+        let mut reads = stream::iter(chosen).map(|id| packs.get(id)).buffer_unordered(PACKS_AT_ONCE);
+        while let Some(read) = reads.next().await {
+            match read {
+                Ok(_) => {}
+                Err(error) if error.is_damage() => {
+                    damaged += 1;
+                    first.get_or_insert(error);
+                }
+                Err(error) => return Err(failed(error)),
+            }
+        }
+    }
+    Ok(first.map(|error| format!("{damaged} packs could not be read. The first: {error}")))
+}
