@@ -91,11 +91,11 @@ pub enum Command {
     /// Back up the whole cluster continuously to an S3 store or a directory
     #[command(subcommand, after_help = backup::EXAMPLES)]
     Backup(BackupCommand),
-    /// Restore lost metadata from the devices or from one surviving member
+    /// Restore a lost site from its backup, or lost metadata from the devices or one member
     ///
     /// --from-devices rebuilds the metadata from its backup in the storage pool. Changes from about the last
     /// second before the loss may be missing. --force-survivor makes one stopped metadata member continue
-    /// alone. Changes that only the other members had are lost.
+    /// alone. Changes that only the other members had are lost. --from-backup restores everything onto empty disks.
     #[command(after_help = examples::RECOVER)]
     Recover(RecoverArgs),
     /// Resume garbage collection on a stopped single-host server

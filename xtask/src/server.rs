@@ -9,7 +9,7 @@ const LAYERS: [(&str, &[&str]); 6] = [
     ("holdfast-server-health", &[]),
     (ADMIN, &["holdfast-server-config", "holdfast-server-health"]),
     ("holdfast-server-node", &["holdfast-server-config", "holdfast-server-health", ADMIN]),
-    ("holdfast-server-commands", &[ADMIN, "holdfast-server-node"]),
+    ("holdfast-server-commands", &["holdfast-server-config", ADMIN, "holdfast-server-node"]),
     (
         "holdfast-server",
         &[

@@ -13,7 +13,7 @@ use holdfast_meta_raft_machine::{
     ask::{BackupNow, BackupStateNow, IdentitiesAfter, KeyringNow},
     backup::{BackupState, PACKS_MAX},
     command::{BackupChange, BackupStep, Rejection, Request},
-    records::{Backup, BackupPhase, BackupTarget, Duty, Generation, RemoteAccess},
+    records::{Backup, BackupPhase, BackupTarget, Generation, RemoteAccess},
 };
 use holdfast_meta_raft_server::MetaHandle;
 use std::time::{Duration, Instant};
@@ -159,11 +159,9 @@ impl Coordinator {
                 .any(|pool| self.engine.shared.placement.is_full(pool));
         let age_ms = unix_ms().saturating_sub(last.map_or(backup.changed_ms, |last| last.mark.time_ms));
         let is_behind = age_ms > RELEASE_AFTER_MS;
-        let mut removed = topology.devices.iter().filter(|(_, device)| device.duty == Duty::Removed);
         let step = if let Some(access) = self.changed_access(&backup)? {
             BackupStep::SetAccess(access)
-        } else if backup.refilling && !removed.any(|(id, _)| topology.pgs.iter().any(|(_, pg)| pg.uses(*id)))
-        {
+        } else if backup.refilling && crate::is_refilled(self.engine.meta()).await? {
             tracing::info!("the restore is complete: no pack is only in the backup");
             BackupStep::Refilled
         } else if is_following && needs_room && is_behind {

@@ -6,6 +6,7 @@
 
 mod coordinator;
 mod error;
+mod fallback;
 mod pacer;
 mod problems;
 mod prune;
@@ -18,6 +19,7 @@ mod verify;
 
 pub use coordinator::Coordinator;
 pub use error::BackupError;
+pub use fallback::{Fallback, is_refilled};
 pub use replay::{Catalog, PackCheck, Replayed};
 pub use repository::{Packs, Repository};
 pub use shipper::Shipper;

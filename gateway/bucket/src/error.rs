@@ -77,8 +77,14 @@ impl GatewayError {
             Self::Identity(IdentityError::Busy(_) | IdentityError::Meta(_)) => ErrorKind::Busy,
             Self::Keyring(KeyringError::Unknown(_) | KeyringError::Disabled(_)) => ErrorKind::Invalid,
             Self::Keyring(KeyringError::Service(_)) => ErrorKind::Internal,
+            Self::Keyring(KeyringError::Unavailable(_) | KeyringError::Refused(_)) => ErrorKind::Busy,
             Self::Keyring(KeyringError::Meta(error)) => meta_kind(error),
         }
+    }
+
+    /// Whether the external key service is the cause. The message is for the user.
+    pub fn is_from_key_service(&self) -> bool {
+        matches!(self, Self::Keyring(KeyringError::Unavailable(_) | KeyringError::Refused(_)))
     }
 
     /// The metadata service's reason, if it rejected a command.
@@ -112,6 +118,7 @@ fn engine_kind(error: &EngineError) -> ErrorKind {
         EngineError::Full => ErrorKind::Full,
         EngineError::Gone => ErrorKind::NotFound,
         EngineError::BelowQuorum { .. } | EngineError::Busy | EngineError::ShuttingDown => ErrorKind::Busy,
+        EngineError::BackupUnavailable => ErrorKind::Busy,
         EngineError::OtherKey => ErrorKind::Invalid,
         EngineError::Body(_)
         | EngineError::Stalled

@@ -155,6 +155,10 @@ impl Gateway {
             self.buckets.forget(bucket);
             return Ok((None, look.object, None));
         };
+        // An answer that is older than the cached view comes from recovered metadata, and must replace that view.
+        if look.config.as_ref().is_some_and(|config| seen > Some((found.id, config.number))) {
+            self.buckets.forget(bucket);
+        }
         let view = match (look.config, cached) {
             (None, Some(view)) => view,
             (config, _) => self.buckets.keep(self.view(found, config.unwrap_or_default())),

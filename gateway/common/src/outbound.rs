@@ -88,6 +88,18 @@ pub fn client(patience: Duration) -> Result<Client, reqwest::Error> {
     build(|| builder(patience))
 }
 
+/// The same, which trusts only the PEM certificates in `ca`.
+///
+/// # Errors
+/// If `ca` holds no usable certificate.
+pub fn client_with_only_ca(patience: Duration, ca: &str) -> Result<Client, String> {
+    let certificates = reqwest::Certificate::from_pem_bundle(ca.as_bytes()).unwrap_or_default();
+    if certificates.is_empty() {
+        return Err("no PEM certificate was found".to_owned());
+    }
+    builder(patience).tls_certs_only(certificates).build().map_err(explain)
+}
+
 /// The same, which reaches public addresses alone: what names lead to is chosen by strangers.
 ///
 /// # Errors

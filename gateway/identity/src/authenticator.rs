@@ -2,7 +2,7 @@
 
 use crate::{
     Credentials, Directory, Who,
-    keyring::{Keyring, LocalKeys},
+    keyring::Keyring,
     session::{self, BadToken},
 };
 use holdfast_gateway_common::clock::unix_ms;
@@ -31,7 +31,7 @@ impl Authenticator {
     /// Reads identities from `meta`. `owner` is the key pair of the system's owner.
     pub fn new(meta: &Meta, owner: Credentials) -> Self {
         let directory = Arc::new(Directory::new(meta.clone(), owner));
-        let keyring = Arc::new(Keyring::new(meta.clone(), directory.clone(), Arc::new(LocalKeys)));
+        let keyring = Arc::new(Keyring::new(meta.clone(), directory.clone()));
         Self { directory, keyring }
     }
 

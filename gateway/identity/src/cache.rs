@@ -15,6 +15,8 @@ pub(crate) struct Cache {
     reading: Mutex<()>,
     /// Changes from this process take turns, so that they do not conflict with each other.
     pub changing: Mutex<()>,
+    /// Set if the host has settings for an external key service.
+    pub external_keys: std::sync::OnceLock<Arc<crate::external_keys::ExternalKeys>>,
 }
 
 /// All identities as of now.

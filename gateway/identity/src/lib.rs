@@ -21,6 +21,7 @@ mod cache;
 pub mod change;
 pub mod devices;
 pub mod download_keys;
+pub mod external_keys;
 mod global;
 pub mod groups;
 pub mod iam;
@@ -40,6 +41,7 @@ pub mod session;
 pub mod sign_on;
 pub mod targets;
 pub mod totp;
+pub mod vault;
 
 pub use authenticator::{AuthenticationError, Authenticator};
 pub use cache::current;

@@ -249,6 +249,10 @@ pub fn engine(error: EngineError) -> S3Error {
         | EngineError::Meta(MetaError::Stopped) => {
             s3_error!(ServiceUnavailable, "The server is shutting down. Please try again.")
         }
+        EngineError::BackupUnavailable => s3_error!(
+            ServiceUnavailable,
+            "The object must be read from the backup, which is unavailable. Please try again."
+        ),
         EngineError::OtherKey => {
             tracing::error!("cannot decrypt an object with its recorded key");
             s3_error!(InternalError, "The object cannot be decrypted")
@@ -319,6 +323,9 @@ pub fn gateway(error: GatewayError) -> S3Error {
         }
         GatewayError::Keyring(KeyringError::Disabled(_)) => {
             custom("KMS.DisabledException", hyper::StatusCode::BAD_REQUEST, &message)
+        }
+        GatewayError::Keyring(KeyringError::Unavailable(_) | KeyringError::Refused(_)) => {
+            custom("ServiceUnavailable", hyper::StatusCode::SERVICE_UNAVAILABLE, &message)
         }
         GatewayError::ConfigurationTooLarge => s3_error!(EntityTooLarge, "{message}"),
         GatewayError::Keyring(KeyringError::Service(_))

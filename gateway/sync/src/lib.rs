@@ -199,6 +199,8 @@ impl From<GatewayError> for Refused {
             ErrorKind::ChunksGone => Code::ChunksGone,
             ErrorKind::Quota => Code::Quota,
             ErrorKind::Full => Code::Full,
+            // A client retries both codes, but only this one lets it download its other files meanwhile.
+            ErrorKind::Busy if error.is_from_key_service() => Code::Internal,
             ErrorKind::Busy => Code::Busy,
             ErrorKind::Invalid => Code::Invalid,
             ErrorKind::Internal => {

@@ -385,7 +385,8 @@ impl Copier {
 
     /// Whether what was not taken may be later. While something else is wrong with where it goes, that says nothing of it.
     async fn hope(&self, task: &Task<'_>, fault: &Fault) -> Hope {
-        let is_away = || self.gateway.engine.shared.placement.awaits_devices();
+        let shared = &self.gateway.engine.shared;
+        let is_away = || shared.placement.awaits_devices() || shared.awaits_backup();
         // What cannot be read while a device is away can be when it is back.
         if fault.is_of_all() || matches!(fault, Fault::Source(_)) && is_away() {
             return Hope::All;

@@ -8,6 +8,7 @@ mod audit_log;
 mod backup;
 mod chunks;
 mod collect;
+mod counters;
 mod ends;
 mod expiring;
 mod file_log;

@@ -654,6 +654,8 @@ questions! {
     /// See [`backup::deleted`].
     false BackupDeletions { after: Option<PackId>, upto: u64 } => (Vec<PackId>, Option<PackId>):
         |question, view| backup::deleted(view, question.after, question.upto);
+    false BackupReportNow {} => Option<crate::backup_report::BackupReport>: |_question, view| crate::backup_report::read(view);
+    true HasKeyring {} => bool: |_question, view| Ok(query::keyring(view)?.is_some());
 }
 
 #[cfg(test)]

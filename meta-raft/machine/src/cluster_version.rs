@@ -223,6 +223,18 @@ pub const ATOMIC_UPLOAD_COMMITS: u32 = 24;
 /// Members answer the query that finds a client's files in a bucket's history.
 pub const VERSION_MATCHING: u32 = 24;
 
+/// An external key service can wrap the versions of encryption keys.
+pub const EXTERNAL_KEYS: u32 = 25;
+
+/// The leader copies existing objects to replication destinations.
+pub const EXISTING_OBJECT_REPLICATION: u32 = 25;
+
+/// The leader stores a report on replication destinations and webhooks that fail or lag.
+pub const DELIVERY_REPORTS: u32 = 25;
+
+/// A recovery skips the ids and numbers that the lost history may have issued.
+pub const UNIQUE_IDS_AFTER_RECOVERY: u32 = 25;
+
 /// `Command::Backup` runs the backup to a second site. New packs are queued for it.
 pub const BACKUP: u32 = 25;
 

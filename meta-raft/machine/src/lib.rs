@@ -13,6 +13,7 @@ pub mod ask;
 pub mod audit;
 pub mod audit_log;
 pub mod backup;
+pub mod backup_report;
 pub mod buckets;
 pub mod changes;
 pub mod cluster_version;
@@ -34,6 +35,7 @@ pub mod queues;
 pub mod quotas;
 pub mod records;
 pub mod renames;
+pub mod restore;
 pub mod search;
 pub mod trash;
 

@@ -68,12 +68,12 @@ mod trash;
 mod versions;
 
 pub use archive::{ARCHIVE_BUCKET, ARCHIVE_DOMAIN, Archive, ArchivedState, Keyring, LogStream};
-pub use backup::{
-    Backup, BackupKey, BackupLimits, BackupPhase, BackupProblem, BackupProgress, BackupSnapshot, BackupStream,
-    BackupTarget, BackupTotals, Checkpoint, Generation, LogMark, LogRun, QueuedPack, RemoteAccess, Verification,
-    VerifyRequest,
-};
 pub use audit_log::{AuditClass, AuditEntry, AuditEvent, AuditRetention, AuditState};
+pub use backup::{
+    Backup, BackupKey, BackupLimits, BackupPhase, BackupProblem, BackupProgress, BackupSnapshot,
+    BackupStream, BackupTarget, BackupTotals, Checkpoint, Generation, LogMark, LogRun, QueuedPack,
+    RemoteAccess, Verification, VerifyRequest,
+};
 pub use cluster::{
     AccessKey, Authority, ClassPool, Device, DeviceSpec, Duty, Host, Pg, PgBefore3, PgSpec, Pool, PoolSpec,
     Previous, Token, UsedToken,

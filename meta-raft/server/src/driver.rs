@@ -321,7 +321,11 @@ impl Driver {
             is_alone: self.pump.leads_alone() && log.learners().is_empty(),
             members: self.pump.replicated_to_all().unwrap_or_else(unknown),
             snapshots: self.snapshots.needed().unwrap_or(u64::MAX),
-            archive: self.known.archived.load(Ordering::Acquire).min(self.known.backed_up.load(Ordering::Acquire)),
+            archive: self
+                .known
+                .archived
+                .load(Ordering::Acquire)
+                .min(self.known.backed_up.load(Ordering::Acquire)),
         };
         let limit = if has_room { self.log_bytes } else { 0 };
         let upto = retention::compact_to(needs, limit, |bytes| log.older_than(bytes));

@@ -10,6 +10,7 @@ mod beats;
 mod changes;
 mod collector;
 mod conditions;
+pub mod delivery;
 mod driver;
 mod gate;
 mod heads;

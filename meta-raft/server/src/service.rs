@@ -11,7 +11,7 @@ use holdfast_core::{
 };
 use holdfast_meta_raft_machine::{
     ask::{Ask, AuthorityNow, HostOf, IsToken, Topology, TopologyNow},
-    command::{BackupChange, self, Command, FileLogChange, Outcome, Rejection, Request},
+    command::{self, BackupChange, Command, FileLogChange, Outcome, Rejection, Request},
     records::{AuditClass, Authority, Host},
 };
 use holdfast_meta_raft_pump::MemberId;
@@ -279,6 +279,8 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         }
         Ask::HeaderNow(_)
         | Ask::BackupPackAccess(_)
+        | Ask::BackupReportNow(_)
+        | Ask::HasKeyring(_)
         | Ask::BackupQueue(_)
         | Ask::BackupPackStates(_)
         | Ask::BucketNamed(_)
@@ -470,6 +472,15 @@ fn check_caller(handle: &MetaHandle, from: Caller) -> Result<Caller, Failure> {
         Some(record) if record.revoked => Err(Failure::new(Code::Denied, format!("host {host} was revoked"))),
         // Operators are no hosts, whatever is written down of one.
         Some(record) => Ok(Caller::Host { host, roles: roles.among(record.roles.with(Role::Operator)) }),
+        // Ids are issued in order, so a recovery or a restore has skipped this one: the host is of the lost history.
+        None if !roles.has(Role::Operator)
+            && handle.local_topology().map_err(failure)?.hosts.iter().any(|(id, _)| *id > host) =>
+        {
+            Err(Failure::new(
+                Code::Denied,
+                format!("host {host} is not part of the recovered cluster: join it again"),
+            ))
+        }
         // A member that is behind does not know it yet.
         None => Ok(from),
     }

@@ -48,7 +48,14 @@ Examples:
       --storage storage-1:7400 --storage storage-2:7400
 
   # One metadata member is left; stop it first
-  holdfast recover --force-survivor --config meta-2.toml";
+  holdfast recover --force-survivor --config meta-2.toml
+
+  # The site is lost: restore its backup on the first new host
+  holdfast recover --from-backup https://s3.example.com/backups \\
+      --key recovery.key --config holdfast.toml
+
+  # Test the backup without changing anything
+  holdfast recover --from-backup /mnt/nas/holdfast --key recovery.key --drill";
 
 pub const STATUS: &str = "\
 Examples:
@@ -115,6 +122,7 @@ Examples:
 pub const DURABILITY: &str = "\
 Examples:
   holdfast durability
+  holdfast durability --what-if backup=s3,backup_nines=11
   holdfast durability --what-if profile=8+4,hosts=12,voters=5";
 
 pub const USER: &str = "\
@@ -142,6 +150,7 @@ Examples:
 pub const KMS: &str = "\
 Examples:
   holdfast kms key create ledger --data ./data
+  holdfast kms wrap --with vault --data ./data
   holdfast kms key rotate ledger --data ./data";
 
 pub const WEBHOOK: &str = "\

@@ -2,5 +2,6 @@
 
 pub mod backup;
 pub mod examples;
+pub mod kms;
 pub mod migrate;
 pub mod units;

@@ -2,7 +2,9 @@
 
 use bytesize::ByteSize;
 use serde_json::Value;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, UNIX_EPOCH};
+
+pub use holdfast_server_config::values::time_ms;
 
 const DAY_SECONDS: u64 = 24 * 60 * 60;
 
@@ -70,22 +72,6 @@ pub(crate) fn duration(seconds: u64) -> String {
 pub(crate) fn time(unix_ms: u64) -> String {
     let since_epoch = Duration::from_secs((unix_ms / 1000).min(TIME_MAX_SECONDS));
     humantime::format_rfc3339_seconds(UNIX_EPOCH + since_epoch).to_string()
-}
-
-/// Reads a UTC date, a UTC time or an age, as milliseconds since 1970.
-///
-/// # Errors
-/// If the text is none of these.
-pub fn time_ms(text: &str) -> Result<u64, String> {
-    let time = match humantime::parse_duration(text) {
-        Ok(age) => Ok(SystemTime::now().checked_sub(age).unwrap_or(UNIX_EPOCH)),
-        Err(_) => humantime::parse_rfc3339_weak(text)
-            .or_else(|_| humantime::parse_rfc3339(&format!("{text}T00:00:00Z"))),
-    };
-    let time = time.map_err(
-        |_| "write a time in UTC, such as 2026-03-01 or 2026-03-01T12:00:00Z, or an age such as 24h",
-    )?;
-    Ok(time.duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64))
 }
 
 /// Adds a formatted field to the rows for each column that has a unit. Returns the columns to print.

@@ -1,7 +1,7 @@
 //! The flags of `holdfast dev`, `server` and `recover`, and the parsers that flags share with files.
 
 use clap::Args as ClapArgs;
-use holdfast_core::profile::Profile;
+use holdfast_core::{profile::Profile, topology::FailureDomain};
 use holdfast_gateway_bucket::classes::{STANDARD, STORAGE_CLASSES};
 use std::{net::SocketAddr, path::PathBuf, time::Duration};
 
@@ -94,9 +94,12 @@ pub struct DevArgs {
     pub resources: crate::resources::Resources,
 }
 
+/// The recoveries that do not read the backup at a second site.
+const LOCAL_SOURCES: [&str; 2] = ["from_devices", "force_survivor"];
+
 /// Arguments of `holdfast recover`.
 #[derive(Debug, ClapArgs)]
-#[command(group = clap::ArgGroup::new("from").required(true).args(["from_devices", "force_survivor"]))]
+#[command(group = clap::ArgGroup::new("from").required(true).args(["from_devices", "force_survivor", "from_backup"]))]
 pub struct RecoverArgs {
     /// Rebuild the metadata from its backup on the devices; use when all members are lost
     #[arg(long)]
@@ -104,6 +107,33 @@ pub struct RecoverArgs {
     /// Continue with this member alone; the other members must never be started again
     #[arg(long)]
     pub force_survivor: bool,
+    /// Restore everything from the backup at this URL or directory; needs --key, and the AWS_* variables for S3
+    #[arg(long, value_name = "URL", requires = "key", conflicts_with_all = ["device", "storage", "identity_only"])]
+    pub from_backup: Option<String>,
+    /// Restore this time: a UTC time such as 2026-03-01T12:00:00Z, or an age such as 2h [default: the newest]
+    #[arg(long, value_name = "TIME", conflicts_with_all = LOCAL_SOURCES, value_parser = crate::values::time_ms)]
+    pub at: Option<u64>,
+    /// Region of the backup's S3 store [default: AWS_REGION, or us-east-1]
+    #[arg(long, value_name = "NAME", conflicts_with_all = LOCAL_SOURCES)]
+    pub region: Option<String>,
+    /// Failure domain of the restored cluster: device, node, rack or zone [default: as before; node if one host becomes a cluster]
+    #[arg(long, conflicts_with_all = LOCAL_SOURCES)]
+    pub domain: Option<FailureDomain>,
+    /// Only test the backup: replay it in a temporary directory, below --data if given, and read 100 packs
+    #[arg(long, conflicts_with_all = LOCAL_SOURCES)]
+    pub drill: bool,
+    /// With --drill: read every pack
+    #[arg(long, requires = "drill", conflicts_with_all = LOCAL_SOURCES)]
+    pub read_all: bool,
+    /// Restore a copy that only reads the backup; the old site keeps running
+    #[arg(long, conflicts_with_all = LOCAL_SOURCES)]
+    pub copy: bool,
+    /// Restore even if packs are missing from the backup; their files are lost
+    #[arg(long, conflicts_with_all = LOCAL_SOURCES)]
+    pub accept_missing: bool,
+    /// Restore even if the old site seems to be running; it becomes read-only
+    #[arg(long, conflicts_with_all = LOCAL_SOURCES)]
+    pub force: bool,
     /// With --from-devices: restore only this host's certificate, so that it can serve its disks to a recovery
     #[arg(long, requires = "from_devices", conflicts_with = "data")]
     pub identity_only: bool,

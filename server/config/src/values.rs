@@ -9,7 +9,7 @@ use std::{
     net::{IpAddr, SocketAddr},
     path::PathBuf,
     sync::Arc,
-    time::Duration,
+    time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -47,6 +47,22 @@ pub fn duration_flag(text: &str) -> Result<Duration, String> {
         eprintln!("holdfast: warning: {warning}");
     }
     Ok(parsed)
+}
+
+/// Reads a UTC date, a UTC time or an age, as milliseconds since 1970.
+///
+/// # Errors
+/// If the text is none of these.
+pub fn time_ms(text: &str) -> Result<u64, String> {
+    let time = match humantime::parse_duration(text) {
+        Ok(age) => Ok(SystemTime::now().checked_sub(age).unwrap_or(UNIX_EPOCH)),
+        Err(_) => humantime::parse_rfc3339_weak(text)
+            .or_else(|_| humantime::parse_rfc3339(&format!("{text}T00:00:00Z"))),
+    };
+    let time = time.map_err(
+        |_| "write a time in UTC, such as 2026-03-01 or 2026-03-01T12:00:00Z, or an age such as 24h",
+    )?;
+    Ok(time.duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64))
 }
 
 /// Checks an address that other hosts connect to.

@@ -75,7 +75,7 @@ fn sentence(mut text: String) -> String {
 
 impl From<GatewayError> for ApiError {
     fn from(error: GatewayError) -> Self {
-        let is_ours = matches!(error, GatewayError::Request { .. });
+        let is_ours = matches!(error, GatewayError::Request { .. }) || error.is_from_key_service();
         let own_or = |text: &str| if is_ours { error.to_string() } else { text.to_owned() };
         let (status, code, message) = match error.kind() {
             ErrorKind::Malformed | ErrorKind::Invalid => {

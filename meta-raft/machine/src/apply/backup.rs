@@ -207,6 +207,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
             let queued = self.read::<QueuedPack>(&backup::queued_key(id))?;
             let Some(queued) = queued.filter(|queued| queued.index == index) else { continue };
             self.dequeue(id)?;
+            let wall_ms = self.wall_ms;
+            self.change_totals(|totals| totals.shipped_ms = wall_ms)?;
             self.change_totals(|totals| match shipment {
                 Shipment::Uploaded => {
                     totals.shipped_packs += 1;

@@ -38,7 +38,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         self.write(keys::bucket_usage(id), &BucketUsage::default());
         self.index_bucket(&bucket.name, None, Some(config.as_ref().unwrap_or(&BucketConfig::default())));
         if let Some(config) = config {
-            self.write(keys::bucket_config(id), &BucketConfig { number: self.index, ..config });
+            self.write(keys::bucket_config(id), &BucketConfig { number: self.config_number(), ..config });
         }
         Ok(Outcome::Bucket(id))
     }
@@ -133,7 +133,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         if let Some(name) = self.kv.get(&keys::bucket(bucket))? {
             self.index_bucket(&String::from_utf8_lossy(&name), Some(&before), Some(&config));
         }
-        config.number = self.index;
+        config.number = self.config_number();
         self.write(keys::bucket_config(bucket), &config);
         Ok(Outcome::Done)
     }

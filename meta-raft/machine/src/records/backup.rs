@@ -174,6 +174,8 @@ pub struct BackupTotals {
     pub shipped_bytes: u64,
     /// Packs that were lost before their upload, since the last verification.
     pub lost_packs: u64,
+    /// The wall clock at which a host last reported a pack.
+    pub shipped_ms: u64,
 }
 record!(BackupTotals, "the totals of the backup's queue");
 

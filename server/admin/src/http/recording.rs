@@ -44,6 +44,7 @@ const PUBLIC_FIELDS: &[&str] = &[
     "profile",
     "reason",
     "region",
+    "remote",
     "role",
     "roles",
     "to",

@@ -2,6 +2,7 @@
 
 mod access;
 mod apply;
+mod backup;
 mod buckets;
 mod routes;
 mod shares;

@@ -13,6 +13,7 @@ mod programs;
 mod proxies;
 mod races;
 mod replication;
+mod replication_backlog;
 mod request_forms;
 mod signatures;
 mod slow_clients;

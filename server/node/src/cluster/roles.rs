@@ -138,6 +138,9 @@ pub async fn run(
         true => Some(host.gateway(&engine).await?),
         false => None,
     };
+    if gateway.is_some() {
+        running.duties.spawn(host.watch.monitor.clone().watch_key_service(Meta::Remote(host.remote.clone())));
+    }
     if let (Some(node), Some(gateway)) = (&running.node, &gateway) {
         member::start_workers(&host, node, gateway, &engine, &mut running.duties)?;
     }
@@ -276,10 +279,17 @@ async fn start(
     }
     let remote = RemoteMeta::start(tls.clone(), &members, pool.clone())
         .with_member(node.as_ref().map(MetaNode::handle));
+    if let Some(settings) = &config.vault {
+        let vault =
+            holdfast_gateway_identity::vault::Vault::new(settings.connection.clone()).or_else(refuse)?;
+        let meta = Meta::Remote(remote.clone());
+        holdfast_gateway_identity::external_keys::configure(&meta, Arc::new(vault), settings.times);
+    }
     let mut socket_api = None;
     if let Some(node) = &node {
-        let service =
-            Admin::new(remote.clone(), &identity, tls.clone())?.on_member(node.handle(), local_s3.clone());
+        let service = Admin::new(remote.clone(), &identity, tls.clone())?
+            .on_member(node.handle(), local_s3.clone())
+            .with_data_dir(config.data.clone());
         admin.get_or_init(|| admin::router(service.clone(), monitor.health_source()));
         socket_api = Some(local::router(service));
     }
