@@ -1,6 +1,6 @@
 //! Seeds: each runs twice, sees every rare event across the set, and finds the planted bugs.
 
-use holdfast_chaos_tests_sim::{devices, metadata, objects, placement};
+use holdfast_chaos_tests_sim::{backup, devices, metadata, objects, placement};
 
 /// Whether this is `make test`, which runs a twentieth of the seeds.
 fn is_short_run() -> bool {
@@ -87,6 +87,21 @@ fn data_stays_readable_while_devices_come_and_go() {
     );
     // What never happened was not tested.
     assert_coverage(sums.iter().all(|sum| *sum > 20));
+}
+
+#[test]
+fn a_destroyed_site_is_restored_to_its_reported_recovery_point() {
+    let mut sums = backup::EVENTS.map(|event| (event, 0));
+    for seed in seeds(200) {
+        let report = backup::run(seed, backup::Planted::Nothing);
+        assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
+        assert_eq!(report, backup::run(seed, backup::Planted::Nothing), "seed {seed} is not deterministic");
+        for (event, sum) in &mut sums {
+            *sum += report.counts.get(*event).copied().unwrap_or(0);
+        }
+    }
+    println!("{sums:?}");
+    assert_coverage(sums.iter().all(|(_, sum)| *sum > 10));
 }
 
 #[test]
@@ -218,6 +233,7 @@ fn ends_badly(run: impl FnOnce() -> bool + std::panic::UnwindSafe) -> bool {
 
 #[test]
 fn planted_bugs_are_caught() {
+    use backup::Planted as InBackup;
     use devices::Planted as InDevices;
     use metadata::Planted as InMetadata;
     use objects::Planted as InObjects;
@@ -243,6 +259,9 @@ fn planted_bugs_are_caught() {
         caught(&format!("{planted:?}"), seed, |seed| {
             ends_badly(|| placement::run(seed, planted).violation.is_some())
         });
+    }
+    for planted in [InBackup::EarlyCheckpoint, InBackup::EarlyRemoteDeletion, InBackup::DeletedQueuedPack] {
+        caught(&format!("{planted:?}"), 0, |seed| backup::run(seed, planted).violation.is_some());
     }
     for planted in [InDevices::AcknowledgedUnmade, InDevices::UnheardChanges, InDevices::TimesThatStand] {
         caught(&format!("{planted:?}"), 0, |seed| {
