@@ -1,6 +1,6 @@
 import type { Page } from '@playwright/test';
 import { execFile } from 'node:child_process';
-import { readFile, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Api, button, checkScreen, confirm, expect, field, goTo, test } from './fixtures.ts';
@@ -212,6 +212,8 @@ test(
     await expectDisabled('Add a host', 'Drain', 'Replace', 'Remove', 'Change');
     await goTo(page, 'Jobs');
     await expectDisabled('Pause', 'Scrub now', 'Rate limit: default');
+    await goTo(page, 'Backup');
+    await expectDisabled('Turn on');
     await goTo(page, 'Buckets');
     await expectDisabled('New bucket');
     await page.getByRole('link', { name: 'evidence' }).click();
@@ -221,6 +223,53 @@ test(
     await openTab(page, 'Objects');
     await expect(page.getByText('cannot browse objects')).toBeVisible();
     await expect(api.callAdmin('DELETE', '/buckets/evidence')).rejects.toThrow('403');
+  },
+);
+
+test(
+  'a backup to a directory gets a recovery point and a verification',
+  DESKTOP,
+  async ({ page, admin, server }) => {
+    const dialog = page.getByRole('dialog');
+    const state = card(page, 'State');
+    const directory = join(server.directory, 'backup');
+    await mkdir(directory);
+    await admin.createUser('backup-admin', 'administrator');
+    await new Api(page.request, server).signIn('backup-admin');
+    await page.goto('/console/backup');
+    await expect(page.getByRole('heading', { name: 'No backup' })).toBeVisible();
+
+    await button(page, 'Turn on').click();
+    await field(dialog, 'Target').selectOption('directory');
+    await field(dialog, 'Directory').fill('backup');
+    await button(dialog, 'Turn on').click();
+    await expect(dialog.getByRole('alert')).toContainText('absolute path');
+    await field(dialog, 'Directory').fill(directory);
+    await field(dialog, 'Retention in days').fill('7');
+    await confirm(page, 'Turn on');
+    await expect(card(page, 'Prepare for a restore')).toContainText('recovery.key');
+    await expect(field(page, 'Restore command')).toHaveValue(/^holdfast recover --from-backup .*\/backup/);
+
+    await button(state, 'Change limits').click();
+    await field(dialog, 'Bandwidth limit in MB per second').fill('500');
+    await confirm(page, 'Save');
+    await expect(state).toContainText('Retention7 daysBandwidth limit500 MB/s');
+
+    // The first verification follows the first recovery point by itself.
+    await expect(card(page, 'Last verification')).toContainText('Passed', { timeout: 45_000 });
+    await expect(state).toContainText(/Recovery point.*\(\d+ seconds? ago\)/);
+    await checkScreen(page, 'console-backup');
+
+    await goTo(page, 'Overview');
+    await expect(card(page, 'Backup')).toContainText(
+      /Recovery point: \d+ seconds? ago\. Last verification: passed/,
+    );
+    await expect(card(page, 'Durability')).toContainText(/With the backup[\d.]+ nines/);
+
+    await goTo(page, 'Backup');
+    await button(state, 'Turn off').click();
+    await confirm(page, 'Turn off');
+    await expect(page.getByRole('heading', { name: 'No backup' })).toBeVisible();
   },
 );
 

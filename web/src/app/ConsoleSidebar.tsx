@@ -2,6 +2,7 @@ import {
   ArrowLeft,
   Bot,
   Database,
+  DatabaseBackup,
   FileSearch,
   Gauge,
   KeyRound,
@@ -24,6 +25,7 @@ const SECTIONS = {
     ['Overview', routes.console, Gauge],
     ['Topology', routes.topology, Network],
     ['Jobs', routes.jobs, ListChecks],
+    ['Backup', routes.backup, DatabaseBackup],
   ],
   Data: [
     ['Buckets', routes.buckets, Database],

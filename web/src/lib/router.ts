@@ -32,6 +32,7 @@ export const routes = {
   console: '/console',
   topology: '/console/topology',
   jobs: '/console/jobs',
+  backup: '/console/backup',
   buckets: '/console/buckets',
   bucket: (name: string, view: { tab?: string; prefix?: string } = {}) =>
     `/console/buckets${queryString({ name, ...view })}`,

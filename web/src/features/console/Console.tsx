@@ -4,6 +4,7 @@ import { routes } from '../../lib/router';
 import { EmptyState, LinkButton, Page } from '../../ui';
 import { AuditPage } from './audit/AuditPage';
 import { FileLogPage } from './audit/FileLogPage';
+import { BackupPage } from './backup/BackupPage';
 import { BucketsPage } from './buckets/BucketsPage';
 import { OutageBanner } from './health/OutageBanner';
 import { JobsPage } from './jobs/JobsPage';
@@ -31,6 +32,7 @@ export function Console() {
         <Route path={routes.console} component={OverviewPage} />
         <Route path={routes.topology} component={TopologyPage} />
         <Route path={routes.jobs} component={JobsPage} />
+        <Route path={routes.backup} component={BackupPage} />
         <Route path={routes.buckets} component={BucketsPage} />
         <Route path={routes.links} component={LinksPage} />
         <Route path={routes.users} component={UsersPage} />

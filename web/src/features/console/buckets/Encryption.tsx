@@ -1,4 +1,5 @@
 import { useState } from 'react';
+import type { AdminSchemas } from '../../../api';
 import { displayName, ErrorNotice, Select } from '../../../ui';
 import { ChangeButton, ChangeDialog, Facts, Section, Status, useAdminQuery } from '../shared';
 import type { Bucket } from './bucket';
@@ -7,6 +8,15 @@ import { parseXml, textOf, toXml } from './xml';
 
 /** A choice is NONE, MANAGED, or KMS followed by a key's ID. */
 const [NONE, MANAGED, KMS] = ['none', 'AES256', 'aws:kms '];
+
+/** The keys of SSE-S3, and of SSE-KMS without a key ID. */
+const [SYSTEM_KEY, DEFAULT_KEY] = ['holdfast/s3', 'aws/s3'];
+
+const WRAPPERS: Record<string, string> = {
+  local: 'The cluster',
+  vault: 'Vault',
+  mixed: 'Partly Vault, partly the cluster',
+};
 
 function choiceOf(document: string | null): string {
   const root = parseXml(document);
@@ -19,6 +29,13 @@ function labelOf(choice: string): string {
   return choice === MANAGED
     ? "The cluster's key (SSE-S3)"
     : `${displayName(choice.slice(KMS.length)) || 'Default key'} (SSE-KMS)`;
+}
+
+/** Where the key of a choice is wrapped. Undefined if that key does not exist yet. */
+function wrapperOf(choice: string, keys: AdminSchemas['KmsKeyShown'][] = []): string | undefined {
+  if (choice === NONE) return undefined;
+  const name = choice === MANAGED ? SYSTEM_KEY : choice.slice(KMS.length) || DEFAULT_KEY;
+  return WRAPPERS[keys.find(({ id, arn }) => id === name || arn === name)?.wrapped_by ?? ''];
 }
 
 function documentOf(choice: string): string | null {
@@ -59,6 +76,7 @@ function EncryptionDialog({
     >
       <p>The choice applies to new objects. Existing objects stay as they are.</p>
       <Select label="Key" value={choice} options={options} onChange={setChoice} />
+      <Facts facts={[['Wrapped by', wrapperOf(choice, keys.data)]]} />
       <ErrorNotice error={keys.error} />
     </ChangeDialog>
   );
@@ -66,6 +84,7 @@ function EncryptionDialog({
 
 export function Encryption({ bucket }: { bucket: Bucket }) {
   const query = useSetting(bucket, 'encryption');
+  const keys = useAdminQuery('/v1/kms-keys', {}, { enabled: bucket.encrypted });
   const [isOpen, setOpen] = useState(false);
   const current = query.data && (bucket.encrypted ? choiceOf(query.data.document ?? null) : NONE);
   return (
@@ -77,7 +96,14 @@ export function Encryption({ bucket }: { bucket: Bucket }) {
       }
     >
       <ErrorNotice error={query.error} />
-      {current && current !== NONE && <Facts facts={[['Key', labelOf(current)]]} />}
+      {current && current !== NONE && (
+        <Facts
+          facts={[
+            ['Key', labelOf(current)],
+            ['Wrapped by', wrapperOf(current, keys.data)],
+          ]}
+        />
+      )}
       <div className="row card-actions">
         <ChangeButton isDisabled={!current} onPress={() => setOpen(true)}>
           Change

@@ -1,6 +1,7 @@
 import { useState } from 'react';
 import { Checkbox, displayName, Name, Notice, Select, TextField } from '../../../ui';
 import { ChangeDialog, Loaded, useAdminQuery, useCanChange } from '../shared';
+import { Backlogs } from './Backlogs';
 import type { Bucket } from './bucket';
 import { Rules, type RuleFormProps, type RuleKind } from './Rules';
 import { textOf, textsOf, toXml } from './xml';
@@ -116,7 +117,7 @@ function EventForm({ onAdd, onClose }: RuleFormProps) {
   );
 }
 
-export function Events({ bucket }: { bucket: Bucket }) {
+function EventRules({ bucket }: { bucket: Bucket }) {
   if (!useCanChange()) {
     const state = bucket.events ? 'sends events' : 'sends no events';
     return (
@@ -127,4 +128,13 @@ export function Events({ bucket }: { bucket: Bucket }) {
     );
   }
   return <Rules bucket={bucket} kind={KIND} form={EventForm} />;
+}
+
+export function Events({ bucket }: { bucket: Bucket }) {
+  return (
+    <>
+      <Backlogs bucket={bucket} kind="events" />
+      <EventRules bucket={bucket} />
+    </>
+  );
 }

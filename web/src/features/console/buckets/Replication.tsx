@@ -1,7 +1,9 @@
 import { useState } from 'react';
 import { Checkbox, displayName, Name, Notice, Select, TextField } from '../../../ui';
 import { ChangeDialog, Loaded, useAdminQuery } from '../shared';
+import { Backlogs } from './Backlogs';
 import type { Bucket } from './bucket';
+import { Destinations } from './Destinations';
 import { RULE_COLUMNS, Rules, type RuleFormProps, type RuleKind } from './Rules';
 import { textOf, toXml } from './xml';
 
@@ -11,7 +13,8 @@ const destinationOf = (rule: Element) =>
 const KIND: RuleKind = {
   setting: 'replication',
   title: 'Replication rules',
-  description: 'Copy new versions to a bucket in another Holdfast cluster. Both buckets need versioning.',
+  description:
+    'Copy new versions to a bucket in another cluster or S3 store. This bucket needs versioning, and so does a destination in Holdfast.',
   root: 'ReplicationConfiguration',
   preamble: toXml({ Role: 'holdfast' }),
   columns: [
@@ -34,6 +37,7 @@ function ReplicationForm({ bucket, onAdd, onClose }: RuleFormProps) {
   const [chosen, setChosen] = useState<string>();
   const [target, setTarget] = useState(bucket.name);
   const [markers, setMarkers] = useState(false);
+  const [existing, setExisting] = useState(false);
   const remote = chosen ?? remotes.data?.[0]?.name ?? '';
   const write = (rules: Element[]) =>
     toXml({
@@ -43,6 +47,7 @@ function ReplicationForm({ bucket, onAdd, onClose }: RuleFormProps) {
         Status: 'Enabled',
         Filter: { Prefix: prefix },
         DeleteMarkerReplication: { Status: markers ? 'Enabled' : 'Disabled' },
+        ExistingObjectReplication: existing ? { Status: 'Enabled' } : undefined,
         Destination: { Bucket: `arn:aws:s3:${remote}::${target.trim()}` },
       },
     });
@@ -59,7 +64,7 @@ function ReplicationForm({ bucket, onAdd, onClose }: RuleFormProps) {
         {(all) =>
           all.length === 0 ? (
             <Notice>
-              No other cluster is registered. Register one with{' '}
+              No remote is registered. Register one with{' '}
               <code className="inline-code">holdfast remote create</code> first.
             </Notice>
           ) : (
@@ -67,7 +72,7 @@ function ReplicationForm({ bucket, onAdd, onClose }: RuleFormProps) {
               <TextField label="Name" isRequired value={id} onChange={setId} />
               <TextField
                 label="Prefix"
-                hint="Leave it empty for all objects. Existing objects are not copied."
+                hint="Leave it empty for all objects."
                 value={prefix}
                 onChange={setPrefix}
               />
@@ -81,9 +86,17 @@ function ReplicationForm({ bucket, onAdd, onClose }: RuleFormProps) {
                 onChange={setChosen}
               />
               <TextField label="Destination bucket" isRequired value={target} onChange={setTarget} />
+              <Checkbox isSelected={existing} onChange={setExisting}>
+                Also copy existing objects
+              </Checkbox>
               <Checkbox isSelected={markers} onChange={setMarkers}>
                 Also copy delete markers
               </Checkbox>
+              {markers && (
+                <Notice tone="warning">
+                  If the destination has no versioning, a copied deletion is permanent.
+                </Notice>
+              )}
             </>
           )
         }
@@ -93,5 +106,11 @@ function ReplicationForm({ bucket, onAdd, onClose }: RuleFormProps) {
 }
 
 export function Replication({ bucket }: { bucket: Bucket }) {
-  return <Rules bucket={bucket} kind={KIND} form={ReplicationForm} />;
+  return (
+    <>
+      <Backlogs bucket={bucket} kind="replication" />
+      <Rules bucket={bucket} kind={KIND} form={ReplicationForm} />
+      {bucket.replication_rules > 0 && <Destinations bucket={bucket} />}
+    </>
+  );
 }

@@ -18,6 +18,8 @@ const SUMMARIES = {
 function linkOf({ code, host, device }: Reason): [label: string, href: string] | undefined {
   if (device != null) return [`Show disk ${device}`, routes.topology + queryString({ disk: device })];
   if (host != null) return [`Show ${host}`, routes.topology + queryString({ host })];
+  if (code.startsWith('backup_')) return ['Show backup', routes.backup];
+  if (/^(replication_|events_|delivery_)/.test(code)) return ['Show buckets', routes.buckets];
   if (/^(data_lost$|groups_|packs_|job_|pool_changing$)/.test(code)) return ['Show jobs', routes.jobs];
   return code.startsWith('layout_') ? ['Show topology', routes.topology] : undefined;
 }

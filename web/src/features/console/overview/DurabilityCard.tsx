@@ -4,21 +4,23 @@ import type { AdminSchemas } from '../../../api';
 import { formatBytes, formatDuration, formatNumber } from '../../../lib/format';
 import { Badge, Dialog, Notice, ProgressBar } from '../../../ui';
 import { Facts, Loaded, Section, ServerMessage, Table, useAdminQuery } from '../shared';
+import { ElevenNines } from './ElevenNines';
 import { Figure } from './Figure';
+import { floored, nines } from './nines';
 
 type Report = AdminSchemas['DurabilityReport'];
 
 /** The bar is full at S3's eleven nines. */
 const NINES_GOAL = 11;
 
-/** Rounded down, so that an estimate never looks better than it is. */
-const floored = (value: number) => (Math.floor(value * 10) / 10).toFixed(1);
-const nines = (value: number) => `${floored(value)} nines`;
+/** The route searches for steps to eleven nines, which is too costly to repeat every few seconds. */
+const REFRESH_MS = 30_000;
+
 const yearly = (rate: number) => `${formatNumber(rate * 100)}% a year`;
 const hours = (value: number) => formatDuration(value * 3600);
 
 function inputs(report: Report): [source: string, label: string, value: string][] {
-  return [
+  const rows: ReturnType<typeof inputs> = [
     ['profile', 'Erasure profile', `${report.shards - report.spare}+${report.spare}`],
     ['hosts', 'Storage hosts', formatNumber(report.hosts)],
     ['groups', 'Placement groups', formatNumber(report.groups)],
@@ -33,6 +35,8 @@ function inputs(report: Report): [source: string, label: string, value: string][
     ['scrub', 'Scrub period', hours(report.scrub_hours)],
     ['packs', 'Packs for each object', formatNumber(report.packs)],
   ];
+  if (report.backup) rows.push(['backup_nines', "The backup's target", nines(report.backup.target_nines)]);
+  return rows;
 }
 
 function InputsDialog({ report, onClose }: { report: Report; onClose: () => void }) {
@@ -47,9 +51,13 @@ function InputsDialog({ report, onClose }: { report: Report; onClose: () => void
           <ServerMessage>{text}</ServerMessage>
         </Notice>
       ))}
+      {report.backup?.not_counted && (
+        <Notice tone="warning">The backup does not count, because {report.backup.not_counted}.</Notice>
+      )}
       <Facts
         facts={[
-          ['Now', nines(report.nines)],
+          ['With the backup', report.nines_with_backup != null && nines(report.nines_with_backup)],
+          [report.backup ? 'Without the backup' : 'Now', nines(report.nines)],
           ["An object's shards", nines(report.object_nines)],
           ['The metadata', nines(report.metadata_nines)],
           ['After repairs', report.damage.length > 0 && nines(report.nines_when_repaired)],
@@ -90,7 +98,7 @@ function InputsDialog({ report, onClose }: { report: Report; onClose: () => void
 }
 
 export function DurabilityCard() {
-  const query = useAdminQuery('/v1/durability', {}, { refreshMs: 5000 });
+  const query = useAdminQuery('/v1/durability', {}, { refreshMs: REFRESH_MS });
   const [isOpen, setOpen] = useState(false);
   const open = query.data && (
     <AriaButton className="text-button" onPress={() => setOpen(true)}>
@@ -102,18 +110,30 @@ export function DurabilityCard() {
       <Loaded query={query} rows={2}>
         {(report) => (
           <div className="tight">
-            <Figure value={floored(report.nines)}>nines a year, estimated</Figure>
+            <Figure value={floored(report.nines_with_backup ?? report.nines)}>nines a year, estimated</Figure>
             <ProgressBar
               label="Durability, out of eleven nines"
-              value={report.nines / NINES_GOAL}
+              value={(report.nines_with_backup ?? report.nines) / NINES_GOAL}
               danger={report.damage.length > 0}
             />
             <Facts
               facts={[
                 [`Shards, ${report.shards - report.spare}+${report.spare}`, nines(report.object_nines)],
                 ['Metadata', nines(report.metadata_nines)],
+                [
+                  'With the backup',
+                  report.backup &&
+                    (report.nines_with_backup == null ? 'Not counted' : nines(report.nines_with_backup)),
+                ],
+                [
+                  'Eleven nines',
+                  report.eleven_nines && (
+                    <ElevenNines search={report.eleven_nines} isDamaged={report.damage.length > 0} />
+                  ),
+                ],
               ]}
             />
+            {report.site_loss && <p className="muted small">Lost with the site: {report.site_loss.text}.</p>}
             {isOpen && <InputsDialog report={report} onClose={() => setOpen(false)} />}
           </div>
         )}

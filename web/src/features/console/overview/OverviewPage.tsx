@@ -2,6 +2,7 @@ import { Page } from '../../../ui';
 import { useHealth, useOutage } from '../health/health';
 import { HealthCard } from '../health/HealthCard';
 import { Loaded, Section } from '../shared';
+import { BackupLine } from './BackupLine';
 import { CapacityCards } from './CapacityCards';
 import { DurabilityCard } from './DurabilityCard';
 import { TrafficCharts } from './TrafficCharts';
@@ -37,6 +38,7 @@ export function OverviewPage() {
             <CapacityCards />
             <DurabilityCard />
           </div>
+          <BackupLine />
           <TrafficCharts />
         </>
       )}
