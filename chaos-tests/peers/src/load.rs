@@ -20,7 +20,7 @@ use std::{
 };
 
 /// A PUT run ends early after this many bytes for each second of its length. This bounds the disk space.
-const PUT_BYTES_PER_SECOND_MAX: u64 = 320 * MIB;
+pub const PUT_BYTES_PER_SECOND_MAX: u64 = 320 * MIB;
 
 /// The same bound for workloads that are slower than eight streams of the largest objects.
 const SLOW_PUT_BYTES_PER_SECOND_MAX: u64 = 192 * MIB;

@@ -2,6 +2,7 @@
 //!
 //! Absolute figures depend on the machine and its load. Runs of the two systems alternate, so their ratio does not.
 
+mod backup;
 mod chart;
 mod data;
 mod disk;

@@ -156,7 +156,7 @@ impl Comparison {
 }
 
 /// About three significant digits, and no fraction for large values.
-fn number(value: f64) -> String {
+pub fn number(value: f64) -> String {
     let decimals = usize::from(value < 100.0) + usize::from(value < 10.0);
     format!("{value:.decimals$}")
 }

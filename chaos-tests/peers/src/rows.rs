@@ -21,6 +21,8 @@ pub enum Work {
     Sync(SyncWork),
     Zipf,
     Memory,
+    BackupPuts,
+    BackupRestore,
     Disk,
 }
 
@@ -86,7 +88,7 @@ impl Row {
                 topology: Topology::Single,
                 ..
             } => Some("weed"),
-            Work::S3 { .. } => Some("minio"),
+            Work::S3 { .. } | Work::BackupPuts | Work::BackupRestore => Some("minio"),
             Work::Sync(_) => Some("syncthing"),
             Work::Zipf | Work::Memory | Work::Disk => None,
         }
@@ -94,7 +96,9 @@ impl Row {
 
     pub fn holdfast_programs(&self) -> &'static [&'static str] {
         match self.work {
-            Work::S3 { .. } | Work::Zipf | Work::Memory => &["holdfast"],
+            Work::S3 { .. } | Work::Zipf | Work::Memory | Work::BackupPuts | Work::BackupRestore => {
+                &["holdfast"]
+            }
             Work::Sync(_) => &["holdfast", "hf"],
             Work::Disk => &[],
         }
@@ -126,6 +130,8 @@ fn all() -> Vec<Row> {
         ("sync-1g", "Sync a 1 GiB file", Work::Sync(SyncWork::LargeFile)),
         ("zipf", "Read cache on a Zipf workload", Work::Zipf),
         ("memory", "Memory with 64 uploads of 1 GiB at once", Work::Memory),
+        ("backup-put", "PUTs during a backup", Work::BackupPuts),
+        ("backup-restore", "Backup and restore", Work::BackupRestore),
         ("disk", "Disk alone", Work::Disk),
     ];
     rows.extend(others.map(|(name, title, work)| Row { name: name.into(), title: title.into(), work }));

@@ -1,6 +1,7 @@
 //! Measures one row after another. A system starts for the first row that needs it and stops after the last.
 
 use crate::{
+    backup,
     data::MIB,
     disk,
     load::Load,
@@ -57,6 +58,8 @@ impl<'a> Runner<'a> {
                 let spec = self.this_build(Topology::Single, Tuning::FixedBudgets);
                 memory::measure(&spec.start(self.scratch)?, config)
             }
+            Work::BackupPuts => backup::puts::measure(self.scratch, config),
+            Work::BackupRestore => backup::restore::measure(self.scratch, config),
             Work::Disk => disk::measure(self.scratch, config),
         }
     }

@@ -14,7 +14,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-const BUCKET: &str = "bench";
+pub const BUCKET: &str = "bench";
 
 /// The longest silence of a server before a request fails.
 const TIMEOUT: Duration = Duration::from_secs(180);

@@ -38,9 +38,23 @@ pub enum Tuning {
 /// A system to start, with the directory of its programs. Rows with equal specs share one running system.
 #[derive(Clone, PartialEq)]
 pub enum Spec {
-    Holdfast { bin: PathBuf, is_baseline: bool, topology: Topology, tuning: Tuning },
-    Minio { bin: PathBuf, topology: Topology },
-    Seaweed { bin: PathBuf },
+    Holdfast {
+        bin: PathBuf,
+        is_baseline: bool,
+        topology: Topology,
+        tuning: Tuning,
+    },
+    Minio {
+        bin: PathBuf,
+        topology: Topology,
+    },
+    Seaweed {
+        bin: PathBuf,
+    },
+    /// MinIO with one drive.
+    BackupTarget {
+        bin: PathBuf,
+    },
 }
 
 /// A running system. Dropping it kills its processes and then removes its data.
@@ -52,7 +66,7 @@ pub struct System {
     /// The address of Holdfast's `/metrics`.
     metrics: Option<String>,
     processes: Processes,
-    _dir: TempDir,
+    dir: TempDir,
 }
 
 /// The owners of a system's processes.
@@ -78,7 +92,7 @@ impl Spec {
         match self {
             Self::Holdfast { is_baseline: false, .. } => "Holdfast",
             Self::Holdfast { is_baseline: true, .. } => "baseline",
-            Self::Minio { .. } => "MinIO",
+            Self::Minio { .. } | Self::BackupTarget { .. } => "MinIO",
             Self::Seaweed { .. } => "SeaweedFS",
         }
     }
@@ -91,6 +105,7 @@ impl Spec {
             Self::Holdfast { bin, topology: Topology::Cluster, tuning, .. } => cluster(bin, *tuning, dir)?,
             Self::Minio { bin, topology } => minio(bin, *topology, dir)?,
             Self::Seaweed { bin } => seaweed(bin, dir)?,
+            Self::BackupTarget { bin } => backup_target(bin, dir)?,
         };
         let mut last_error = String::new();
         let is_ready =
@@ -117,8 +132,21 @@ impl System {
             data_sets: BTreeMap::new(),
             metrics: None,
             processes: Processes { daemons, ..Processes::default() },
-            _dir: dir,
+            dir,
         }
+    }
+
+    fn of_server(server: Server, dir: TempDir) -> Self {
+        let mut system = Self::new(vec![server.s3.clone()], Vec::new(), dir);
+        system.pids = vec![server.pid()];
+        system.metrics = Some(server.metrics.clone());
+        system.processes._server = Some(server);
+        system
+    }
+
+    /// The data directory of a single Holdfast host.
+    pub fn data_dir(&self) -> PathBuf {
+        self.dir.path().join("data")
     }
 
     /// Both counters are zero for a peer, and for a build without a read cache.
@@ -164,9 +192,18 @@ impl Tuning {
 
 /// Starts `holdfast dev` from the directory `bin`, with its data in `dir/data`.
 pub fn dev_server(bin: &Path, tuning: Tuning, dir: &Path, arguments: &[&str]) -> Server {
+    spawn_dev(bin, tuning, dir, &[["--ec", "4+2", "--devices", "6"].as_slice(), arguments].concat())
+}
+
+/// Starts `holdfast dev` with the profile and devices in `layout`. `dir/data` may hold a restored server.
+pub fn single_host(bin: &Path, layout: &[&str], dir: TempDir) -> System {
+    System::of_server(spawn_dev(bin, Tuning::Uncached, dir.path(), layout), dir)
+}
+
+fn spawn_dev(bin: &Path, tuning: Tuning, dir: &Path, arguments: &[&str]) -> Server {
     let data = dir.join("data");
     let mut command = Command::new(bin.join("holdfast"));
-    command.args(["dev", "--ec", "4+2", "--devices", "6", "--s3", "127.0.0.1:0", "--metrics", "127.0.0.1:0"]);
+    command.args(["dev", "--s3", "127.0.0.1:0", "--metrics", "127.0.0.1:0"]);
     command.args(arguments).arg("--data").arg(&data);
     command.env("HOLDFAST_ACCESS_KEY", ACCESS_KEY).env("HOLDFAST_SECRET_KEY", SECRET_KEY);
     tuning.apply(&mut command);
@@ -174,12 +211,7 @@ pub fn dev_server(bin: &Path, tuning: Tuning, dir: &Path, arguments: &[&str]) ->
 }
 
 fn holdfast(bin: &Path, tuning: Tuning, dir: TempDir) -> System {
-    let server = dev_server(bin, tuning, dir.path(), &[]);
-    let mut system = System::new(vec![server.s3.clone()], Vec::new(), dir);
-    system.pids = vec![server.pid()];
-    system.metrics = Some(server.metrics.clone());
-    system.processes._server = Some(server);
-    system
+    System::of_server(dev_server(bin, tuning, dir.path(), &[]), dir)
 }
 
 fn cluster(bin: &Path, tuning: Tuning, dir: TempDir) -> io::Result<System> {
@@ -235,13 +267,31 @@ fn minio(bin: &Path, topology: Topology, dir: TempDir) -> io::Result<System> {
         }
     };
     let addresses: Vec<_> = ports.map(|port| format!("{LOOPBACK_ALIAS}:{port}")).collect();
+    let system = start_minio(bin, addresses, &drives, Some("EC:2"), dir)?;
+    // The health check needs only a quorum. The other drives connect within this time.
+    process::pause(Duration::from_secs(3));
+    Ok(system)
+}
+
+fn backup_target(bin: &Path, dir: TempDir) -> io::Result<System> {
+    let drive = format!("{}/drive", dir.path().display());
+    start_minio(bin, vec!["127.0.0.1:7007".to_owned()], &[drive], None, dir)
+}
+
+fn start_minio(
+    bin: &Path,
+    addresses: Vec<String>,
+    drives: &[String],
+    parity: Option<&str>,
+    dir: TempDir,
+) -> io::Result<System> {
     let spawn = |address: &String| {
         let mut command = Command::new(bin.join("minio"));
-        command.args(["server", "--quiet", "--address", address]).args(&drives);
+        command.args(["server", "--quiet", "--address", address]).args(drives);
+        command.envs(parity.map(|parity| ("MINIO_STORAGE_CLASS_STANDARD", parity)));
         command.env("HOME", dir.path()).envs([
             ("MINIO_ROOT_USER", ACCESS_KEY),
             ("MINIO_ROOT_PASSWORD", SECRET_KEY),
-            ("MINIO_STORAGE_CLASS_STANDARD", "EC:2"),
             // Allows drives on the root file system.
             ("MINIO_CI_CD", "1"),
             ("MINIO_API_REQUESTS_MAX", "1000"),
@@ -258,8 +308,6 @@ fn minio(bin: &Path, topology: Topology, dir: TempDir) -> io::Result<System> {
         client::exchange(address, head.as_bytes(), b"", false).is_ok_and(|response| response.status == 200)
     };
     process::wait_until("MinIO", POLL_INTERVAL, &mut daemons, || addresses.iter().all(is_healthy))?;
-    // The health check needs only a quorum. The other drives connect within this time.
-    process::pause(Duration::from_secs(3));
     Ok(System::new(addresses, daemons, dir))
 }
 
