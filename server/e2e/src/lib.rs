@@ -3,6 +3,7 @@
 //! This library is shared by the end-to-end tests and the benchmarks. They run the built binaries and do not link the
 //! server.
 
+pub mod backup;
 mod binaries;
 pub mod cluster;
 pub mod devices;

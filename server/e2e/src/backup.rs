@@ -1,0 +1,122 @@
+//! The backup of a single host: its commands, restores from it, and the files of a directory target.
+
+use super::{ACCESS_KEY, SECRET_KEY, Server, eventually, files, holdfast, hosts::operate, resource_settings};
+use serde_json::Value;
+use std::{
+    ffi::OsStr,
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+    time::{Duration, UNIX_EPOCH},
+};
+
+/// Runs `holdfast backup` with `--json`. Returns whether it succeeded, and its result.
+pub fn attempt(server: &Server, args: &[&str]) -> (bool, Value) {
+    let mut command = Command::new(holdfast());
+    command.arg("backup").args(args).arg("--json").arg("--data").arg(&server.data);
+    let output = command.output().expect("holdfast runs");
+    let Ok(result) = serde_json::from_slice(&output.stdout) else {
+        panic!("backup {args:?}: {}", String::from_utf8_lossy(&output.stderr));
+    };
+    (output.status.success(), result)
+}
+
+/// Runs a `holdfast backup` command that must succeed.
+pub fn order(server: &Server, args: &[&str]) -> Value {
+    let (succeeded, result) = attempt(server, args);
+    assert!(succeeded, "backup {args:?}: {result:#}");
+    result
+}
+
+pub fn status(server: &Server) -> Value {
+    order(server, &["status"])
+}
+
+/// Waits until everything written so far is in the backup, and returns the status.
+pub fn wait(server: &Server) -> Value {
+    order(server, &["wait", "--timeout", "3m"])
+}
+
+/// Enables the backup to a directory, and waits for its first recovery point.
+pub fn enable(server: &Server, target: &Path, more: &[&str]) -> Value {
+    order(server, &[&["enable", "--dir", &target.display().to_string()], more].concat());
+    wait(server)
+}
+
+/// The server's time, as `--at` takes it.
+pub fn now(server: &Server) -> String {
+    let now_ms = status(server)["now_ms"].as_u64().expect("a time");
+    humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(now_ms)).to_string()
+}
+
+/// Waits until a restored server has every pack on its own disks.
+pub fn until_refilled(server: &Server) {
+    eventually("the disks are refilled", || status(server)["refill"].is_null());
+}
+
+/// Waits until the health has a reason with this code, and returns its message.
+pub fn until_reported(server: &Server, code: &str) -> String {
+    let mut message = None;
+    eventually(code, || {
+        let (_, text) = operate(&server.data, &["status", "--json"]);
+        let status: Value = serde_json::from_str(&text).unwrap_or_default();
+        let mut reasons = status["health"]["reasons"].as_array().into_iter().flatten();
+        message = reasons.find(|reason| reason["code"] == code).map(|reason| reason["message"].to_string());
+        message.is_some()
+    });
+    message.unwrap_or_default()
+}
+
+/// The two things that an operator keeps off site. An S3 target has the root key of all test servers.
+pub struct Offsite {
+    pub url: String,
+    pub key: PathBuf,
+}
+
+impl Offsite {
+    /// The backup of `server` at `url`, which may be a directory.
+    pub fn of(server: &Server, url: impl AsRef<OsStr>) -> Self {
+        Self { url: url.as_ref().to_string_lossy().into_owned(), key: server.data.join("recovery.key") }
+    }
+
+    fn run(&self, data: &Path, args: &[&str]) -> (bool, String) {
+        let mut command = Command::new(holdfast());
+        command.args(["recover", "--from-backup", &self.url, "--key"]).arg(&self.key);
+        command.arg("--data").arg(data).args(args).envs(resource_settings());
+        command.env("AWS_ACCESS_KEY_ID", ACCESS_KEY).env("AWS_SECRET_ACCESS_KEY", SECRET_KEY);
+        command.env("AWS_REGION", "us-east-1").env_remove("AWS_SESSION_TOKEN");
+        let output = command.output().expect("holdfast runs");
+        let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        (output.status.success(), text)
+    }
+
+    /// Runs `holdfast recover --from-backup`, which must succeed, and returns its output.
+    #[track_caller]
+    pub fn recover(&self, data: &Path, args: &[&str]) -> String {
+        let (succeeded, text) = self.run(data, args);
+        assert!(succeeded, "recover {args:?}: {text}");
+        text
+    }
+
+    /// Runs `holdfast recover --from-backup`, which must fail and name `cause`.
+    #[track_caller]
+    pub fn refused(&self, data: &Path, args: &[&str], cause: &str) {
+        let (succeeded, text) = self.run(data, args);
+        assert!(!succeeded && text.contains(cause), "recover {args:?} must fail with {cause:?}: {text}");
+    }
+}
+
+/// The packs in a directory target, with the largest last.
+pub fn packs(target: &Path) -> Vec<PathBuf> {
+    let mut packs = files(&target.join("packs"));
+    packs.sort_by_cached_key(|path| fs::metadata(path).map_or(0, |found| found.len()));
+    packs
+}
+
+/// Inverts the middle byte of a file. A second call undoes it.
+pub fn flip(path: &Path) {
+    let mut bytes = fs::read(path).expect("a file");
+    let middle = bytes.len() / 2;
+    bytes[middle] = !bytes[middle];
+    fs::write(path, bytes).expect("a write");
+}
