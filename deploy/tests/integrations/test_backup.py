@@ -1,4 +1,7 @@
-"""Backs up to a real MinIO, and restores after the loss of a site and after an attack with the cluster's credentials."""
+"""Backs up to a real MinIO, and restores after the loss of a site and after an attack with the cluster's credentials.
+
+The commands for that and the store's policy are read from the manual.
+"""
 
 import itertools
 import json
@@ -21,19 +24,15 @@ from urllib.parse import urlsplit
 import pytest
 
 from integrations import minio_source as minio
-from support.sandbox import BINARY, ROOT_KEY, Failure, curl, eventually, expect, run, spawn, start_server
+from support.sandbox import BINARY, ROOT, ROOT_KEY, Failure, curl, eventually, expect, run, spawn, start_server
 from support.sync_devices import PASSWORD, SERVER, SPACE, USER, Device, settle
 
 pytestmark = [pytest.mark.long, pytest.mark.needs("boto3", "mc", "minio")]
 
-BUCKET = "offsite"
-URL = f"{minio.URL}/{BUCKET}/main"
+MANUAL = ROOT / "docs/operations/backup.md"
+BUCKET = "holdfast-backup"
 KEY = ("backup", minio.SECRET)
 WEB = "127.0.0.1:9003"
-
-# The permissions for the backup, for a rollback, and for reporting a lock.
-ACTIONS = ["ListBucket", "GetObject", "PutObject", "DeleteObject"]
-ACTIONS += ["GetBucketVersioning", "ListBucketVersions", "GetObjectVersion", "GetBucketObjectLockConfiguration"]
 
 Holdfast = Callable[..., str]
 
@@ -42,41 +41,63 @@ def holdfast_with(operator: Path) -> Holdfast:
     return partial(run, BINARY, "--operator", operator)
 
 
+def printed(beginning: str, values: dict[str, str | Path] | None = None, ending: str = "") -> list[str]:
+    """The arguments of the manual's first such command, with MinIO's address and `values` in place of its examples."""
+    lines = (line.strip().replace("https://s3.example.org", minio.URL) for line in MANUAL.read_text().splitlines())
+    found = [line for line in lines if line.startswith(f"holdfast {beginning}") and line.endswith(ending)]
+    expect(found, f"the manual has the command holdfast {beginning} ... {ending}")
+    return [str((values or {}).get(word, word)) for word in found[0].split()[1:]]
+
+
+def restore(recovery_key: str | Path, host: "Host") -> list[str]:
+    """The manual adds --force for a site that went down less than two minutes ago."""
+    example = "/etc/holdfast/holdfast.toml"
+    return [*printed("recover --from-backup", {"recovery.key": recovery_key, example: host.config}, ending=example), "--force"]
+
+
 def shown(holdfast: Holdfast, command: str) -> Any:
     return json.loads(holdfast(*command.split(), "--json"))
+
+
+def allow(*actions: str) -> dict[str, object]:
+    resources = [f"arn:aws:s3:::{BUCKET}", f"arn:aws:s3:::{BUCKET}/*"]
+    return {"Effect": "Allow", "Action": [f"s3:{action}" for action in actions], "Resource": resources}
+
+
+def attach_policy(work: Path, name: str, statements: list[Any]) -> None:
+    (work / f"{name}.json").write_text(json.dumps({"Version": "2012-10-17", "Statement": statements}))
+    minio.mc(f"admin policy create m {name}", work / f"{name}.json")
+    minio.mc(f"admin policy attach m {name} --user", KEY[0])
 
 
 def start_target(work: Path, locked: bool = False) -> None:
     """A versioned bucket, and credentials for it in the environment. Either a lock or their policy protects the versions."""
     minio.start(work)
+    blocks = re.findall(r"```json\n(.*?)```", MANUAL.read_text(), re.DOTALL)
+    statements = json.loads(next(block for block in blocks if "s3:DeleteObjectVersion" in block))["Statement"]
     if locked:
+        statements = [statement for statement in statements if statement["Effect"] == "Allow"]
+        statements.append(allow("DeleteObjectVersion", "GetObjectRetention"))
         minio.mc(f"mb --with-lock m/{BUCKET}")
         minio.mc(f"retention set --default compliance 1d m/{BUCKET}")
     else:
         minio.mc(f"mb m/{BUCKET}")
         minio.mc(f"version enable m/{BUCKET}")
-    resources = [f"arn:aws:s3:::{BUCKET}", f"arn:aws:s3:::{BUCKET}/*"]
-    statements = [
-        {"Effect": "Allow", "Action": [f"s3:{action}" for action in ACTIONS], "Resource": resources},
-        {"Effect": "Allow" if locked else "Deny", "Action": ["s3:DeleteObjectVersion"], "Resource": resources},
-    ]
-    (work / "policy.json").write_text(json.dumps({"Version": "2012-10-17", "Statement": statements}))
     minio.mc("admin user add m", *KEY)
-    minio.mc("admin policy create m backup", work / "policy.json")
-    minio.mc("admin policy attach m backup --user", KEY[0])
-    os.environ |= {"AWS_ACCESS_KEY_ID": KEY[0], "AWS_SECRET_ACCESS_KEY": KEY[1]}
+    attach_policy(work, "backup", statements)
+    os.environ |= {"AWS_ACCESS_KEY_ID": KEY[0], "AWS_SECRET_ACCESS_KEY": KEY[1], "HOLDFAST_REMOTE_SECRET_KEY": KEY[1]}
 
 
 def enable(holdfast: Holdfast) -> str:
     """Returns the protection that the command reports."""
-    holdfast("remote", "create", "offsite", "--url", minio.URL, "--access-key", KEY[0], "--secret-key", KEY[1])
-    enabled = shown(holdfast, f"backup enable --remote offsite --bucket {BUCKET} --prefix main")
-    expect(URL in enabled["recover_command"], f"the command to keep names {URL}: {enabled}")
+    holdfast(*printed("remote create", {"KEY": KEY[0]}))
+    enabled = json.loads(holdfast(*printed("backup enable --remote"), "--json"))
+    expect(f"{minio.URL}/{BUCKET}" in enabled["recover_command"], f"the command to keep names the bucket: {enabled}")
     return str(enabled["protection"])
 
 
 def catch_up(holdfast: Holdfast) -> None:
-    holdfast("backup", "wait", "--timeout", "170s")
+    holdfast(*printed("backup wait", {"24h": "170s"}))
 
 
 def until_refilled(holdfast: Holdfast) -> None:
@@ -128,7 +149,7 @@ def three_hosts(work: Path, site: str, port: int) -> list[Host]:
 def start_and_join(holdfast: Holdfast, hosts: list[Host]) -> None:
     hosts[0].start()
     for host in hosts[1:]:
-        token = eventually(lambda: holdfast("cluster", "token", "create", "--role", "meta,storage,gateway"))
+        token = eventually(lambda: holdfast(*printed("cluster token create", {"storage": "meta,storage,gateway"})))
         host.start("--join", hosts[0].listen, "--token", token.strip())
     eventually(lambda: expect(len(shown(holdfast, "status")["voters"]) == 3, "three voters"))
 
@@ -240,16 +261,15 @@ def test_a_lost_site_is_restored_onto_other_hosts(work: Path) -> None:
     # A running device would upload its files again, and hide that the restore lacks them.
     assert laptop.daemon
     laptop.daemon.send_signal(signal.SIGSTOP)
-    restore = ["recover", "--from-backup", URL, "--key", recovery_key, "--force", "--config"]
     new, holdfast = three_hosts(work, "new", 7500), holdfast_with(work / "new-operator")
-    holdfast(*restore, new[0].config)
+    holdfast(*restore(recovery_key, new[0]))
     start_and_join(holdfast, new)
     for host in new:
         host.until_ready()
     expect_objects(minio.client(new[1].s3, key), promised)
     check_access(work, new[0], key, link)
     until_refilled(holdfast)
-    holdfast("backup", "resume-jobs")
+    holdfast(*printed("backup resume-jobs"))
 
     files = laptop.tree()
     laptop.daemon.send_signal(signal.SIGCONT)
@@ -269,7 +289,7 @@ def test_a_lost_site_is_restored_onto_other_hosts(work: Path) -> None:
     # Two disks cannot hold the profile 2+2.
     single = Host(work, "single", 7600, first=True, single=True)
     holdfast = holdfast_with(single.dir / "data")
-    run(BINARY, *restore, single.config)
+    run(BINARY, *restore(recovery_key, single))
     single.start()
     single.until_ready()
     s3, promised = minio.client(single.s3, key), promised | {f"{SPACE}/after.txt": b"after the restore"}
@@ -285,8 +305,8 @@ def test_a_lost_site_is_restored_onto_other_hosts(work: Path) -> None:
 
 def attack() -> None:
     """Does all the harm that the cluster's credentials allow."""
-    s3 = minio.client(minio.URL, KEY)
-    for version in s3.list_object_versions(Bucket=BUCKET)["Versions"]:
+    s3, root = minio.client(minio.URL, KEY), minio.client(minio.URL, minio.KEY)
+    for version in root.list_object_versions(Bucket=BUCKET)["Versions"]:
         with pytest.raises(s3.exceptions.ClientError):
             s3.delete_object(Bucket=BUCKET, Key=version["Key"], VersionId=version["VersionId"])
     for number, entry in enumerate(s3.list_objects_v2(Bucket=BUCKET)["Contents"]):
@@ -316,17 +336,21 @@ def test_a_rollback_undoes_an_attack_with_the_clusters_credentials(work: Path, p
     intact = int(time.time()) + 1
     eventually(lambda: expect(time.time() > intact + 1, "the next second begins"))
     attack()
-    restore: list[str | Path] = ["recover", "--from-backup", URL, "--key", recovery_key, "--data", work / "new"]
+    new = Host(work, "new", 7400, first=False, single=True)
     with pytest.raises(Failure, match="there is no backup at this location|does not open this backup"):
-        run(BINARY, *restore, "--force")
+        run(BINARY, *restore(recovery_key, new))
 
-    rollback = f"backup rollback {URL} --to {datetime.fromtimestamp(intact, UTC):%Y-%m-%dT%H:%M:%SZ}"
-    planned, done = (shown(partial(run, BINARY), command) for command in [f"{rollback} --dry-run", rollback])
+    attach_policy(work, "rollback", [allow("GetBucketVersioning", "ListBucketVersions", "GetObjectVersion")])
+    example, to = "2026-03-01T12:00:00Z", f"{datetime.fromtimestamp(intact, UTC):%Y-%m-%dT%H:%M:%SZ}"
+    planned = json.loads(run(BINARY, *printed("backup rollback", {example: to}, ending="--dry-run"), "--json"))
+    done = json.loads(run(BINARY, *printed("backup rollback", {example: to}, ending=example), "--json"))
     expect(planned["restored"] == done["restored"] > 0, f"the dry run changes nothing: {planned}, then {done}")
-    run(BINARY, *restore, "--force")
-    start_server(work, "new", 9010)
-    expect_objects(minio.client("http://127.0.0.1:9010", ROOT_KEY), objects)
-    holdfast = holdfast_with(work / "new")
+    run(BINARY, *printed("recover --from-backup", {"recovery.key": recovery_key}, ending="--drill"), "--read-all")
+    run(BINARY, *restore(recovery_key, new))
+    new.start()
+    new.until_ready()
+    expect_objects(minio.client(new.s3, ROOT_KEY), objects)
+    holdfast = holdfast_with(new.dir / "data")
     until_refilled(holdfast)
     catch_up(holdfast)
     holdfast("backup", "verify", "--all")

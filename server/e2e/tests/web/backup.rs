@@ -210,9 +210,9 @@ fn a_restore_gives_everything_back_and_replaces_the_old_site() {
 
     assert!(offsite.recover(&data, &["--force"]).contains("Restored to "));
     let restored = Server::start(&data, &FIVE_DISKS);
+    assert_eq!(audited(&restored), audit_log);
     samples.iter().for_each(|sample| sample.check(&restored));
     check_plain(&restored.client(), OVERWRITTEN);
-    assert_eq!(audited(&restored), audit_log);
     // The session is the old site's.
     let alice = Web { address: web(&restored).to_owned(), ..alice };
     assert_eq!(trash(&alice), ["after/deleted.bin", "before/deleted.bin"]);
