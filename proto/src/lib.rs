@@ -2,7 +2,12 @@
 //!
 //! Bulk bytes travel beside a message and are never copied through it.
 
-#[expect(missing_docs, clippy::pedantic, reason = "generated; documented where it is written")]
+#[expect(
+    missing_docs,
+    clippy::pedantic,
+    clippy::large_enum_variant,
+    reason = "generated; documented where it is written"
+)]
 mod generated {
     include!(concat!(env!("OUT_DIR"), "/holdfast.v1.rs"));
 }

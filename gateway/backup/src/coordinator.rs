@@ -272,7 +272,14 @@ impl Coordinator {
     /// Starts this site's next generation.
     async fn claim(&self, session: &Session) -> Result<(), BackupError> {
         let Session { steps, backup, .. } = session;
-        let listed = steps.generations().await?.last().map_or(0, |last| last.number);
+        let generations = steps.generations().await?;
+        // A recovery keeps the queue, which is right only if the target still has what was shipped.
+        let state = self.meta.ask(BackupStateNow { queued_from: u64::MAX }).await?;
+        let checkpoint = state.and_then(|state| state.progress.checkpoint);
+        if checkpoint.is_some_and(|last| !generations.contains(&last.generation)) {
+            return steps.restart().await;
+        }
+        let listed = generations.last().map_or(0, |last| last.number);
         self.keep_keys(session).await?;
         let generation =
             steps.repository.claim(backup.generation.site, listed.max(backup.generation.number)).await?;

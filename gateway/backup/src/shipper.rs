@@ -38,6 +38,7 @@ pub struct Shipper {
 /// Ships under one version of the settings, and one set of placement groups.
 struct Shipping<'a> {
     engine: &'a Engine,
+    run: u64,
     packs: Packs,
     groups: BTreeSet<PgId>,
     pacer: Pacer,
@@ -98,6 +99,7 @@ impl Shipper {
         let share = (access.bytes_per_s / all).saturating_mul(groups.len() as u64);
         let shipping = Shipping {
             engine: &self.engine,
+            run: access.run,
             packs: Packs::new(store, access.pack_key),
             groups,
             pacer: Pacer::new(if access.bytes_per_s == 0 { 0 } else { share.max(1) }),
@@ -165,6 +167,10 @@ impl Shipping<'_> {
                 continue;
             }
             if !done.is_empty() {
+                // The page may belong to a later run, whose target is another one.
+                if self.engine.meta().ask(BackupPackAccess {}).await?.is_none_or(|now| now.run != self.run) {
+                    return Ok(count);
+                }
                 count += done.len();
                 let report = Request::idempotent(BackupChange::Shipped(std::mem::take(&mut done)).into());
                 self.engine.meta().request(report).await?.accepted()?;

@@ -116,6 +116,8 @@ impl Following {
                 return Ok(false);
             };
             let Some(last) = entries.last().map(|entry| entry.index) else { break };
+            let last = self.tracker.piece_end(last);
+            let entries = Vec::from_iter(entries.into_iter().filter(|entry| entry.index <= last));
             let bytes = entries.iter().map(|entry| entry.data.len() as u64).sum();
             let entries = entries.into_iter().map(|entry| LoggedEntry {
                 index: entry.index,

@@ -37,6 +37,8 @@ pub struct Tracker {
     /// The next piece of the stream, and the last entry before it.
     piece: u64,
     shipped: u64,
+    /// The last entry of the next piece, once its upload has been tried.
+    tried: Option<u64>,
     /// The chain of the newest checkpoint.
     current: Option<Chain>,
     /// A newer snapshot that no checkpoint has reached yet.
@@ -73,6 +75,7 @@ impl Tracker {
                 log_bytes: last.log_bytes,
             }),
             next: None,
+            tried: None,
             uploading: None,
             waiting: Vec::new(),
             ready: None,
@@ -119,9 +122,15 @@ impl Tracker {
         (self.stream, self.piece)
     }
 
+    /// The last entry of the next piece, if the log has entries up to `available`. An upload that failed may still land,
+    /// so each attempt must have the same entries.
+    pub fn piece_end(&mut self, available: u64) -> u64 {
+        *self.tried.get_or_insert(available)
+    }
+
     /// The next piece, which ends with the entry `last`, is on the target.
     pub fn piece_shipped(&mut self, last: u64, bytes: u64) {
-        (self.piece, self.shipped) = (self.piece + 1, last);
+        (self.piece, self.shipped, self.tried) = (self.piece + 1, last, None);
         self.current.iter_mut().chain(&mut self.next).for_each(|chain| chain.log_bytes += bytes);
     }
 

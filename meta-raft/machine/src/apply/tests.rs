@@ -34,6 +34,7 @@ const GRACE_MS: u64 = 1000;
 const STORED: u32 = 100;
 
 mod audit_log;
+mod backup;
 mod counters;
 mod file_log;
 mod identities;

@@ -120,7 +120,7 @@ impl Admin {
                 Location::S3 { access, bucket, .. } => {
                     self.check_not_replicated_to(&access.url, bucket).await?
                 }
-                Location::Directory(path) => self.check_directory(path).await?,
+                Location::Directory(path) => self.check_backup_directory(path).await?,
             }
             let protection = location.prepare().await.map_err(unusable)?;
             let store = location.open().map_err(unusable)?;
@@ -139,7 +139,7 @@ impl Admin {
         })
     }
 
-    async fn check_directory(&self, path: &Path) -> Result<(), AdminError> {
+    async fn check_backup_directory(&self, path: &Path) -> Result<(), AdminError> {
         if self.member.is_none() {
             return fail(
                 Code::InvalidRequest,

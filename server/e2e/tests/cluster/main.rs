@@ -3,6 +3,7 @@
 mod admin;
 mod apply;
 mod audit;
+mod backup;
 mod chaos;
 mod cluster;
 mod config;

@@ -3,6 +3,7 @@
 mod access;
 mod account;
 mod admin;
+mod backup;
 mod client;
 mod content;
 mod credentials;

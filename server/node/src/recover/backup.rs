@@ -158,7 +158,16 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
         Generation { site: rand::random(), ..restored }
     } else {
         println!("Taking over the backup. If the old site returns, it becomes read-only.");
-        source.repository.claim(rand::random(), newest).await.map_err(failed)?
+        let generation = source.repository.claim(rand::random(), newest).await.map_err(failed)?;
+        // The old site could delete expired objects until now. It deletes a snapshot's checkpoints first.
+        let retained = source.repository.catalog().await.map_err(failed)?.checkpoints;
+        if !retained
+            .iter()
+            .any(|other| other.generation == restored && other.snapshot == source.checkpoint.snapshot)
+        {
+            return refuse("the chosen time expired during the restore: run it again with a later time");
+        }
+        generation
     };
 
     println!("Replacing the old hosts and disks with this host.");
