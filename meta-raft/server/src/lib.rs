@@ -7,6 +7,7 @@
 pub mod audit_log;
 mod backfill;
 mod beats;
+mod callers;
 mod changes;
 mod collector;
 mod conditions;
@@ -31,6 +32,7 @@ mod store;
 mod watermark;
 
 pub use beats::Beats;
+pub use callers::check_caller;
 pub use changes::BucketChange;
 pub use collector::{Collector, CollectorConfig};
 pub use driver::{GroupStatus, NoPeers, Peers};

@@ -1,6 +1,6 @@
 //! What a metadata member answers to others: requests and questions, raft, joining, heartbeats.
 
-use crate::{Beats, MetaError, MetaHandle, Peers, audit_log};
+use crate::{Beats, MetaError, MetaHandle, Peers, audit_log, callers::check_on_member};
 use arc_swap::ArcSwap;
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -117,9 +117,17 @@ impl MetaService {
     pub fn beats(&self) -> &Beats {
         &self.beats
     }
+
+    /// Returns the caller with the roles that it still has, for a request that another service of this member answers.
+    ///
+    /// # Errors
+    /// As [`check_caller`](crate::check_caller), and while the member is starting.
+    pub fn check(&self, from: Caller) -> Result<Caller, Failure> {
+        check_on_member(self.handle.get().ok_or_else(starting)?, from)
+    }
 }
 
-fn failure(error: MetaError) -> Failure {
+pub(crate) fn failure(error: MetaError) -> Failure {
     let code = match &error {
         MetaError::NotLeader(leader) => {
             let given = leader.map_or(0, |leader| leader.0);
@@ -136,6 +144,10 @@ fn failure(error: MetaError) -> Failure {
         | MetaError::Version(_) => Code::Internal,
     };
     Failure::new(code, error.to_string())
+}
+
+fn starting() -> Failure {
+    Failure::new(Code::Stopping, "the metadata member is starting")
 }
 
 fn denied(what: &str) -> Failure {
@@ -373,8 +385,7 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
 impl Handler for MetaService {
     fn call(&self, from: Caller, method: Method, payload: Bytes) -> BoxFuture<'static, Answer> {
         let Some(handle) = self.handle.get().cloned() else {
-            let starting = Failure::new(Code::Stopping, "the metadata member is starting");
-            return at_once(Err(starting));
+            return at_once(Err(starting()));
         };
         // A member that was revoked takes part until the group has agreed to go on without it.
         let raft = matches!(method, Method::Raft(_) | Method::SnapshotPage(_));
@@ -382,7 +393,7 @@ impl Handler for MetaService {
         if raft && !member && !may_become_member(&handle, from) {
             return at_once(Err(denied("metadata members")));
         }
-        let known = if member { Ok(from) } else { check_caller(&handle, from) };
+        let known = if member { Ok(from) } else { check_on_member(&handle, from) };
         let from = match known {
             Ok(from) => from,
             Err(refused) => return at_once(Err(refused)),
@@ -461,29 +472,6 @@ fn may_become_member(handle: &MetaHandle, from: Caller) -> bool {
     let Some(host) = from.host() else { return false };
     let record = handle.glance(&HostOf { id: host }).ok().flatten();
     record.is_none_or(|record| record.roles.has(Role::Meta) && !record.revoked)
-}
-
-/// Refuses hosts that were revoked, and answers a caller with the roles that it still has: certificates live for years. What this
-/// member knows may be a moment old.
-fn check_caller(handle: &MetaHandle, from: Caller) -> Result<Caller, Failure> {
-    let Caller::Host { host, roles } = from else { return Ok(from) };
-    let record = handle.glance(&HostOf { id: host }).map_err(failure)?;
-    match record {
-        Some(record) if record.revoked => Err(Failure::new(Code::Denied, format!("host {host} was revoked"))),
-        // Operators are no hosts, whatever is written down of one.
-        Some(record) => Ok(Caller::Host { host, roles: roles.among(record.roles.with(Role::Operator)) }),
-        // Ids are issued in order, so a recovery or a restore has skipped this one: the host is of the lost history.
-        None if !roles.has(Role::Operator)
-            && handle.local_topology().map_err(failure)?.hosts.iter().any(|(id, _)| *id > host) =>
-        {
-            Err(Failure::new(
-                Code::Denied,
-                format!("host {host} is not part of the recovered cluster: join it again"),
-            ))
-        }
-        // A member that is behind does not know it yet.
-        None => Ok(from),
-    }
 }
 
 fn submit(handle: &MetaHandle, from: Caller, payload: &[u8]) -> BoxFuture<'static, Answer> {

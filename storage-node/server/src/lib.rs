@@ -15,7 +15,7 @@ mod superblock;
 
 pub use access::DeviceAccess;
 pub use remote::RemoteDevice;
-pub use service::{DeviceSet, Revoked, ShardService};
+pub use service::{DeviceSet, ShardService};
 
 pub use foreground::Foreground;
 pub use index::IndexOptions;

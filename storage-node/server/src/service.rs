@@ -7,13 +7,13 @@ use crate::{
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use holdfast_core::{
-    ids::{DeviceId, Epoch, HostId, PackId},
+    ids::{DeviceId, Epoch, PackId},
     roles::Role,
 };
 use holdfast_net::{Answer, Caller, Handler, at_once};
 use holdfast_proto::{DeviceList, Done, Failure, call::Method, failure::Code, reply};
 use holdfast_storage_node_store::{PutShard, ShardError, ShardId, WriteClass};
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
 /// Shards that one call lists, at most.
 const LIST_MAX: u32 = 16_384;
@@ -27,20 +27,16 @@ pub trait DeviceSet: Send + Sync {
     fn all(&self) -> Vec<Arc<Device>>;
 }
 
-/// Whom a storage node does not speak with any more.
-pub type Revoked = Arc<arc_swap::ArcSwap<BTreeSet<HostId>>>;
-
-/// A storage node's side of the network.
+/// A storage node's side of the network. It checks roles only: the host refuses revoked callers before it.
 pub struct ShardService {
     devices: Arc<dyn DeviceSet>,
-    revoked: Revoked,
     foreground: Foreground,
 }
 
 impl ShardService {
     /// A service that counts in `foreground` what it does for clients.
-    pub fn new(devices: Arc<dyn DeviceSet>, revoked: Revoked, foreground: Foreground) -> Self {
-        Self { devices, revoked, foreground }
+    pub fn new(devices: Arc<dyn DeviceSet>, foreground: Foreground) -> Self {
+        Self { devices, foreground }
     }
 
     fn device(&self, id: u32, from: Caller) -> Result<Arc<Device>, Failure> {
@@ -48,10 +44,7 @@ impl ShardService {
         self.devices.find(DeviceId(id), from.has(Role::Meta)).ok_or_else(absent)
     }
 
-    fn check(&self, from: Caller, method: &Method) -> Result<(), Failure> {
-        if from.host().is_some_and(|host| self.revoked.load().contains(&host)) {
-            return Err(Failure::new(Code::Denied, "the calling host was revoked"));
-        }
+    fn check(from: Caller, method: &Method) -> Result<(), Failure> {
         let allowed = match method {
             // Members archive the metadata, and find it again.
             Method::PutShard(_) | Method::ReadShard(_) => {
@@ -86,7 +79,7 @@ impl ShardService {
         method: Method,
         payload: Bytes,
     ) -> Result<BoxFuture<'static, Answer>, Failure> {
-        self.check(from, &method)?;
+        Self::check(from, &method)?;
         let bad = || Failure::new(Code::BadRequest, "the shard ID is malformed");
         let name = |pack: &[u8], index: u32| {
             let (pack, index) = (PackId::from_slice(pack), u8::try_from(index).ok());

@@ -36,7 +36,7 @@ pub fn admin_api(local: Option<Router>, meta: RemoteMeta, health: HealthSource) 
     })
 }
 
-/// A member's side of a forwarded request.
+/// A member's side of a forwarded request. `from` must have passed `MetaService::check`.
 pub async fn answer(router: Option<Router>, from: Caller, request: AdminRequest, body: Bytes) -> Answer {
     if !from.has(Role::Gateway) {
         return Err(Failure::new(failure::Code::Denied, "only gateways may forward admin requests"));

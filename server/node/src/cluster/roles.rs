@@ -37,7 +37,7 @@ use holdfast_net::Listener;
 use holdfast_server_admin::{Admin, apply, http as admin, http::local};
 use holdfast_server_config::{host::HostConfig, host_identity::HostIdentity, resources::Budgets};
 use holdfast_storage_node_maintenance::OpenDevice;
-use holdfast_storage_node_server::{Foreground, Revoked, ShardService};
+use holdfast_storage_node_server::{Foreground, ShardService};
 use prometheus::Registry;
 use rpc::Services;
 use std::{
@@ -226,23 +226,21 @@ async fn start(
     // Members must be able to speak with each other, and who recovers a cluster with devices, before anybody can be asked
     // anything.
     let meta_service = keeps_metadata.then(MetaService::new);
-    let revoked = Revoked::default();
+    let callers = Seen::default();
     let shelf = Arc::new(Shelf::new(Opener::new(&config, &budgets, &identity.cluster, &registry)?));
     // A host without others is never read by a recovery while it runs.
     if config.roles.has(Role::Storage) && !any_port {
         shelf.opener.open_early(&config).await?;
     }
     let foreground = Foreground::default();
-    let shards = config
-        .roles
-        .has(Role::Storage)
-        .then(|| ShardService::new(shelf.clone(), revoked.clone(), foreground.clone()));
+    let shards =
+        config.roles.has(Role::Storage).then(|| ShardService::new(shelf.clone(), foreground.clone()));
     let (admission, admin, local_s3) =
         (Arc::new(OnceLock::new()), Arc::new(OnceLock::new()), Arc::new(OnceLock::new()));
     let handler = Arc::new(Services {
         meta: meta_service.clone(),
         shards,
-        revoked: revoked.clone(),
+        callers: callers.clone(),
         shelf: shelf.clone(),
         admission: admission.clone(),
         admin: admin.clone(),
@@ -300,7 +298,7 @@ async fn start(
         pool,
         meta: remote.clone(),
         seen: Seen::default(),
-        revoked,
+        callers,
         shelf: shelf.clone(),
         engine: OnceLock::new(),
         member: node.as_ref().map(MetaNode::handle),

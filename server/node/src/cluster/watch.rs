@@ -13,9 +13,9 @@ use holdfast_meta_raft_server::{MetaHandle, RemoteMeta};
 use holdfast_net::{Remote, Target, Tls};
 use holdfast_proto::{self as proto, Beat, DeviceBeat, DevicePath, HostFacts, JobBytes, call::Method};
 use holdfast_storage_node_maintenance::Upkeep;
-use holdfast_storage_node_server::{Device, RemoteDevice, Revoked};
+use holdfast_storage_node_server::{Device, RemoteDevice};
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     convert::Infallible,
     sync::{
         Arc, Mutex, MutexGuard, OnceLock, PoisonError,
@@ -43,7 +43,8 @@ pub struct Watch {
     pub pool: BufferPool,
     pub meta: RemoteMeta,
     pub seen: Seen,
-    pub revoked: Revoked,
+    /// The topology against which callers are checked. Unlike `seen`, only this watch writes it.
+    pub callers: Seen,
     /// The host's own devices.
     pub shelf: Arc<Shelf>,
     /// What must know where devices are, once there is a pool.
@@ -180,8 +181,7 @@ impl Watch {
 
     /// The lock on `hosts` orders the callers, so an older topology never replaces a newer one.
     fn take_with(&self, mut hosts: MutexGuard<'_, BTreeMap<HostId, Remote>>, topology: Arc<Topology>) {
-        let gone = topology.hosts.iter().filter(|(_, host)| host.revoked).map(|(id, _)| *id);
-        self.revoked.store(Arc::new(gone.collect::<BTreeSet<_>>()));
+        self.callers.store(topology.clone());
         if let Some(engine) = self.engine.get() {
             engine.take_topology(&topology);
             let slots = engine.devices();

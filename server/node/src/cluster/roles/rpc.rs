@@ -1,22 +1,26 @@
 //! Passes calls from other hosts to the role that serves them.
 
-use crate::cluster::{formation::Admission, storage::Shelf};
+use crate::cluster::{
+    formation::Admission,
+    storage::{Seen, Shelf},
+};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use holdfast_core::roles::Role;
-use holdfast_meta_raft_server::MetaService;
+use holdfast_meta_raft_server::{MetaService, check_caller};
 use holdfast_net::{Answer, Caller, Handler, at_once};
 use holdfast_proto as proto;
 use holdfast_proto::{Failure, call::Method, failure::Code, reply};
 use holdfast_server_admin::http::console;
-use holdfast_storage_node_server::{Revoked, ShardService};
+use holdfast_storage_node_server::ShardService;
 use std::sync::{Arc, OnceLock};
 
 /// Calls go to the role that they are for.
 pub(super) struct Services {
     pub meta: Option<MetaService>,
     pub shards: Option<ShardService>,
-    pub revoked: Revoked,
+    /// The topology against which callers of the storage role are checked.
+    pub callers: Seen,
     pub shelf: Arc<Shelf>,
     /// Set once a metadata member with a cluster secret runs.
     pub admission: Arc<OnceLock<Admission>>,
@@ -26,11 +30,16 @@ pub(super) struct Services {
 
 impl Handler for Services {
     fn call(&self, from: Caller, method: Method, payload: Bytes) -> BoxFuture<'static, Answer> {
+        // This request proves the cluster secret, and needs no certificate.
         if let Some(answer) = self.admission.get().and_then(|admission| admission.answer(&method)) {
             return answer;
         }
         if let Method::Admin(request) = method {
-            return Box::pin(console::answer(self.admin.get().cloned(), from, request, payload));
+            // Only members serve the admin API.
+            return match self.meta.as_ref().map_or(Ok(from), |meta| meta.check(from)) {
+                Ok(from) => Box::pin(console::answer(self.admin.get().cloned(), from, request, payload)),
+                Err(refused) => at_once(Err(refused)),
+            };
         }
         let for_shards = matches!(
             method,
@@ -42,13 +51,13 @@ impl Handler for Services {
                 | Method::WriteRoot(_)
                 | Method::ReadRoot(_)
         );
+        // The certificate's roles count here, because the topology may not show a new role yet.
+        if (for_shards || matches!(method, Method::AddDisk(_)))
+            && let Err(refused) = check_caller(&self.callers.load(), from)
+        {
+            return at_once(Err(refused));
+        }
         if let (Method::AddDisk(wanted), Some(_)) = (&method, &self.shards) {
-            if from.host().is_some_and(|host| self.revoked.load().contains(&host)) {
-                return at_once(Err(Failure::new(
-                    Code::Denied,
-                    "the calling host was removed from the cluster",
-                )));
-            }
             return Box::pin(add_disk(self.shelf.clone(), from, wanted.dir.clone()));
         }
         match (&self.meta, &self.shards) {
@@ -73,4 +82,107 @@ async fn add_disk(shelf: Arc<Shelf>, from: Caller, dir: String) -> Answer {
     let added = shelf.add_disk(std::path::Path::new(&dir)).await;
     let id = added.map_err(|error| Failure::new(Code::BadRequest, error.to_string()))?;
     Ok((reply::Result::Devices(proto::DeviceList { devices: vec![id.0] }), Bytes::new()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::opener::Opener;
+    use holdfast_core::{ids::HostId, roles::Roles};
+    use holdfast_meta_raft_machine::{
+        CLUSTER_VERSION,
+        command::{Command, Request},
+        records::Host,
+    };
+    use holdfast_meta_raft_server::{MemberId, MetaConfig, MetaMetrics, MetaNode, NoPeers};
+    use holdfast_server_config::host::HostConfig;
+    use holdfast_storage_node_server::Foreground;
+    use prometheus::Registry;
+    use std::path::Path;
+
+    /// A host after a restore: host 2 is revoked, and the IDs up to 1002 are skipped. Host 1003 is no gateway any more.
+    async fn restored(dir: &Path) -> (MetaNode, Services) {
+        let text = format!(
+            r#"data = "{0}"
+name = "one"
+roles = ["storage"]
+place = "a/b/c"
+listen = "127.0.0.1:7400"
+[[device]]
+dir = "{0}/disk"
+"#,
+            dir.display()
+        );
+        let (config, registry) = (HostConfig::from_text("test", &text).unwrap(), Registry::new());
+        let meta_config = MetaConfig::new(dir.join("meta"), MemberId(1), true, [1; 16]);
+        let node =
+            MetaNode::start(&meta_config, Arc::new(NoPeers), MetaMetrics::new(&registry).unwrap()).unwrap();
+        let record = |id: u64, role: Role| Command::TakeOver {
+            id: HostId(id),
+            host: Host { roles: Roles::NONE.with(role), ..config.record() },
+            skip_epochs: 0,
+        };
+        for command in [
+            Command::RaiseClusterVersion { version: CLUSTER_VERSION },
+            record(2, Role::Gateway),
+            Command::RevokeHost { id: HostId(2) },
+            record(1002, Role::Gateway),
+            record(1003, Role::Storage),
+        ] {
+            node.handle().request(Request::idempotent(command)).await.unwrap().accepted().unwrap();
+        }
+        let meta = MetaService::new();
+        meta.open(node.handle());
+        let opener = Opener::new(&config, &config.resources.budgets(), "test", &registry).unwrap();
+        let shelf = Arc::new(Shelf::new(opener));
+        let callers = Seen::default();
+        callers.store(node.handle().local_topology().unwrap());
+        let services = Services {
+            meta: Some(meta),
+            shards: Some(ShardService::new(shelf.clone(), Foreground::default())),
+            callers,
+            shelf,
+            admission: Arc::default(),
+            admin: Arc::new(OnceLock::from(axum::Router::new())),
+        };
+        (node, services)
+    }
+
+    async fn is_denied(services: &Services, host: u64, roles: &[Role], method: &Method) -> bool {
+        let from = Caller::Host { host: HostId(host), roles: roles.iter().copied().collect() };
+        let answer = services.call(from, method.clone(), Bytes::new()).await;
+        answer.is_err_and(|failure| failure.code == i32::from(Code::Denied))
+    }
+
+    #[tokio::test]
+    async fn every_service_refuses_revoked_and_skipped_hosts_and_accepts_new_ones() {
+        let dir = tempfile::tempdir().unwrap();
+        let (_node, services) = restored(dir.path()).await;
+        let roles = [Role::Meta, Role::Storage, Role::Gateway];
+        let admin = Method::Admin(proto::AdminRequest::default());
+        for method in [
+            admin.clone(),
+            Method::Health(proto::Health::default()),
+            Method::AddDisk(proto::AddDisk::default()),
+            Method::PutShard(proto::PutShard::default()),
+            Method::ReadShard(proto::ReadShard::default()),
+            Method::DeleteShards(proto::DeleteShards::default()),
+            Method::ListDevices(proto::ListDevices {}),
+            Method::ListShards(proto::ListShards::default()),
+            Method::WriteRoot(proto::WriteRoot::default()),
+            Method::ReadRoot(proto::ReadRoot {}),
+        ] {
+            // Host 1004 has joined since the topology was read.
+            for (host, denied) in [(2, true), (4, true), (1002, false), (1004, false)] {
+                assert_eq!(
+                    is_denied(&services, host, &roles, &method).await,
+                    denied,
+                    "host {host}: {method:?}"
+                );
+            }
+        }
+        assert!(is_denied(&services, 1003, &roles, &admin).await);
+        let list = Method::ListDevices(proto::ListDevices {});
+        assert!(!is_denied(&services, 0, &[Role::Operator], &list).await);
+    }
 }
