@@ -19,6 +19,9 @@ const WRAPPER_RECORD: &str = "key-service/wrapper";
 /// The key ID under which a key service is tested. No key has it.
 pub(crate) const PROBE_KEY: &str = "holdfast/probe";
 
+/// Hexadecimal digits of unwrapped material. Vault's ciphertext is always longer.
+const LOCAL_DIGITS: usize = 64;
+
 /// Versions that a key may have.
 const VERSIONS_MAX: usize = 1000;
 
@@ -37,11 +40,28 @@ pub struct KmsKey {
 
 /// The material of one version, wrapped and in hexadecimal.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "StoredVersion")]
 pub struct KeyVersion {
     pub created_ms: u64,
     pub wrapped: String,
-    #[serde(default, skip_serializing_if = "Wrapper::is_local")]
+    #[serde(skip_serializing_if = "Wrapper::is_local")]
     pub wrapper: Wrapper,
+}
+
+/// A [`KeyVersion`] as it is read. An older release drops `wrapper` when it changes a key, so the material decides too.
+#[derive(Deserialize)]
+struct StoredVersion {
+    created_ms: u64,
+    wrapped: String,
+    #[serde(default)]
+    wrapper: Wrapper,
+}
+
+impl From<StoredVersion> for KeyVersion {
+    fn from(StoredVersion { created_ms, wrapped, wrapper }: StoredVersion) -> Self {
+        let wrapper = if wrapped.len() > LOCAL_DIGITS { Wrapper::Vault } else { wrapper };
+        Self { created_ms, wrapped, wrapper }
+    }
 }
 
 /// The service that protects a key version.
@@ -322,6 +342,17 @@ mod tests {
         let version: KeyVersion = serde_json::from_str(stored).unwrap();
         assert_eq!(version.wrapper, Wrapper::Local);
         assert_eq!(serde_json::to_string(&version).unwrap(), stored);
+    }
+
+    #[test]
+    fn a_vault_version_survives_a_rewrite_by_an_older_release() {
+        let ciphertext = hex::encode(format!("vault:v1:{}", "A".repeat(80)));
+        // Random material can begin like a ciphertext.
+        let material = hex::encode(format!("vault:v1:{}", "A".repeat(23)));
+        for (wrapped, wrapper) in [(ciphertext, Wrapper::Vault), (material, Wrapper::Local)] {
+            let stored = format!(r#"{{"created_ms":1,"wrapped":"{wrapped}"}}"#);
+            assert_eq!(serde_json::from_str::<KeyVersion>(&stored).unwrap().wrapper, wrapper);
+        }
     }
 
     #[test]
