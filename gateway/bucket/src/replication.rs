@@ -6,12 +6,13 @@
 pub mod existing;
 
 use super::{BucketView, settings::Ownership, xml::from_xml};
-use crate::{Gateway, encryption::Told};
+use crate::{Action, AuthContext, Gateway, auth::Grant, encryption::Told};
 use holdfast_core::ids::{BucketId, NodeId};
+use holdfast_gateway_identity::Who;
 use holdfast_meta_raft_machine::{
     ask::{Object, VersionListing, VersionsOf},
     command::{Command, Request, TreeChange, VersionChange},
-    list::{ListRequest, VersionItem},
+    list::{ListRequest, VersionItem, VersionShown},
     records::{BucketConfig, Extra, VersionName, Versioning},
 };
 use holdfast_meta_raft_server::MetaError;
@@ -141,6 +142,8 @@ pub struct Rule {
     pub storage_class: Option<String>,
     /// Delete markers, too.
     pub markers: bool,
+    /// The rule enables delete markers itself, and not only by having the older form.
+    pub explicit_markers: bool,
     /// Objects under keys of the key service are copied, and encrypted with this one there.
     pub kms_key: Option<String>,
     /// Objects that are older than the rule are copied too.
@@ -170,7 +173,8 @@ pub fn target(arn: &str) -> Option<Destination> {
     let rest = arn.strip_prefix("arn:aws:s3:")?;
     let (remote, rest) = rest.split_once(':')?;
     let (_account, bucket) = rest.split_once(':')?;
-    let is_name = |name: &str| !name.is_empty() && !name.contains([':', '/']);
+    // A store would decode a percent sign, so one bucket would have several names.
+    let is_name = |name: &str| !name.is_empty() && !name.contains([':', '/', '%']);
     let named = || Destination { remote: remote.to_owned(), bucket: bucket.to_owned() };
     (is_name(remote) && is_name(bucket)).then(named)
 }
@@ -207,6 +211,7 @@ pub fn read(rule: &ReplicationRule) -> Option<Rule> {
         storage_class: rule.destination.storage_class.as_ref().map(|class| class.as_str().to_owned()),
         // Rules of the older form have no say in it.
         markers: rule.filter.is_none() || markers.is_some_and(enabled),
+        explicit_markers: markers.is_some_and(enabled),
         kms_key: key.filter(|_| keys.is_some_and(|keys| keys.status.as_str() == "Enabled")),
         existing: rule
             .existing_object_replication
@@ -229,6 +234,21 @@ pub fn rules(text: &str) -> Vec<Rule> {
 /// Whether an object is the bucket owner's to give to others, and not somebody else's.
 pub fn is_to_give_away(bucket: &BucketView, owner: &str) -> bool {
     owner == bucket.config.owner || bucket.ownership == Ownership::BucketOwnerEnforced
+}
+
+/// Whether the caller may save `rule`. If it would copy existing objects, the caller must be able to read them all.
+pub fn may_save(auth: &AuthContext, bucket: &BucketView, rule: &Rule) -> bool {
+    // An administrator's copy takes in every rule that is saved while it runs.
+    let joins_copy = existing::state(&bucket.config, &rule.to)
+        .is_some_and(|(request, progress)| request.all_rules && !progress.done);
+    // Owners can change any bucket policy that denies them.
+    let is_owner = matches!(auth.who, Who::Owner) || !(auth.is_cross_account() || auth.is_restricted());
+    if is_owner || !(rule.existing || joins_copy) {
+        return true;
+    }
+    rule.kms_key.is_none()
+        && auth.is_allowed(Action::GetObject, Grant::None, Some(&rule.prefix), None)
+        && !auth.varies_under([Action::GetObject], &rule.prefix)
 }
 
 /// Marks a new version as pending for each destination whose rule covers it.
@@ -257,25 +277,37 @@ pub async fn hidden_source(
     gateway: &Gateway,
     bucket: BucketId,
     key: &[u8],
-    (node, mut marker): (NodeId, VersionName),
+    (node, marker): (NodeId, VersionName),
 ) -> Result<Option<String>, MetaError> {
-    let meta = gateway.meta();
+    let Some(below) = hidden_version(gateway, bucket, key, marker).await? else { return Ok(None) };
+    let found = gateway.meta().ask(VersionsOf { bucket, wanted: vec![(node, below.id)] }).await?;
+    let found = found.into_iter().next().flatten();
+    Ok(found.and_then(|(_, extra)| source_of(&extra).map(str::to_owned)))
+}
+
+/// The newest version below a delete marker that is not a marker itself.
+///
+/// # Errors
+/// If the metadata service does not answer.
+pub async fn hidden_version(
+    gateway: &Gateway,
+    bucket: BucketId,
+    key: &[u8],
+    mut marker: VersionName,
+) -> Result<Option<VersionShown>, MetaError> {
     loop {
         let wanted =
             ListRequest { prefix: key.to_vec(), after: key.to_vec(), max: 1, ..ListRequest::default() };
-        let page = meta.ask(VersionListing { bucket, wanted, after: Some(marker) }).await?;
-        let below = match page.items.first() {
+        let page = gateway.meta().ask(VersionListing { bucket, wanted, after: Some(marker) }).await?;
+        let below = match page.items.into_iter().next() {
             Some(VersionItem::Version(below)) if below.key == key => below,
             Some(_) | None => return Ok(None),
         };
-        if below.marker {
-            // It was deleted more than once.
-            marker = below.name;
-            continue;
+        if !below.marker {
+            return Ok(Some(below));
         }
-        let found = meta.ask(VersionsOf { bucket, wanted: vec![(node, below.id)] }).await?;
-        let found = found.into_iter().next().flatten();
-        return Ok(found.and_then(|(_, extra)| source_of(&extra).map(str::to_owned)));
+        // It was deleted more than once.
+        marker = below.name;
     }
 }
 
@@ -355,6 +387,7 @@ mod tests {
             to: to(bucket),
             storage_class: None,
             markers: false,
+            explicit_markers: false,
             kms_key: None,
             existing: false,
         }
@@ -363,9 +396,14 @@ mod tests {
     #[test]
     fn a_destination_names_a_remote_and_a_bucket() {
         assert_eq!(target("arn:aws:s3:far::box"), Some(to("box")));
-        for arn in
-            ["arn:aws:s3:::box", "box", "arn:aws:s3:far::", "arn:aws:s3:far::a/b", "arn:aws:sqs:far::box"]
-        {
+        for arn in [
+            "arn:aws:s3:::box",
+            "box",
+            "arn:aws:s3:far::",
+            "arn:aws:s3:far::a/b",
+            "arn:aws:sqs:far::box",
+            "arn:aws:s3:far::%62ox",
+        ] {
             assert_eq!(target(arn), None, "{arn}");
         }
     }

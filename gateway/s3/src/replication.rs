@@ -12,7 +12,7 @@ use holdfast_gateway_bucket::{
     classes::STORAGE_CLASSES,
     replication::{
         DOCUMENT, Destination, IN_ORDER_HEADER, OUTDATED, REPLICA, Rule, SOURCE_HEADER, STATUS_HEADER,
-        existing, hidden_source, read, rules, source_of, target,
+        existing, hidden_source, may_save, read, rules, source_of, target,
     },
     versions::name_of,
     write::Replica,
@@ -261,6 +261,12 @@ pub async fn put_bucket_replication(
     let rules = rules(&text);
     if rules.iter().any(|rule| rule.existing) && door.is_before(EXISTING_OBJECT_REPLICATION).await? {
         return Err(invalid(existing::NEEDS_UPGRADE));
+    }
+    if !rules.iter().all(|rule| may_save(&scene, bucket, rule)) {
+        return Err(s3_error!(
+            AccessDenied,
+            "A rule that copies existing objects needs s3:GetObject on every key under its prefix, and no KMS key. Ask the bucket's owner to save it"
+        ));
     }
     check_targets(door, &bucket.config.owner, &rules).await?;
     begin(door, bucket, &rules).await?;

@@ -11,8 +11,12 @@ mod remote;
 
 pub use remote::{Fault, RemoteBucket, child_text};
 
-use crate::journal::{
-    Ahead, Entry, Follower, Follows, Moved, Page, Part, Progress, Renamed, Taken, Work, lanes, leads, parts,
+use crate::{
+    journal::{
+        Ahead, Entry, Follower, Follows, Moved, Page, Part, Progress, Renamed, Taken, Work, lanes, leads,
+        parts,
+    },
+    pause::is_paused,
 };
 use copy::Outgoing;
 use existing::{Present, Scan, has_etag};
@@ -22,7 +26,8 @@ use holdfast_gateway_bucket::{
     encryption::Encryption,
     replication::{
         AMENDED, COMPLETED, CURSOR, DOCUMENT, Destination, FAILED, OUTDATED, PENDING, REPLICA, Rule, SINCE,
-        SOURCE_HEADER, STATUS, STATUS_HEADER, amendments, hidden_source, is_to_give_away, rules_for,
+        SOURCE_HEADER, STATUS, STATUS_HEADER, amendments, hidden_source, hidden_version, is_to_give_away,
+        rules_for,
     },
     versions::{name_of, version_id},
 };
@@ -34,7 +39,7 @@ use holdfast_meta_raft_machine::{
 };
 use holdfast_meta_raft_server::{Meta, MetaError, MetaHandle, delivery::DeliveryKind};
 use remote::is_from_holdfast;
-use reqwest::{Body, Method};
+use reqwest::{Body, Method, header::HeaderMap};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
@@ -345,7 +350,7 @@ impl Copier {
     async fn work(&self, lane: &[Task<'_>]) -> Done {
         let mut done = Done::default();
         for task in lane {
-            if !leads(&self.meta).await {
+            if !leads(&self.meta).await || is_paused(&self.meta) {
                 done.refused.push(task.number);
                 return done;
             }
@@ -482,7 +487,7 @@ impl Copier {
         };
         if task.goes_away() {
             return match rule.markers {
-                true => self.delete(task, key, target()?).await.map(|()| Copied::Done),
+                true => self.delete(task, key, rule, target()?).await.map(|()| Copied::Done),
                 false => Ok(nothing),
             };
         }
@@ -516,13 +521,25 @@ impl Copier {
 
     /// Deletes a key there, if what it names is a copy of an older version of it, or what the deleted version here was a
     /// copy of. Everything else was written later, or there: two clusters that copy each other must not hide it.
-    async fn delete(&self, task: &Task<'_>, key: &str, target: &RemoteBucket) -> Result<(), Fault> {
+    async fn delete(
+        &self,
+        task: &Task<'_>,
+        key: &str,
+        rule: &Rule,
+        target: &RemoteBucket,
+    ) -> Result<(), Fault> {
         let Some(there) = target.head(key).await? else {
             // A bucket that is missing looks the same.
             return target.probe().await.map(drop);
         };
         if !is_from_holdfast(&there) {
-            // Other stores do not say which objects are replicas, so this deletes whatever the key names, as on AWS.
+            // Other stores do not say which objects are replicas. With versioning, any deletion can be undone.
+            let is_wanted = rule.explicit_markers && self.has_deleted_etag(task, &there).await?;
+            if !is_wanted && !target.probe().await?.keeps_versions {
+                let bucket = &self.bucket.bucket.name;
+                tracing::info!(bucket, key, to = %self.to, "deletion not replicated: the destination has no versioning");
+                return Ok(());
+            }
             return target.send(Method::DELETE, key, &[], Vec::new(), (Body::default(), 0)).await.map(drop);
         }
         let text = |name: &str| there.get(name).and_then(|value| value.to_str().ok());
@@ -552,6 +569,17 @@ impl Copier {
             Ok(_) | Err(Fault::Refused(404 | 412, _)) => Ok(()),
             Err(fault) => Err(fault),
         }
+    }
+
+    /// Whether the destination's object has the ETag of the version that was deleted or renamed here.
+    async fn has_deleted_etag(&self, task: &Task<'_>, there: &HeaderMap) -> Result<bool, Fault> {
+        if !task.extra.marker {
+            return Ok(has_etag(there, &task.version.etag));
+        }
+        let marker = name_of(task.version.id, task.extra);
+        let hidden = hidden_version(&self.gateway, self.bucket.bucket.id, &task.record.key, marker).await;
+        let hidden = hidden.map_err(|error| Fault::Source(error.to_string()))?;
+        Ok(hidden.is_some_and(|hidden| has_etag(there, &hidden.etag)))
     }
 
     /// Gives the copy of a version the tags and locks that the version has now, where there is one to be given them: what was

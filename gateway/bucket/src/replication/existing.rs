@@ -122,6 +122,7 @@ mod tests {
                 to: to.clone(),
                 storage_class: None,
                 markers: false,
+                explicit_markers: false,
                 kms_key: None,
                 existing,
             }]

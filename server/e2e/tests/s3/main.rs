@@ -14,6 +14,7 @@ mod proxies;
 mod races;
 mod replication;
 mod replication_backlog;
+mod replication_guards;
 mod request_forms;
 mod signatures;
 mod slow_clients;
