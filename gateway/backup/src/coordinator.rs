@@ -1,25 +1,29 @@
 //! The metadata leader's part of the backup: its phases, the log, checkpoints, and when the slower jobs run.
 
+mod backlog;
 mod following;
 
-use crate::{BackupError, Repository, problems::Problems};
+use crate::{
+    BackupError, Repository,
+    pacer::{PACE, QUICK_PACE},
+    problems::Problems,
+};
 use async_recursion::async_recursion as boxed;
+use backlog::Backlog;
 use following::Following;
 use holdfast_gateway_common::clock::unix_ms;
-use holdfast_gateway_identity::targets::Remote;
+use holdfast_gateway_identity::targets::{Remote, is_same_store};
 use holdfast_gateway_pipeline::engine::Engine;
-use holdfast_meta_raft_archive::backup::{Envelope, OpenedKeys};
+use holdfast_meta_raft_archive::backup::{CheckpointName, Envelope, Name, OpenedKeys};
 use holdfast_meta_raft_machine::{
     ask::{BackupNow, BackupStateNow, IdentitiesAfter, KeyringNow},
     backup::{BackupState, PACKS_MAX},
     command::{BackupChange, BackupStep, Rejection, Request},
-    records::{Backup, BackupPhase, BackupTarget, Generation, RemoteAccess},
+    records::{Backup, BackupPhase, BackupTarget, Checkpoint, Generation, RemoteAccess},
 };
 use holdfast_meta_raft_server::MetaHandle;
 use std::time::{Duration, Instant};
 use tokio::time::sleep;
-
-const PACE: Duration = Duration::from_secs(1);
 
 /// How often the target is checked while there is no checkpoint to write.
 const CHECK_EVERY: Duration = Duration::from_secs(30);
@@ -27,8 +31,8 @@ const CHECK_EVERY: Duration = Duration::from_secs(30);
 /// The scan of existing packs pauses while this many are queued.
 const SCAN_AHEAD: u64 = 20_000;
 
-/// With full disks, queued packs may be deleted once the recovery point is this old.
-const RELEASE_AFTER_MS: u64 = 5 * 60 * 1000;
+/// A check writes the newest checkpoint again if it is this old. It is more than the time between an idle cluster's checkpoints.
+const REWRITE_AFTER_MS: u64 = 45 * 1000;
 
 /// Runs on every metadata member, and works on the leader.
 pub struct Coordinator {
@@ -73,35 +77,58 @@ impl Steps {
         Err(Rejection::PreconditionFailed.into())
     }
 
-    /// The target's generations. Fails, and makes this site read-only, if another site has started a later one.
-    async fn generations(&self) -> Result<Vec<Generation>, BackupError> {
-        let generations = self.repository.generations().await?;
-        let own = self.generation;
-        let later = generations.iter().rev().take_while(|other| other.site != own.site && **other > own);
-        for other in Vec::from_iter(later.copied()) {
-            if self.repository.is_authentic(other).await? {
-                tracing::error!(
-                    "another site was restored from this cluster's backup, so this cluster is now read-only"
-                );
-                return self.stop_with(BackupStep::Superseded).await;
+    /// Fails, and makes this site read-only, if another site has started a later generation. Returns the listed generations
+    /// without the later ones whose markers are not authentic.
+    async fn check_not_superseded(&self, listed: Vec<Generation>) -> Result<Vec<Generation>, BackupError> {
+        let (own, mut generations) = (self.generation, Vec::new());
+        for generation in listed {
+            if generation <= own || self.repository.is_authentic(generation).await? {
+                generations.push(generation);
             }
+        }
+        if generations.last().is_some_and(|last| *last > own && last.site != own.site) {
+            tracing::error!(
+                "another site was restored from this cluster's backup, so this cluster is now read-only"
+            );
+            return self.stop_with(BackupStep::Superseded).await;
         }
         Ok(generations)
     }
 
     /// Fails unless this run may still write to the target.
     pub async fn check_generation(&self) -> Result<(), BackupError> {
-        let generations = self.generations().await?;
+        let generations = self.check_not_superseded(self.repository.generations().await?).await?;
         if generations.iter().rfind(|own| own.site == self.generation.site) == Some(&self.generation) {
             return Ok(());
         }
         self.restart().await
     }
 
+    /// Restarts the backup if this generation has a checkpoint that is ahead of the log: the cluster's disks were reverted to a
+    /// snapshot, and a restore would choose the abandoned history. `listed` was read before the call.
+    pub async fn check_not_rolled_back(&self, listed: &[CheckpointName]) -> Result<(), BackupError> {
+        let state = self.meta.ask(BackupStateNow { queued_from: u64::MAX }).await?;
+        let applied = state.map_or(u64::MAX, |state| state.header.applied_index);
+        if listed.iter().any(|name| name.generation == self.generation && name.index > applied) {
+            return self.restart().await;
+        }
+        Ok(())
+    }
+
+    /// Shows a restore that this site is running, although its recovery point does not advance.
+    async fn rewrite_checkpoint(&self, last: &Checkpoint, now_ms: u64) -> Result<(), BackupError> {
+        if now_ms.saturating_sub(last.written_ms) > REWRITE_AFTER_MS
+            && self.repository.exists(Name::Checkpoint(CheckpointName::of(last))).await?
+        {
+            self.repository.put_checkpoint(&Checkpoint { written_ms: now_ms, ..last.clone() }).await?;
+        }
+        Ok(())
+    }
+
     /// The target was emptied, exchanged or rolled back, or this cluster was.
     async fn restart<T>(&self) -> Result<T, BackupError> {
         tracing::warn!(
-            "the backup's target does not have what was written to it last; checking every pack again"
+            "the backup's target does not match what this cluster wrote to it last; checking every pack again"
         );
         self.stop_with(BackupStep::Restart).await
     }
@@ -126,17 +153,23 @@ impl Coordinator {
 
     /// Does not use the target, so it goes on while a call to the target hangs.
     async fn keep_settings(&self) {
+        let mut backlog = Backlog::default();
         loop {
-            if let Err(error) = self.update_settings().await {
+            let has_changed = self.update_settings(&mut backlog).await.unwrap_or_else(|error| {
                 tracing::debug!(%error, "cannot update the backup's settings; will retry");
-            }
-            sleep(PACE).await;
+                false
+            });
+            sleep(if has_changed { QUICK_PACE } else { PACE }).await;
         }
     }
 
-    async fn update_settings(&self) -> Result<(), BackupError> {
-        let state = self.meta.glance(&BackupStateNow { queued_from: u64::MAX })?;
-        let Some(BackupState { backup, totals, progress, .. }) = state else { return Ok(()) };
+    /// Returns whether it took a step.
+    async fn update_settings(&self, backlog: &mut Backlog) -> Result<bool, BackupError> {
+        let state = self.meta.glance(&BackupStateNow { queued_from: backlog.queued_from })?;
+        let Some(BackupState { backup, totals, progress, header, oldest_queued }) = state else {
+            return Ok(false);
+        };
+        let is_behind = backlog.observe(Instant::now(), header.applied_index, oldest_queued);
         let last = progress.checkpoint.as_ref();
         let continued = last.filter(|last| backup.continues(last));
         let is_following = matches!(backup.phase, BackupPhase::Following { .. });
@@ -146,7 +179,7 @@ impl Coordinator {
             self.meta.backed_up(continued.map_or(u64::MAX, |last| last.mark.index));
         }
         if !leads || backup.phase == BackupPhase::Off || backup.phase == BackupPhase::Superseded {
-            return Ok(());
+            return Ok(false);
         }
         let topology = self.meta.local_topology()?;
         let needs_room = totals.queued_packs > 0
@@ -157,8 +190,6 @@ impl Coordinator {
                 .collect::<std::collections::BTreeSet<_>>()
                 .into_iter()
                 .any(|pool| self.engine.shared.placement.is_full(pool));
-        let age_ms = unix_ms().saturating_sub(last.map_or(backup.changed_ms, |last| last.mark.time_ms));
-        let is_behind = age_ms > RELEASE_AFTER_MS;
         let step = if let Some(access) = self.changed_access(&backup)? {
             BackupStep::SetAccess(access)
         } else if backup.refilling && crate::is_refilled(self.engine.meta()).await? {
@@ -174,12 +205,12 @@ impl Coordinator {
         } else {
             return self.scan(&backup).await;
         };
-        submit(&self.meta, backup.run, step).await
+        submit(&self.meta, backup.run, step).await.map(|()| true)
     }
 
-    /// Queues existing packs until enough are waiting.
-    async fn scan(&self, backup: &Backup) -> Result<(), BackupError> {
-        let began = Instant::now();
+    /// Queues existing packs until enough are waiting. Returns whether it took a step.
+    async fn scan(&self, backup: &Backup) -> Result<bool, BackupError> {
+        let (began, mut has_scanned) = (Instant::now(), false);
         while began.elapsed() < PACE
             && self.meta.glance(&BackupStateNow { queued_from: u64::MAX })?.is_some_and(|state| {
                 matches!(state.backup.phase, BackupPhase::Scanning { .. })
@@ -187,11 +218,12 @@ impl Coordinator {
             })
         {
             submit(&self.meta, backup.run, BackupStep::Scan { limit: PACKS_MAX as u32 }).await?;
+            has_scanned = true;
         }
-        Ok(())
+        Ok(has_scanned)
     }
 
-    /// The remote's address and key, if they differ from the backup's copy.
+    /// The remote's region and key, if they differ from the backup's copy. Only `backup enable` moves the backup to another URL.
     fn changed_access(&self, backup: &Backup) -> Result<Option<RemoteAccess>, BackupError> {
         let BackupTarget::S3 { remote, .. } = &backup.target else { return Ok(None) };
         let path = Remote::path(remote);
@@ -204,16 +236,18 @@ impl Coordinator {
             access_key,
             secret_key,
         });
-        Ok(access.filter(|access| backup.access.as_ref() != Some(access)))
+        Ok(access.filter(|new| {
+            backup.access.as_ref().is_some_and(|old| old != new && is_same_store(&old.url, &new.url))
+        }))
     }
 
     async fn ship(&self) {
         let (mut session, mut problems) = (None, Problems::default());
         loop {
             let pause = match self.step(&mut session).await {
-                Ok(()) => {
+                Ok(pause) => {
                     problems.succeeded();
-                    PACE
+                    pause
                 }
                 Err(error) => problems.failed(self.engine.meta(), &error).await,
             };
@@ -221,12 +255,13 @@ impl Coordinator {
         }
     }
 
-    async fn step(&self, slot: &mut Option<Session>) -> Result<(), BackupError> {
+    /// Returns the pause before the next step.
+    async fn step(&self, slot: &mut Option<Session>) -> Result<Duration, BackupError> {
         let status = self.meta.status();
         let backup = self.meta.glance(&BackupNow {})?.filter(|backup| status.leads && backup.phase.ships());
         let Some(backup) = backup else {
             *slot = None;
-            return Ok(());
+            return Ok(PACE);
         };
         let session = match slot.take() {
             Some(session) if session.term == status.term && is_same_session(&session.backup, &backup) => {
@@ -245,10 +280,15 @@ impl Coordinator {
         };
         let session = slot.insert(session);
         if !session.backup.is_claimed {
-            return self.claim(session).await;
+            return self.claim(session).await.map(|()| QUICK_PACE);
         }
-        if session.checked.is_none_or(|at| at.elapsed() > CHECK_EVERY) {
+        let is_check_due = session.checked.is_none_or(|at| at.elapsed() > CHECK_EVERY);
+        if is_check_due {
             session.steps.check_generation().await?;
+            if session.checked.is_none() {
+                let listed = session.steps.repository.checkpoint_names().await?;
+                session.steps.check_not_rolled_back(&listed).await?;
+            }
             self.keep_keys(session).await?;
             session.checked = Some(Instant::now());
         }
@@ -256,33 +296,44 @@ impl Coordinator {
         let time_ms = unix_ms();
         let state = self.meta.ask(BackupStateNow { queued_from: session.queued_from }).await?;
         let Some(state) = state.filter(|state| is_same_session(&state.backup, &session.backup)) else {
-            return Ok(());
+            return Ok(QUICK_PACE);
         };
+        let progress = &state.progress;
+        if is_check_due && let Some(last) = &progress.checkpoint {
+            session.steps.rewrite_checkpoint(last, time_ms).await?;
+        }
+        let is_awaited = progress.checkpoint.is_none() || progress.checkpoint_request.is_some();
+        let pause = if is_awaited { QUICK_PACE } else { PACE };
         session.queued_from = state.oldest_queued.unwrap_or(state.header.applied_index);
         if !session.following.as_mut().is_some_and(|following| following.observe(&state, time_ms)) {
             session.following = Following::new(session.steps.clone(), &state, session.term, time_ms)?;
         }
-        let Some(following) = &mut session.following else { return Ok(()) };
+        let Some(following) = &mut session.following else { return Ok(pause) };
         if !following.step(&state).await? {
             session.following = None;
         }
-        Ok(())
+        Ok(pause)
     }
 
     /// Starts this site's next generation.
     async fn claim(&self, session: &Session) -> Result<(), BackupError> {
         let Session { steps, backup, .. } = session;
-        let generations = steps.generations().await?;
+        let listed = steps.repository.generations().await?;
+        // This site's own marker counts by its name, so damage to it does not stop the backup.
+        if !listed.iter().any(|own| own.site == backup.generation.site) {
+            steps.repository.check_not_foreign(&listed, backup.generation.site).await?;
+        }
+        let generations = steps.check_not_superseded(listed).await?;
         // A recovery keeps the queue, which is right only if the target still has what was shipped.
         let state = self.meta.ask(BackupStateNow { queued_from: u64::MAX }).await?;
         let checkpoint = state.and_then(|state| state.progress.checkpoint);
         if checkpoint.is_some_and(|last| !generations.contains(&last.generation)) {
             return steps.restart().await;
         }
-        let listed = generations.last().map_or(0, |last| last.number);
+        let newest = generations.last().map_or(0, |last| last.number);
         self.keep_keys(session).await?;
         let generation =
-            steps.repository.claim(backup.generation.site, listed.max(backup.generation.number)).await?;
+            steps.repository.claim(backup.generation.site, newest.max(backup.generation.number)).await?;
         steps.submit(BackupStep::Claimed(generation.number)).await
     }
 

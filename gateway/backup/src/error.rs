@@ -23,6 +23,11 @@ pub enum BackupError {
          below keys/ are damaged"
     )]
     WrongKey,
+    #[error(
+        "the target holds the backup of another cluster or site: this cluster's key does not open {0}. Check the mount \
+         or the bucket, or enable the backup to another target. If no other cluster uses this one, delete that object"
+    )]
+    Foreign(Name),
     #[error("the backup's metadata is inconsistent: {0}")]
     Inconsistent(String),
     #[error(transparent)]

@@ -1,10 +1,16 @@
-//! Limits the rate of uploads.
+//! Limits the rate of uploads, and sets how often the backup looks for work.
 
 use std::{
     sync::{Mutex, PoisonError},
     time::Duration,
 };
 use tokio::time::{Instant, sleep_until};
+
+/// The pause between looks at the metadata.
+pub(crate) const PACE: Duration = Duration::from_secs(1);
+
+/// The pause while the next step is expected at any moment.
+pub(crate) const QUICK_PACE: Duration = Duration::from_millis(100);
 
 pub(crate) struct Pacer {
     bytes_per_s: u64,

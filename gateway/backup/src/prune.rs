@@ -25,7 +25,11 @@ pub(crate) async fn run(steps: Steps, current: Checkpoint, retention_ms: u64) ->
 
 async fn prune(steps: &Steps, current: &Checkpoint, retention_ms: u64) -> Result<u64, BackupError> {
     let repository = &steps.repository;
-    let expiry = plan_expiry(repository.checkpoint_names().await?, CheckpointName::of(current), retention_ms);
+    // Two clusters can claim an empty target at the same time, and each would delete the other's objects.
+    repository.check_not_foreign(&repository.generations().await?, current.generation.site).await?;
+    let names = repository.checkpoint_names().await?;
+    steps.check_not_rolled_back(&names).await?;
+    let expiry = plan_expiry(names, CheckpointName::of(current), retention_ms);
     if expiry.retained.is_empty() {
         return Err(BackupError::Missing(Name::Checkpoint(CheckpointName::of(current))));
     }

@@ -154,6 +154,33 @@ impl Repository {
         Ok(sealed.is_some_and(|sealed| format::open(&self.key, name, &sealed).is_ok()))
     }
 
+    /// The newest generation whose marker is authentic.
+    ///
+    /// # Errors
+    /// If the target fails.
+    pub async fn newest_generation(&self) -> Result<Option<Generation>, BackupError> {
+        for generation in self.generations().await?.into_iter().rev() {
+            if self.is_authentic(generation).await? {
+                return Ok(Some(generation));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Fails if a marker that does not name `site` is not authentic, so that another cluster may have written it.
+    pub(crate) async fn check_not_foreign(
+        &self,
+        listed: &[Generation],
+        site: u64,
+    ) -> Result<(), BackupError> {
+        for generation in listed {
+            if generation.site != site && !self.is_authentic(*generation).await? {
+                return Err(BackupError::Foreign(Name::Generation(*generation)));
+            }
+        }
+        Ok(())
+    }
+
     /// Starts a generation for `site` after the generation number `after`. This stops every other site.
     ///
     /// # Errors

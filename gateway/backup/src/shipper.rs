@@ -1,6 +1,11 @@
 //! Uploads the queued packs of this host's placement groups.
 
-use crate::{BackupError, Packs, pacer::Pacer, problems::Problems, store::Location};
+use crate::{
+    BackupError, Packs,
+    pacer::{PACE, Pacer, QUICK_PACE},
+    problems::Problems,
+    store::Location,
+};
 use async_recursion::async_recursion as boxed;
 use futures::StreamExt;
 use holdfast_core::ids::{PackId, PgId};
@@ -16,9 +21,6 @@ use tokio::{
     sync::Semaphore,
     time::{Instant, sleep},
 };
-
-/// How often the settings and an empty queue are looked at.
-const PACE: Duration = Duration::from_secs(1);
 
 /// Packs in one page of the queue.
 const PAGE: u32 = 512;
@@ -53,10 +55,14 @@ impl Shipper {
     /// Ships until the future is dropped.
     #[boxed]
     pub async fn run(self) {
-        let mut problems = Problems::default();
+        let (mut problems, mut run, mut pause) = (Problems::default(), None, PACE * 2);
         loop {
-            let Ok(Some(access)) = self.access().await else {
-                sleep(2 * PACE).await;
+            let access = self.access().await.ok().flatten();
+            // The leader claims the target within a moment after a run begins.
+            let known = std::mem::replace(&mut run, access.as_ref().map(|access| access.run));
+            pause = if known == run { (pause * 2).min(PACE * 2) } else { QUICK_PACE };
+            let Some(access) = access.filter(|access| access.ships) else {
+                sleep(pause).await;
                 continue;
             };
             let groups = self.engine.shared.placement.my_groups();
@@ -71,7 +77,7 @@ impl Shipper {
     }
 
     async fn access(&self) -> Result<Option<PackAccess>, BackupError> {
-        Ok(self.engine.meta().ask(BackupPackAccess {}).await?.filter(|access| access.ships))
+        Ok(self.engine.meta().ask(BackupPackAccess {}).await?)
     }
 
     /// Waits until the settings or this host's groups are different.
@@ -105,12 +111,14 @@ impl Shipper {
             pacer: Pacer::new(if access.bytes_per_s == 0 { 0 } else { share.max(1) }),
             memory: Semaphore::new(UPLOADING_MIB_MAX as usize),
         };
-        let mut floor = 0;
+        // The scan may queue its first packs just after the first pass.
+        let (mut floor, mut pause) = (0, QUICK_PACE);
         loop {
             match shipping.pass(&mut floor).await {
                 Ok(is_busy) => {
                     problems.succeeded();
-                    sleep(if is_busy { Duration::ZERO } else { PACE }).await;
+                    sleep(if is_busy { Duration::ZERO } else { pause }).await;
+                    pause = (pause * 2).min(PACE);
                 }
                 Err(error) => sleep(problems.failed(self.engine.meta(), &error).await).await,
             }
@@ -167,12 +175,9 @@ impl Shipping<'_> {
                 continue;
             }
             if !done.is_empty() {
-                // The page may belong to a later run, whose target is another one.
-                if self.engine.meta().ask(BackupPackAccess {}).await?.is_none_or(|now| now.run != self.run) {
-                    return Ok(count);
-                }
                 count += done.len();
-                let report = Request::idempotent(BackupChange::Shipped(std::mem::take(&mut done)).into());
+                let shipped = BackupChange::Shipped { run: self.run, packs: std::mem::take(&mut done) };
+                let report = Request::idempotent(shipped.into());
                 self.engine.meta().request(report).await?.accepted()?;
             }
             if has_ended {

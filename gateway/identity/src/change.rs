@@ -6,7 +6,7 @@ use crate::{
     groups,
     logins::{self, LoginKind},
     revocation, root_key,
-    targets::{BrokerAddress, BrokerKind, Remote, Webhook, backup_bucket},
+    targets::{BrokerAddress, BrokerKind, Remote, Webhook, backup_bucket, is_same_store},
 };
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_policy::check_identity_document;
@@ -472,7 +472,7 @@ pub async fn put_webhook(meta: &Meta, webhook: &Webhook) -> Result<(), IdentityE
 /// Makes another cluster known, or changes how it is reached.
 ///
 /// # Errors
-/// See [`create_user`]; and where its address is none, or a user or group is not known.
+/// See [`create_user`]; and where its address is none, or a user or group is not known, or the URL would move the backup.
 pub async fn put_remote(meta: &Meta, remote: &Remote) -> Result<(), IdentityError> {
     check_name(&remote.name)?;
     let address = reqwest::Url::parse(&remote.url).ok();
@@ -484,6 +484,14 @@ pub async fn put_remote(meta: &Meta, remote: &Remote) -> Result<(), IdentityErro
     };
     if !address.is_some_and(is_plain) {
         return invalid("a remote's URL must be http:// or https:// and a host, without a path");
+    }
+    let used = backup_bucket(meta).await?.filter(|used| used.remote == remote.name);
+    if let Some(used) = used.filter(|used| !is_same_store(&used.url, &remote.url)) {
+        return invalid(format!(
+            "the backup uses the remote {} at {}, so its URL cannot change. Create a remote with another name, and move \
+             the backup to it with `holdfast backup enable`",
+            used.remote, used.url
+        ));
     }
     change(meta, |records| {
         for user in &remote.users {
@@ -507,10 +515,10 @@ pub async fn put_remote(meta: &Meta, remote: &Remote) -> Result<(), IdentityErro
 /// # Errors
 /// See [`create_user`]; and if the backup uses the remote.
 pub async fn delete_remote(meta: &Meta, name: &str) -> Result<(), IdentityError> {
-    if backup_bucket(meta).await?.is_some_and(|(remote, _)| remote == name) {
+    if backup_bucket(meta).await?.is_some_and(|used| used.remote == name) {
         return invalid(format!(
             "the backup uses the remote {name}. Run `holdfast backup disable` first, or change the remote's \
-             address or key with `holdfast remote create`"
+             key with `holdfast remote create`"
         ));
     }
     change(meta, |records| {

@@ -3,10 +3,7 @@
 mod broker;
 
 pub use broker::{BrokerAddress, BrokerKind, Sasl};
-use holdfast_meta_raft_machine::{
-    ask::{BackupNow, IdentitiesAfter},
-    records::{BackupPhase, BackupTarget},
-};
+use holdfast_meta_raft_machine::{ask::BackupPackAccess, records::BackupTarget};
 use holdfast_meta_raft_server::{Meta, MetaError};
 use serde::{Deserialize, Serialize};
 
@@ -56,18 +53,31 @@ impl Remote {
 /// Why replication does not write to a bucket for which [`holds_backup`] is true.
 pub const BACKUP_BUCKET_REFUSAL: &str = "the bucket holds this cluster's backup. Replicate to another bucket";
 
-/// The remote and the bucket that the cluster's backup uses.
-pub(crate) async fn backup_bucket(meta: &Meta) -> Result<Option<(String, String)>, MetaError> {
-    let backup = match meta.ask(BackupNow {}).await {
+/// Whether two remotes' URLs name the same store.
+pub fn is_same_store(a: &str, b: &str) -> bool {
+    let origin = |url: &str| reqwest::Url::parse(url).ok().map(|url| url.origin());
+    origin(a) == origin(b)
+}
+
+/// The S3 target of the cluster's backup.
+pub(crate) struct BackupBucket {
+    pub remote: String,
+    pub url: String,
+    pub bucket: String,
+}
+
+pub(crate) async fn backup_bucket(meta: &Meta) -> Result<Option<BackupBucket>, MetaError> {
+    // Unlike the whole settings, a gateway may read this.
+    let backup = match meta.ask(BackupPackAccess {}).await {
         // A member of an older release does not know the question, and its cluster has no backup.
         Err(MetaError::Refused(_)) => None,
         answer => answer?,
     };
-    Ok(backup.filter(|backup| !matches!(backup.phase, BackupPhase::Off)).and_then(|backup| {
-        match backup.target {
-            BackupTarget::S3 { remote, bucket, .. } => Some((remote, bucket)),
-            BackupTarget::Directory { .. } => None,
+    Ok(backup.and_then(|backup| match backup.target {
+        BackupTarget::S3 { remote, bucket, .. } => {
+            Some(BackupBucket { remote, url: backup.access?.url, bucket })
         }
+        BackupTarget::Directory { .. } => None,
     }))
 }
 
@@ -76,13 +86,5 @@ pub(crate) async fn backup_bucket(meta: &Meta) -> Result<Option<(String, String)
 /// # Errors
 /// If the metadata service does not answer.
 pub async fn holds_backup(meta: &Meta, url: &str, bucket: &str) -> Result<bool, MetaError> {
-    let Some((remote, _)) = backup_bucket(meta).await?.filter(|(_, used)| used == bucket) else {
-        return Ok(false);
-    };
-    let path = Remote::path(&remote);
-    let page = meta.ask(IdentitiesAfter { prefix: path.clone(), after: String::new() }).await?;
-    let text = page.records.into_iter().find(|(name, _)| *name == path).and_then(|(_, text)| text);
-    let remote = text.and_then(|text| serde_json::from_str::<Remote>(&text).ok());
-    let origin = |url: &str| reqwest::Url::parse(url).ok().map(|url| url.origin());
-    Ok(remote.is_some_and(|remote| origin(&remote.url) == origin(url)))
+    Ok(backup_bucket(meta).await?.is_some_and(|used| used.bucket == bucket && is_same_store(&used.url, url)))
 }

@@ -95,6 +95,7 @@ pub struct PackAccess {
     pub target: BackupTarget,
     pub access: Option<RemoteAccess>,
     pub pack_key: BackupKey,
+    /// False until the leader has claimed the target, which may hold the backup of another cluster.
     pub ships: bool,
     pub refilling: bool,
     pub bytes_per_s: u64,
@@ -109,7 +110,7 @@ pub struct PackAccess {
 pub fn pack_access(view: &(impl View + ?Sized)) -> Result<Option<PackAccess>, KvError> {
     Ok(settings(view)?.filter(|backup| backup.phase != BackupPhase::Off).map(|backup| PackAccess {
         pack_key: backup.key.for_packs(),
-        ships: backup.phase.ships(),
+        ships: backup.phase.ships() && backup.is_claimed,
         refilling: backup.refilling,
         bytes_per_s: backup.limits.bytes_per_s,
         run: backup.run,

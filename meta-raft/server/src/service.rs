@@ -223,12 +223,13 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::RestoreShards { .. }
         | Command::SettlePg { .. } => storage,
         Command::Backup(change) => match **change {
-            BackupChange::Shipped(_) => storage,
+            BackupChange::Shipped { .. } => storage,
             BackupChange::Problem(_) => storage || gateway || meta,
             BackupChange::Enable { .. }
             | BackupChange::Disable
             | BackupChange::SetLimits(_)
             | BackupChange::RequestVerification { .. }
+            | BackupChange::RequestCheckpoint
             | BackupChange::ResumeJobs => operator || meta,
             BackupChange::Restored { .. } | BackupChange::Step { .. } => false,
         },

@@ -90,8 +90,8 @@ fn explain(protection: Protection) -> (&'static str, &'static str) {
     match protection {
         Protection::None => (
             "none",
-            "An attacker who controls this cluster can destroy the backup. To prevent that, use a bucket with Object Lock, or \
-             with versioning and credentials that cannot delete versions.",
+            "An attacker who controls this cluster can destroy the backup. To prevent that, use a bucket with versioning, \
+             and credentials that cannot delete versions.",
         ),
         Protection::VersionsDeletable => (
             "versions_deletable",
@@ -105,8 +105,9 @@ fn explain(protection: Protection) -> (&'static str, &'static str) {
         ),
         Protection::Locked => (
             "locked",
-            "The bucket's Object Lock protects each object for the lock's period. After an attack, \"holdfast backup \
-             rollback\" brings the backup back.",
+            "The bucket's Object Lock protects each object for a period from its upload. Locks are not extended, so \
+             older packs are unlocked while still in use: also deny these credentials s3:DeleteObjectVersion and \
+             s3:PutBucketVersioning. After an attack, \"holdfast backup rollback\" brings the backup back.",
         ),
         Protection::Unknown => (
             "unknown",
@@ -228,6 +229,7 @@ impl Admin {
                     explain(self.test_backup_target(&target, &location, known.as_ref()).await?);
                 protection = Some(name.to_owned());
                 notes.push(meaning.to_owned());
+                notes.extend(self.shared_remote_warning(&target).await?);
                 if current.is_some() {
                     notes.push("The previous target keeps its objects, and is no longer updated.".to_owned());
                 }
@@ -279,6 +281,15 @@ impl Admin {
     pub async fn verify_backup(&self, read_all: bool) -> Result<BackupStatus, AdminError> {
         self.shipping_backup().await?;
         self.change_backup(BackupChange::RequestVerification { read_all }).await
+    }
+
+    /// Asks the metadata leader for a checkpoint as soon as all changes so far are uploaded.
+    ///
+    /// # Errors
+    /// If the cluster writes no backup.
+    pub async fn checkpoint_backup(&self) -> Result<BackupStatus, AdminError> {
+        self.shipping_backup().await?;
+        self.change_backup(BackupChange::RequestCheckpoint).await
     }
 
     /// Resumes lifecycle rules, events and replication after a restore.

@@ -25,7 +25,7 @@ use std::{
 
 const STATUS: &str = "/v1/backup";
 
-const POLL_PACE: Duration = Duration::from_millis(500);
+const POLL_PACE: Duration = Duration::from_millis(200);
 
 /// A command that waits outlasts an outage of this length, such as an election or a restart.
 const OUTAGE_MAX: Duration = Duration::from_secs(60);
@@ -117,6 +117,9 @@ async fn wait(client: &AdminClient, json: bool, timeout: Duration) -> Result<(),
     let mut status: BackupStatus = client.get(STATUS).await?;
     // The log's index decides too, because the clocks of two hosts can differ.
     let (called_ms, index) = (Some(status.now_ms), Some(status.log_index));
+    // If this fails, as it does for a read-only administrator, the next regular checkpoint ends the wait.
+    let request = client.send::<BackupStatus>(Method::POST, "/v1/backup/checkpoint", &());
+    let _ignored = tokio::time::timeout(timeout, request).await;
     while status.recovery_point_ms <= called_ms || status.recovery_point_index < index {
         require_shipping(&status)?;
         let Ok(next) = tokio::time::timeout(timeout.saturating_sub(began.elapsed()), poll(client)).await

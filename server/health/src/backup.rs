@@ -21,10 +21,10 @@ use std::time::Duration;
 const FAILING_AFTER_MS: u64 = 30 * 1000;
 
 /// Five times the age that the recovery point should have at most.
-const BEHIND_AFTER_MS: u64 = 5 * 60 * 1000;
+pub(crate) const BEHIND_AFTER_MS: u64 = 5 * 60 * 1000;
 
 /// The leader verifies daily, so two runs have been missed by then.
-const UNVERIFIED_AFTER_MS: u64 = 3 * 24 * 60 * 60 * 1000;
+pub(crate) const UNVERIFIED_AFTER_MS: u64 = 3 * 24 * 60 * 60 * 1000;
 
 /// The backup's state; `None` if the cluster has never had one.
 ///
@@ -131,6 +131,12 @@ fn verification(report: &BackupReport, now_ms: u64) -> Vec<Reason> {
         let action = "find out what changes objects on the target. They are uploaded again by themselves; then run \
                       `holdfast backup verify --all`";
         reasons.push(Reason::new(Code::BackupDamaged, message, action));
+    } else if report.progress.requeued.is_some() {
+        reasons.push(Reason::new(
+            Code::BackupDamaged,
+            "the backup's recovery point is incomplete: packs that were missing or damaged are not uploaded again yet",
+            "wait for their upload with `holdfast backup wait`, and find out what changes objects on the target",
+        ));
     }
     let since_ms = last.map_or(report.changed_ms, |last| last.ended_ms);
     if report.progress.checkpoint.is_some() && now_ms.saturating_sub(since_ms) > UNVERIFIED_AFTER_MS {

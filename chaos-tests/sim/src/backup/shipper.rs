@@ -19,12 +19,14 @@ enum Stage {
 pub(super) struct Shipper {
     groups: BTreeSet<PgId>,
     stage: Stage,
+    /// The run in which the queue was read.
+    run: u64,
     pub stalled_until_ms: u64,
 }
 
 impl Shipper {
     pub fn new(group: u32) -> Self {
-        Self { groups: BTreeSet::from([PgId(group)]), stage: Stage::Read, stalled_until_ms: 0 }
+        Self { groups: BTreeSet::from([PgId(group)]), stage: Stage::Read, run: 0, stalled_until_ms: 0 }
     }
 
     pub fn step(&mut self, site: &mut Site, env: &mut Env) {
@@ -37,13 +39,17 @@ impl Shipper {
                 let groups = (!env.rng.chance(5)).then_some(&self.groups);
                 let page = backup::queue(&site.state, groups, (0, PackId([0; 16])), 3).expect("memory reads");
                 let pack = page.packs.get(env.rng.below(page.packs.len().max(1) as u64) as usize);
-                pack.filter(|_| site.phase().ships()).map_or(Stage::Read, |pack| Stage::Upload(*pack))
+                let access =
+                    backup::pack_access(&site.state).expect("memory reads").filter(|access| access.ships);
+                self.run = access.as_ref().map_or(0, |access| access.run);
+                pack.filter(|_| access.is_some()).map_or(Stage::Read, |pack| Stage::Upload(*pack))
             }
             Stage::Upload(pack) => {
                 upload(pack, site, env).map_or(Stage::Read, |shipment| Stage::Report(pack, shipment))
             }
             Stage::Report(pack, shipment) => {
-                site.command(env.now_ms, BackupChange::Shipped(vec![(pack.id, pack.index, shipment)]).into());
+                let packs = vec![(pack.id, pack.index, shipment)];
+                site.command(env.now_ms, BackupChange::Shipped { run: self.run, packs }.into());
                 // A report whose answer is lost is sent again.
                 if env.rng.chance(3) { Stage::Report(pack, shipment) } else { Stage::Read }
             }

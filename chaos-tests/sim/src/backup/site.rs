@@ -298,7 +298,8 @@ impl Site {
                 backup::queue(&self.state, None, (0, PackId([0; 16])), PACKS_MAX).expect("memory reads");
             let queued = queue.packs.iter().filter(|pack| empty.contains(&pack.id));
             let reports = queued.map(|pack| (pack.id, pack.index, Shipment::AlreadyThere)).collect();
-            self.command(env.now_ms, BackupChange::Shipped(reports).into());
+            let run = self.backup().map_or(0, |state| state.backup.run);
+            self.command(env.now_ms, BackupChange::Shipped { run, packs: reports }.into());
         }
         if env.rng.chance(70) {
             let held = self.packs_in_state(&empty, PackState::Held);

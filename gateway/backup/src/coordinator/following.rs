@@ -19,6 +19,9 @@ use tokio::task::JoinSet;
 const CHECKPOINT_EVERY: Duration = Duration::from_secs(10);
 const IDLE_CHECKPOINT_EVERY: Duration = Duration::from_secs(30);
 
+/// The least time between checkpoints when one is requested.
+const REQUESTED_CHECKPOINT_EVERY: Duration = Duration::from_secs(1);
+
 /// The log is shipped this often while checkpoints wait for packs, so that it is not compacted away first.
 const LOG_EVERY: Duration = Duration::from_secs(20);
 
@@ -83,7 +86,14 @@ impl Following {
         }
         // A checkpoint's own entry follows its mark.
         let is_idle = last.is_some_and(|last| state.header.applied_index <= last.mark.index + 1);
-        let every = if is_idle { IDLE_CHECKPOINT_EVERY } else { CHECKPOINT_EVERY };
+        let request = state.progress.checkpoint_request;
+        let every = if request.is_some() && self.tracker.ready_index() >= request {
+            REQUESTED_CHECKPOINT_EVERY
+        } else if is_idle {
+            IDLE_CHECKPOINT_EVERY
+        } else {
+            CHECKPOINT_EVERY
+        };
         let is_due =
             self.tracker.has_new_snapshot() || self.checkpointed.is_none_or(|at| at.elapsed() >= every);
         let ready = self

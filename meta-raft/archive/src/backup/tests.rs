@@ -73,6 +73,7 @@ fn checkpoint(number: u32, from: u64, to: u64) -> Checkpoint {
         log_bytes: 0,
         mark: LogMark { index: to, time_ms: to, clock_ms: to, state_hash: [0; 32] },
         term: 1,
+        written_ms: to,
     }
 }
 

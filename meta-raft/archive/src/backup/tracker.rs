@@ -51,6 +51,8 @@ pub struct Tracker {
     ready: Option<LogMark>,
     /// The last entry of the newest checkpoint.
     written: u64,
+    /// The wall clock of the newest mark.
+    observed_ms: u64,
 }
 
 impl Tracker {
@@ -80,6 +82,7 @@ impl Tracker {
             waiting: Vec::new(),
             ready: None,
             written: shipped,
+            observed_ms: 0,
         })
     }
 
@@ -93,6 +96,7 @@ impl Tracker {
             return false;
         }
         let (index, clock_ms, state_hash) = (header.applied_index, header.clock_ms, header.state_hash);
+        self.observed_ms = time_ms;
         self.waiting.push(LogMark { index, time_ms, clock_ms, state_hash });
         let passed =
             self.waiting.partition_point(|mark| state.oldest_queued.is_none_or(|oldest| mark.index < oldest));
@@ -183,6 +187,7 @@ impl Tracker {
                     log_bytes: chain.log_bytes,
                     mark,
                     term: self.term,
+                    written_ms: self.observed_ms,
                 }
             })
             .collect()

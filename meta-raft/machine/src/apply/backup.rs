@@ -183,7 +183,16 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 self.change_progress(|progress| progress.problem = Some(problem))?;
                 return Ok(Outcome::Done);
             }
-            BackupChange::Shipped(packs) => return self.note_shipped(&packs),
+            BackupChange::RequestCheckpoint => {
+                require(existing()?.phase.ships())?;
+                let index = self.index;
+                self.change_progress(|progress| progress.checkpoint_request = Some(index))?;
+                return Ok(Outcome::Done);
+            }
+            BackupChange::Shipped { run, packs } => {
+                require(existing()?.run == run)?;
+                return self.note_shipped(&packs);
+            }
             BackupChange::Step { run, step } => {
                 let mut backup = existing()?;
                 require(backup.run == run && backup.phase != BackupPhase::Off)?;
@@ -200,7 +209,7 @@ impl<V: View + ?Sized> Tx<'_, V> {
         Ok(Outcome::Done)
     }
 
-    /// A pack that was queued again meanwhile stays: the upload may have gone to an earlier target.
+    /// A pack that was queued again meanwhile stays: the report may be of the copy that was found damaged.
     fn note_shipped(&mut self, packs: &[(PackId, u64, Shipment)]) -> Step<Outcome> {
         check_count(packs)?;
         for &(id, index, shipment) in packs {
@@ -252,6 +261,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 for id in packs {
                     if let Some(pack) = query::pack(&self.kv, id)?.filter(Pack::needs_backup) {
                         self.enqueue(id, &pack, false)?;
+                        let index = self.index;
+                        self.change_progress(|progress| progress.requeued = Some(index))?;
                     }
                 }
             }
@@ -297,6 +308,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
         require(backup.continues(&checkpoint))?;
         self.change_progress(|progress| {
             progress.oldest_ms.get_or_insert(checkpoint.snapshot.time_ms);
+            progress.checkpoint_request.take_if(|index| *index <= checkpoint.mark.index);
+            progress.requeued.take_if(|index| *index <= checkpoint.mark.index);
             progress.checkpoint = Some(checkpoint);
             progress.problem = None;
         })

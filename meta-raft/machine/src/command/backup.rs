@@ -21,9 +21,14 @@ pub enum BackupChange {
     RequestVerification {
         read_all: bool,
     },
+    /// Makes a checkpoint due as soon as it can include this entry.
+    RequestCheckpoint,
     ResumeJobs,
-    /// Storage hosts report packs, each with the index under which it was queued.
-    Shipped(Vec<(PackId, u64, Shipment)>),
+    /// Storage hosts report packs on the target of the run `run`, each with the index under which it was queued.
+    Shipped {
+        run: u64,
+        packs: Vec<(PackId, u64, Shipment)>,
+    },
     /// Any host reports a failure.
     Problem(String),
     /// Follows a restore. A `read_only` copy has written no marker.
@@ -57,7 +62,7 @@ pub enum Shipment {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BackupStep {
-    /// The remote's address or key has changed.
+    /// The remote's region or key has changed.
     SetAccess(RemoteAccess),
     /// The marker of this generation number is on the target.
     Claimed(u32),

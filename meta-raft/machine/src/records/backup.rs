@@ -234,6 +234,8 @@ pub struct Checkpoint {
     pub mark: LogMark,
     /// The raft term of its writer.
     pub term: u64,
+    /// Its writer's wall clock. A site that cannot advance its recovery point writes the checkpoint again with a new time.
+    pub written_ms: u64,
 }
 record!(Checkpoint, "a checkpoint of the backup");
 
@@ -294,6 +296,11 @@ pub struct BackupProgress {
     pub oldest_ms: Option<u64>,
     pub verification: Option<Verification>,
     pub verify_request: Option<VerifyRequest>,
+    /// The log entry of a request for a checkpoint, until a checkpoint includes it.
+    pub checkpoint_request: Option<u64>,
+    /// The log entry that queued missing or damaged packs again, until a checkpoint includes it. Until then, the recovery
+    /// point lacks them.
+    pub requeued: Option<u64>,
     /// A checkpoint ends it.
     pub problem: Option<BackupProblem>,
     /// Why expired objects could not be deleted at the last attempt.

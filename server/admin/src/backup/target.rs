@@ -10,7 +10,7 @@ use holdfast_gateway_backup::{
     store::{Location, Protection, Store, normalize_prefix},
 };
 use holdfast_gateway_bucket::replication;
-use holdfast_gateway_identity::targets::Remote;
+use holdfast_gateway_identity::targets::{Remote, is_same_store};
 use holdfast_meta_raft_archive::backup::KEYS;
 use holdfast_meta_raft_machine::{
     ask::{BucketNamed, ConfiguredBuckets, CurrentVersion},
@@ -63,10 +63,13 @@ async fn check_owner(
     known: Option<&Backup>,
 ) -> Result<(), AdminError> {
     // Listing the generations needs no key.
-    let repository = Repository::new(store.clone(), BackupKey([0; 32]));
-    let newest = repository.generations().await.map_err(unusable)?.into_iter().max();
-    let is_free = match newest {
-        Some(newest) => known.is_some_and(|known| known.generation.site == newest.site),
+    let repository = Repository::new(store.clone(), known.map_or(BackupKey([0; 32]), |known| known.key));
+    let listed = repository.generations().await.map_err(unusable)?;
+    let own =
+        listed.iter().copied().rfind(|own| known.is_some_and(|known| known.generation.site == own.site));
+    let is_free = match own {
+        Some(_) => own >= repository.newest_generation().await.map_err(unusable)?,
+        None if !listed.is_empty() => false,
         // This cluster may have written its keys, and stopped before its first marker.
         None if known.is_some_and(|known| known.target == *target) => true,
         None => store.list(KEYS).try_next().await.map_err(unusable)?.is_none(),
@@ -170,19 +173,45 @@ impl Admin {
         }
     }
 
+    /// Each replication rule, with the name of its bucket.
+    async fn replication_rules(&self) -> Result<Vec<(String, replication::Rule)>, AdminError> {
+        let mut rules = Vec::new();
+        for (source, config) in self.meta.ask(ConfiguredBuckets {}).await? {
+            let Some(text) = config.documents.get(replication::DOCUMENT) else { continue };
+            rules.extend(replication::rules(text).into_iter().map(|rule| (source.name.clone(), rule)));
+        }
+        Ok(rules)
+    }
+
+    /// Every host gets the key of the backup's remote, so that key should reach no replicas.
+    #[boxed]
+    pub(super) async fn shared_remote_warning(
+        &self,
+        target: &BackupTarget,
+    ) -> Result<Option<String>, AdminError> {
+        let BackupTarget::S3 { remote: name, .. } = target else { return Ok(None) };
+        let has_users = self
+            .stored_remotes()
+            .await?
+            .iter()
+            .any(|remote| remote.name == *name && !remote.users.is_empty());
+        let has_rule = self.replication_rules().await?.iter().any(|(_, rule)| rule.to.remote == *name);
+        Ok((has_users || has_rule).then(|| {
+            format!(
+                "The remote {name} also serves replication. Every host gets its key for the backup, and could read the \
+                 replicas with it. Give the backup its own remote and key."
+            )
+        }))
+    }
+
     /// A replicated object could replace or delete an object of the backup.
     async fn check_not_replicated_to(&self, url: &str, bucket: &str) -> Result<(), AdminError> {
         let mut remotes = self.stored_remotes().await?;
-        remotes.retain(|remote| remote.url.trim_end_matches('/') == url.trim_end_matches('/'));
-        for (source, config) in self.meta.ask(ConfiguredBuckets {}).await? {
-            let Some(text) = config.documents.get(replication::DOCUMENT) else { continue };
-            let writes_there = |rule: &replication::Rule| {
-                rule.to.bucket == bucket && remotes.iter().any(|remote| remote.name == rule.to.remote)
-            };
-            if replication::rules(text).iter().any(writes_there) {
+        remotes.retain(|remote| is_same_store(&remote.url, url));
+        for (source, rule) in self.replication_rules().await? {
+            if rule.to.bucket == bucket && remotes.iter().any(|remote| remote.name == rule.to.remote) {
                 let message = format!(
-                    "the bucket {} replicates to {bucket}, and could overwrite the backup: choose another bucket",
-                    source.name
+                    "the bucket {source} replicates to {bucket}, and could overwrite the backup: choose another bucket"
                 );
                 return fail(Code::Conflict, message);
             }

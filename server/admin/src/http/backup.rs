@@ -14,6 +14,7 @@ pub fn routes() -> OpenApiRouter<Admin> {
         .routes(routes!(enable_backup))
         .routes(routes!(disable_backup))
         .routes(routes!(verify_backup))
+        .routes(routes!(checkpoint_backup))
         .routes(routes!(resume_jobs_after_restore))
 }
 
@@ -59,6 +60,13 @@ async fn verify_backup(
     Json(request): Json<VerifyBackup>,
 ) -> Answer<BackupStatus> {
     admin.verify_backup(request.all).await.map(Json)
+}
+
+/// Advances the recovery point as soon as all changes so far are uploaded, at most once a second. It does not wait for that.
+#[utoipa::path(post, path = "/v1/backup/checkpoint",
+    responses((status = 200, body = BackupStatus), (status = 409, body = Problem)))]
+async fn checkpoint_backup(State(admin): State<Admin>) -> Answer<BackupStatus> {
+    admin.checkpoint_backup().await.map(Json)
 }
 
 /// Resumes lifecycle rules, events and replication after a restore.

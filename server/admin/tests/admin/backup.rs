@@ -46,10 +46,11 @@ async fn a_backup_is_enabled_changed_and_disabled() {
     );
     assert_eq!(done(&service, "PATCH /v1/backup", json!({ "bytes_per_s": 0 })).await["bytes_per_s"], 0);
     assert_eq!(done(&service, "POST /v1/backup/verify", json!({})).await["verifying"], true);
+    assert_eq!(done(&service, "POST /v1/backup/checkpoint", Value::Null).await["state"], "seeding");
     assert_eq!(done(&service, "POST /v1/backup/disable", json!({})).await["state"], "off");
 
     let log = service.audit_log().await;
-    for action in ["backup.enable", "backup.update", "backup.verify", "backup.disable"] {
+    for action in ["backup.enable", "backup.update", "backup.verify", "backup.checkpoint", "backup.disable"] {
         assert!(log.iter().any(|entry| entry["action"] == action), "{action}");
     }
 }

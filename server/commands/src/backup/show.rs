@@ -17,6 +17,13 @@ fn state(state: BackupState) -> &'static str {
 
 pub(super) fn recovery_point(status: &BackupStatus) -> String {
     match status.recovery_point_ms.zip(status.recovery_point_age_s) {
+        Some((point, age)) if status.recovery_point_incomplete => {
+            format!(
+                "{} ({} ago; incomplete until missing or damaged packs are uploaded again)",
+                time(point),
+                duration(age)
+            )
+        }
         Some((point, age)) => format!("{} ({} ago)", time(point), duration(age)),
         None => "none yet".to_owned(),
     }

@@ -3,7 +3,7 @@
 use crate::common::{
     ACCESS_KEY, SECRET_KEY, Server,
     backup::{self, Offsite},
-    eventually,
+    eventually, files,
     hook::Hook,
     hosts::operate,
     marker::{MARKER, found, marked},
@@ -11,9 +11,11 @@ use crate::common::{
 };
 use serde_json::Value;
 use std::{
+    collections::BTreeSet,
     fs,
     os::unix::fs::FileExt,
     path::Path,
+    process::Command,
     time::{Duration, Instant},
 };
 
@@ -107,6 +109,63 @@ fn the_disks_and_the_target_heal_each_other_and_an_absent_target_blocks_nothing(
 }
 
 #[test]
+fn a_reverted_host_starts_a_new_generation_and_leaves_another_clusters_backup_alone() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let [data, saved, target, own, foreign] =
+        ["data", "saved", "target", "own", "foreign"].map(|name| dir.path().join(name));
+    let server = Server::start(&data, &THREE_DISKS);
+    server.client().create_bucket("box");
+    backup::enable(&server, &target, &[]);
+    assert_eq!(server.stop(), Some(0));
+    assert!(Command::new("cp").arg("-a").args([&data, &saved]).status().expect("cp runs").success());
+
+    // The abandoned history reaches a higher log index than the reverted host will.
+    let server = Server::start(&data, &THREE_DISKS);
+    let client = server.client();
+    (0..200).for_each(|n| client.put(&format!("/box/abandoned-{n}"), b"small"));
+    backup::wait(&server);
+    server.kill();
+    fs::remove_dir_all(&data).expect("a removal");
+    fs::rename(&saved, &data).expect("a move");
+    let server = Server::start(&data, &THREE_DISKS);
+    server.client().put("/box/first", &noise(1, SMALL));
+    backup::wait(&server);
+    let drill = Offsite::of(&server, &target).recover(&dir.path().join("drill"), &["--drill"]);
+    assert!(drill.contains("Objects:  1 ("), "{drill}");
+
+    // Another cluster's disk is mounted in place of the target.
+    let other = Server::start(&dir.path().join("other"), &THREE_DISKS);
+    backup::enable(&other, &foreign, &[]);
+    other.kill();
+    let before = BTreeSet::from_iter(files(&foreign));
+    assert_eq!(server.stop(), Some(0));
+    let mount = |from: &Path, away: &Path| {
+        fs::rename(&target, away).and_then(|()| fs::rename(from, &target)).expect("two moves");
+    };
+    mount(&foreign, &own);
+    let server = Server::start(&data, &THREE_DISKS);
+    eventually("the other cluster's backup is reported", || {
+        backup::status(&server)["problem"]["text"]
+            .as_str()
+            .is_some_and(|text| text.contains("another cluster"))
+    });
+    server.client().put("/box/second", &noise(2, SMALL));
+    mount(&own, &foreign);
+    // A pack may arrive there before the leader has noticed the exchange.
+    let mut after = BTreeSet::from_iter(files(&foreign));
+    after.retain(|path| before.contains(path) || !path.starts_with(foreign.join("packs")));
+    assert_eq!(after, before);
+
+    // A stray marker stops neither the backup nor a restore.
+    fs::write(target.join("generations/ffffffff-0000000000000000"), b"stray").expect("a write");
+    backup::wait(&server);
+    let offsite = Offsite::of(&server, &target);
+    server.kill();
+    let restored = offsite.recover(&dir.path().join("restored"), &["--force"]);
+    assert!(restored.contains("Objects:  2 ("), "{restored}");
+}
+
+#[test]
 fn the_remote_cannot_be_deleted_and_events_wait_after_a_restore() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let [far, old] = ["far", "old"].map(|name| Server::start(&dir.path().join(name), &THREE_DISKS));
@@ -135,6 +194,11 @@ fn the_remote_cannot_be_deleted_and_events_wait_after_a_restore() {
     backup::wait(&old);
     let (deleted, text) = operate(&old.data, &["remote", "delete", "far"]);
     assert!(!deleted && text.contains("the backup uses the remote far"), "{text}");
+    let keys = ["--access-key", ACCESS_KEY, "--secret-key", SECRET_KEY];
+    let elsewhere = format!("http://{}", hook.address);
+    let (moved, text) =
+        operate(&old.data, &[&["remote", "create", "far", "--url", &elsewhere][..], &keys].concat());
+    assert!(!moved && text.contains("its URL cannot change"), "{text}");
     let offsite = Offsite::of(&old, format!("{url}/offsite/site/one"));
     old.kill();
 

@@ -67,6 +67,9 @@ pub struct BackupStatus {
     /// Every change that was acknowledged before this time can be restored.
     pub recovery_point_ms: Option<u64>,
     pub recovery_point_age_s: Option<u64>,
+    /// A verification found packs missing or damaged, and they are not uploaded again yet. A restore would lack their files.
+    #[serde(default)]
+    pub recovery_point_incomplete: bool,
     /// The last log entry that can be restored.
     pub recovery_point_index: Option<u64>,
     /// The earliest time that a restore can go to.
@@ -97,7 +100,7 @@ pub struct BackupStatus {
 /// The last comparison of the target with the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct BackupVerification {
-    /// The recovery point could be restored whole.
+    /// It found no new fault in the recovery point. Packs that wait for their upload are not checked.
     pub ok: bool,
     pub began_ms: u64,
     pub ended_ms: u64,
@@ -172,6 +175,7 @@ impl BackupStatus {
             recovery_point_ms: point,
             recovery_point_age_s: point.map(|point| now_ms.saturating_sub(point) / 1000),
             recovery_point_index: progress.checkpoint.as_ref().map(|checkpoint| checkpoint.mark.index),
+            recovery_point_incomplete: progress.requeued.is_some(),
             earliest_ms: progress.oldest_ms,
             queued_packs: totals.queued_packs,
             queued_bytes: totals.queued_bytes,

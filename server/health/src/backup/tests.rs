@@ -26,6 +26,7 @@ fn checkpoint(age_s: u64) -> Option<Checkpoint> {
         log_bytes: 0,
         mark: LogMark { index: 1, time_ms, clock_ms: 0, state_hash: [0; 32] },
         term: 1,
+        written_ms: time_ms,
     })
 }
 
@@ -70,7 +71,7 @@ type Change = fn(&mut BackupReport);
 
 #[test]
 fn each_fault_is_one_warning_that_blocks_no_restart() {
-    let cases: [(&str, Change, Option<Code>); 15] = [
+    let cases: [(&str, Change, Option<Code>); 16] = [
         ("working", |_| {}, None),
         ("off", |b| (b.phase, b.progress) = (BackupPhase::Off, BackupProgress::default()), None),
         ("a brief failure", |b| b.progress.problem = problem(1), None),
@@ -89,6 +90,7 @@ fn each_fault_is_one_warning_that_blocks_no_restart() {
         ("a stalled seeding", |b| seeding(b, 301), Some(Code::BackupBehind)),
         ("seeding again", |b| b.phase = BackupPhase::Seeding, Some(Code::BackupReseeding)),
         ("a missing pack", |b| b.progress.verification = verified(1, 1), Some(Code::BackupDamaged)),
+        ("a pack that is queued again", |b| b.progress.requeued = Some(2), Some(Code::BackupDamaged)),
         (
             "an old verification",
             |b| b.progress.verification = verified(4 * DAY_S, 0),

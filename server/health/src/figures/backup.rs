@@ -4,7 +4,10 @@
 //! copy is lost too. The same holds for the metadata.
 
 use super::{Figures, Source};
-use crate::Facts;
+use crate::{
+    Facts,
+    backup::{BEHIND_AFTER_MS, UNVERIFIED_AFTER_MS},
+};
 use holdfast_core::ids::HostId;
 use holdfast_meta_raft_machine::{
     backup::BackupState,
@@ -16,10 +19,7 @@ use std::collections::BTreeMap;
 use utoipa::ToSchema;
 
 /// The oldest recovery point with which a backup counts. The estimate assumes that every write waits this long.
-const WINDOW_SECONDS: u64 = 5 * 60;
-
-/// The leader verifies daily. The health check warns after the same time.
-const VERIFIED_WITHIN_HOURS: u64 = 72;
+const WINDOW_SECONDS: u64 = BEHIND_AFTER_MS / 1000;
 
 /// Large providers state eleven nines, but the store may as well be a small self-hosted cluster.
 const S3_NINES: f64 = 6.0;
@@ -103,16 +103,19 @@ fn obstacle(state: &BackupState, now_ms: u64) -> Option<String> {
     else {
         return Some("it has no current recovery point yet".to_owned());
     };
-    if now_ms.saturating_sub(checkpoint.mark.time_ms) > WINDOW_SECONDS * 1000 {
+    if now_ms.saturating_sub(checkpoint.mark.time_ms) > BEHIND_AFTER_MS {
         return Some(format!("its recovery point is more than {WINDOW_SECONDS} seconds old"));
+    }
+    if progress.requeued.is_some() {
+        return Some("missing or damaged packs are not uploaded again yet".to_owned());
     }
     match progress.verification.as_ref().filter(|last| last.began_ms >= backup.changed_ms) {
         None => Some("it has not been verified yet".to_owned()),
         Some(last) if !last.is_clean() => {
             Some("its last verification found missing or damaged objects".to_owned())
         }
-        Some(last) if now_ms.saturating_sub(last.ended_ms) > VERIFIED_WITHIN_HOURS * 3_600_000 => {
-            Some(format!("its last verification is more than {VERIFIED_WITHIN_HOURS} hours old"))
+        Some(last) if now_ms.saturating_sub(last.ended_ms) > UNVERIFIED_AFTER_MS => {
+            Some(format!("its last verification is more than {} hours old", UNVERIFIED_AFTER_MS / 3_600_000))
         }
         Some(_) => {
             (state.totals.lost_packs > 0).then(|| "some packs were lost before their upload".to_owned())

@@ -32,6 +32,7 @@ fn verified() -> BackupState {
         log_bytes: 0,
         mark: LogMark { index: 5, time_ms: NOW_MS - 20_000, clock_ms: 0, state_hash: [0; 32] },
         term: 1,
+        written_ms: NOW_MS - 20_000,
     };
     let verification =
         Verification { began_ms: NOW_MS - 2000, ended_ms: NOW_MS - 1000, ..Verification::default() };

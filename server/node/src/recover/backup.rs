@@ -27,7 +27,7 @@ use std::{fmt::Display, path::Path};
 use summary::Summary;
 use take_over::TakeOver;
 
-/// Later generations for which host ids are skipped. Markers are not authenticated, and ids must stay small.
+/// Later generations for which host ids are skipped. Ids must stay small.
 const GENERATIONS_SKIPPED_MAX: u32 = 100;
 
 fn failed(error: impl Display) -> SystemError {
@@ -82,7 +82,7 @@ impl Source {
         let replayed = self.repository.replay(&self.checkpoint, self.at, &mut restore).await;
         let replayed = replayed.map_err(|error| match error.is_damage() {
             true => failed(format!(
-                "{error}. Nothing was restored. Another time may work: pass --at TIME. The snapshot in use is from {}",
+                "{error}. Nothing was restored. The snapshot in use is from {}, and is damaged or has expired. Another time may work: pass --at TIME",
                 show_time(snapshot.time_ms)
             )),
             false => failed(error),
@@ -145,8 +145,10 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     let pools = summary::pools(state.state()).map_err(MetaError::from)?;
 
     let recorded = backup::settings(state.state()).map_err(MetaError::from)?;
-    let listed = source.repository.generations().await.map_err(failed)?;
-    let known = listed.into_iter().chain(recorded.map(|backup| backup.generation));
+    let marked = source.repository.newest_generation().await.map_err(failed)?;
+    // A generation whose marker is damaged is known by its checkpoints.
+    let written = source.catalog.checkpoints.iter().map(|checkpoint| checkpoint.generation).max();
+    let known = marked.into_iter().chain(written).chain(recorded.map(|backup| backup.generation));
     let restored = source.checkpoint.generation;
     let newest = known.fold(restored, Generation::max).number;
     let last = hosts.last().map_or(HostId::LOCAL, |(id, _)| *id);

@@ -64,7 +64,10 @@ fn state_of(machine: &Machine, id: PackId) -> PackState {
 }
 
 fn ship(machine: &mut Machine, pack: QueuedPack, shipment: Shipment) {
-    let shipped = BackupChange::Shipped(vec![(pack.id, pack.index, shipment)]);
+    let shipped = BackupChange::Shipped {
+        run: current(machine).backup.run,
+        packs: vec![(pack.id, pack.index, shipment)],
+    };
     assert_eq!(machine.run(0, shipped.into()), Outcome::Done);
 }
 
@@ -79,6 +82,7 @@ fn checkpoint(machine: &Machine) -> BackupStep {
         log_bytes: 0,
         mark: LogMark { index, time_ms: 1, clock_ms: 1, state_hash: [0; 32] },
         term: 1,
+        written_ms: 1,
     }))
 }
 
@@ -160,6 +164,40 @@ fn a_late_report_does_not_remove_a_pack_that_was_queued_again() {
         ship(&mut machine, again, Shipment::Uploaded);
     }
     assert_eq!((state_of(&machine, id), current(&machine).totals.shipped_packs), (PackState::Shipped, 1));
+}
+
+#[test]
+fn nothing_is_shipped_to_an_earlier_or_unclaimed_target() {
+    let mut machine = following();
+    let id = register(&mut machine, 1, None);
+    let run = current(&machine).backup.run;
+    assert_eq!(machine.run(0, BackupChange::Disable.into()), Outcome::Done);
+    assert_eq!(enable(&mut machine), Outcome::Done);
+    assert_eq!(step(&mut machine, BackupStep::Scan { limit: 10 }), Outcome::Done);
+    let packs = vec![(id, queued(&machine)[0].index, Shipment::AlreadyThere)];
+    assert_eq!(machine.run(0, BackupChange::Shipped { run, packs }.into()), REFUSED);
+    assert_eq!(state_of(&machine, id), PackState::Queued);
+
+    let ships = |machine: &Machine| {
+        queries::pack_access(&machine.store).expect("memory reads").expect("a backup").ships
+    };
+    assert!(!ships(&machine));
+    assert_eq!(step(&mut machine, BackupStep::Claimed(2)), Outcome::Done);
+    assert!(ships(&machine));
+}
+
+#[test]
+fn only_a_later_checkpoint_answers_a_request_or_completes_the_recovery_point() {
+    let mut machine = following();
+    let id = register(&mut machine, 1, None);
+    let early = checkpoint(&machine);
+    assert_eq!(step(&mut machine, BackupStep::Requeue(vec![id])), Outcome::Done);
+    assert_eq!(machine.run(0, BackupChange::RequestCheckpoint.into()), Outcome::Done);
+    for (next, is_pending) in [(early, true), (checkpoint(&machine), false)] {
+        assert_eq!(step(&mut machine, next), Outcome::Done);
+        let progress = current(&machine).progress;
+        assert_eq!([progress.requeued.is_some(), progress.checkpoint_request.is_some()], [is_pending; 2]);
+    }
 }
 
 #[test]

@@ -5,7 +5,7 @@ use holdfast_meta_raft_archive::backup::{CheckpointName, Name, choose};
 use holdfast_meta_raft_machine::records::Checkpoint;
 use std::time::{Duration, UNIX_EPOCH};
 
-/// A running site writes a checkpoint at least every minute.
+/// A running site writes a checkpoint, or its last one again, at least every 75 seconds.
 const RUNNING_MS: u64 = 2 * 60 * 1000;
 
 /// The end of the year 9999, after which a time cannot be printed.
@@ -78,13 +78,13 @@ pub fn select(catalog: &Catalog, at: Option<u64>) -> Result<&Checkpoint, String>
 /// # Errors
 /// If a site has written to the backup a moment ago.
 pub fn check_stopped(catalog: &Catalog, now_ms: u64) -> Result<(), String> {
-    let newest = catalog.checkpoints.iter().map(|found| found.mark.time_ms).max().unwrap_or(0);
+    let newest = catalog.checkpoints.iter().map(|found| found.written_ms).max().unwrap_or(0);
     let age_ms = now_ms.saturating_sub(newest);
     if age_ms >= RUNNING_MS {
         return Ok(());
     }
     Err(format!(
-        "the old site seems to be running: its newest checkpoint is from {}, and a restore would make it read-only. If it is \
+        "the old site seems to be running: it wrote to the backup at {}, and a restore would make it read-only. If it is \
          down, wait {} or pass --force. To get old files back beside it, pass --copy. To test the backup, pass --drill",
         show_time(newest),
         show_duration(newest.saturating_add(RUNNING_MS + 999) - now_ms)
@@ -113,6 +113,7 @@ mod tests {
             log_bytes: 0,
             mark: LogMark { index: to, time_ms: to * 1000, clock_ms: 0, state_hash: [0; 32] },
             term: 1,
+            written_ms: (to + 600) * 1000,
         }
     }
 
@@ -142,8 +143,8 @@ mod tests {
     }
 
     #[test]
-    fn a_fresh_checkpoint_means_that_the_old_site_runs() {
-        for (now_ms, runs) in [(0, true), (169_999, true), (170_000, false)] {
+    fn a_fresh_checkpoint_means_that_the_old_site_runs_even_if_it_lags() {
+        for (now_ms, runs) in [(0, true), (769_999, true), (770_000, false)] {
             assert_eq!(check_stopped(&catalog(None), now_ms).is_err(), runs, "{now_ms}");
         }
     }

@@ -9,7 +9,10 @@ use holdfast_core::{
     limits::COLLECT_STEPS_MAX,
 };
 use holdfast_gateway_backup::store::Location;
-use holdfast_gateway_identity::{change::put_remote, targets::Remote};
+use holdfast_gateway_identity::{
+    change::put_remote,
+    targets::{Remote, is_same_store},
+};
 use holdfast_meta_raft_archive::backup::OpenedKeys;
 use holdfast_meta_raft_machine::{
     ask::{BackupNow, BackupQueue, BucketNamed, Listing, MaintenanceNow, Packs},
@@ -103,16 +106,20 @@ async fn save_remote(meta: &Meta, access: &RemoteAccess) -> Result<String, Syste
     let known = |name: &str| -> Option<Remote> {
         serde_json::from_str(identities.records.get(&Remote::path(name))?).ok()
     };
-    let old = meta.ask(BackupNow {}).await?.and_then(|backup| match backup.target {
-        BackupTarget::S3 { remote, .. } => Some(remote),
-        BackupTarget::Directory { .. } => None,
-    });
+    let (old, old_access) = match meta.ask(BackupNow {}).await?.map(|backup| (backup.target, backup.access)) {
+        Some((BackupTarget::S3 { remote, .. }, access)) => (Some(remote), access),
+        Some((BackupTarget::Directory { .. }, _)) | None => (None, None),
+    };
+    // The URL of the backup's remote cannot change.
+    let moved = old.clone().filter(|_| old_access.is_some_and(|old| !is_same_store(&old.url, &access.url)));
     let mut names = old
         .into_iter()
         .chain([REMOTE.to_owned()])
         .chain((2..u32::MAX).map(|number| format!("{REMOTE}-{number}")));
-    let has_url = |remote: Remote| remote.url.trim_end_matches('/') == access.url.trim_end_matches('/');
-    let name = names.find(|name| known(name).is_none_or(has_url)).unwrap_or_default();
+    let has_url = |remote: Remote| is_same_store(&remote.url, &access.url);
+    let name = names
+        .find(|name| moved.as_ref() != Some(name) && known(name).is_none_or(has_url))
+        .unwrap_or_default();
     let users = known(&name).map(|remote| remote.users).unwrap_or_default();
     let RemoteAccess { url, region, access_key, secret_key } = access.clone();
     put_remote(meta, &Remote { name: name.clone(), url, region, access_key, secret_key, users }).await?;
@@ -122,11 +129,12 @@ async fn save_remote(meta: &Meta, access: &RemoteAccess) -> Result<String, Syste
 
 /// The checkpoint says that every pack that was queued at the restored time has been uploaded since.
 async fn clear_queue(meta: &Meta) -> Result<(), SystemError> {
+    let run = meta.ask(BackupNow {}).await?.map_or(0, |backup| backup.run);
     let mut next = Some((0, PackId([0; 16])));
     while let Some(from) = next {
         let page = meta.ask(BackupQueue { groups: None, from, limit: PACKS_MAX as u32 }).await?;
         let packs = page.packs.iter().map(|pack| (pack.id, pack.index, Shipment::AlreadyThere)).collect();
-        submit(meta, BackupChange::Shipped(packs).into()).await?;
+        submit(meta, BackupChange::Shipped { run, packs }.into()).await?;
         next = page.next;
     }
     Ok(())

@@ -113,7 +113,7 @@ export function EnableDialog({ backup, onEnabled, onClose }: EnableDialogProps) 
                 />
                 <TextField
                   label="Bucket"
-                  hint="It must exist. Object Lock protects it from ransomware."
+                  hint="It must exist. Against ransomware, use versioning and a key that cannot delete versions."
                   isRequired
                   value={bucket}
                   onChange={setBucket}
