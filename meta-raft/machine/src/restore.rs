@@ -72,12 +72,12 @@ mod tests {
     fn write(store: &MemStore, records: Records) {
         let mut batch = Batch::default();
         records.into_iter().for_each(|(key, value)| batch.put(key, value));
-        store.write(&batch, Durability::Buffered).unwrap();
+        store.write(&batch, Durability::Buffered).expect("memory works");
     }
 
     #[test]
     fn pools_follow_the_new_site_and_tokens_end() {
-        let pool = |domain| Pool { profile: Profile::new(3, 3).unwrap(), pg_count: 8, domain };
+        let pool = |domain| Pool { profile: Profile::new(3, 3).expect("memory works"), pg_count: 8, domain };
         let class = |domain, devices: Option<&str>| ClassPool {
             class: "GLACIER".to_owned(),
             pool: pool(domain),
@@ -103,12 +103,15 @@ mod tests {
                     (keys::layout(PoolId::FIRST), layout(old, true).to_bytes()),
                 ],
             );
-            write(&store, records(&store, NewSite { domain, has_device_classes }).unwrap());
+            write(&store, records(&store, NewSite { domain, has_device_classes }).expect("memory works"));
             let new = domain.unwrap_or(old);
-            assert_eq!(query::pool(&store).unwrap(), Some(pool(new)));
-            assert_eq!(query::class_pools(&store).unwrap(), [(PoolId(1), class(new, devices))]);
-            assert_eq!(layout::of(&store, PoolId::FIRST).unwrap(), layout(new, false));
-            assert_eq!(query::token(&store, &[1; 32]).unwrap().map(|token| token.expires_ms), Some(0));
+            assert_eq!(query::pool(&store).expect("memory works"), Some(pool(new)));
+            assert_eq!(query::class_pools(&store).expect("memory works"), [(PoolId(1), class(new, devices))]);
+            assert_eq!(layout::of(&store, PoolId::FIRST).expect("memory works"), layout(new, false));
+            assert_eq!(
+                query::token(&store, &[1; 32]).expect("memory works").map(|token| token.expires_ms),
+                Some(0)
+            );
         }
     }
 }

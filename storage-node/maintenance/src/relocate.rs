@@ -107,7 +107,7 @@ impl Maintenance {
             let page = self.engine.meta().ask(Packs { pg: Some(id), after, limit: PAGE }).await?;
             let shared = &self.engine.shared;
             let is_refilling = shared.backup_mode().await? == BackupMode::Refilling;
-            let (in_backup, on_devices): (Vec<(PackId, Pack)>, Vec<(PackId, Pack)>) =
+            let (in_backup, on_devices): (Vec<_>, Vec<_>) =
                 page.iter().filter(|(_, pack)| pg.is_behind(pack.epoch)).cloned().partition(|(_, pack)| {
                     is_refilling && shared.placement.are_removed(pg.devices_at(pack.epoch))
                 });
