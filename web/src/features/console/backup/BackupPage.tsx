@@ -28,9 +28,16 @@ function NoBackup({ backup, onEnabled }: { backup: Backup; onEnabled: (answer: E
   );
 }
 
-function Problems({ backup: { problem, prune_problem, lost_packs } }: { backup: Backup }) {
+function Problems({ backup }: { backup: Backup }) {
+  const { problem, prune_problem, lost_packs } = backup;
   return (
     <>
+      {backup.recovery_point_incomplete && (
+        <Notice tone="danger">
+          The recovery point is incomplete until missing or damaged packs are uploaded again. A restore would
+          lack their files.
+        </Notice>
+      )}
       {problem && (
         <Notice tone={problem.lasting ? 'danger' : 'warning'}>
           <ServerMessage>{problem.text}</ServerMessage>

@@ -47,6 +47,7 @@ export function verdict({ ok, history_damaged }: Verification): { label: string;
 
 export function BackupState({ backup }: { backup: Backup }) {
   if (ships(backup) && backup.problem?.lasting) return <Status tone="danger">Failing</Status>;
+  if (backup.recovery_point_incomplete) return <Status tone="danger">Incomplete</Status>;
   const { tone, label } = STATES[backup.state];
   return <Status tone={tone}>{label}</Status>;
 }
