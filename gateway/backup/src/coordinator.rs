@@ -194,6 +194,11 @@ impl Coordinator {
             BackupStep::SetAccess(access)
         } else if backup.refilling && crate::is_refilled(self.engine.meta()).await? {
             tracing::info!("the restore is complete: no pack is only in the backup");
+            if backup.phase.ships() {
+                // A refill into another profile has replaced the packs that were verified.
+                let verify = BackupChange::RequestVerification { read_all: false };
+                self.meta.request(Request::idempotent(verify.into())).await?.accepted()?;
+            }
             BackupStep::Refilled
         } else if is_following && needs_room && is_behind {
             tracing::warn!(

@@ -167,6 +167,17 @@ impl Repository {
         Ok(None)
     }
 
+    /// Whether the target has a piece of the generation's snapshots or log.
+    ///
+    /// # Errors
+    /// If the target fails.
+    pub async fn has_metadata(&self, generation: Generation) -> Result<bool, BackupError> {
+        let prefix =
+            format!("{}/", Name::Generation(generation)).replace(format::GENERATIONS, format::METADATA);
+        let first = self.list(&prefix).try_next().await?;
+        Ok(first.is_some())
+    }
+
     /// Fails if a marker that does not name `site` is not authentic, so that another cluster may have written it.
     pub(crate) async fn check_not_foreign(
         &self,

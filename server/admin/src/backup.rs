@@ -15,7 +15,7 @@ use holdfast_meta_raft_machine::{
 };
 use holdfast_server_health::{Facts, backup};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
@@ -32,7 +32,8 @@ pub struct NewBackup {
     pub retention_s: Option<u64>,
     /// The bandwidth limit of the whole cluster; 0 for none.
     pub bytes_per_s: Option<u64>,
-    /// Leave the current target even during a refill, or after another site has taken it over.
+    /// Start again on a blank disk at the current path. Also leave the current target during a refill, or after another
+    /// site has taken it over.
     pub force: bool,
 }
 
@@ -57,6 +58,13 @@ pub struct DisableBackup {
 pub struct VerifyBackup {
     /// Read every pack, and not only a sample.
     pub all: bool,
+}
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct ResumeJobs {
+    /// Also on a restored copy.
+    pub force: Option<bool>,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
@@ -86,8 +94,13 @@ impl BackupLimitsChange {
 }
 
 /// The name of a protection, and its meaning.
-fn explain(protection: Protection) -> (&'static str, &'static str) {
+fn explain(protection: Protection, location: &Location) -> (&'static str, &'static str) {
     match protection {
+        Protection::None if matches!(location, Location::Directory(_)) => (
+            "none",
+            "An attacker who controls this cluster can destroy the backup. To prevent that, take snapshots on the NAS, or \
+             rotate disks and keep one unplugged.",
+        ),
         Protection::None => (
             "none",
             "An attacker who controls this cluster can destroy the backup. To prevent that, use a bucket with versioning, \
@@ -218,15 +231,19 @@ impl Admin {
         }
         let current = known.as_ref().filter(|known| known.phase != BackupPhase::Off);
         let (mut notes, mut protection) = (Vec::new(), None);
-        let changes = match current {
+        let is_unchanged = match current {
             Some(current) if current.target == target && current.phase.ships() => {
-                vec![BackupChange::SetLimits(limits)]
+                !self.is_new_disk(current, &location, new.force).await?
             }
             Some(current) if current.target == target => return Err(target::taken(&location)),
-            Some(_) | None => {
+            Some(_) | None => false,
+        };
+        let changes = match is_unchanged {
+            true => vec![BackupChange::SetLimits(limits)],
+            false => {
                 current.map_or(Ok(()), |current| check_may_leave(current, new.force))?;
                 let (name, meaning) =
-                    explain(self.test_backup_target(&target, &location, known.as_ref()).await?);
+                    explain(self.test_backup_target(&target, &location, known.as_ref()).await?, &location);
                 protection = Some(name.to_owned());
                 notes.push(meaning.to_owned());
                 notes.extend(self.shared_remote_warning(&target).await?);
@@ -295,12 +312,18 @@ impl Admin {
     /// Resumes lifecycle rules, events and replication after a restore.
     ///
     /// # Errors
-    /// If the metadata cannot be reached.
-    pub async fn resume_jobs_after_restore(&self) -> Result<BackupStatus, AdminError> {
-        if self.backup_settings().await?.is_some_and(|backup| backup.jobs_paused) {
-            return self.change_backup(BackupChange::ResumeJobs).await;
+    /// Without `force`, on a restored copy.
+    pub async fn resume_jobs_after_restore(&self, force: bool) -> Result<BackupStatus, AdminError> {
+        let backup = self.backup_settings().await?.filter(|backup| backup.jobs_paused);
+        let Some(backup) = backup else { return self.backup_status().await };
+        if backup.phase == BackupPhase::ReadOnly && !force {
+            return fail(
+                Code::Conflict,
+                "this site is a copy, and would send events and replicas to the original site's targets. Leave its jobs \
+                 paused. If the original site is gone, pass --force",
+            );
         }
-        self.backup_status().await
+        self.change_backup(BackupChange::ResumeJobs).await
     }
 }
 

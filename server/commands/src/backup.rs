@@ -45,8 +45,10 @@ pub async fn run(server: TargetOptions, json: bool, command: BackupCommand) -> R
             connect(server)?.send(Method::POST, "/v1/backup/disable", &DisableBackup { force }).await?,
             Some("the backup is off; its target keeps its objects"),
         ),
-        BackupCommand::ResumeJobs => (
-            connect(server)?.send(Method::POST, "/v1/backup/resume-jobs", &()).await?,
+        BackupCommand::ResumeJobs { force } => (
+            connect(server)?
+                .send(Method::POST, &format!("/v1/backup/resume-jobs?force={force}"), &())
+                .await?,
             Some("lifecycle rules, events and replication are running"),
         ),
         BackupCommand::Verify { all, no_wait } => {

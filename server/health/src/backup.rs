@@ -60,7 +60,10 @@ pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
         let at = date(report.changed_ms / 1000);
         reasons.push(Reason::new(
             Code::BackupSuperseded,
-            format!("another site was restored from the backup and has taken it over: this site is read-only since {at}"),
+            format!(
+                "another site was restored from the backup and has taken it over: this site is read-only since {at}. \
+                 Changes of users, keys, shares and links here do not reach the other site"
+            ),
             "send clients to the other site and stop this one. If this site must continue, run \
              `holdfast backup disable --force` and enable a backup to another target",
         ));
@@ -76,7 +79,8 @@ pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
         reasons.extend(verification(report, facts.now_ms));
         reasons.extend(upkeep(report));
     }
-    if report.jobs_paused {
+    // These sites must leave the jobs to the one that writes the backup.
+    if report.jobs_paused && !matches!(report.phase, BackupPhase::ReadOnly | BackupPhase::Superseded) {
         reasons.push(Reason::new(
             Code::BackupJobsPaused,
             "lifecycle rules, events and replication are paused since the restore",
@@ -128,14 +132,16 @@ fn verification(report: &BackupReport, now_ms: u64) -> Vec<Reason> {
         if let Some(fault) = &last.first_fault {
             message += &format!(": {}", in_one_line(fault));
         }
-        let action = "find out what changes objects on the target. They are uploaded again by themselves; then run \
+        let action = "find out what changes objects on the target. The cluster uploads a pack again if its disks have it. \
+                      If they do not, as during a refill, put a good copy back on the target. Then run \
                       `holdfast backup verify --all`";
         reasons.push(Reason::new(Code::BackupDamaged, message, action));
     } else if report.progress.requeued.is_some() {
         reasons.push(Reason::new(
             Code::BackupDamaged,
             "the backup's recovery point is incomplete: packs that were missing or damaged are not uploaded again yet",
-            "wait for their upload with `holdfast backup wait`, and find out what changes objects on the target",
+            "wait for their upload with `holdfast backup wait`, and find out what changes objects on the target. If the \
+             disks lack a pack too, as during a refill, put a good copy back on the target",
         ));
     }
     let since_ms = last.map_or(report.changed_ms, |last| last.ended_ms);
@@ -160,10 +166,11 @@ fn upkeep(report: &BackupReport) -> Vec<Reason> {
         reasons.push(Reason::new(
             Code::BackupPacksLost,
             format!(
-                "{} packs were lost before their upload, so the backup lacks them",
+                "{} packs have no good copy on the disks or in the backup",
                 report.totals.lost_packs
             ),
-            "list the objects with `holdfast object damaged`, upload them again or delete them, then run \
+            "if they were deleted or damaged on the target, put them back from its versions or snapshots, and they heal. \
+             Otherwise list the objects with `holdfast object damaged`, and upload them again or delete them. Then run \
              `holdfast backup verify`",
         ));
     }

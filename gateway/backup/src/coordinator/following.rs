@@ -25,7 +25,7 @@ const REQUESTED_CHECKPOINT_EVERY: Duration = Duration::from_secs(1);
 /// The log is shipped this often while checkpoints wait for packs, so that it is not compacted away first.
 const LOG_EVERY: Duration = Duration::from_secs(20);
 
-/// The time between verifications, and after one that found faults.
+/// The time between verifications, and after one that found faults or is outdated.
 const VERIFY_EVERY_MS: u64 = 24 * 60 * 60 * 1000;
 const VERIFY_AGAIN_MS: u64 = 10 * 60 * 1000;
 
@@ -43,6 +43,8 @@ pub(super) struct Following {
     /// A verification or a deletion. They never overlap, so a verification does not miss what has just expired.
     upkeep: JoinSet<Result<(), BackupError>>,
     upkeep_failed: Option<Instant>,
+    /// The total of shipped packs when the last verification began, or when this leader did.
+    shipped_when_verified: u64,
     pruned: Option<Instant>,
     log_shipped: Instant,
     checkpointed: Option<Instant>,
@@ -67,6 +69,7 @@ impl Following {
             snapshot: JoinSet::new(),
             upkeep: JoinSet::new(),
             upkeep_failed: None,
+            shipped_when_verified: state.totals.shipped_packs,
             pruned: None,
             log_shipped: Instant::now(),
             checkpointed: None,
@@ -197,11 +200,16 @@ impl Following {
         }
         let (progress, retention_ms) = (&state.progress, state.backup.limits.retention_ms);
         let is_unverified = progress.verification.as_ref().is_none_or(|verified| {
-            let every_ms = if verified.is_clean() { VERIFY_EVERY_MS } else { VERIFY_AGAIN_MS };
+            // A change of a pool's profile, for example, replaces most packs.
+            let shipped = state.totals.shipped_packs.saturating_sub(self.shipped_when_verified);
+            let is_outdated = shipped > verified.packs / 2 && state.totals.queued_packs == 0;
+            let every_ms =
+                if verified.is_clean() && !is_outdated { VERIFY_EVERY_MS } else { VERIFY_AGAIN_MS };
             unix_ms().abs_diff(verified.ended_ms) > every_ms
         });
         let prune_every = Duration::from_millis((retention_ms / 8).min(PRUNE_EVERY_MAX_MS));
         if progress.verify_request.is_some() || is_unverified {
+            self.shipped_when_verified = state.totals.shipped_packs;
             self.upkeep.spawn(verify::run(self.steps.clone(), last.clone(), progress.verify_request));
         } else if self.pruned.is_none_or(|at| at.elapsed() > prune_every) {
             self.pruned = Some(Instant::now());

@@ -308,8 +308,8 @@ fn refusal(request: &Request, status: u16, headers: &HeaderMap, document: &Eleme
         }
         _ if (300..400).contains(&status) => "redirects requests: use the store's final address and region",
         _ if [401, 403].contains(&status) => {
-            "denies access: check the credentials, and allow them to list the bucket and to read, write and delete \
-             its objects. A roll-back also reads the versioning state and lists and reads versions"
+            "denies access: check the bucket's name and the credentials. Allow them to list the bucket and to read, write \
+             and delete its objects. A rollback also reads the versioning state and lists and reads versions"
         }
         _ if is_failing => "has failed: check the store's health and logs",
         _ => "refuses the request: check that the address is the store's S3 API",

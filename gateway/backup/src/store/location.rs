@@ -76,7 +76,15 @@ fn parse(
     region: Option<&str>,
     variable: &dyn Fn(&str) -> Option<String>,
 ) -> Result<Location, StoreError> {
-    let Some((scheme, rest)) = url.split_once("://") else { return directory(Path::new(url)) };
+    let Some((scheme, rest)) = url.split_once("://") else {
+        let first = url.split('/').next().unwrap_or_default();
+        if !first.starts_with('.') && first.contains(['.', ':']) && !Path::new(url).exists() {
+            return Err(StoreError(format!(
+                "the backup's address has no scheme, and is no directory: {FORMS}"
+            )));
+        }
+        return directory(Path::new(url));
+    };
     let scheme = scheme.to_ascii_lowercase();
     let malformed = || StoreError(format!("the backup's address is not valid: {FORMS}"));
     if scheme == "file" {
@@ -214,6 +222,7 @@ mod tests {
             ("https://far.example", none, "bucket's name"),
             ("https://far.example/box/a/../b", none, "prefix"),
             ("https://far.example/box/a//b", none, "prefix"),
+            ("far.example:9000/box", none, "no scheme"),
             ("ftp://far.example/box", none, "file:///PATH"),
             ("file://mnt/disk", none, "file:///PATH"),
             ("", none, "file:///PATH"),

@@ -1,13 +1,13 @@
 //! The checks that a target must pass before a backup is written to it.
 
-use super::NewBackup;
+use super::{NewBackup, check_may_leave};
 use crate::{Admin, AdminError, Code, error::fail};
 use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use futures::TryStreamExt;
 use holdfast_gateway_backup::{
     Repository,
-    store::{Location, Protection, Store, normalize_prefix},
+    store::{Location, MARKER, Protection, Store, normalize_prefix},
 };
 use holdfast_gateway_bucket::replication;
 use holdfast_gateway_identity::targets::{Remote, is_same_store};
@@ -140,6 +140,35 @@ impl Admin {
             );
             fail(Code::InvalidRequest, message)
         })
+    }
+
+    /// Whether the backup must start again, because its directory has lost the marker. A blank disk looks like an unmounted
+    /// one, so this needs `force`.
+    #[boxed]
+    pub(super) async fn is_new_disk(
+        &self,
+        current: &Backup,
+        location: &Location,
+        force: bool,
+    ) -> Result<bool, AdminError> {
+        let Location::Directory(path) = location else { return Ok(false) };
+        let store = location.open().map_err(unusable)?;
+        let probe = async {
+            self.check_backup_directory(path).await?;
+            Ok::<_, AdminError>(store.size(MARKER).await)
+        };
+        let Ok(probed) = tokio::time::timeout(TEST_TIMEOUT, probe).await else {
+            return fail(Code::InvalidRequest, format!("{location} does not answer: check the mount"));
+        };
+        let Err(cause) = probed? else { return Ok(false) };
+        check_may_leave(current, force)?;
+        if force {
+            return Ok(true);
+        }
+        let message = format!(
+            "{cause}. Nothing was changed. To start a backup on a new disk, check that it is mounted, then pass --force"
+        );
+        fail(Code::Conflict, message)
     }
 
     async fn check_backup_directory(&self, path: &Path) -> Result<(), AdminError> {

@@ -3,9 +3,14 @@
 use super::{Answer, Problem};
 use crate::{
     Admin,
-    backup::{BackupEnabled, BackupLimitsChange, BackupStatus, DisableBackup, NewBackup, VerifyBackup},
+    backup::{
+        BackupEnabled, BackupLimitsChange, BackupStatus, DisableBackup, NewBackup, ResumeJobs, VerifyBackup,
+    },
 };
-use axum::{Json, extract::State};
+use axum::{
+    Json,
+    extract::{Query, State},
+};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 pub fn routes() -> OpenApiRouter<Admin> {
@@ -70,8 +75,11 @@ async fn checkpoint_backup(State(admin): State<Admin>) -> Answer<BackupStatus> {
 }
 
 /// Resumes lifecycle rules, events and replication after a restore.
-#[utoipa::path(post, path = "/v1/backup/resume-jobs",
+#[utoipa::path(post, path = "/v1/backup/resume-jobs", params(ResumeJobs),
     responses((status = 200, body = BackupStatus), (status = 409, body = Problem)))]
-async fn resume_jobs_after_restore(State(admin): State<Admin>) -> Answer<BackupStatus> {
-    admin.resume_jobs_after_restore().await.map(Json)
+async fn resume_jobs_after_restore(
+    State(admin): State<Admin>,
+    Query(query): Query<ResumeJobs>,
+) -> Answer<BackupStatus> {
+    admin.resume_jobs_after_restore(query.force.unwrap_or(false)).await.map(Json)
 }

@@ -47,6 +47,17 @@ async fn a_backup_is_enabled_changed_and_disabled() {
     assert_eq!(done(&service, "PATCH /v1/backup", json!({ "bytes_per_s": 0 })).await["bytes_per_s"], 0);
     assert_eq!(done(&service, "POST /v1/backup/verify", json!({})).await["verifying"], true);
     assert_eq!(done(&service, "POST /v1/backup/checkpoint", Value::Null).await["state"], "seeding");
+
+    // The disk is replaced with a blank one.
+    let marker = dir.path().join("holdfast-backup");
+    std::fs::remove_file(&marker).expect("the marker");
+    refused(&service, ENABLE, json!({ "dir": dir.path() }), (409, "--force")).await;
+    assert!(!marker.exists());
+    assert_eq!(
+        done(&service, ENABLE, json!({ "dir": dir.path(), "force": true })).await["protection"],
+        "none"
+    );
+    assert!(marker.exists());
     assert_eq!(done(&service, "POST /v1/backup/disable", json!({})).await["state"], "off");
 
     let log = service.audit_log().await;

@@ -52,7 +52,11 @@ pub enum BackupCommand {
         timeout: Duration,
     },
     /// Resume lifecycle rules, events and replication after a restore
-    ResumeJobs,
+    ResumeJobs {
+        /// Also on a restored copy, which then sends events and replicas to the original site's targets
+        #[arg(long)]
+        force: bool,
+    },
     /// Return a versioned backup bucket to an earlier time, for example after an attack
     ///
     /// It needs no cluster, and reads the credentials from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Stop the
@@ -76,7 +80,7 @@ pub struct EnableArgs {
     pub dir: Option<String>,
     #[command(flatten)]
     pub limits: LimitArgs,
-    /// Leave the current target even during a refill, or on a superseded site
+    /// Start again on a blank disk at the current path, or leave the target during a refill or on a superseded site
     #[arg(long)]
     pub force: bool,
 }

@@ -83,7 +83,9 @@ pub(super) fn status(status: &BackupStatus) -> String {
             ("shipped", packs(status.shipped_packs, status.shipped_bytes)),
             (
                 "lost",
-                (status.lost_packs > 0).then(|| format!("{} packs, before their upload", status.lost_packs)),
+                (status.lost_packs > 0).then(|| {
+                    format!("{} packs, with no good copy on the disks or the target", status.lost_packs)
+                }),
             ),
             ("verified", Some(verified)),
             ("verifying", status.verifying.then(|| "a requested verification has not ended".to_owned())),
@@ -93,9 +95,17 @@ pub(super) fn status(status: &BackupStatus) -> String {
     let refill = status
         .refill
         .map(|refill| format!("{} of {} placement groups left", refill.groups_left, refill.groups));
-    let paused = "lifecycle rules, events and replication: run \"holdfast backup resume-jobs\"";
+    let paused = match status.state {
+        BackupState::ReadOnly | BackupState::Superseded => "lifecycle rules, events and replication",
+        BackupState::Off | BackupState::Seeding | BackupState::Following => {
+            "lifecycle rules, events and replication: run \"holdfast backup resume-jobs\""
+        }
+    };
+    let superseded =
+        "another site has taken over: changes of users, keys, shares and links here do not reach it";
     rows.extend([
         ("problem", status.problem.as_ref().map(|problem| problem.text.clone())),
+        ("note", matches!(status.state, BackupState::Superseded).then(|| superseded.to_owned())),
         ("refill", refill),
         ("paused", status.jobs_paused.then(|| paused.to_owned())),
     ]);

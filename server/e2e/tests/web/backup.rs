@@ -7,7 +7,9 @@ use holdfast_e2e::{
     client::exchange,
     command,
     devices::World,
-    eventually, files, noise,
+    eventually, files,
+    hosts::operate,
+    noise,
 };
 use serde_json::{Value, json};
 use std::{
@@ -205,12 +207,16 @@ fn a_restore_gives_everything_back_and_replaces_the_old_site() {
     let copy = Server::start(&root.join("copy"), &THREE_DISKS);
     check_plain(&copy.client(), ORIGINAL);
     assert_eq!(backup::status(&copy)["state"], "read_only");
+    let (resumed, said) = operate(&copy.data, &["backup", "resume-jobs"]);
+    assert!(!resumed && said.contains("this site is a copy"), "{said}");
+    assert_eq!(backup::order(&copy, &["resume-jobs", "--force"])["jobs_paused"], false);
     copy.kill();
     assert!(contents(&target) == untouched, "the target was changed");
 
     assert!(offsite.recover(&data, &["--force"]).contains("Restored to "));
     let restored = Server::start(&data, &FIVE_DISKS);
     assert_eq!(audited(&restored), audit_log);
+    assert!(restored.order(&["audit", "list", "--action", "backup", "--json"]).contains("backup.restore"));
     samples.iter().for_each(|sample| sample.check(&restored));
     check_plain(&restored.client(), OVERWRITTEN);
     // The session is the old site's.
@@ -226,6 +232,12 @@ fn a_restore_gives_everything_back_and_replaces_the_old_site() {
     let next = Server::start(&root.join("next"), &THREE_DISKS);
     assert!(next.client().get("/plain/new") == noise(2, SIZE), "the backup went on after the restore");
     next.kill();
+
+    // Without the new site's checkpoints, the old site's time must not pass for the newest.
+    let newest = files(&target.join("checkpoints")).into_iter().max().expect("a checkpoint");
+    fs::remove_dir_all(newest.parent().expect("a generation")).expect("a removal");
+    offsite.refused(&root.join("older"), &["--force"], "pass --at ");
+    offsite.refused(&root.join("drill"), &["--drill"], "no readable checkpoint");
 
     // The refilled disks need no backup.
     fs::rename(&target, root.join("away")).expect("a move");

@@ -83,7 +83,7 @@ pub struct BackupStatus {
     /// Packs that were uploaded, to any target.
     pub shipped_packs: u64,
     pub shipped_bytes: u64,
-    /// Packs that were lost before their upload, since the last verification.
+    /// Packs with no good copy on the disks or the target, since the last verification.
     pub lost_packs: u64,
     /// A requested verification has not ended yet.
     pub verifying: bool,

@@ -71,7 +71,7 @@ type Change = fn(&mut BackupReport);
 
 #[test]
 fn each_fault_is_one_warning_that_blocks_no_restart() {
-    let cases: [(&str, Change, Option<Code>); 16] = [
+    let cases: [(&str, Change, Option<Code>); 17] = [
         ("working", |_| {}, None),
         ("off", |b| (b.phase, b.progress) = (BackupPhase::Off, BackupProgress::default()), None),
         ("a brief failure", |b| b.progress.problem = problem(1), None),
@@ -103,6 +103,7 @@ fn each_fault_is_one_warning_that_blocks_no_restart() {
             |b| b.progress.prune_problem = Some("denied".to_owned()),
             Some(Code::BackupNotPruned),
         ),
+        ("a copy", |b| (b.phase, b.jobs_paused) = (BackupPhase::ReadOnly, true), None),
         ("paused jobs", |b| b.jobs_paused = true, Some(Code::BackupJobsPaused)),
     ];
     for (case, change, expected) in cases {

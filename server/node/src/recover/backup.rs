@@ -30,6 +30,9 @@ use take_over::TakeOver;
 /// Later generations for which host ids are skipped. Ids must stay small.
 const GENERATIONS_SKIPPED_MAX: u32 = 100;
 
+const VAULT_NEEDED: &str = "Vault wraps encryption keys of this backup. Encrypted objects can be read only with a Vault \
+                            that has the same transit key, and with the vault_ settings in each host's configuration file.";
+
 fn failed(error: impl Display) -> SystemError {
     SystemError::Cluster(error.to_string())
 }
@@ -72,6 +75,38 @@ impl Source {
         let checkpoint = choice::select(&catalog, args.at).map_err(SystemError::Cluster)?.clone();
         println!("It belongs to cluster {}, and covers {}.", keys.cluster, choice::ranges(&catalog));
         Ok(Self { location, repository, recovery, keys, catalog, checkpoint, at: args.at })
+    }
+
+    /// Looks for generations after the last one that has a checkpoint. If one has metadata, newer changes may be missing:
+    /// this is returned as a fault, unless a time was chosen.
+    async fn check_later_generations(&self) -> Result<Option<String>, SystemError> {
+        let last = self.catalog.checkpoints.iter().map(|checkpoint| checkpoint.generation).max();
+        let mut fault = None;
+        for generation in self.repository.generations().await.map_err(failed)? {
+            if Some(generation) <= last || !self.repository.is_authentic(generation).await.map_err(failed)? {
+                continue;
+            }
+            let number = generation.number;
+            if !self.repository.has_metadata(generation).await.map_err(failed)? {
+                println!(
+                    "Note: generation {number} was started but has no metadata, as after an interrupted restore."
+                );
+                continue;
+            }
+            let problem = format!(
+                "generation {number} of the backup has metadata but no readable checkpoint, so its changes cannot be restored"
+            );
+            if self.at.is_some() {
+                println!("Warning: {problem}.");
+            } else {
+                fault = Some(format!(
+                    "{problem}. If checkpoints were deleted, roll the backup back. If that site has not reached its first \
+                     checkpoint, use the last time that works: pass --at {}",
+                    show_time(self.checkpoint.mark.time_ms)
+                ));
+            }
+        }
+        Ok(fault)
     }
 
     /// Rebuilds the metadata in `config.dir`, and compares its packs with the backup's listing.
@@ -121,6 +156,9 @@ fn new_host_id(last: HostId, later_generations: u32, is_copy: bool) -> HostId {
 async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs) -> Result<(), SystemError> {
     if !args.force && !args.copy {
         choice::check_stopped(&source.catalog, now_ms()).map_err(SystemError::Cluster)?;
+    }
+    if let Some(fault) = source.check_later_generations().await? {
+        return refuse(fault);
     }
     let _lock = destination.prepare(&source.keys.cluster, args.copy)?;
     let mut recovering = Recovering::begin(destination.data())?;
@@ -175,7 +213,8 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
     println!("Replacing the old hosts and disks with this host.");
     let node = start(&recovering.meta)?;
     let (location, keys) = (&source.location, &source.keys);
-    TakeOver { id, host: destination.record()?, location, keys, generation, read_only: args.copy }
+    let time_ms = summary.time_ms;
+    TakeOver { id, host: destination.record()?, location, keys, generation, time_ms, read_only: args.copy }
         .run(&node)
         .await?;
     if destination.is_single() {
@@ -187,6 +226,14 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
 
     println!("\nRestored to {}. Next steps:", show_time(summary.time_ms));
     let mut steps = destination.first_steps(&pools);
+    if summary.needs_vault {
+        let dev = if args.data.is_some() {
+            " \"holdfast dev\" has no such settings: to read those objects, restore with --config FILE."
+        } else {
+            ""
+        };
+        steps.insert(0, format!("{VAULT_NEEDED}{dev}"));
+    }
     steps.push(
         "Files can be read at once, while the disks are refilled from the backup. Follow it with \"holdfast backup status\"."
             .to_owned(),

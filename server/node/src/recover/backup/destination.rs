@@ -171,7 +171,8 @@ impl Destination {
         let needs = pools.iter().map(RestoredPool::needs).collect::<Vec<_>>().join(" ");
         let Some(ClusterHost { config, operator }) = &self.cluster else {
             steps[0] += &format!(
-                "\n     {needs} With fewer, the start chooses a profile that fits, and the data is uploaded again."
+                "\n     {needs} With fewer, set a profile that fits in `ec` (--ec for \"holdfast dev\"). The start changes \
+                 the pool to it, and the data is uploaded again."
             );
             return steps;
         };

@@ -1,7 +1,7 @@
 //! A restore drill: replays the metadata into a temporary directory, checks it, and reads packs. The backup is only read.
 
 use super::{
-    Source,
+    Source, VAULT_NEEDED,
     choice::show_duration,
     describe_missing, failed,
     summary::{self, Summary},
@@ -65,6 +65,7 @@ pub async fn run(source: &Source, args: &RecoverArgs) -> Result<(), SystemError>
 
     let damaged = |name| BackupError::Damaged(Name::Checkpoint(name)).to_string();
     let mut faults: Vec<String> = source.catalog.damaged.iter().copied().map(damaged).collect();
+    faults.extend(source.check_later_generations().await?);
     if summary.packs.missing > 0 {
         faults.push(describe_missing(&summary.packs));
     }
@@ -78,6 +79,9 @@ pub async fn run(source: &Source, args: &RecoverArgs) -> Result<(), SystemError>
     let wanted = if args.read_all { total } else { total.min(SAMPLE) };
     println!("Reading {wanted} of {total} packs.");
     faults.extend(read_packs(source, state, wanted, total).await?);
+    if summary.needs_vault {
+        println!("{VAULT_NEEDED} The drill did not test Vault.");
+    }
     if !faults.is_empty() {
         return refuse(format!("the drill failed:\n  {}", faults.join("\n  ")));
     }

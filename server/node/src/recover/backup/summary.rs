@@ -4,6 +4,7 @@ use super::choice::{now_ms, show_duration, show_time};
 use bytesize::ByteSize;
 use holdfast_core::{kv::KvError, topology::FailureDomain};
 use holdfast_gateway_backup::PackCheck;
+use holdfast_gateway_identity::kms::{KmsKey, Wrapper};
 use holdfast_kv::Family;
 use holdfast_meta_raft_machine::{
     query,
@@ -13,6 +14,8 @@ use holdfast_meta_raft_machine::{
 pub struct Summary {
     pub time_ms: u64,
     pub packs: PackCheck,
+    /// Vault wraps a version of an encryption key.
+    pub needs_vault: bool,
     buckets: u64,
     objects: u64,
     bytes: u64,
@@ -21,8 +24,14 @@ pub struct Summary {
 
 impl Summary {
     pub fn of(state: &Family, time_ms: u64, packs: PackCheck) -> Result<Self, KvError> {
-        let users = query::identities(state)?.iter().filter(|(name, _)| name.starts_with("user/")).count();
-        let mut summary = Self { time_ms, packs, buckets: 0, objects: 0, bytes: 0, users };
+        let identities = query::identities(state)?;
+        let needs_vault = identities
+            .iter()
+            .filter(|(name, _)| name.starts_with("kms/"))
+            .filter_map(|(_, text)| serde_json::from_str::<KmsKey>(text).ok())
+            .any(|key| key.versions.iter().any(|version| version.wrapper == Wrapper::Vault));
+        let users = identities.iter().filter(|(name, _)| name.starts_with("user/")).count();
+        let mut summary = Self { time_ms, packs, needs_vault, buckets: 0, objects: 0, bytes: 0, users };
         for bucket in query::buckets(state)?.iter().filter(|bucket| bucket.name != ARCHIVE_BUCKET) {
             let usage = query::usage(state, bucket.id)?.unwrap_or_default();
             summary.buckets += 1;

@@ -1,5 +1,6 @@
 //! Makes restored metadata that of a new site: with one host, no disk in service, and all packs in the backup.
 
+use super::choice::show_time;
 use crate::{
     recover::{SKIPPED_EPOCHS, take_over_with},
     system::{SystemError, io_at},
@@ -19,7 +20,9 @@ use holdfast_meta_raft_machine::{
     backup::PACKS_MAX,
     command::{BackupChange, Command, Condition, Outcome, Request, Shipment},
     list::ListRequest,
-    records::{ARCHIVE_BUCKET, Archive, BackupTarget, Duty, Generation, Host, RemoteAccess},
+    records::{
+        ARCHIVE_BUCKET, Archive, AuditClass, AuditEvent, BackupTarget, Duty, Generation, Host, RemoteAccess,
+    },
 };
 use holdfast_meta_raft_server::{Meta, MetaNode};
 use holdfast_server_admin::{submit, submit_all};
@@ -37,12 +40,14 @@ pub struct TakeOver<'a> {
     pub location: &'a Location,
     pub keys: &'a OpenedKeys,
     pub generation: Generation,
+    /// The restored time.
+    pub time_ms: u64,
     pub read_only: bool,
 }
 
 impl TakeOver<'_> {
     pub async fn run(self, node: &MetaNode) -> Result<(), SystemError> {
-        let Self { id, host, location, keys, generation, read_only } = self;
+        let Self { id, host, location, keys, generation, time_ms, read_only } = self;
         let meta = Meta::Local(node.handle());
         take_over_with(node, Command::TakeOver { id, host, skip_epochs: SKIPPED_EPOCHS }).await?;
         remove_old_hardware(&meta, id).await?;
@@ -59,10 +64,24 @@ impl TakeOver<'_> {
                 (BackupTarget::Directory { path: path.to_string_lossy().into_owned() }, None)
             }
         };
+        let event = AuditEvent {
+            id: rand::random(),
+            class: AuditClass::Admin,
+            actor: "recovery-key".to_owned(),
+            source: "local".to_owned(),
+            action: "backup.restore".to_owned(),
+            details: vec![
+                ("from".to_owned(), location.to_string()),
+                ("time".to_owned(), show_time(time_ms)),
+                ("copy".to_owned(), read_only.to_string()),
+            ],
+            error: None,
+        };
         let commands = vec![
             Command::SetKeyring { keyring: keys.keyring.clone() },
             BackupChange::Restored { target, access, key: keys.key, generation, read_only }.into(),
             Command::NoteArchive { archive: Archive::default() },
+            Command::audited(event, None),
         ];
         submit_batches(&meta, commands).await?;
         clear_queue(&meta).await?;

@@ -97,7 +97,7 @@ async fn only_the_data_of_the_old_site_remains() {
         OpenedKeys { key: KEY, cluster: "c".into(), keyring: Keyring { archive: [2; 32], wrapped: vec![3] } };
     let (id, host, generation) =
         (HostId(1001), single_host_record().unwrap(), Generation { number: 2, site: 9 });
-    TakeOver { id, host, location: &location, keys: &keys, generation, read_only: false }
+    TakeOver { id, host, location: &location, keys: &keys, generation, time_ms: 0, read_only: false }
         .run(&node)
         .await
         .unwrap();
