@@ -639,7 +639,7 @@ impl Copier {
         };
         match outgoing.send(target).await {
             // Somebody else has sent it, or a later one.
-            Err(Fault::Refused(412, code)) if code == OUTDATED => Ok(()),
+            Err(Fault::Refused(412, refusal)) if refusal.code == OUTDATED => Ok(()),
             sent => sent,
         }
     }

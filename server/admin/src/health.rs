@@ -8,7 +8,7 @@ use holdfast_meta_raft_machine::{
     cluster_version,
     command::Command,
     health::{DamageCursor, DamagedVersion},
-    records::Maintenance,
+    records::{ARCHIVE_BUCKET, Maintenance},
 };
 use holdfast_server_health::{
     Facts,
@@ -211,7 +211,11 @@ impl Cluster {
             let limit = limit - objects.len() as u32;
             let page =
                 self.meta.ask(DamagedObjects { unreachable: unreachable.clone(), from, limit }).await?;
-            let found = page.versions.into_iter().filter(|found| is_wanted(&found.bucket));
+            // The metadata archive is rewritten when it is damaged, and holds no object of a user.
+            let found = page
+                .versions
+                .into_iter()
+                .filter(|found| found.bucket != ARCHIVE_BUCKET && is_wanted(&found.bucket));
             objects.extend(found.map(DamagedObject::from));
             next = page.next.filter(|next| is_wanted(&next.bucket));
         }

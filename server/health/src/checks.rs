@@ -6,7 +6,7 @@ use holdfast_core::{
     ids::{DeviceId, HostId},
     roles::Role,
 };
-use holdfast_meta_raft_machine::records::{Device, Duty, Host};
+use holdfast_meta_raft_machine::records::{BackupPhase, Device, Duty, Host};
 use holdfast_meta_raft_server::Room;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -248,6 +248,16 @@ impl<'a> Checks<'a> {
         let down = self.describe_all(|id| !self.live.is_usable(id));
         // An upload of the same data marks a pack that waits for its refill as degraded.
         let is_refilling = self.live.refill_progress().groups_left > 0;
+        let remedy = match self.facts.backup.as_ref().is_some_and(|backup| backup.phase != BackupPhase::Off) {
+            true => {
+                "bring back any missing disk. If objects of the backup were deleted or damaged, put them back or run \
+                 `holdfast backup rollback`: the data then heals by itself. Only if that fails, list the objects with \
+                 `holdfast object damaged`, and upload them again or delete them"
+            }
+            false => {
+                "list the objects with `holdfast object damaged`; bring back any missing disk, or upload them again"
+            }
+        };
         let mut count = |count: u64, code, text: &str, action: &str| {
             if count > 0 {
                 self.add(code, format!("{count} {text}"), action);
@@ -257,7 +267,7 @@ impl<'a> Checks<'a> {
             packs.lost,
             Code::DataLost,
             "packs cannot be read: too many of their shards are lost or damaged",
-            "list the objects with `holdfast object damaged`; bring back any missing disk, or upload them again",
+            remedy,
         );
         let bring_back = "bring the devices back; `holdfast object damaged` lists the affected objects";
         let text = format!("placement groups cannot be read; down: {down}");

@@ -14,7 +14,7 @@ use holdfast_meta_raft_machine::{
     },
     backup_report::BackupReport,
     health::PackDamage,
-    records::{Duty, Header, Maintenance, Pg, Settings},
+    records::{ARCHIVE_DOMAIN, Duty, Header, Maintenance, Pack, Pg, Settings},
 };
 use holdfast_meta_raft_server::{Meta, MetaError, delivery::DeliveryReport};
 use holdfast_proto::{DeviceBeat, HealthNow, HostFacts, HostHealth};
@@ -28,6 +28,38 @@ const DOWN_MS: u64 = 5000;
 
 /// Packs that are read one by one if the metadata member is too old to count lost packs.
 const PACKS_READ_SINGLY: usize = 32;
+
+/// The most packs without a spare shard that are read to tell lost pieces of the metadata archive from lost data, and how
+/// many are read at a time. Pieces beyond the limit count as data until garbage collection removes them.
+const LOST_PACKS_READ: u32 = 4096;
+const PACKS_READ_AT_ONCE: usize = 64;
+
+/// The leader replaces a lost piece of the metadata archive, so it is no loss of data.
+pub(super) fn is_lost_archive_piece(pack: &Pack) -> bool {
+    pack.domain == ARCHIVE_DOMAIN && pack.is_lost()
+}
+
+/// Takes the lost pieces of the metadata archive out of the counts.
+async fn without_archive(meta: &Meta, mut damage: PackDamage) -> Result<PackDamage, MetaError> {
+    if damage.lost == 0 {
+        return Ok(damage);
+    }
+    let limit = damage.degraded.min(LOST_PACKS_READ.into()) as u32;
+    let mut worst = meta.ask(DegradedPacks { after: None, limit }).await?;
+    worst.retain(|(spare, _)| *spare == 0);
+    let mut pieces = 0;
+    for some in worst.chunks(PACKS_READ_AT_ONCE) {
+        let reads: Vec<_> = some.iter().map(|(_, id)| meta.ask(PackOf { id: *id })).collect();
+        let packs = futures::future::try_join_all(reads).await?;
+        pieces +=
+            packs.iter().flatten().filter(|pack| pack.entries > 0 && is_lost_archive_piece(pack)).count()
+                as u64;
+    }
+    damage.lost = damage.lost.saturating_sub(pieces);
+    damage.degraded = damage.degraded.saturating_sub(pieces);
+    damage.worst_spare = damage.worst_spare.filter(|_| damage.degraded > 0);
+    Ok(damage)
+}
 
 /// What is known about a cluster at one moment.
 #[derive(Debug, Clone, Default)]
@@ -107,7 +139,7 @@ impl Facts {
     ) -> Result<PackDamage, MetaError> {
         match meta.ask(PackDamageNow { unreachable, limit }).await {
             Err(MetaError::Refused(_)) => {}
-            other => return other,
+            other => return without_archive(meta, other?).await,
         }
         let degraded = meta.ask(DegradedPacks { after: None, limit }).await?;
         let worst = degraded.iter().take_while(|(spare, _)| *spare == 0).take(PACKS_READ_SINGLY);
@@ -209,7 +241,7 @@ impl<'a> Liveness<'a> {
         before.chain([&pg.devices]).any(|devices| self.are_in_backup(devices))
     }
 
-    fn are_in_backup(&self, devices: &[DeviceId]) -> bool {
+    pub(super) fn are_in_backup(&self, devices: &[DeviceId]) -> bool {
         !devices.is_empty() && devices.iter().all(|id| self.is_in_backup(*id))
     }
 

@@ -89,6 +89,8 @@ pub struct Figures {
     voters_down: u32,
     degraded_packs: u64,
     unreadable_packs: u64,
+    /// Some data is only in the backup, and the estimate leaves it out.
+    is_refilling: bool,
     /// Hosts of any role. Each could be a metadata member.
     all_hosts: usize,
     survives_a_zone: bool,

@@ -17,6 +17,7 @@ use holdfast_meta_raft_archive::{
 use holdfast_meta_raft_machine::{
     ask::{ArchiveNow, AuthorityNow, KeyringNow, Topology, UsageOf},
     command::{Command, LogEntry, PoolChange},
+    health::DamageCursor,
     records::{Archive, ArchivedState, Duty, Keyring, LogStream},
 };
 use holdfast_meta_raft_server::MetaHandle;
@@ -56,6 +57,9 @@ const LOG_PIECES_MAX: u64 = 200_000;
 
 /// How often devices without the newest root are looked for, and changes of hosts.
 const ROOT_PACE: Duration = Duration::from_secs(10);
+
+/// How often the archive is checked for lost pieces.
+const LOSS_PACE: Duration = Duration::from_secs(2);
 
 /// Archives the metadata of the member in this process while it leads.
 pub struct Archivist {
@@ -99,6 +103,9 @@ struct Run {
     /// Pieces of the log since the last whole state.
     log_pieces: u64,
     root: Option<CurrentRoot>,
+    /// When the archive was last checked for lost pieces, and where that search continues.
+    checked: Option<Instant>,
+    search: Option<DamageCursor>,
     writer: Writer,
 }
 
@@ -204,6 +211,8 @@ impl Archivist {
             state_bytes: state_pieces * writer::PAGE_BYTES as u64,
             log_pieces: pieces.saturating_sub(state_pieces),
             root: None,
+            checked: None,
+            search: None,
             writer,
         };
         if run.whole {
@@ -215,6 +224,7 @@ impl Archivist {
 
     async fn step(&self, run: &mut Run, topology: &Topology) -> Result<(), EngineError> {
         self.finish_state(run).await?;
+        self.check_for_loss(run).await?;
         if run.whole && !self.keep_root(run).await? {
             // What no root leads to is not archived.
             return Ok(());
@@ -239,6 +249,20 @@ impl Archivist {
             run.state =
                 Some(StateOnItsWay { task: tokio::spawn(writer.write_state(stream)), stream, behind });
         }
+        Ok(())
+    }
+
+    /// Gives up an archive that has lost a piece, so that a new one is written.
+    async fn check_for_loss(&self, run: &mut Run) -> Result<(), EngineError> {
+        if !run.whole || run.checked.is_some_and(|at| at.elapsed() < LOSS_PACE) {
+            return Ok(());
+        }
+        if run.writer.has_lost_piece(&run.archive, &mut run.search).await? {
+            tracing::warn!("part of the metadata archive is lost; writing a new archive");
+            run.whole = false;
+            self.meta.archived_until(0);
+        }
+        run.checked = Some(Instant::now());
         Ok(())
     }
 
@@ -283,6 +307,7 @@ impl Archivist {
         // It was taken in this run: of the log, what is behind it is in this run's stream.
         run.archive = Archive { state: Some(state), logs: vec![behind], upto: run.archive.upto };
         (run.whole, run.logged, run.state_bytes, run.log_pieces) = (true, 0, bytes, run.piece - behind.piece);
+        (run.checked, run.search) = (None, None);
         run.writer.commit(vec![Command::NoteArchive { archive: run.archive.clone() }]).await?;
         tracing::debug!(index = state.index, pieces = state.pieces, bytes, "metadata snapshot archived");
         Ok(())

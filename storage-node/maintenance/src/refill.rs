@@ -91,12 +91,14 @@ impl Maintenance {
     /// lost, this records them as missing and returns the new record.
     pub(super) async fn record_loss(&self, id: PackId, epoch: Epoch) -> Result<Option<Pack>, EngineError> {
         let shared = &self.engine.shared;
-        if shared.backup_mode().await? == BackupMode::Off {
-            return Ok(None);
-        }
         // It may have been moved, emptied or deleted meanwhile.
         let pack = shared.meta.ask(PackOf { id }).await?;
         let Some(pack) = pack.filter(|pack| pack.epoch == epoch) else { return Ok(None) };
+        // A lost piece of the metadata archive is replaced, with or without a backup.
+        if pack.domain != holdfast_meta_raft_archive::DOMAIN && shared.backup_mode().await? == BackupMode::Off
+        {
+            return Ok(None);
+        }
         let places = shared.placement.devices_of(id, pack.epoch).await?.unwrap_or_default();
         let lost = Pack { missing: pack.missing | shared.placement.removed(&places), ..pack };
         if !lost.is_lost() {

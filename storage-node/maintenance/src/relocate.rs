@@ -238,6 +238,10 @@ impl Maintenance {
         if !pack.is_lost() {
             return false;
         }
+        // A new metadata archive replaces it, so no device is worth waiting for.
+        if pack.domain == holdfast_meta_raft_archive::DOMAIN {
+            return true;
+        }
         let placement = &self.engine.shared.placement;
         let missing = places.iter().enumerate().filter(|(index, _)| pack.missing >> index & 1 == 1);
         for (index, device) in missing.filter(|(_, device)| !placement.is_removed(**device)) {

@@ -19,6 +19,35 @@ const PATIENCE_PER_MIB: Duration = Duration::from_secs(8);
 /// Bytes of an answer that are read.
 const ANSWER_MAX: usize = 64 << 10;
 
+/// Characters of a remote's error code, and of its message, that are kept for the log and for health.
+const REFUSAL_CHARS_MAX: usize = 300;
+
+/// The remote's own error code and message. Either can be empty.
+#[derive(Debug)]
+pub struct Refusal {
+    pub code: String,
+    message: String,
+}
+
+impl Refusal {
+    fn of(document: &str) -> Self {
+        let line = |name: &str| -> String {
+            let text = child_text(document, name).unwrap_or_default();
+            text.chars().take(REFUSAL_CHARS_MAX).map(|c| if c.is_control() { ' ' } else { c }).collect()
+        };
+        Self { code: line("Code"), message: line("Message") }
+    }
+}
+
+impl std::fmt::Display for Refusal {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self.message.is_empty() {
+            true => f.write_str(&self.code),
+            false => write!(f, "{}: {}", self.code, self.message),
+        }
+    }
+}
+
 /// Why something could not be done there.
 #[derive(Debug, Error)]
 pub enum Fault {
@@ -27,7 +56,7 @@ pub enum Fault {
     #[error("the remote sent an unexpected response: {0}")]
     Response(String),
     #[error("the remote answered {0} {1}")]
-    Refused(u16, String),
+    Refused(u16, Refusal),
     #[error("the remote is misconfigured: {0}")]
     Setup(String),
     #[error("a key with . or .. between slashes cannot be replicated")]
@@ -64,7 +93,9 @@ impl Fault {
     /// Whether others would fare no better, as long as something is wrong there: there is no room, or too little is up.
     pub fn is_of_all(&self) -> bool {
         match self {
-            Self::Refused(status, code) => [429, 503, 507].contains(status) || code == "QuotaExceeded",
+            Self::Refused(status, refusal) => {
+                [429, 503, 507].contains(status) || refusal.code == "QuotaExceeded"
+            }
             Self::Unreachable(_)
             | Self::Response(_)
             | Self::Setup(_)
@@ -78,7 +109,7 @@ impl Fault {
     /// Whether the object itself is not taken, now and for ever.
     pub fn is_final(&self) -> bool {
         match self {
-            Self::Refused(_, code) => FINAL.contains(&code.as_str()),
+            Self::Refused(_, refusal) => FINAL.contains(&refusal.code.as_str()),
             Self::Key | Self::Headers(_) | Self::UnknownCopy => true,
             Self::Unreachable(_) | Self::Response(_) | Self::Setup(_) | Self::Source(_) => false,
         }
@@ -136,7 +167,7 @@ impl RemoteBucket {
         }
         let status = answer.status().as_u16();
         let text = if is_head { String::new() } else { text_of(answer).await.unwrap_or_default() };
-        Err(Fault::Refused(status, child_text(&text, "Code").unwrap_or_default()))
+        Err(Fault::Refused(status, Refusal::of(&text)))
     }
 
     /// Asks for the bucket's versioning state.
@@ -290,12 +321,22 @@ mod tests {
     }
 
     #[test]
+    fn a_refusal_shows_the_remotes_message_in_one_line() {
+        let document = "<Error><Code>NotImplemented</Code><Message>KMS is\nnot configured</Message></Error>";
+        assert_eq!(
+            Fault::Refused(501, Refusal::of(document)).to_string(),
+            "the remote answered 501 NotImplemented: KMS is not configured"
+        );
+    }
+
+    #[test]
     fn only_what_concerns_the_object_is_final() {
-        assert!(Fault::Refused(400, "InvalidTag".to_owned()).is_final() && Fault::Key.is_final());
+        let refusal = |code: &str| Refusal { code: code.to_owned(), message: String::new() };
+        assert!(Fault::Refused(400, refusal("InvalidTag")).is_final() && Fault::Key.is_final());
         for (status, code) in
             [(400, "BadDigest"), (400, ""), (403, "AccessDenied"), (404, "NoSuchBucket"), (503, "SlowDown")]
         {
-            assert!(!Fault::Refused(status, code.to_owned()).is_final(), "{code}");
+            assert!(!Fault::Refused(status, refusal(code)).is_final(), "{code}");
         }
     }
 }

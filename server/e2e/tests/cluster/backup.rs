@@ -109,6 +109,45 @@ fn the_disks_and_the_target_heal_each_other_and_an_absent_target_blocks_nothing(
 }
 
 #[test]
+fn a_lost_metadata_archive_is_written_again_and_is_no_lost_data() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let [data, target] = ["data", "target"].map(|name| dir.path().join(name));
+    let status = |server: &Server| -> Value {
+        serde_json::from_str(&operate(&server.data, &["status", "--json"]).1).unwrap_or_default()
+    };
+    let until_archived = |server: &Server| {
+        let now_ms = backup::status(server)["now_ms"].as_u64();
+        eventually("the metadata is archived", || status(server)["archived_until_ms"].as_u64() > now_ms);
+    };
+    let server = Server::start(&data, &THREE_DISKS);
+    server.client().create_bucket("box");
+    server.client().put("/box/kept", &noise(1, SMALL));
+    backup::enable(&server, &target, &[]);
+    until_archived(&server);
+    assert_eq!(server.stop(), Some(0));
+
+    for device in ["devices/dev-1", "devices/dev-2"] {
+        fs::remove_dir_all(data.join(device)).expect("a removal");
+    }
+    let server = Server::start(&data, &[&THREE_DISKS[..], &["--accept-lost"]].concat());
+    eventually("the loss is noticed", || server.log().contains("part of the metadata archive is lost"));
+    eventually("the object heals, and nothing counts as lost", || {
+        server.metric("holdfast_repaired_shards_total") >= 2.0
+            && status(&server)["health"]["level"].as_str().is_some_and(|level| level != "critical")
+    });
+    assert!(!server.order(&["object", "damaged", "--json"]).contains(".archive"));
+    until_archived(&server);
+    server.kill();
+
+    fs::remove_dir_all(data.join("meta")).expect("a removal");
+    let mut recover = Command::new(crate::common::holdfast());
+    let output = recover.args(["recover", "--from-devices", "--data"]).arg(&data).output().expect("it runs");
+    assert!(output.status.success(), "{output:?}");
+    let server = Server::start(&data, &THREE_DISKS);
+    assert!(server.client().get("/box/kept") == noise(1, SMALL), "the recovered object reads wrongly");
+}
+
+#[test]
 fn a_reverted_host_starts_a_new_generation_and_leaves_another_clusters_backup_alone() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let [data, saved, target, own, foreign] =

@@ -1,7 +1,7 @@
 //! Reads the inputs of the durability estimate from a cluster's state and heartbeats.
 
 use super::{Figures, PoolFigures, Source, backup};
-use crate::{Facts, Liveness};
+use crate::{Facts, Liveness, facts::is_lost_archive_piece};
 use holdfast_core::{
     ids::{DeviceId, HostId, PackId},
     topology::FailureDomain,
@@ -93,6 +93,7 @@ impl Figures {
             voters_down: voters.iter().filter(|id| !live.is_member_up(HostId(**id))).count() as u32,
             degraded_packs: facts.packs.degraded,
             unreadable_packs: facts.packs.lost + facts.packs.blocked,
+            is_refilling: live.refill_progress().groups_left > 0,
             all_hosts: facts.topology.hosts.iter().filter(|(_, host)| !host.revoked).count(),
             survives_a_zone: backup::survives_a_zone(facts),
             backup: None,
@@ -178,13 +179,18 @@ fn pool_figures(
         for devices in
             pg.older.iter().chain(&pg.previous).map(|earlier| &earlier.devices).chain([&pg.devices])
         {
-            if devices.iter().any(|id| !live.is_usable(*id)) {
+            if !live.are_in_backup(devices) && devices.iter().any(|id| !live.is_usable(*id)) {
                 down.extend(devices.iter().copied().filter(|id| !live.is_usable(*id)));
                 damaged.insert(intact(devices, 0, needed));
             }
         }
         for (_, pack) in packs.iter().filter(|(of, pack)| of.pg() == *id && pack.entries > 0) {
-            damaged.insert(intact(pg.devices_at(pack.epoch), pack.missing, pack.profile.data()));
+            let devices = pg.devices_at(pack.epoch);
+            let counts =
+                if pack.is_lost() { !is_lost_archive_piece(pack) } else { !live.are_in_backup(devices) };
+            if counts {
+                damaged.insert(intact(devices, pack.missing, pack.profile.data()));
+            }
         }
     }
 

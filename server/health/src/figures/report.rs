@@ -103,7 +103,7 @@ impl Figures {
             packs: self.packs,
             damage: self.damage(),
             sources: self.sources.iter().map(|(name, source)| ((*name).to_owned(), *source)).collect(),
-            advice: self.advice(nines(repaired.object), nines(repaired.metadata)),
+            advice: self.advice(nines(repaired.object)),
             nines_with_backup: self.nines_with_backup(now.loss()),
             backup: self.backup_estimate(),
             site_loss: Some(self.site_loss()),
@@ -127,17 +127,20 @@ impl Figures {
             .into_iter()
             .filter(|(count, _)| *count > 0)
             .map(|(count, what)| format!("{what}: {count}"));
-        worst.into_iter().chain(counts).collect()
+        let refill = self.is_refilling.then(|| {
+            "these figures apply after the refill: until then, some data is only in the backup".to_owned()
+        });
+        worst.into_iter().chain(refill).chain(counts).collect()
     }
 
-    /// What keeps the cluster from eleven nines, the most urgent first.
-    fn advice(&self, object_nines: f64, metadata_nines: f64) -> Vec<String> {
+    /// What keeps the cluster from eleven nines, the most urgent first. [`Self::eleven_nines`] advises on hosts and voters.
+    fn advice(&self, object_nines: f64) -> Vec<String> {
         let pool = &self.first;
         let (on_host, on_disk) = (most(pool, Stripe::most_on_a_host), most(pool, Stripe::most_on_a_disk));
         let falls_short = self.backup.is_none() || self.steady_nines() < TARGET_NINES;
         let low = falls_short && object_nines < TARGET_NINES;
         let all = [
-            (!self.damage().is_empty(), "Repair the current damage: see `holdfast status`.".to_owned()),
+            (self.damage().len() > usize::from(self.is_refilling), "Repair the current damage: see `holdfast status`.".to_owned()),
             (self.rebuild_paused, "The rebuild is paused. Run `holdfast job resume rebuild`.".to_owned()),
             (self.scrub_paused, "The scrub is paused. Run `holdfast job resume scrub`.".to_owned()),
             (on_disk > 1, format!("{on_disk} shards of a pack share one file system. Give each device its own disk.")),
@@ -150,13 +153,6 @@ impl Figures {
                 "A failed disk cannot be rebuilt until it is replaced. Add a disk to each failure domain.".to_owned(),
             ),
             (low && self.detect_hours > 1.0, "A rebuild starts late. Lower `out_after` on the metadata hosts.".to_owned()),
-            (
-                low,
-                "Object durability is below eleven nines. Estimate the effect of more hosts and a wider profile: \
-                 `holdfast durability --what-if profile=8+4,hosts=12`."
-                    .to_owned(),
-            ),
-            (falls_short && metadata_nines < TARGET_NINES, format!("The metadata does not reach eleven nines: use 5 voters instead of {}.", self.voters)),
         ];
         all.into_iter().filter_map(|(applies, text)| applies.then_some(text)).collect()
     }

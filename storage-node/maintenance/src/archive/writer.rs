@@ -7,8 +7,9 @@ use holdfast_core::{
 use holdfast_gateway_pipeline::engine::{Engine, EngineError, new_segment_id};
 use holdfast_meta_raft_archive::{ATTEMPTS, ArchiveKey, BUCKET, DOMAIN, Origin, Piece, StreamId};
 use holdfast_meta_raft_machine::{
-    ask::{BucketNamed, CurrentVersion, Listing, PackOf},
+    ask::{BucketNamed, CurrentVersion, DamagedObjects, DegradedPacks, Listing, PackOf},
     command::{Command, Condition, NewContent, NewObject, Outcome, Rejection, Request},
+    health::{DamageCursor, DamagedVersion},
     list::ListRequest,
     records::{Archive, ArchivedState, Attributes, ChunkRef, Etag, Pool, SegmentRef},
 };
@@ -34,6 +35,9 @@ const RETRY_PAUSE: Duration = Duration::from_millis(500);
 /// Keys that are looked at together.
 const KEYS: usize = 1000;
 
+/// Pages of the archive's objects that one search for lost pieces reads, so that it never holds up the log for long.
+const SEARCH_PAGES: usize = 8;
+
 /// Writes pieces for a leader. Cheap to clone.
 #[derive(Clone)]
 pub struct Writer {
@@ -58,6 +62,12 @@ fn parse_key(key: &[u8]) -> Option<(StreamId, u64)> {
     let mut bytes = [0; 16];
     hex::decode_to_slice(stream, &mut bytes).ok()?;
     Some((bytes, u64::from_str_radix(number, 16).ok()?))
+}
+
+/// Whether a recovery from `archive` reads this piece.
+fn is_part_of(archive: &Archive, stream: &StreamId, number: u64) -> bool {
+    archive.state.is_some_and(|state| state.stream == *stream)
+        || archive.logs.iter().any(|log| log.stream == *stream && number >= log.piece)
 }
 
 impl Writer {
@@ -203,12 +213,41 @@ impl Writer {
         Ok(false)
     }
 
+    /// Whether a piece of `archive` is recorded as lost. Devices that are only down do not count. A large archive takes
+    /// several calls, each of which continues at `search`.
+    pub async fn has_lost_piece(
+        &self,
+        archive: &Archive,
+        search: &mut Option<DamageCursor>,
+    ) -> Result<bool, EngineError> {
+        // Lost packs sort first, among those without a spare shard.
+        let worst = self.meta.ask(DegradedPacks { after: None, limit: 1 }).await?;
+        if worst.first().is_none_or(|(spare, _)| *spare > 0) {
+            return Ok(false);
+        }
+        let is_needed = |found: &DamagedVersion| {
+            found.bucket == BUCKET
+                && parse_key(&found.key).is_some_and(|(stream, number)| is_part_of(archive, &stream, number))
+        };
+        for _ in 0..SEARCH_PAGES {
+            let from = search.take().unwrap_or_else(|| DamageCursor::start_of(BUCKET.to_owned()));
+            let question = DamagedObjects { unreachable: Vec::new(), from, limit: KEYS as u32 };
+            let page = self.meta.ask(question).await?;
+            if page.versions.iter().any(is_needed) {
+                return Ok(true);
+            }
+            *search = page.next.filter(|next| next.bucket == BUCKET);
+            if search.is_none() {
+                break;
+            }
+        }
+        Ok(false)
+    }
+
     /// Deletes pieces that `archive` does not need, and that are not of the state that is being written.
     pub async fn clean(&self, archive: &Archive, writing: Option<StreamId>) -> Result<(), EngineError> {
         let needed = |stream: &StreamId, number: u64| {
-            writing.is_some_and(|writing| writing == *stream)
-                || archive.state.is_some_and(|state| state.stream == *stream)
-                || archive.logs.iter().any(|log| log.stream == *stream && number >= log.piece)
+            writing.is_some_and(|writing| writing == *stream) || is_part_of(archive, stream, number)
         };
         let mut after = Vec::new();
         loop {
