@@ -227,7 +227,8 @@ impl Connection {
     pub async fn rotate_recovery_key(&self) -> Result<(), SystemError> {
         let message = format!(
             "the new recovery key is {}: keep copies of it elsewhere. Keep the old key until \"holdfast status\" shows that \
-             the metadata is archived again",
+             the metadata is archived again. If there is a backup, also keep it until \"holdfast recover --from-backup URL --drill\" \
+             passes with the new key, which takes about a minute",
             self.client.rotate_recovery_key().await?.display()
         );
         self.print_field("message", &message);

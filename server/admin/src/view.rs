@@ -241,8 +241,27 @@ impl Cluster {
             devices: numbers(&change.devices),
             reason: change.reason,
         };
-        Ok(Plan { changes: plan.changes.into_iter().map(change).collect(), stuck: plan.stuck })
+        Ok(Plan { changes: plan.changes.into_iter().map(change).collect(), stuck: merged(&plan.stuck) })
     }
+}
+
+/// One line for each cause, out of lines of the form `group N: cause`.
+fn merged(lines: &[String]) -> Vec<String> {
+    let mut causes = std::collections::BTreeMap::<&str, usize>::new();
+    let mut firsts: Vec<(&str, usize)> = Vec::new();
+    for line in lines {
+        let cause = line.split_once(": ").map_or(line.as_str(), |(_, cause)| cause);
+        let at = *causes.entry(cause).or_insert(firsts.len());
+        match firsts.get_mut(at) {
+            Some((_, more)) => *more += 1,
+            None => firsts.push((line.as_str(), 0)),
+        }
+    }
+    let show = |(line, more): (&str, usize)| match more {
+        0 => line.to_owned(),
+        _ => format!("{line} (and {more} more groups)"),
+    };
+    firsts.into_iter().map(show).collect()
 }
 
 fn unless_refused<T: Default>(answer: Result<T, MetaError>) -> Result<T, MetaError> {

@@ -117,9 +117,7 @@ fn obstacle(state: &BackupState, now_ms: u64) -> Option<String> {
         Some(last) if now_ms.saturating_sub(last.ended_ms) > UNVERIFIED_AFTER_MS => {
             Some(format!("its last verification is more than {} hours old", UNVERIFIED_AFTER_MS / 3_600_000))
         }
-        Some(_) => {
-            (state.totals.lost_packs > 0).then(|| "some packs were lost before their upload".to_owned())
-        }
+        Some(_) => (state.totals.lost_packs > 0).then(|| "some packs have no good copy in it".to_owned()),
     }
 }
 

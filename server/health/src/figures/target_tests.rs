@@ -87,7 +87,7 @@ fn only_a_current_and_verified_backup_counts() {
         (|state| state.backup.changed_ms = NOW_MS, "not been verified"),
         (|state| state.progress.verification = Some(Verification::default()), "hours old"),
         (|state| state.progress.verification.as_mut().unwrap().packs_damaged = 1, "damaged"),
-        (|state| state.totals.lost_packs = 1, "before their upload"),
+        (|state| state.totals.lost_packs = 1, "no good copy"),
     ];
     for (change, why) in faults {
         let report = backed_up(change).report();

@@ -192,7 +192,7 @@ export function BackupPage() {
         {(backup) => (
           <>
             <Problems backup={backup} />
-            {backup.jobs_paused && <PausedJobs />}
+            {backup.jobs_paused && backup.state !== 'read_only' && <PausedJobs />}
             {backup.refill && <Refill refill={backup.refill} />}
             {backup.state === 'off' ? (
               <NoBackup backup={backup} onEnabled={setEnabled} />
