@@ -136,7 +136,7 @@ pub enum FoundCommand {
     },
     /// Create a new recovery key, for example after the old one has leaked
     ///
-    /// The metadata backup is rewritten under the new key. Keep the old key until "holdfast status" shows a
+    /// The metadata archive is rewritten under the new key. Keep the old key until "holdfast status" shows a
     /// new backup.
     RecoveryKey,
     /// Manage join tokens

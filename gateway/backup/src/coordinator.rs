@@ -34,6 +34,9 @@ const SCAN_AHEAD: u64 = 20_000;
 /// A check writes the newest checkpoint again if it is this old. It is more than the time between an idle cluster's checkpoints.
 const REWRITE_AFTER_MS: u64 = 45 * 1000;
 
+/// With fewer queued packs, an awaited checkpoint is near, and the leader looks at the quick pace.
+const NEARLY_SHIPPED: u64 = 500;
+
 /// Runs on every metadata member, and works on the leader.
 pub struct Coordinator {
     meta: MetaHandle,
@@ -87,6 +90,10 @@ impl Steps {
             }
         }
         if generations.last().is_some_and(|last| *last > own && last.site != own.site) {
+            // A takeover happens on a target that this site has written to.
+            if generations.iter().all(|generation| generation.site != own.site) {
+                return Err(BackupError::OtherSite);
+            }
             tracing::error!(
                 "another site was restored from this cluster's backup, so this cluster is now read-only"
             );
@@ -307,7 +314,8 @@ impl Coordinator {
         if is_check_due && let Some(last) = &progress.checkpoint {
             session.steps.rewrite_checkpoint(last, time_ms).await?;
         }
-        let is_awaited = progress.checkpoint.is_none() || progress.checkpoint_request.is_some();
+        let is_awaited = (progress.checkpoint.is_none() || progress.checkpoint_request.is_some())
+            && state.totals.queued_packs < NEARLY_SHIPPED;
         let pause = if is_awaited { QUICK_PACE } else { PACE };
         session.queued_from = state.oldest_queued.unwrap_or(state.header.applied_index);
         if !session.following.as_mut().is_some_and(|following| following.observe(&state, time_ms)) {

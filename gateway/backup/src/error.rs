@@ -28,6 +28,11 @@ pub enum BackupError {
          or the bucket, or enable the backup to another target. If no other cluster uses this one, delete that object"
     )]
     Foreign(Name),
+    #[error(
+        "the target holds a later backup of this cluster that another site wrote: check the mount or the bucket, or \
+         enable the backup to an empty target"
+    )]
+    OtherSite,
     #[error("the backup's metadata is inconsistent: {0}")]
     Inconsistent(String),
     #[error(transparent)]

@@ -138,6 +138,8 @@ impl Repository {
             return inconsistent(format!("the snapshot does not end at entry {}", snapshot.index));
         }
         restore.saw_term(checkpoint.term);
+        // A whole checkpoint is restored by index, so a wrong clock in one entry cannot end it early.
+        let at = at.filter(|at| *at < mark.time_ms);
         for run in &checkpoint.logs {
             let mut pieces = self.pieces(generation, run.stream, run.first_piece..run.end_piece);
             while restore.applied() < run.last_index {
@@ -160,7 +162,7 @@ impl Repository {
         if (header.applied_index, header.state_hash) != (mark.index, mark.state_hash) {
             return inconsistent(format!("the replay does not give the state that entry {} had", mark.index));
         }
-        Ok(Replayed { index: mark.index, time_ms: at.map_or(mark.time_ms, |at| at.min(mark.time_ms)) })
+        Ok(Replayed { index: mark.index, time_ms: at.unwrap_or(mark.time_ms) })
     }
 
     /// Compares the packs that `state` needs with the target's listing.

@@ -312,10 +312,16 @@ impl Admin {
     /// Resumes lifecycle rules, events and replication after a restore.
     ///
     /// # Errors
-    /// Without `force`, on a restored copy.
+    /// On a superseded site, and without `force` on a restored copy.
     pub async fn resume_jobs_after_restore(&self, force: bool) -> Result<BackupStatus, AdminError> {
         let backup = self.backup_settings().await?.filter(|backup| backup.jobs_paused);
         let Some(backup) = backup else { return self.backup_status().await };
+        if backup.phase == BackupPhase::Superseded {
+            return fail(
+                Code::Conflict,
+                "another site has replaced this one, so its jobs stay stopped: use that site",
+            );
+        }
         if backup.phase == BackupPhase::ReadOnly && !force {
             return fail(
                 Code::Conflict,

@@ -174,7 +174,7 @@ impl AdminClient {
         }
     }
 
-    /// Creates a new recovery key, and returns its file. The metadata backup is then rewritten under it.
+    /// Creates a new recovery key, and returns its file. The metadata archive is then rewritten under it.
     ///
     /// # Errors
     /// As [`Self::require_local`] and [`Self::send`], or if the file cannot be written.

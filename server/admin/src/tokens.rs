@@ -146,7 +146,7 @@ impl Admin {
         Ok(format!("the admin token {id} was revoked"))
     }
 
-    /// Replaces the key of the metadata backup, which is then rewritten.
+    /// Replaces the key of the metadata archive, which is then rewritten.
     pub(crate) async fn set_keyring(&self, new: NewKeyring) -> Result<(), AdminError> {
         let archive = hex::decode(new.archive).ok().and_then(|key| key.try_into().ok());
         let Some((archive, wrapped)) = archive.zip(hex::decode(new.wrapped).ok()) else {

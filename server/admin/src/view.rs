@@ -259,6 +259,7 @@ fn merged(lines: &[String]) -> Vec<String> {
     }
     let show = |(line, more): (&str, usize)| match more {
         0 => line.to_owned(),
+        1 => format!("{line} (and 1 more group)"),
         _ => format!("{line} (and {more} more groups)"),
     };
     firsts.into_iter().map(show).collect()

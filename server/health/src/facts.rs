@@ -31,7 +31,7 @@ const PACKS_READ_SINGLY: usize = 32;
 
 /// The most packs without a spare shard that are read to tell lost pieces of the metadata archive from lost data, and how
 /// many are read at a time. Pieces beyond the limit count as data until garbage collection removes them.
-const LOST_PACKS_READ: u32 = 4096;
+const LOST_PACKS_READ: u32 = 512;
 const PACKS_READ_AT_ONCE: usize = 64;
 
 /// The leader replaces a lost piece of the metadata archive, so it is no loss of data.

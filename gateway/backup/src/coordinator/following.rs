@@ -29,6 +29,9 @@ const LOG_EVERY: Duration = Duration::from_secs(20);
 const VERIFY_EVERY_MS: u64 = 24 * 60 * 60 * 1000;
 const VERIFY_AGAIN_MS: u64 = 10 * 60 * 1000;
 
+/// The time after a verification whose packs have mostly been replaced.
+const VERIFY_OUTDATED_MS: u64 = 60 * 60 * 1000;
+
 /// Expired objects are deleted eight times within the retention, but at least this often.
 const PRUNE_EVERY_MAX_MS: u64 = 60 * 60 * 1000;
 
@@ -203,8 +206,11 @@ impl Following {
             // A change of a pool's profile, for example, replaces most packs.
             let shipped = state.totals.shipped_packs.saturating_sub(self.shipped_when_verified);
             let is_outdated = shipped > verified.packs / 2 && state.totals.queued_packs == 0;
-            let every_ms =
-                if verified.is_clean() && !is_outdated { VERIFY_EVERY_MS } else { VERIFY_AGAIN_MS };
+            let every_ms = match (verified.is_clean(), is_outdated) {
+                (false, _) => VERIFY_AGAIN_MS,
+                (true, true) => VERIFY_OUTDATED_MS,
+                (true, false) => VERIFY_EVERY_MS,
+            };
             unix_ms().abs_diff(verified.ended_ms) > every_ms
         });
         let prune_every = Duration::from_millis((retention_ms / 8).min(PRUNE_EVERY_MAX_MS));

@@ -51,6 +51,7 @@ const PUBLIC_FIELDS: &[&str] = &[
     "user",
     "users",
     "version_id",
+    "wrapped_by",
 ];
 const HIDDEN: &str = "(hidden)";
 

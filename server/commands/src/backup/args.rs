@@ -21,7 +21,7 @@ Examples:
 pub enum BackupCommand {
     /// Start a continuous, encrypted backup to an S3 store or a directory
     ///
-    /// The target is tested first. For the current target, this only changes the limits.
+    /// The target is tested first. For the current target, this only changes the limits, unless --force starts it again on a blank disk.
     Enable(EnableArgs),
     /// Show the state, the recovery point and the last verification
     Status,

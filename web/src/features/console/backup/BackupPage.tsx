@@ -51,7 +51,7 @@ function Problems({ backup }: { backup: Backup }) {
       )}
       {lost_packs > 0 && (
         <Notice tone="warning">
-          The backup lacks {formatCount(lost_packs, 'pack')} that the cluster lost before the upload. The Jobs
+          The backup lacks {formatCount(lost_packs, 'pack')} that the disks cannot supply either. The Jobs
           page lists the damaged objects.
         </Notice>
       )}
@@ -192,7 +192,9 @@ export function BackupPage() {
         {(backup) => (
           <>
             <Problems backup={backup} />
-            {backup.jobs_paused && backup.state !== 'read_only' && <PausedJobs />}
+            {backup.jobs_paused && backup.state !== 'read_only' && backup.state !== 'superseded' && (
+              <PausedJobs />
+            )}
             {backup.refill && <Refill refill={backup.refill} />}
             {backup.state === 'off' ? (
               <NoBackup backup={backup} onEnabled={setEnabled} />
