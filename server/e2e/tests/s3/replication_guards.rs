@@ -103,6 +103,9 @@ fn existing_objects_are_copied_only_for_a_caller_who_may_read_them() {
     ];
     let policy = json!({ "Version": "2012-10-17", "Statement": statements }).to_string();
     assert_eq!(root.request("PUT", "/box", &[("policy", "")], policy.as_bytes()).status, 204);
+    // Otherwise objects can have other owners, whose grants the bucket's policy does not replace.
+    let owners = "<OwnershipControls><Rule><ObjectOwnership>BucketOwnerEnforced</ObjectOwnership></Rule></OwnershipControls>";
+    assert_eq!(root.request("PUT", "/box", &[("ownershipControls", "")], owners.as_bytes()).status, 200);
 
     for (client, prefix, more, status) in [
         (&bob, "", "", 200),
