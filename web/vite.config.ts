@@ -15,7 +15,7 @@ export default defineConfig({
     // The Content-Security-Policy allows no data: scripts or styles.
     assetsInlineLimit: 0,
     // In kB, before compression. The largest chunk is the first page, with React and React Aria.
-    chunkSizeWarningLimit: 600,
+    chunkSizeWarningLimit: 650,
     emptyOutDir: true,
     reportCompressedSize: false,
   },
