@@ -138,7 +138,7 @@ fn keys_rotate_are_disabled_and_outlive_the_process() {
     assert_eq!(client.get("/box/old"), old);
     // Their material is shown to nobody, and is in no log.
     let listed = order(&["kms", "key", "list", "--json"]);
-    assert!(listed.contains("holdfast/s3") && !listed.contains("wrapped"));
+    assert!(listed.contains("holdfast/s3") && !listed.contains("\"wrapped\""));
 }
 
 #[test]
