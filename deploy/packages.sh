@@ -49,6 +49,7 @@ test)
     want shellcheck "command -v shellcheck"
     want oathtool "command -v oathtool"
     want slapd "test -x /usr/sbin/slapd"
+    want python3-aiosmtpd "/usr/bin/python3 -c 'import aiosmtpd'"
     wish bindfs
     wish dbus-bin dbus-send
     wish dbus-daemon

@@ -5,7 +5,7 @@ use std::path::Path;
 
 /// Each layered crate, and the layered crates that it may depend on. A front end (`dav`, `iam`, `s3`, `sync`, `web`) appears on
 /// the right only for `server`, which routes to them.
-const LAYERS: [(&str, &[&str]); 17] = [
+const LAYERS: [(&str, &[&str]); 19] = [
     ("common", &[]),
     ("pipeline", &["common"]),
     ("identity", &["common"]),
@@ -14,19 +14,21 @@ const LAYERS: [(&str, &[&str]); 17] = [
     ("bucket", &["common", "pipeline", "identity"]),
     ("workers", &["common", "pipeline", "identity", "bucket"]),
     ("signon", &["common", "identity"]),
-    ("files", &["common", "pipeline", "identity", "bucket", "signon"]),
+    ("inbox", &["common", "identity"]),
+    ("files", &["common", "pipeline", "identity", "bucket", "signon", "inbox"]),
+    ("teamwork", &["common", "identity", "bucket", "inbox", "files"]),
     ("iam", &["common", "identity", "signon"]),
     ("migrate", &["common", "identity"]),
     ("s3-wire", &["common", "pipeline", "identity", "bucket"]),
     ("s3", &["common", "pipeline", "identity", "bucket", "workers", "s3-wire"]),
     ("sync", &["common", "pipeline", "identity", "bucket", "files"]),
-    ("web", &["common", "pipeline", "identity", "bucket", "files"]),
+    ("web", &["common", "pipeline", "identity", "bucket", "inbox", "files", "teamwork"]),
     ("dav", &["common", "pipeline", "identity", "bucket", "files"]),
     ("server", &["common", "pipeline", "bucket", "files", "dav", "iam", "s3", "web"]),
 ];
 
 /// The service layer takes no HTTP request and no sync connection.
-const SERVICES: [&str; 2] = ["bucket", "files"];
+const SERVICES: [&str; 4] = ["bucket", "files", "inbox", "teamwork"];
 const PROTOCOLS: [&str; 3] = ["hyper", "axum", "holdfast-client-link"];
 
 /// Lines in one gateway crate's `src`. A larger crate is slow to rebuild and usually has two jobs.

@@ -267,9 +267,10 @@ pub async fn delete_user(meta: &Meta, name: &str) -> Result<(), IdentityError> {
         for (access, _) in before.keys_of(name) {
             records.remove(&format!("key/{access}"));
         }
-        Ok(())
+        Ok::<(), IdentityError>(())
     })
-    .await
+    .await?;
+    crate::attached::remove_user(meta, name).await
 }
 
 /// An access key and its secret.

@@ -16,6 +16,7 @@ use std::{
 use subtle::ConstantTimeEq;
 
 pub mod administrators;
+pub mod attached;
 mod authenticator;
 mod cache;
 pub mod change;

@@ -4,6 +4,7 @@
 //! Commands of one entry run one after another over an [`Overlay`], each seeing those before it. A rejected command is
 //! rolled back alone: a batch of writes shares an fsync, never a fate.
 
+mod attached;
 mod audit_log;
 mod backup;
 mod chunks;
@@ -113,6 +114,7 @@ pub fn apply<V: View + ?Sized>(view: &V, index: u64, entry: Option<LogEntry>) ->
     for request in entry.into_iter().flat_map(|entry| entry.requests) {
         outcomes.push(tx.request(request)?);
     }
+    tx.remove_orphaned_attached()?;
     tx.index_shares(view)?;
     tx.index_nodes(view, first_new_node)?;
     let Tx { mut kv, mut header, audit_entries, .. } = tx;
@@ -211,6 +213,8 @@ impl<'a, V: View + ?Sized> Tx<'a, V> {
         }
         self.check_not_superseded(&command)?;
         match command {
+            Command::Attached(change) => self.change_attached(*change),
+            Command::EditLink(edit) => self.edit_link(*edit),
             Command::Backup(change) => self.change_backup(*change),
             Command::CreateBucket { name, domain, chunker } => {
                 self.create_bucket(name, domain, chunker, None)

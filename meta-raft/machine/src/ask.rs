@@ -5,6 +5,7 @@
 
 use crate::{
     activity::{self, EventPage},
+    attached::{self, AttachedPage, Holder},
     audit_log::{self, AuditFilter, AuditPage},
     backup,
     buckets::{self, BucketPage},
@@ -656,6 +657,11 @@ questions! {
         |question, view| backup::deleted(view, question.after, question.upto);
     false BackupReportNow {} => Option<crate::backup_report::BackupReport>: |_question, view| crate::backup_report::read(view);
     true HasKeyring {} => bool: |_question, view| Ok(query::keyring(view)?.is_some());
+    false AttachedValues { wanted: Vec<(Holder, String)> } => Vec<Option<String>>: |question, view| attached::values(view, &question.wanted);
+    false AttachedCounts { holders: Vec<Holder> } => Vec<u64>: |question, view| attached::counts(view, &question.holders);
+    /// See [`attached::page`].
+    false AttachedRecords { holder: Holder, prefix: String, after: Option<String>, limit: u32 } => AttachedPage:
+        |question, view| attached::page(view, &question.holder, (&question.prefix, question.after.as_deref()), question.limit as usize);
 }
 
 #[cfg(test)]

@@ -25,7 +25,7 @@
 //! 5. Add a row to `docs/formats/cluster-versions.md` and an entry to `CHANGELOG.md`.
 
 /// The newest cluster version that this binary can apply.
-pub const CLUSTER_VERSION: u32 = 25;
+pub const CLUSTER_VERSION: u32 = 26;
 
 /// The version of an empty state: buckets, objects, multipart uploads, packs, leases and garbage collection.
 pub const INITIAL: u32 = 1;
@@ -240,3 +240,9 @@ pub const BACKUP: u32 = 25;
 
 /// Shares of folders record when they were given.
 pub const SHARE_TIMES: u32 = 24;
+
+/// `Command::Attached` keeps comments, notifications, favourites and the mail queue.
+pub const ATTACHED_RECORDS: u32 = 26;
+
+/// `Command::EditLink` changes a link. Gateways enforce the size limits of upload links.
+pub const LINK_SETTINGS: u32 = 26;

@@ -28,6 +28,7 @@ mod backup;
 mod demand;
 mod file_log;
 mod kinds;
+mod link_edit;
 mod shares;
 
 pub use shares::ShareChange;
@@ -40,6 +41,7 @@ pub use audited::Audited;
 pub use backup::{BackupChange, BackupStep, Shipment};
 pub use demand::Demand;
 pub use file_log::FileLogChange;
+pub use link_edit::LinkEdit;
 pub use outcome::{Collected, Committed, Outcome, Rejection, Removed};
 pub use pool::PoolChange;
 pub use tree::{Actor, Changed, Guarded, TreeChange, Within};
@@ -691,4 +693,6 @@ pub enum Command {
         author: String,
     },
     Backup(Box<BackupChange>),
+    Attached(Box<crate::attached::AttachedChange>),
+    EditLink(Box<LinkEdit>),
 }

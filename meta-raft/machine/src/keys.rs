@@ -114,6 +114,8 @@ pub enum Table {
     Trash = b'%',
     /// The backup to a second site: see [`crate::backup`].
     Backup = b'&',
+    /// Comments, notifications and the like: see [`crate::attached`].
+    Attached = b'*',
 }
 
 /// A tree of names. Each has directories of its own; a name with versions is in one of them.

@@ -10,6 +10,7 @@
 pub mod activity;
 mod apply;
 pub mod ask;
+pub mod attached;
 pub mod audit;
 pub mod audit_log;
 pub mod backup;

@@ -183,9 +183,11 @@ fn permitted(command: &Command, caller: Caller) -> bool {
         | Command::MakeLink { .. }
         | Command::MakeUploadLink { .. }
         | Command::CountDownload { .. }
+        | Command::EditLink(_)
         | Command::SwapExpiring { .. }
         | Command::StartUpload { .. } => gateway,
         Command::ChangeIdentities { .. }
+        | Command::Attached(_)
         | Command::ChangeShares { .. }
         | Command::RemoveLink { .. }
         | Command::SetQuota { .. }

@@ -3,7 +3,7 @@
 use super::{Step, Tx};
 use crate::{
     cluster_version,
-    command::{Outcome, Rejection},
+    command::{LinkEdit, Outcome, Rejection},
     keys::{self, LinkKey, Tree},
     query,
     records::{Etag, FileShare, Link, Record, Shares, Version},
@@ -80,6 +80,27 @@ impl<V: View + ?Sized> Tx<'_, V> {
             }
         }
         Err(Rejection::NoSuchKey.into())
+    }
+
+    pub(super) fn edit_link(&mut self, edit: LinkEdit) -> Step<Outcome> {
+        let mut key = keys::link(edit.bucket, &edit.id);
+        let is_upload = self.kv.get(&key)?.is_none();
+        if is_upload {
+            key = keys::upload_link(edit.bucket, &edit.id);
+        }
+        let mut link = self.read::<Link>(&key)?.ok_or(Rejection::NoSuchKey)?;
+        // An expired link is as good as removed.
+        if link.until_ms.is_some_and(|until| until <= self.wall_ms) {
+            return Err(Rejection::NoSuchKey.into());
+        }
+        if is_upload && edit.downloads.flatten().is_some() {
+            return Err(Rejection::Malformed.into());
+        }
+        link.password = edit.password.unwrap_or(link.password);
+        link.until_ms = edit.until_ms.unwrap_or(link.until_ms);
+        link.downloads = edit.downloads.unwrap_or(link.downloads);
+        self.write(key, &link);
+        Ok(Outcome::Done)
     }
 
     /// Takes one from the downloads that are left.

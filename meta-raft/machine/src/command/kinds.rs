@@ -36,6 +36,9 @@ impl Command {
                 |of: &Guarded| matches!(of.change, TreeChange::Put { .. } | TreeChange::MakeDirectory { .. });
             return changes.iter().any(adds);
         }
+        if let Self::Attached(change) = self {
+            return change.writes();
+        }
         matches!(
             self,
             Self::CreateBucket { .. }
@@ -165,6 +168,8 @@ impl Command {
             Self::MakeUploadLink { .. } => cluster_version::UPLOAD_LINKS,
             Self::ChangeShares { .. } => cluster_version::SHARE_ISSUERS,
             Self::FileLog(_) => cluster_version::FILE_LOG,
+            Self::Attached(_) => cluster_version::ATTACHED_RECORDS,
+            Self::EditLink(_) => cluster_version::LINK_SETTINGS,
             Self::Backup(_) => cluster_version::BACKUP,
             Self::BackfillNodes(_) => cluster_version::NODE_INDEX,
             Self::SetCaps { .. } => cluster_version::BUCKET_QUOTAS,

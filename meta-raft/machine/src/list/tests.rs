@@ -442,6 +442,8 @@ fn a_removal_takes_only_what_it_demands() {
         | other @ Command::MakeLink { .. }
         | other @ Command::RemoveLink { .. }
         | other @ Command::CountDownload { .. }
+        | other @ Command::Attached(_)
+        | other @ Command::EditLink(_)
         | other @ Command::MoveContent { .. } => panic!("{other:?}"),
     };
     let refused = Outcome::Rejected(Rejection::PreconditionFailed);

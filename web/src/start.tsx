@@ -1,4 +1,3 @@
-import './styles/index.css';
 import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { App } from './app/App';
@@ -17,8 +16,11 @@ if (root) {
   );
 }
 
-window.addEventListener('load', () => {
+function registerServiceWorker(): void {
   import('./features/offline')
     .then((offline) => offline.registerServiceWorker())
     .catch((error: unknown) => console.warn('Offline use is not available', error));
-});
+}
+
+if (document.readyState === 'complete') registerServiceWorker();
+else window.addEventListener('load', registerServiceWorker);

@@ -1,0 +1,1 @@
+//! Notifications for people, and the mail that the server sends.
