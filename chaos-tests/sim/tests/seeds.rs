@@ -13,6 +13,14 @@ fn assert_coverage(is_reached: bool) {
     assert!(is_reached || is_short_run(), "the seeds did not reach every rare event");
 }
 
+/// The devices' runs are slow, so a short run repeats only the first seed.
+#[track_caller]
+fn assert_deterministic<R: PartialEq + std::fmt::Debug>(seed: u64, report: &R, run: impl FnOnce() -> R) {
+    if seed == 0 || !is_short_run() {
+        assert_eq!(*report, run(), "seed {seed} is not deterministic");
+    }
+}
+
 fn seeds(default: u64) -> std::ops::Range<u64> {
     let default = if is_short_run() { default.div_ceil(20) } else { default };
     let number = |name: &str| std::env::var(name).ok().and_then(|value| value.parse::<u64>().ok());
@@ -114,8 +122,7 @@ fn devices_come_to_agree_and_nothing_is_lost() {
     for seed in seeds(60) {
         let report = devices::run(seed, devices::Planted::Nothing);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
-        let again = devices::run(seed, devices::Planted::Nothing);
-        assert_eq!(report, again, "seed {seed} is not deterministic");
+        assert_deterministic(seed, &report, || devices::run(seed, devices::Planted::Nothing));
         let counts = [
             report.deeds,
             report.commits,
@@ -146,7 +153,7 @@ fn unselecting_refusals_backups_and_emptied_directories_lose_nothing() {
     for seed in seeds(60).chain([384, 629, 647, 2753]) {
         let report = devices::upheavals::run(seed);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
-        assert_eq!(report, devices::upheavals::run(seed), "seed {seed} is not deterministic");
+        assert_deterministic(seed, &report, || devices::upheavals::run(seed));
         upheavals[seed as usize % devices::upheavals::KINDS] += report.upheavals;
     }
     println!(
@@ -162,7 +169,7 @@ fn devices_that_only_follow_change_nothing_and_directories_keep_their_nodes() {
     for seed in seeds(60).chain([217, 254, 335, 450, 768, 898]) {
         let report = devices::alone::run(seed);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
-        assert_eq!(report, devices::alone::run(seed), "seed {seed} is not deterministic");
+        assert_deterministic(seed, &report, || devices::alone::run(seed));
         (kills, upheavals) = (kills + report.kills, upheavals + report.upheavals);
     }
     println!("{kills} engines killed, {upheavals} changes of selection");
@@ -175,7 +182,7 @@ fn renewed_shares_ask_first_and_restored_folders_bring_nothing_back() {
     for seed in seeds(30).flat_map(|seed| seed * kinds..(seed + 1) * kinds) {
         let report = devices::returns::run(seed);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
-        assert_eq!(report, devices::returns::run(seed), "seed {seed} is not deterministic");
+        assert_deterministic(seed, &report, || devices::returns::run(seed));
     }
 }
 
@@ -185,7 +192,7 @@ fn what_is_seen_of_a_file_can_be_explained() {
     for seed in seeds(150) {
         let report = devices::mysteries::run(seed);
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
-        assert_eq!(report, devices::mysteries::run(seed), "seed {seed} is not deterministic");
+        assert_deterministic(seed, &report, || devices::mysteries::run(seed));
         kills += report.kills;
     }
     println!("{kills} engines killed");
@@ -196,7 +203,7 @@ fn what_is_seen_of_a_file_can_be_explained() {
 fn names_that_a_disk_does_not_tell_apart_are_not_mixed_up() {
     for seed in seeds(50) {
         let report = devices::letters::run(seed);
-        assert_eq!(report, devices::letters::run(seed), "seed {seed} is not deterministic");
+        assert_deterministic(seed, &report, || devices::letters::run(seed));
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
     }
 }
@@ -205,7 +212,7 @@ fn names_that_a_disk_does_not_tell_apart_are_not_mixed_up() {
 fn slow_saves_keep_a_files_history() {
     for seed in seeds(50) {
         let report = devices::saves::run(seed);
-        assert_eq!(report, devices::saves::run(seed), "seed {seed} is not deterministic");
+        assert_deterministic(seed, &report, || devices::saves::run(seed));
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
     }
 }
@@ -214,7 +221,7 @@ fn slow_saves_keep_a_files_history() {
 fn what_is_done_at_the_worst_moment_keeps_its_history_and_its_secrets() {
     for seed in seeds(396) {
         let report = devices::moments::run(seed);
-        assert_eq!(report, devices::moments::run(seed), "seed {seed} is not deterministic");
+        assert_deterministic(seed, &report, || devices::moments::run(seed));
         assert_eq!(report.violation, None, "seed {seed}:\n{}", report.trace);
     }
 }

@@ -47,7 +47,9 @@ pub async fn is_available(meta: &Meta) -> Result<bool, IdentityError> {
 pub async fn require_available(meta: &Meta) -> Result<(), IdentityError> {
     match is_available(meta).await? {
         true => Ok(()),
-        false => Err(IdentityError::Busy("the cluster is being upgraded: try again after all hosts are upgraded")),
+        false => {
+            Err(IdentityError::Busy("the cluster is being upgraded: try again after all hosts are upgraded"))
+        }
     }
 }
 
@@ -60,7 +62,8 @@ pub fn to_text(value: &impl Serialize) -> Result<String, IdentityError> {
 }
 
 fn parse<T: DeserializeOwned>(text: &str) -> Option<T> {
-    let warn = |error: &serde_json::Error| tracing::warn!(column = error.column(), "an attached record is damaged");
+    let warn =
+        |error: &serde_json::Error| tracing::warn!(column = error.column(), "an attached record is damaged");
     serde_json::from_str(text).inspect_err(warn).ok()
 }
 
@@ -122,8 +125,12 @@ async fn submit(meta: &Meta, change: AttachedChange) -> Result<bool, IdentityErr
         Ok(_) => Ok(true),
         Err(Rejection::PreconditionFailed) => Ok(false),
         Err(Rejection::NoSuchKey) => Err(IdentityError::Unknown("file or link")),
-        Err(Rejection::TooLarge) => invalid("there is no room for more comments or entries here: remove some"),
-        Err(Rejection::RequestExpired) => Err(IdentityError::Busy("the metadata service was slow: try again")),
+        Err(Rejection::TooLarge) => {
+            invalid("there is no room for more comments or entries here: remove some")
+        }
+        Err(Rejection::RequestExpired) => {
+            Err(IdentityError::Busy("the metadata service was slow: try again"))
+        }
         Err(rejection) => invalid(rejection.to_string()),
     }
 }
@@ -148,7 +155,12 @@ impl Attached {
     }
 
     #[boxed]
-    async fn text_page(&self, prefix: &str, after: Option<String>, limit: u32) -> Result<AttachedPage, IdentityError> {
+    async fn text_page(
+        &self,
+        prefix: &str,
+        after: Option<String>,
+        limit: u32,
+    ) -> Result<AttachedPage, IdentityError> {
         if !is_available(&self.meta).await? {
             return Ok(AttachedPage::default());
         }

@@ -54,7 +54,9 @@ impl Holder {
         let table = keys::table(Table::Attached);
         match self {
             Self::Cluster => [&table[..], b"c"].concat(),
-            Self::User(name) => [&table[..], b"u", &(name.len() as u32).to_be_bytes(), name.as_bytes()].concat(),
+            Self::User(name) => {
+                [&table[..], b"u", &(name.len() as u32).to_be_bytes(), name.as_bytes()].concat()
+            }
             Self::File { bucket, node } => [&bytes_key(*bucket)[..], b"f", &node.0.to_be_bytes()].concat(),
             Self::Link { bucket, id } => [&bytes_key(*bucket)[..], b"l", id].concat(),
         }
@@ -120,7 +122,10 @@ pub(crate) fn counter(view: &(impl View + ?Sized), key: &[u8]) -> Result<u64, Kv
 ///
 /// # Errors
 /// If the state cannot be read.
-pub fn values(view: &(impl View + ?Sized), wanted: &[(Holder, String)]) -> Result<Vec<Option<String>>, KvError> {
+pub fn values(
+    view: &(impl View + ?Sized),
+    wanted: &[(Holder, String)],
+) -> Result<Vec<Option<String>>, KvError> {
     let keys: Vec<_> = wanted.iter().take(BATCH_MAX).map(|(holder, name)| holder.record_key(name)).collect();
     Ok(view.get_many(&keys)?.iter().map(|value| value.as_deref().map(text)).collect())
 }
@@ -145,7 +150,8 @@ pub fn page(
 ) -> Result<AttachedPage, KvError> {
     let (first, name_at) = (holder.record_key(prefix), holder.record_key("").len());
     let end = prefix_end(&first);
-    let start = after.map(|after| [&holder.record_key(after)[..], b"\0"].concat()).unwrap_or_default().max(first);
+    let start =
+        after.map(|after| [&holder.record_key(after)[..], b"\0"].concat()).unwrap_or_default().max(first);
     let (mut page, mut bytes) = (AttachedPage::default(), 0);
     if start >= end {
         return Ok(page);

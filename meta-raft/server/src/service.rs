@@ -289,7 +289,13 @@ fn may_know(ask: &Ask, caller: Caller) -> bool {
         Ask::AuditStateNow(_) | Ask::AuditEntries(_) | Ask::FileLogEntries(_) | Ask::ShareListing(_) => {
             caller.has(Role::Operator) || caller.has(Role::Meta)
         }
-        Ask::AccessKeys(_) | Ask::IdentitiesNow(_) | Ask::IdentitiesAfter(_) | Ask::IdentityChanges(_) => {
+        Ask::AccessKeys(_)
+        | Ask::IdentitiesNow(_)
+        | Ask::IdentitiesAfter(_)
+        | Ask::IdentityChanges(_)
+        | Ask::AttachedValues(_)
+        | Ask::AttachedCounts(_)
+        | Ask::AttachedRecords(_) => {
             [Role::Gateway, Role::Operator, Role::Meta].iter().any(|role| caller.has(*role))
         }
         Ask::HeaderNow(_)

@@ -51,7 +51,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
         for Edit { name, expect, value } in edits {
             let key = holder.record_key(&name);
             let old = self.kv.get(&key)?;
-            if matches!(&expect, Expect::Value(value) if value.as_deref().map(str::as_bytes) != old.as_deref()) {
+            if matches!(&expect, Expect::Value(value) if value.as_deref().map(str::as_bytes) != old.as_deref())
+            {
                 return Err(Rejection::PreconditionFailed.into());
             }
             if let Some(old) = old {
@@ -74,7 +75,9 @@ impl<V: View + ?Sized> Tx<'_, V> {
     fn holder_exists(&self, holder: &Holder) -> Result<bool, KvError> {
         Ok(match holder {
             Holder::Cluster | Holder::User(_) => true,
-            Holder::File { bucket, node } => !scan_prefix(&self.kv, &keys::versions_of(*bucket, *node), 1)?.is_empty(),
+            Holder::File { bucket, node } => {
+                !scan_prefix(&self.kv, &keys::versions_of(*bucket, *node), 1)?.is_empty()
+            }
             Holder::Link { bucket, id } => {
                 self.kv.get(&keys::link(*bucket, id))?.is_some()
                     || self.kv.get(&keys::upload_link(*bucket, id))?.is_some()

@@ -33,6 +33,7 @@ const BUCKET: BucketId = BucketId(1);
 const GRACE_MS: u64 = 1000;
 const STORED: u32 = 100;
 
+mod attached;
 mod audit_log;
 mod backup;
 mod counters;

@@ -49,7 +49,7 @@ fn records(store: &MemStore) -> usize {
     scan_prefix(store, &keys::table(Table::Node), usize::MAX).expect("a read").len()
 }
 
-fn put(bucket: BucketId, key: &[u8], bytes: usize) -> Command {
+pub(super) fn put(bucket: BucketId, key: &[u8], bytes: usize) -> Command {
     let content = NewContent::Inline(vec![0; bytes]);
     let object = NewObject { bytes: bytes as u64, content, ..Machine::object(Vec::new()) };
     Command::PutVersion {
@@ -61,7 +61,7 @@ fn put(bucket: BucketId, key: &[u8], bytes: usize) -> Command {
     }
 }
 
-fn delete(key: &[u8], version: Option<VersionName>) -> Command {
+pub(super) fn delete(key: &[u8], version: Option<VersionName>) -> Command {
     Command::DeleteVersion {
         bucket: BUCKET,
         key: key.to_vec(),
@@ -73,16 +73,16 @@ fn delete(key: &[u8], version: Option<VersionName>) -> Command {
     }
 }
 
-fn tree(change: TreeChange) -> Command {
+pub(super) fn tree(change: TreeChange) -> Command {
     Command::ChangeTree { bucket: BUCKET, owner: String::new(), changes: vec![change.into()] }
 }
 
-fn succeed(machine: &mut Machine, command: Command) {
+pub(super) fn succeed(machine: &mut Machine, command: Command) {
     let outcome = machine.run(0, command);
     assert!(!matches!(outcome, Outcome::Rejected(_)), "{outcome:?}");
 }
 
-fn machine_at(version: u32) -> Machine {
+pub(super) fn machine_at(version: u32) -> Machine {
     let mut machine = Machine::new();
     succeed(&mut machine, Command::RaiseClusterVersion { version });
     machine
