@@ -119,7 +119,7 @@ pub(crate) async fn remove_user(meta: &Meta, user: &str) -> Result<(), IdentityE
 async fn submit(meta: &Meta, change: AttachedChange) -> Result<bool, IdentityError> {
     require_available(meta).await?;
     // With an id, a request that is repeated after a change of leader gets its first answer.
-    let id = RequestId::new(meta.ask(HeaderNow {}).await?.clock_ms, rand::random());
+    let id = RequestId::new(meta.ask(HeaderNow {}).await?.unwrap_or_default().clock_ms, rand::random());
     let request = Request { id: Some(id), command: Command::Attached(Box::new(change)) };
     match meta.request(request).await?.accepted() {
         Ok(_) => Ok(true),
