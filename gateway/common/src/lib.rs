@@ -1,5 +1,6 @@
 //! Small utilities that all gateway crates share: time, chunk encryption, rate limits and request facts.
 
+mod base_path;
 pub mod budget;
 pub mod clock;
 pub mod guesses;
@@ -13,6 +14,7 @@ pub mod seal;
 pub mod signing;
 pub mod text;
 
+pub use base_path::BasePath;
 pub use request::{Operation, Peer, RequestIds, Tls};
 
 /// The region that every bucket is in.
