@@ -6,9 +6,10 @@ use holdfast_gateway_common::{Peer, clock::unix_ms};
 use holdfast_gateway_identity::{
     Identities,
     administrators::{self, AdminRole},
-    change::NewUser,
+    change::{NewUser, change_user},
     invitations,
     logins::LoginKind,
+    mailed_links,
 };
 use std::time::Duration;
 
@@ -43,6 +44,19 @@ pub struct NewPerson {
     pub name: String,
     pub display_name: Option<String>,
     pub password: String,
+}
+
+/// A display name as it is stored. `None` if it is blank.
+fn checked_display_name(text: &str) -> Result<Option<String>> {
+    let name = crate::composed(text.trim());
+    // Line separators, and the characters that reverse the text after the name.
+    let is_forbidden =
+        |letter: char| letter.is_control() || matches!(u32::from(letter), 0x2028..=0x202e | 0x2066..=0x2069);
+    if name.len() > DISPLAY_NAME_MAX || name.chars().any(is_forbidden) {
+        let text = format!("a display name must be one line of at most {DISPLAY_NAME_MAX} bytes");
+        return fail(ErrorKind::Invalid, text);
+    }
+    Ok(Some(name).filter(|name| !name.is_empty()))
 }
 
 impl Files {
@@ -94,7 +108,15 @@ impl Files {
     pub async fn accept_invitation(&self, token: &str, password: String, peer: Peer) -> Result<String> {
         self.gateway().refresh_identities().await?;
         let identities = self.gateway().identities.directory.now();
-        let Some(user) = invitations::user_of(&identities.records, token, unix_ms()) else {
+        let (meta, records) = (self.gateway().meta(), &identities.records);
+        if let Some(link) = mailed_links::find_reset(meta, records, token, unix_ms()).await? {
+            let hash = self.hash_password(password).await?;
+            let caller = Caller { user: link.user.clone(), device: None, peer, via: crate::Via::Web };
+            let reset = mailed_links::reset_password(meta, &link, &hash, unix_ms());
+            self.audited(&caller, "web.password-reset", &[], reset).await?;
+            return Ok(caller.user);
+        }
+        let Some(user) = invitations::user_of(records, token, unix_ms()) else {
             self.audit_failure("", peer, "web.invitation", "the link is not valid").await;
             return fail(
                 ErrorKind::Denied,
@@ -105,7 +127,7 @@ impl Files {
             self.hash_password(password).await?,
             Caller { user: user.to_owned(), device: None, peer, via: crate::Via::Web },
         );
-        let accept = invitations::accept(self.gateway().meta(), token, &hash, unix_ms());
+        let accept = invitations::accept(meta, token, &hash, unix_ms());
         self.audited(&caller, "web.invitation", &[], accept).await?;
         Ok(caller.user)
     }
@@ -122,6 +144,24 @@ impl Files {
         }
     }
 
+    /// Changes the caller's display name.
+    ///
+    /// # Errors
+    /// If the name is blank or not acceptable, or the caller signs in through a provider.
+    pub async fn change_display_name(&self, caller: &Caller, text: &str) -> Result<()> {
+        if self.account(caller).await?.1.external.is_some() {
+            return fail(ErrorKind::Invalid, "you sign in through your organization: change this there");
+        }
+        let Some(name) = checked_display_name(text)? else {
+            return fail(ErrorKind::Invalid, "the display name is empty: enter a name");
+        };
+        let change = change_user(self.gateway().meta(), &caller.user, |user| {
+            user.display_name.clone_from(&name);
+            Ok(())
+        });
+        self.audited(caller, "web.display-name", &[("display_name", name.as_str())], change).await.map(drop)
+    }
+
     /// The user of a browser session, as this gateway last knew it.
     pub fn last_known_person(&self, secret: &str, peer: Peer) -> Option<Person> {
         let caller = self.cached_login(LoginKind::Browser, secret, peer)?;
@@ -134,15 +174,7 @@ impl Files {
     }
 
     async fn new_user(&self, new: NewPerson) -> Result<NewUser> {
-        let display_name =
-            new.display_name.map(|name| name.trim().to_owned()).filter(|name| !name.is_empty());
-        let is_bad = |name: &String| name.len() > DISPLAY_NAME_MAX || name.chars().any(char::is_control);
-        if display_name.as_ref().is_some_and(is_bad) {
-            return fail(
-                ErrorKind::Invalid,
-                format!("a display name must be one line of at most {DISPLAY_NAME_MAX} bytes"),
-            );
-        }
+        let display_name = checked_display_name(&new.display_name.unwrap_or_default())?;
         let password = Some(self.hash_password(new.password).await?);
         Ok(NewUser { name: new.name, display_name, email: None, created_ms: unix_ms(), password })
     }

@@ -12,6 +12,7 @@ use crate::{
     records::{Map, entries},
     revocation::{PASSWORD_SESSIONS, is_cut_off},
     root_key::{self, RootKey},
+    search,
     sign_on::{
         self, SignOn,
         status::{self, Status},
@@ -27,9 +28,11 @@ pub struct Identities {
     pub number: u64,
     pub records: Records,
     pub users: Map<Arc<Known>>,
-    /// User names by account number, and by e-mail address.
+    /// User names by account number.
     by_account: Map<String>,
-    by_email: Map<String>,
+    /// `ADDRESS USER`, with the address in lower case. Older users can have addresses that differ only in case.
+    by_email: Map<()>,
+    pub(crate) search: search::Index,
     pub(crate) keys: Map<Key>,
     /// Devices by their ids, with their users.
     pub devices: Map<(String, Device)>,
@@ -162,13 +165,12 @@ impl Identities {
         for (user, value) in [(&old, None), (&new, Some(name.to_owned()))] {
             let Some(user) = user else { continue };
             set(&mut self.by_account, &user.account, value.clone());
-            // In the same batch of changes, the address may have gone to another user.
-            if let Some(email) = &user.email
-                && (value.is_some() || self.by_email.get(email).is_some_and(|holder| holder == name))
-            {
-                set(&mut self.by_email, email, value);
+            if let Some(email) = &user.email {
+                set(&mut self.by_email, &format!("{} {name}", email.to_lowercase()), value.map(drop));
             }
         }
+        let line = new.as_ref().map(|user| search::Index::line(user, self.groups_of(name)));
+        self.search.set(name, &line.unwrap_or_default(), old.is_none());
         let accounts = old.iter().chain(&new).map(|user| user.account.clone()).collect();
         let known = new.map(|user| {
             let own = user.policies.values().map(|text| read_policy(text));
@@ -342,8 +344,29 @@ impl Identities {
         canonical == OWNER || self.users.contains_key(canonical)
     }
 
+    /// The users with this address, in any case.
+    pub fn users_with_email(&self, email: &str) -> impl Iterator<Item = &Arc<Known>> + use<'_> {
+        let names = entries(&self.by_email, &format!("{} ", email.to_lowercase()), None);
+        names.filter_map(|(name, ())| self.users.get(name))
+    }
+
+    /// The user with this address. Case matters only between users whose addresses differ in nothing else.
     pub fn by_email(&self, email: &str) -> Option<&Arc<Known>> {
-        self.users.get(self.by_email.get(email)?)
+        let found: Vec<&Arc<Known>> = self.users_with_email(email).collect();
+        let is_meant = |known: &&Arc<Known>| found.len() == 1 || known.user.email.as_deref() == Some(email);
+        found.iter().copied().find(is_meant)
+    }
+
+    /// The login for a login or an address. Any other text, such as `group:NAME`, is returned as it is.
+    pub fn resolve_subject(&self, text: &str) -> String {
+        let known = self.by_email(text).filter(|_| !self.is_subject(text));
+        known.map_or(text, |known| known.user.name.as_str()).to_owned()
+    }
+
+    /// The name that people see for a user or a `group:NAME`. A deleted user has only the login.
+    pub fn display_name(&self, subject: &str) -> String {
+        let name = self.users.get(subject).map(|known| known.user.display_name.as_str());
+        name.filter(|name| !name.is_empty()).or(groups::name_of(subject)).unwrap_or(subject).to_owned()
     }
 
     pub(crate) fn has_account(&self, account: &str) -> bool {
