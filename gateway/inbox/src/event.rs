@@ -1,0 +1,109 @@
+//! The events that people are notified of. They are stored as JSON.
+
+use holdfast_gateway_identity::{Identities, groups};
+use serde::{Deserialize, Serialize};
+
+/// Characters of a name or an excerpt that are kept. A user's whole list must fit in one page of attached records.
+const TEXT_CHARS_MAX: usize = 255;
+
+/// The file, folder or space that an event is about.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Target {
+    /// 0 is the whole space.
+    pub node: u64,
+    pub bucket: String,
+    /// The name that people saw at the time of the event.
+    pub name: String,
+    pub is_folder: bool,
+}
+
+/// `by` is a user name, `comment` a comment's id, and `link` a link's short id.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Event {
+    Shared {
+        by: String,
+        target: Target,
+        can_edit: bool,
+    },
+    Mentioned {
+        by: String,
+        target: Target,
+        comment: String,
+        excerpt: String,
+    },
+    Commented {
+        by: String,
+        target: Target,
+        comment: String,
+        excerpt: String,
+    },
+    Uploaded {
+        link: String,
+        target: Target,
+        sender: Option<String>,
+        files: u64,
+    },
+    /// The quota of the space `target`, or else of `owner`, which is a user or `group:NAME`. The amounts are bytes.
+    QuotaNearlyFull {
+        owner: String,
+        target: Option<Target>,
+        used: u64,
+        quota: u64,
+    },
+}
+
+impl Event {
+    /// The user who caused the event.
+    pub fn actor(&self) -> Option<&str> {
+        match self {
+            Self::Shared { by, .. } | Self::Mentioned { by, .. } | Self::Commented { by, .. } => Some(by),
+            Self::Uploaded { .. } | Self::QuotaNearlyFull { .. } => None,
+        }
+    }
+
+    pub fn target(&self) -> Option<&Target> {
+        match self {
+            Self::Shared { target, .. }
+            | Self::Mentioned { target, .. }
+            | Self::Commented { target, .. }
+            | Self::Uploaded { target, .. } => Some(target),
+            Self::QuotaNearlyFull { target, .. } => target.as_ref(),
+        }
+    }
+
+    /// The user or the link that rate limits apply to.
+    pub(crate) fn source(&self) -> (&'static str, &str) {
+        match self {
+            Self::Shared { by, .. } | Self::Mentioned { by, .. } | Self::Commented { by, .. } => {
+                ("user", by.as_str())
+            }
+            Self::Uploaded { link, .. } => ("link", link.as_str()),
+            Self::QuotaNearlyFull { owner, .. } => ("quota", owner.as_str()),
+        }
+    }
+
+    /// Cuts the texts that users wrote to [`TEXT_CHARS_MAX`].
+    pub(crate) fn shorten(&mut self) {
+        let (target, text) = match self {
+            Self::Shared { target, .. } => (Some(target), None),
+            Self::Mentioned { target, excerpt, .. } | Self::Commented { target, excerpt, .. } => {
+                (Some(target), Some(excerpt))
+            }
+            Self::Uploaded { target, sender, .. } => (Some(target), sender.as_mut()),
+            Self::QuotaNearlyFull { target, .. } => (target.as_mut(), None),
+        };
+        for text in target.map(|target| &mut target.name).into_iter().chain(text) {
+            if let Some((end, _)) = text.char_indices().nth(TEXT_CHARS_MAX) {
+                text.truncate(end);
+                text.push('…');
+            }
+        }
+    }
+}
+
+/// The name to show for a user or for `group:NAME`.
+pub fn display_name(identities: &Identities, subject: &str) -> String {
+    let name = identities.users.get(subject).map(|known| known.user.display_name.as_str());
+    name.filter(|name| !name.is_empty()).or(groups::name_of(subject)).unwrap_or(subject).to_owned()
+}
