@@ -50,7 +50,7 @@ pub async fn login(home: &Home, server: &str, options: LoginOptions) -> Result<(
             let show = |url: &str| {
                 say!("Open this address in a browser on this computer, and confirm there:\n  {url}")
             };
-            let grant = browser::sign_in(&login::web_origin(server)?, &device, show).await?;
+            let grant = browser::sign_in(&login::find_web_app(server, &proxy).await?, &device, show).await?;
             (Endpoint { proxy, ..grant.endpoint }, grant.user, Secret::Code(grant.code))
         }
         (None, _) => {
@@ -89,7 +89,7 @@ pub async fn login(home: &Home, server: &str, options: LoginOptions) -> Result<(
 
 /// Finds the sync port of a web app. An answer over plain HTTP does not replace the fingerprint of an earlier login.
 async fn discover(home: &Home, server: &str, options: &LoginOptions, proxy: &Proxy) -> Result<Endpoint> {
-    let web = login::web_origin(server)?;
+    let web = login::find_web_app(server, proxy).await?;
     let mut endpoint = login::discover(&web, proxy).await?;
     let last = home.last_account().ok().flatten();
     let same = last.filter(|last| last.server == endpoint.address || last.web.as_ref() == Some(&web));

@@ -20,7 +20,7 @@ pub struct Endpoint {
     /// HOST:PORT
     pub address: String,
     pub fingerprint: Option<String>,
-    /// The origin of the web app.
+    /// The address of the web app, without a slash at its end.
     #[serde(skip)]
     pub web: Option<String>,
     #[serde(skip)]
@@ -38,15 +38,36 @@ impl Endpoint {
     }
 }
 
-/// The origin of a web address. Any page of the web app will do, and `https://` may be left out.
+/// The address of the web app. Any of its pages will do, and `https://` may be left out.
+///
+/// In `https://example.org/files`, the path may be the app's base or one of its pages, so the server is asked.
 ///
 /// # Errors
 /// If the text is no web address.
-pub fn web_origin(text: &str) -> Result<String> {
+pub async fn find_web_app(text: &str, proxy: &Proxy) -> Result<String> {
+    let url = web_url(text)?;
+    let (origin, path) = (url.origin().ascii_serialization(), url.path().trim_end_matches('/'));
+    if path.is_empty() {
+        return Ok(origin);
+    }
+    let search = async {
+        let mut base = path;
+        while discover(&format!("{origin}{base}"), proxy).await.is_err() {
+            base = base.rsplit_once('/')?.0;
+        }
+        Some(base)
+    };
+    let found = tokio::time::timeout(2 * DISCOVERY_TIMEOUT, search).await.ok().flatten();
+    // A browser may reach a server that this program cannot. Only pages have a query.
+    let base = found.unwrap_or(if url.query().is_some() { "" } else { path });
+    Ok(format!("{origin}{base}"))
+}
+
+fn web_url(text: &str) -> Result<Url> {
     let text = text.trim();
     let url = if text.contains("://") { Url::parse(text) } else { Url::parse(&format!("https://{text}")) };
     match url {
-        Ok(url) if ["http", "https"].contains(&url.scheme()) => Ok(url.origin().ascii_serialization()),
+        Ok(url) if ["http", "https"].contains(&url.scheme()) => Ok(url),
         Ok(_) | Err(_) => {
             plain(format!("{text:?} is not a web address. Write it like https://files.example.org"))
         }
@@ -192,10 +213,11 @@ mod tests {
         for text in
             ["files.example.org", " HTTPS://Files.example.org/files?space=docs ", "files.example.org/"]
         {
-            assert_eq!(web_origin(text).ok().as_deref(), Some("https://files.example.org"), "{text}");
+            let origin = web_url(text).ok().map(|url| url.origin().ascii_serialization());
+            assert_eq!(origin.as_deref(), Some("https://files.example.org"), "{text}");
             assert!(!is_sync_address(text), "{text}");
         }
-        assert!(web_origin("").is_err() && web_origin("file:///etc").is_err() && web_origin("a b").is_err());
+        assert!(web_url("").is_err() && web_url("file:///etc").is_err() && web_url("a b").is_err());
         assert!(is_sync_address("files.example.org:9002") && is_sync_address("[::1]:9002"));
     }
 }

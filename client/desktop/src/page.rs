@@ -221,7 +221,8 @@ async fn choose_server(State(page): Shared, body: String) -> Response {
             let proxy = typed_proxy.parse::<login::Proxy>().or_else(plain)?;
             *page.proxy.lock().unwrap_or_else(PoisonError::into_inner) = Some(proxy);
         }
-        let (web, proxy) = (login::web_origin(&address)?, page.proxy_setting());
+        let proxy = page.proxy_setting();
+        let web = login::find_web_app(&address, &proxy).await?;
         login::discover(&web, &proxy).await.map(|_| web)
     };
     match check.await {

@@ -173,7 +173,8 @@ impl Dial {
         };
         let Self::Web(to, _) = self else { return Ok(stream) };
         let stream = to.secure(stream).await?;
-        let tunnel = Tunnel::connect(Box::new(stream), &to.authority()).await?;
+        let web = to.authority() + to.uri.path().trim_end_matches('/');
+        let tunnel = Tunnel::connect(Box::new(stream), &web).await?;
         Ok(Box::new(tunnel))
     }
 }

@@ -60,9 +60,9 @@ impl Tunnel {
         Self { socket: Mutex::new(socket), rest: Bytes::new() }
     }
 
-    /// The client's end. `host` is the value of the `Host` header.
-    pub async fn connect(wire: Box<dyn Wire>, host: &str) -> io::Result<Self> {
-        match client_async_with_config(format!("ws://{host}{TUNNEL_PATH}"), wire, Some(config())).await {
+    /// The client's end. `web` is the value of the `Host` header, followed by the web app's path if it has one.
+    pub async fn connect(wire: Box<dyn Wire>, web: &str) -> io::Result<Self> {
+        match client_async_with_config(format!("ws://{web}{TUNNEL_PATH}"), wire, Some(config())).await {
             Ok((socket, _)) => Ok(Self { socket: Mutex::new(socket), rest: Bytes::new() }),
             Err(tungstenite::Error::Http(response)) => {
                 let status = response.status();

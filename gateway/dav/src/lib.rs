@@ -2,6 +2,7 @@
 //!
 //! `/dav/` lists the caller's spaces, and `/dav/SPACE/PATH` are their files. Only app passwords are accepted, never cookies.
 
+mod base_path;
 mod changes;
 mod error;
 mod file;
@@ -24,7 +25,7 @@ use holdfast_gateway_bucket::{
     admission::{Party, Work},
     rates::Payer,
 };
-use holdfast_gateway_common::{Peer, meter::PROMPT_BODY};
+use holdfast_gateway_common::{BasePath, Peer, meter::PROMPT_BODY};
 use holdfast_gateway_files::{Caller, Files};
 use http_body_util::{Full, StreamBody};
 use hyper::{
@@ -69,14 +70,25 @@ impl Dav {
         Self { files }
     }
 
-    pub async fn answer(&self, peer: Peer, request: Request<s3s::Body>) -> Response<s3s::Body> {
-        let mut response = self.try_answer(peer, request).await.unwrap_or_else(Failure::into_response);
+    /// `base` comes before `/dav/` in the client's URLs. The request's URI does not have it.
+    pub async fn answer(
+        &self,
+        peer: Peer,
+        base: BasePath,
+        request: Request<s3s::Body>,
+    ) -> Response<s3s::Body> {
+        let mut response = self.try_answer(peer, base, request).await.unwrap_or_else(Failure::into_response);
         set_headers(&mut response, &SAFETY_HEADERS);
         response
     }
 
     #[boxed]
-    async fn try_answer(&self, peer: Peer, request: Request<s3s::Body>) -> Result<Response<s3s::Body>> {
+    async fn try_answer(
+        &self,
+        peer: Peer,
+        base: BasePath,
+        request: Request<s3s::Body>,
+    ) -> Result<Response<s3s::Body>> {
         let (mut head, body) = request.into_parts();
         // Windows asks without credentials. The answer is the same for every path.
         if head.method == Method::OPTIONS {
@@ -91,7 +103,9 @@ impl Dav {
             return fail(StatusCode::METHOD_NOT_ALLOWED, format!("the supported methods are {METHODS}"));
         }
         input::check_conditions(&head.headers)?;
+        base_path::strip_destination(&base, &mut head.headers);
         let asked = Asked {
+            base: base.clone(),
             method: head.method.clone(),
             target: Location::parse(head.uri.path())?,
             range_end: input::single_range(&mut head.headers),
@@ -121,7 +135,9 @@ impl Dav {
         let sent = spelling::resolve(&mut session, &mut head).await?;
         match head.method.as_str() {
             "GET" | "HEAD" => download(Arc::new(session), head).await,
-            "PROPFIND" => Ok(spelling::answer_as_sent(find_properties(session, head, xml).await?, sent)),
+            "PROPFIND" => {
+                Ok(spelling::answer_as_sent(find_properties(session, head, xml).await?, sent, base))
+            }
             "PROPPATCH" | "LOCK" | "UNLOCK" if session.asked.target.is_root() => refuse_top_level(),
             "PROPPATCH" => patch_properties(Arc::new(session), head, xml).await,
             "LOCK" | "UNLOCK" => run(Arc::new(session), head, xml).await,
@@ -176,9 +192,10 @@ fn refuse_top_level<T>() -> Result<T> {
 
 /// Lets dav-server answer, unless one of its callbacks fails.
 #[boxed]
-async fn run(session: Arc<Session>, head: Parts, xml: Bytes) -> Result<Response<s3s::Body>> {
+async fn run(session: Arc<Session>, mut head: Parts, xml: Bytes) -> Result<Response<s3s::Body>> {
+    base_path::restore(&session.asked.base, &mut head)?;
     let handler = DavHandler::builder()
-        .strip_prefix(PREFIX)
+        .strip_prefix(format!("{}{PREFIX}", session.asked.base))
         .filesystem(Box::new(FileSystem(session.clone())))
         .locksystem(Box::new(LockSystem(session.clone())))
         .autoindex(false)

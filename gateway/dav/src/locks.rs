@@ -2,7 +2,7 @@
 
 use crate::{
     error::Result,
-    session::{Location, Session, dav_path},
+    session::{Location, Session},
 };
 use async_recursion::async_recursion as boxed;
 use dav_server::{
@@ -81,7 +81,7 @@ impl LockSystem {
             return Ok(None);
         };
         let root = Location { path: self.0.locks(&at).await?.root_of(&lock), ..at };
-        Ok(Some(shown(&lock, dav_path(&root.url())?)))
+        Ok(Some(shown(&lock, root.shown(&self.0.asked.base)?)))
     }
 
     #[boxed]
@@ -100,7 +100,7 @@ impl LockSystem {
         let locks = self.0.locks(&at).await?;
         let show = |lock| {
             let root = Location { space: at.space.clone(), path: locks.root_of(lock) };
-            Ok(shown(lock, dav_path(&root.url())?))
+            Ok(shown(lock, root.shown(&self.0.asked.base)?))
         };
         locks.covering(&at.path).map(show).collect()
     }

@@ -7,6 +7,7 @@ use crate::{
 };
 use async_recursion::async_recursion as boxed;
 use dav_server::davpath::DavPath;
+use holdfast_gateway_common::BasePath;
 use holdfast_gateway_files::{Caller, CustomProperties, Entry, Files, Locks, Space, SpaceOverview};
 use hyper::{Method, StatusCode};
 use std::{
@@ -33,7 +34,7 @@ impl Location {
     }
 
     pub fn parse(url_path: &str) -> Result<Self> {
-        Self::of(&dav_path(url_path)?)
+        Self::of(&dav_path(url_path, PREFIX)?)
     }
 
     /// The percent-encoded path of the URL.
@@ -45,13 +46,18 @@ impl Location {
         format!("{PREFIX}/{}/{}", encode(self.space.as_bytes()), names.join("/"))
     }
 
+    /// The path that dav-server shows to the client.
+    pub fn shown(&self, base: &BasePath) -> Result<DavPath> {
+        dav_path(&format!("{base}{}", self.url()), &format!("{base}{PREFIX}"))
+    }
+
     pub fn is_root(&self) -> bool {
         self.space.is_empty()
     }
 }
 
-pub(crate) fn dav_path(url_path: &str) -> Result<DavPath> {
-    let path = DavPath::new(url_path).and_then(|mut path| path.set_prefix(PREFIX).map(|()| path));
+fn dav_path(url_path: &str, prefix: &str) -> Result<DavPath> {
+    let path = DavPath::new(url_path).and_then(|mut path| path.set_prefix(prefix).map(|()| path));
     path.or_else(|_| fail(StatusCode::BAD_REQUEST, "a path must be percent-encoded and start with /dav/"))
 }
 
@@ -72,6 +78,7 @@ fn folder_names(spaces: Vec<SpaceOverview>) -> Vec<(String, String)> {
 
 /// What dav-server's callbacks cannot see of the request.
 pub(crate) struct Asked {
+    pub base: BasePath,
     pub method: Method,
     pub target: Location,
     /// The end of a GET's range.

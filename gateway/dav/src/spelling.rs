@@ -8,6 +8,7 @@ use crate::{
 use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use futures::TryStreamExt;
+use holdfast_gateway_common::BasePath;
 use http_body_util::StreamBody;
 use hyper::{Response, StatusCode, Uri, body::Frame, header::HeaderValue, http::request::Parts};
 use std::io;
@@ -67,19 +68,23 @@ fn too_long<T>() -> Result<T> {
 }
 
 /// Spells the URLs in a PROPFIND's answer as the request did. Clients ignore entries outside the folder that they asked for.
-pub(crate) fn answer_as_sent(response: Response<s3s::Body>, sent: Option<Location>) -> Response<s3s::Body> {
+pub(crate) fn answer_as_sent(
+    response: Response<s3s::Body>,
+    sent: Option<Location>,
+    base: BasePath,
+) -> Response<s3s::Body> {
     let Some(sent) = sent.filter(|_| response.status() == StatusCode::MULTI_STATUS) else { return response };
     response.map(|body| {
-        let frames = body.map_ok(move |piece| Frame::data(respell(&piece, &sent).unwrap_or(piece)));
+        let frames = body.map_ok(move |piece| Frame::data(respell(&piece, &sent, &base).unwrap_or(piece)));
         s3s::Body::http_body_unsync(StreamBody::new(frames.map_err(io::Error::other)))
     })
 }
 
 /// Replaces the start of the URL in a piece of the answer. dav-server ends a piece after each `response`.
-fn respell(piece: &[u8], sent: &Location) -> Option<Bytes> {
+fn respell(piece: &[u8], sent: &Location, base: &BasePath) -> Option<Bytes> {
     let (before, rest) = str::from_utf8(piece).ok()?.split_once(HREF)?;
     let (href, after) = rest.split_at(rest.find('<')?);
-    let start = sent.url();
+    let start = format!("{base}{}", sent.url());
     let below = href.match_indices('/').nth(start.matches('/').count()).map_or("", |(at, _)| &href[at..]);
     Some(format!("{before}{HREF}{start}{below}{after}").into())
 }
@@ -91,10 +96,15 @@ mod tests {
     #[test]
     fn only_the_requested_part_of_a_url_is_respelled() {
         let sent = Location { space: "docs".to_owned(), path: "e\u{301}".into() };
-        for below in ["", "/", "/%C3%A9.txt"] {
-            let piece =
-                |folder: &str| format!("<D:response><D:href>/dav/docs/{folder}{below}</D:href></D:response>");
-            assert_eq!(respell(piece("%C3%A9").as_bytes(), &sent), Some(Bytes::from(piece("e%CC%81"))));
+        for (base, below) in [("", ""), ("", "/"), ("", "/%C3%A9.txt"), ("/a/b", "/%C3%A9.txt")] {
+            let base = BasePath::new(base).unwrap();
+            let piece = |folder: &str| {
+                format!("<D:response><D:href>{base}/dav/docs/{folder}{below}</D:href></D:response>")
+            };
+            assert_eq!(
+                respell(piece("%C3%A9").as_bytes(), &sent, &base),
+                Some(Bytes::from(piece("e%CC%81")))
+            );
         }
     }
 }

@@ -304,7 +304,7 @@ impl Oidc {
             }
             None => invalid("web_url must be the address of the web app, such as https://files.example.org"),
             Some(url) => {
-                self.web_url = url.origin().ascii_serialization();
+                self.web_url = url.origin().ascii_serialization() + url.path().trim_end_matches('/');
                 Ok(())
             }
         }

@@ -14,7 +14,7 @@ use futures::future::BoxFuture;
 use holdfast_client_link::TunnelSender;
 use holdfast_core::seats::{Seats, address_of};
 use holdfast_gateway_common::{
-    Operation, Peer, Tls,
+    BasePath, Operation, Peer, Tls,
     meter::{Meter, Paced},
     priority::prioritized,
     proxy::{Proxies, read_proxy_header},
@@ -89,6 +89,7 @@ pub struct Doorway {
     pub proxies: Proxies,
     /// How long an HTTP/1 connection may be idle between requests.
     pub idle_timeout: Duration,
+    pub web_path: BasePath,
 }
 
 /// Serves S3, IAM and share links on `listener`, and the web app, WebDAV, share links and the sync tunnel on the listener of `web`.
@@ -101,12 +102,22 @@ pub async fn serve(
     doorway: Doorway,
     mut stop: BoxFuture<'static, ()>,
 ) {
-    let Doorway { domains, tls, proxies, idle_timeout } = doorway;
+    let Doorway { domains, tls, proxies, idle_timeout, web_path } = doorway;
     let gateway = files.gateway().clone();
     let (links, logged) = (Links::new(files.clone()), files.clone());
     let (start_draining, draining) = watch::channel(());
     let web = web.map(|(listener, app, sync)| {
-        (listener, Arc::new(WebRoutes { app, dav: Dav::new(files), links: links.clone(), sync, draining }))
+        (
+            listener,
+            Arc::new(WebRoutes {
+                base: web_path,
+                app,
+                dav: Dav::new(files),
+                links: links.clone(),
+                sync,
+                draining,
+            }),
+        )
     });
     let routes = Routes { iam: Iam::new(gateway.meta().clone(), gateway.identities.clone()), links };
     let front = Front::new(gateway.clone(), domains, Arc::new(routes), (REQUESTS_MAX, REQUESTS_OF_ONE));

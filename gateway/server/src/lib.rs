@@ -14,7 +14,10 @@ mod traces;
 mod web_routes;
 
 pub use connections::{Doorway, serve};
-pub use holdfast_gateway_common::proxy::{AddressRange, Proxies, ProxyHeaders};
+pub use holdfast_gateway_common::{
+    BasePath,
+    proxy::{AddressRange, Proxies, ProxyHeaders},
+};
 pub use holdfast_gateway_web::{AdminApi, AdminCall, Endpoints, WebApp};
 pub use idle::IDLE_TIMEOUT;
 pub use listener::listen;

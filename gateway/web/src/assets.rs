@@ -9,6 +9,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use flate2::read::GzDecoder;
+use holdfast_gateway_common::BasePath;
 use std::{
     borrow::Cow,
     collections::HashMap,
@@ -69,7 +70,7 @@ fn read_files(directory: PathBuf) -> Files {
 /// The PDF viewer's image decoders are WebAssembly.
 const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; \
     img-src 'self' blob: data:; media-src 'self' blob:; font-src 'self' data:; connect-src 'self'; \
-    worker-src 'self'; manifest-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
+    worker-src 'self'; manifest-src 'self'; base-uri 'self'; form-action 'self'; frame-ancestors 'none'";
 
 fn media_type(path: &str) -> &'static str {
     match path.rsplit('.').next().unwrap_or_default() {
@@ -94,6 +95,11 @@ fn accepts_gzip(headers: &HeaderMap) -> bool {
     })
 }
 
+/// The app's page. Its URLs are relative to the `<base>` element, which the app also reads.
+fn page(html: &[u8], base: &BasePath) -> String {
+    String::from_utf8_lossy(html).replacen("<head>", &format!("<head><base href=\"{base}/\">"), 1)
+}
+
 /// Answers with a file of the app. Other paths without an extension are the app's routes, and get its page.
 pub(crate) async fn serve(request: Request) -> Response {
     if ![Method::GET, Method::HEAD].contains(request.method()) {
@@ -109,12 +115,15 @@ pub(crate) async fn serve(request: Request) -> Response {
         let text = "This binary was built without the web app. Build it with \"make build\".\n";
         return (StatusCode::NOT_IMPLEMENTED, text).into_response();
     };
-    let sends_gzip = asset.is_gzipped && accepts_gzip(request.headers());
+    let is_page = path == "/index.html";
+    let sends_gzip = !is_page && asset.is_gzipped && accepts_gzip(request.headers());
     let Some(content) = (if sends_gzip { Some(&*asset.stored) } else { asset.plain() }) else {
         let text = "A file of the web app is damaged. Install Holdfast again.\n";
         return (StatusCode::INTERNAL_SERVER_ERROR, text).into_response();
     };
-    let mut response = Response::new(Body::from(content));
+    let base = request.extensions().get::<BasePath>().cloned().unwrap_or_default();
+    let mut response =
+        Response::new(if is_page { Body::from(page(content, &base)) } else { Body::from(content) });
     // The names in /assets/ contain a hash of the content.
     let caching =
         if path.starts_with("/assets/") { "public, max-age=31536000, immutable" } else { "no-cache" };
@@ -134,6 +143,14 @@ pub(crate) async fn serve(request: Request) -> Response {
 mod tests {
     use super::*;
     use flate2::{Compression, read::GzEncoder};
+
+    #[test]
+    fn the_page_names_its_base_before_any_url() {
+        for base in ["", "/holdfast"] {
+            let html = page(b"<head><link></head>", &BasePath::new(base).unwrap());
+            assert_eq!(html, format!("<head><base href=\"{base}/\"><link></head>"));
+        }
+    }
 
     #[test]
     fn a_compressed_file_is_listed_once_and_can_be_served_plain() {

@@ -3,6 +3,7 @@
 use clap::Args as ClapArgs;
 use holdfast_core::{profile::Profile, topology::FailureDomain};
 use holdfast_gateway_bucket::classes::{STANDARD, STORAGE_CLASSES};
+use holdfast_gateway_server::BasePath;
 use std::{net::SocketAddr, path::PathBuf, time::Duration};
 
 /// Default data directory of a single-host server.
@@ -25,6 +26,9 @@ pub struct DevArgs {
     /// Listen address for the web app and WebDAV [default: the S3 port plus 3]
     #[arg(long, value_name = "ADDR:PORT")]
     pub web: Option<SocketAddr>,
+    /// Path under which a reverse proxy offers the web app and WebDAV, such as /holdfast [default: /]
+    #[arg(long, value_name = "PATH", value_parser = BasePath::new)]
+    pub web_path: Option<BasePath>,
     /// Domain for BUCKET.NAME (S3) and BUCKET.s3-website.NAME (websites); can be repeated
     #[arg(long = "domain", value_name = "NAME", default_value = "localhost")]
     pub domains: Vec<String>,

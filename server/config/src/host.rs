@@ -81,6 +81,7 @@ const ROLE_KEYS: [(Role, &str, &[&str]); 3] = [
             "sync",
             "sync_connections",
             "web",
+            "web_path",
             "domains",
             "tls_cert",
             "tls_key",

@@ -23,7 +23,7 @@ use file::{Checked, File};
 use holdfast_core::{profile::Profile, text, topology::Place};
 use holdfast_gateway_pipeline::engine::CLIENT_TIMEOUT;
 use holdfast_gateway_s3::Domains;
-use holdfast_gateway_server::{DoorTls, Doorway, IDLE_TIMEOUT, Proxies, TlsError, TlsFiles};
+use holdfast_gateway_server::{BasePath, DoorTls, Doorway, IDLE_TIMEOUT, Proxies, TlsError, TlsFiles};
 use std::{
     fmt,
     net::SocketAddr,
@@ -104,6 +104,8 @@ pub struct DoorConfig {
     pub client_timeout: Duration,
     pub idle_timeout: Duration,
     pub proxies: Proxies,
+    /// The path under which a proxy offers the web port.
+    pub web_path: BasePath,
 }
 
 impl DoorConfig {
@@ -124,7 +126,13 @@ impl DoorConfig {
             Some(url) => domains.known_at(url),
             None => domains,
         };
-        Ok(Doorway { domains, tls, proxies: self.proxies.clone(), idle_timeout: self.idle_timeout })
+        Ok(Doorway {
+            domains,
+            tls,
+            proxies: self.proxies.clone(),
+            idle_timeout: self.idle_timeout,
+            web_path: self.web_path.clone(),
+        })
     }
 
     /// With what addresses of the door begin.
@@ -171,6 +179,7 @@ impl File<'_> {
             client_timeout: self.parsed("client_timeout", client_timeout).unwrap_or(CLIENT_TIMEOUT),
             idle_timeout: self.parsed("idle_timeout", proxies::idle_timeout).unwrap_or(IDLE_TIMEOUT),
             proxies: self.proxies(),
+            web_path: self.parsed("web_path", BasePath::new).unwrap_or_default(),
         }
     }
 
@@ -281,6 +290,7 @@ impl Config {
                 client_timeout: dev.client_timeout.unwrap_or(CLIENT_TIMEOUT),
                 idle_timeout: dev.proxy.idle_timeout.unwrap_or(IDLE_TIMEOUT),
                 proxies: dev.proxy.proxies(),
+                web_path: dev.web_path.unwrap_or_default(),
             },
             devices: devices_in(&dev.data, dev.devices as usize),
             apply: None,

@@ -11,7 +11,7 @@ use axum::{
 };
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use holdfast_gateway_bucket::rates::Payer;
-use holdfast_gateway_common::Peer;
+use holdfast_gateway_common::{BasePath, Peer};
 use holdfast_gateway_files::{Caller, Files, SESSION_SECONDS};
 
 pub(super) const COOKIE: &str = "holdfast_session";
@@ -20,10 +20,10 @@ pub(super) const COOKIE: &str = "holdfast_session";
 const CSRF_HEADER: &str = "x-holdfast-csrf";
 
 /// The `Set-Cookie` value that stores a session's secret, or removes it.
-pub(super) fn session_cookie(secret: Option<&str>, peer: Peer) -> String {
+pub(super) fn session_cookie(secret: Option<&str>, peer: Peer, base: &BasePath) -> String {
     let (value, seconds) = secret.map_or(("", 0), |secret| (secret, SESSION_SECONDS));
     let secure = if peer.is_secure() { "; Secure" } else { "" };
-    format!("{COOKIE}={value}; Path=/api/; Max-Age={seconds}; HttpOnly; SameSite=Strict{secure}")
+    format!("{COOKIE}={value}; Path={base}/api/; Max-Age={seconds}; HttpOnly; SameSite=Strict{secure}")
 }
 
 /// The values of all cookies with this name.

@@ -26,7 +26,7 @@ mod uploads;
 use crate::app::App;
 use axum::{
     Router,
-    http::{StatusCode, header},
+    http::StatusCode,
     middleware,
     routing::{any, get},
 };
@@ -65,7 +65,6 @@ static DOCUMENT: LazyLock<String> = LazyLock::new(|| {
 });
 
 pub(crate) fn router(app: &App) -> Router<App> {
-    let document = || async { ([(header::CONTENT_TYPE, "application/json")], DOCUMENT.as_str()) };
     let unknown = || async {
         ApiError::new(StatusCode::NOT_FOUND, "not_found", "there is no such route: see /api/v1/openapi.json")
     };
@@ -75,7 +74,7 @@ pub(crate) fn router(app: &App) -> Router<App> {
     let routes = Router::from(protected_routes())
         .route_layer(middleware::from_fn_with_state(app.clone(), auth::require_user))
         .merge(public_routes())
-        .route("/openapi.json", get(document))
+        .route("/openapi.json", get(openapi::serve))
         .method_not_allowed_fallback(wrong_method)
         .route_layer(middleware::from_fn(auth::refuse_cross_site));
     // The provider's redirect is a request from another site.

@@ -1,12 +1,25 @@
 //! Completes the OpenAPI document that the handlers' annotations produce.
 
 use super::{auth::COOKIE, error::Problem};
+use axum::{Extension, http::header, response::IntoResponse};
+use holdfast_gateway_common::BasePath;
 use serde_json::{Value, json};
 use utoipa::{PartialSchema, openapi::OpenApi};
 
 const DESCRIPTION: &str = "The API of the web app. Authenticate with Basic USER:APP-PASSWORD, or with a session \
     cookie and, on every change, the header `X-Holdfast-CSRF: 1`. Times are milliseconds since 1970. A path is \
     relative to its space, and has no slash at either end. Optional fields are left out, and are never null.";
+
+/// Answers with the document. Without a `servers` entry, its paths begin at the host's root.
+pub(super) async fn serve(Extension(base): Extension<BasePath>) -> impl IntoResponse {
+    let document = match base.as_str() {
+        "" => super::DOCUMENT.as_str().to_owned(),
+        base => {
+            super::DOCUMENT.replacen('{', &format!("{{\n  \"servers\": {},", json!([{ "url": base }])), 1)
+        }
+    };
+    ([(header::CONTENT_TYPE, "application/json")], document)
+}
 
 pub(super) fn render(api: OpenApi) -> String {
     let mut document = json!(api);

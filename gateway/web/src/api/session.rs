@@ -12,7 +12,7 @@ use axum::{
     http::{HeaderMap, StatusCode, header},
     response::{IntoResponse, Response},
 };
-use holdfast_gateway_common::Peer;
+use holdfast_gateway_common::{BasePath, Peer};
 use holdfast_gateway_files::{AdminRole, Files, NewPerson, Person, SignIn};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -170,6 +170,7 @@ async fn get_session(
 async fn sign_in(
     State(app): State<App>,
     Extension(peer): Extension<Peer>,
+    Extension(base): Extension<BasePath>,
     headers: HeaderMap,
     Json(login): Json<Login>,
 ) -> ApiResult<Response> {
@@ -182,7 +183,8 @@ async fn sign_in(
     match app.files.sign_in(login.user.trim(), &login.password, code, &browser_name(&headers), peer).await? {
         SignIn::Session { user, secret, recovery_codes } => {
             let session = Session { recovery_codes, ..session_of(&app.files, Some(&user)).await? };
-            Ok(([(header::SET_COOKIE, session_cookie(Some(&secret), peer))], Json(session)).into_response())
+            let cookie = [(header::SET_COOKIE, session_cookie(Some(&secret), peer, &base))];
+            Ok((cookie, Json(session)).into_response())
         }
         SignIn::NeedsCode => needs_code(None).await,
         SignIn::NeedsEnrollment(secret) => needs_code(Some(secret)).await,
@@ -206,19 +208,21 @@ async fn accept_invitation(
 async fn set_up(
     State(app): State<App>,
     Extension(peer): Extension<Peer>,
+    Extension(base): Extension<BasePath>,
     headers: HeaderMap,
     Json(setup): Json<Setup>,
 ) -> ApiResult<Response> {
     let user = setup.user.trim();
     let new = NewPerson { name: user.to_owned(), display_name: setup.display_name, password: setup.password };
     let secret = app.files.set_up(setup.token.trim(), new, &browser_name(&headers), peer).await?;
-    let cookie = [(header::SET_COOKIE, session_cookie(Some(&secret), peer))];
+    let cookie = [(header::SET_COOKIE, session_cookie(Some(&secret), peer, &base))];
     Ok((cookie, Json(session_of(&app.files, Some(user)).await?)).into_response())
 }
 
 /// Sign out
 #[utoipa::path(delete, path = "/session", responses((status = 204)))]
-async fn sign_out(User { files, caller }: User) -> ApiResult<Response> {
+async fn sign_out(Extension(base): Extension<BasePath>, User { files, caller }: User) -> ApiResult<Response> {
     files.revoke_credential(&caller, caller.device.as_deref().unwrap_or_default()).await?;
-    Ok((StatusCode::NO_CONTENT, [(header::SET_COOKIE, session_cookie(None, caller.peer))]).into_response())
+    let cookie = [(header::SET_COOKIE, session_cookie(None, caller.peer, &base))];
+    Ok((StatusCode::NO_CONTENT, cookie).into_response())
 }

@@ -12,7 +12,7 @@ use axum::{
     http::{HeaderMap, header},
     response::{AppendHeaders, IntoResponse, Redirect, Response},
 };
-use holdfast_gateway_common::Peer;
+use holdfast_gateway_common::{BasePath, Peer};
 use holdfast_gateway_files::{Callback, SsoError};
 use serde::Deserialize;
 
@@ -31,14 +31,14 @@ pub(super) struct Returned {
 }
 
 /// `Lax`, because the browser comes back from the provider's site.
-fn attempt_cookie(secret: Option<&str>, peer: Peer) -> String {
+fn attempt_cookie(secret: Option<&str>, peer: Peer, base: &BasePath) -> String {
     let (value, seconds) = secret.map_or(("", 0), |secret| (secret, ATTEMPT_SECONDS));
     let secure = if peer.is_secure() { "; Secure" } else { "" };
-    format!("{COOKIE}={value}; Path=/api/v1/sso/; Max-Age={seconds}; HttpOnly; SameSite=Lax{secure}")
+    format!("{COOKIE}={value}; Path={base}/api/v1/sso/; Max-Age={seconds}; HttpOnly; SameSite=Lax{secure}")
 }
 
 /// The page shows its own text for each code, so a link cannot make it show another.
-fn failure(error: SsoError) -> Response {
+fn failure(error: SsoError, base: &BasePath) -> Response {
     let code = match error {
         SsoError::Unavailable => "unavailable",
         SsoError::Denied => "denied",
@@ -46,21 +46,27 @@ fn failure(error: SsoError) -> Response {
         SsoError::Disabled => "disabled",
         SsoError::Unmapped => "unmapped",
     };
-    Redirect::to(&format!("/?sso_error={code}")).into_response()
+    Redirect::to(&format!("{base}/?sso_error={code}")).into_response()
 }
 
-pub(super) async fn start(State(app): State<App>, Extension(peer): Extension<Peer>) -> Response {
+pub(super) async fn start(
+    State(app): State<App>,
+    Extension(peer): Extension<Peer>,
+    Extension(base): Extension<BasePath>,
+) -> Response {
     match app.files.start_sso(peer).await {
         Ok((url, secret)) => {
-            ([(header::SET_COOKIE, attempt_cookie(Some(&secret), peer))], Redirect::to(&url)).into_response()
+            ([(header::SET_COOKIE, attempt_cookie(Some(&secret), peer, &base))], Redirect::to(&url))
+                .into_response()
         }
-        Err(error) => failure(error),
+        Err(error) => failure(error, &base),
     }
 }
 
 pub(super) async fn callback(
     State(app): State<App>,
     Extension(peer): Extension<Peer>,
+    Extension(base): Extension<BasePath>,
     headers: HeaderMap,
     Query(returned): Query<Returned>,
 ) -> Response {
@@ -74,10 +80,13 @@ pub(super) async fn callback(
     };
     match app.files.finish_sso(&callback, &browser_name(&headers), peer).await {
         Ok(secret) => {
-            let cookies = [session_cookie(Some(&secret), peer), attempt_cookie(None, peer)];
-            (AppendHeaders(cookies.map(|cookie| (header::SET_COOKIE, cookie))), Redirect::to("/"))
+            let cookies = [session_cookie(Some(&secret), peer, &base), attempt_cookie(None, peer, &base)];
+            (
+                AppendHeaders(cookies.map(|cookie| (header::SET_COOKIE, cookie))),
+                Redirect::to(&format!("{base}/")),
+            )
                 .into_response()
         }
-        Err(error) => failure(error),
+        Err(error) => failure(error, &base),
     }
 }

@@ -21,13 +21,13 @@ pub async fn announce(files: &Files, config: &HostConfig, address: SocketAddr) -
     if address.ip().is_unspecified() {
         reachable.set_ip(Ipv4Addr::LOCALHOST.into());
     }
-    println!("Web app:           {scheme}://{reachable}");
+    let url = format!("{scheme}://{reachable}{}", config.door.web_path);
+    println!("Web app:           {url}");
     let token = tokio::time::timeout(TOKEN_TIMEOUT, files.new_setup_token()).await;
     match token.map_err(|error| error.to_string()).and_then(|token| token.map_err(|error| error.to_string()))
     {
         Ok(Some(token)) if output_is_logged(config) => {
-            match durable::replace(&file, format!("{scheme}://{reachable}/setup#{token}\n").as_bytes(), 0o600)
-            {
+            match durable::replace(&file, format!("{url}/setup#{token}\n").as_bytes(), 0o600) {
                 Ok(()) => println!("The link that creates the first administrator is in {}", file.display()),
                 Err(error) => {
                     tracing::warn!(%error, "cannot write the setup link to {}", file.display())
@@ -36,7 +36,7 @@ pub async fn announce(files: &Files, config: &HostConfig, address: SocketAddr) -
         }
         Ok(Some(token)) => {
             println!("\nOpen this link to create the first administrator. It works once:");
-            println!("  {scheme}://{reachable}/setup#{token}\n");
+            println!("  {url}/setup#{token}\n");
         }
         Ok(None) => drop(std::fs::remove_file(file)),
         Err(error) => {
