@@ -41,6 +41,20 @@ function dependencyHashes() {
   });
 }
 
+const rawHtml = {
+  selector: 'JSXAttribute[name.name="dangerouslySetInnerHTML"]',
+  message: 'Names and file contents must stay text.',
+};
+
+const textAttribute = 'JSXAttribute[name.name=/^(title|label|aria-label|placeholder|alt|description)$/]';
+const outsideCode = ':not(JSXElement[openingElement.name.name=/^(code|kbd|pre)$/] *)';
+const untranslated = [
+  'JSXText[value=/[A-Za-z]/]:not([value=/^\\s*Holdfast\\s*$/])',
+  `${textAttribute} > Literal[value=/[A-Za-z]/]`,
+  `${textAttribute} > JSXExpressionContainer > Literal[raw=/^["'].*[A-Za-z]/]`,
+  `${textAttribute} > JSXExpressionContainer > TemplateLiteral > TemplateElement[value.raw=/[A-Za-z]/]`,
+].map((selector) => ({ selector: selector + outsideCode, message: 'Use t or rich from lib/i18n.' }));
+
 export default defineConfig(
   globalIgnores(['dist', 'test-results', 'src/api/*schema.d.ts']),
   js.configs.recommended,
@@ -51,13 +65,7 @@ export default defineConfig(
     rules: {
       '@typescript-eslint/no-confusing-void-expression': ['error', { ignoreArrowShorthand: true }],
       '@typescript-eslint/restrict-template-expressions': ['error', { allowNumber: true }],
-      'no-restricted-syntax': [
-        'error',
-        {
-          selector: 'JSXAttribute[name.name="dangerouslySetInnerHTML"]',
-          message: 'Names and file contents must stay text.',
-        },
-      ],
+      'no-restricted-syntax': ['error', rawHtml],
     },
   },
   {
@@ -66,6 +74,7 @@ export default defineConfig(
     rules: {
       // This rule only reports what React Compiler would skip, and the build does not use the compiler.
       'react-hooks/incompatible-library': 'off',
+      'no-restricted-syntax': ['error', rawHtml, ...untranslated],
       'no-restricted-imports': [
         'error',
         {

@@ -1,6 +1,6 @@
 import react from '@vitejs/plugin-react';
 import { defineConfig } from 'vite';
-import { englishOnly } from './build/english-only.ts';
+import { ariaLanguages } from './build/aria-languages.ts';
 import { gzip } from './build/gzip.ts';
 import { pdfData } from './build/pdf-data.ts';
 import { serviceWorker } from './build/service-worker.ts';
@@ -9,7 +9,9 @@ import { serviceWorker } from './build/service-worker.ts';
 const server = { target: process.env.HOLDFAST_WEB_URL ?? 'http://127.0.0.1:9003', changeOrigin: false };
 
 export default defineConfig({
-  plugins: [react(), englishOnly(), pdfData(), serviceWorker(), gzip()],
+  // The server chooses the app's path at run time, and link pages load the same files from another directory.
+  base: './',
+  plugins: [react(), ariaLanguages(), pdfData(), serviceWorker(), gzip()],
   server: { proxy: { '/api/': server, '/dav': server, '/-/': server } },
   build: {
     // The Content-Security-Policy allows no data: scripts or styles.
@@ -17,6 +19,9 @@ export default defineConfig({
     // In kB, before compression. The largest chunk is the first page, with React and React Aria.
     chunkSizeWarningLimit: 650,
     emptyOutDir: true,
+    // The server finds the files of link pages in it.
+    manifest: 'manifest.json',
     reportCompressedSize: false,
+    rolldownOptions: { input: { index: 'index.html', link: 'src/link/main.ts' } },
   },
 });

@@ -6,6 +6,7 @@ import { expect, folderUrl, test } from '../tests/fixtures.ts';
 const ENTRIES = Number(process.env.HOLDFAST_BENCH_ENTRIES ?? 100_000);
 const NAMES = Number(process.env.HOLDFAST_BENCH_NAMES ?? 1_000_000);
 const SMALL_FOLDER = 1000;
+const FIRST_PAGE_BYTES_MAX = 250_000;
 
 function summary(times: number[]): string {
   const sorted = times.toSorted((a, b) => a - b);
@@ -13,20 +14,29 @@ function summary(times: number[]): string {
   return `median ${at(0.5)} ms, p95 ${at(0.95)} ms, max ${at(1)} ms (${sorted.length} samples)`;
 }
 
-test('first page', async ({ page, user }) => {
-  const bodies: Promise<Buffer>[] = [];
-  page.on('response', (response) => {
-    if (['document', 'script', 'stylesheet'].includes(response.request().resourceType()))
-      bodies.push(response.body());
+for (const locale of ['en-US', 'de-DE']) {
+  test.describe(locale, () => {
+    test.use({ locale });
+
+    test('first page', async ({ page, user }) => {
+      const bodies: Promise<Buffer>[] = [];
+      page.on('response', (response) => {
+        if (['document', 'script', 'stylesheet'].includes(response.request().resourceType()))
+          bodies.push(response.body());
+      });
+      await page.goto(folderUrl(user.space));
+      // The empty folder's heading, in either language.
+      await expect(page.locator('main .state:not([role=alert]) h2')).toBeVisible();
+      await expect(page.locator('html')).toHaveAttribute('lang', locale.slice(0, 2));
+      const bytes = (await Promise.all(bodies)).reduce(
+        (sum, body) => sum + gzipSync(body, { level: 9 }).length,
+        0,
+      );
+      console.log(`first page in ${locale}: ${bytes} bytes gzipped, in ${bodies.length} files`);
+      expect(bytes).toBeLessThan(FIRST_PAGE_BYTES_MAX);
+    });
   });
-  await page.goto(folderUrl(user.space));
-  await expect(page.getByText('This folder is empty')).toBeVisible();
-  const bytes = (await Promise.all(bodies)).reduce(
-    (sum, body) => sum + gzipSync(body, { level: 9 }).length,
-    0,
-  );
-  console.log(`first page: ${bytes} bytes gzipped, in ${bodies.length} files`);
-});
+}
 
 test('large folder, and search', async ({ page, user, server }) => {
   const app = await user.api.call('POST', '/account/app-passwords', { data: { name: 'benchmark' } });

@@ -1,11 +1,11 @@
 import type { Plugin } from 'vite';
 
-const TRANSLATION = /react-(aria|stately)[^/]*\/.*\/intl\/(.+\/)?(?!en-US)[a-z]{2}-[A-Z]{2}\.m?js$/;
+const TRANSLATION = /react-(aria|stately)[^/]*\/.*\/intl\/(.+\/)?(?!en-US|de-DE)[a-z]{2}-[A-Z]{2}\.m?js$/;
 
-/** Leaves out React Aria's translations of its own labels. The app is in English. */
-export function englishOnly(): Plugin {
+/** Keeps React Aria's own labels only in the app's languages. */
+export function ariaLanguages(): Plugin {
   return {
-    name: 'holdfast-english-only',
+    name: 'holdfast-aria-languages',
     apply: 'build',
     enforce: 'pre',
     transform: {

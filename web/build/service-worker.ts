@@ -5,7 +5,10 @@ import { join } from 'node:path';
 import { build, type Plugin } from 'vite';
 
 /** Few PDFs need a character map, and there are many of them. */
-const NOT_CACHED = /\.(html|map|bcmap)$|\/LICENSE/;
+const NOT_CACHED = /\.(html|map|bcmap)$|\/LICENSE|^manifest\.json$/;
+
+/** Link pages and the console need the server anyway. */
+const ONLINE_ONLY = /\/src\/(link\/|locales\/[^/]+\/console\.json)/;
 
 export function serviceWorker(): Plugin {
   let root = '';
@@ -25,7 +28,10 @@ export function serviceWorker(): Plugin {
       for (const output of Object.values(bundle)) {
         hash.update(output.type === 'chunk' ? output.code : output.source);
       }
-      const files = [...Object.keys(bundle), ...publicFiles]
+      const bundled = Object.values(bundle)
+        .filter((output) => output.type !== 'chunk' || !ONLINE_ONLY.test(output.facadeModuleId ?? ''))
+        .map((output) => output.fileName);
+      const files = [...bundled, ...publicFiles]
         .filter((name) => !NOT_CACHED.test(name))
         .map((name) => `/${name}`);
 

@@ -6,7 +6,9 @@ declare const self: ServiceWorkerGlobalScope;
 /** Filled in by build/service-worker.ts. */
 declare const BUILD: { id: string; files: string[] };
 
-const SHELL_PREFIX = 'holdfast-shell-';
+/** The app's path, without a slash at its end. */
+const BASE = self.location.pathname.replace(/\/[^/]*$/, '');
+const SHELL_PREFIX = `holdfast-shell${BASE}-`;
 const SHELL = SHELL_PREFIX + BUILD.id;
 const SERVER_PREFIXES = ['/api/', '/dav/', '/-/'];
 /** How long a page load waits for the server before it uses the cached shell. */
@@ -19,7 +21,7 @@ interface InstallEvent extends ExtendableEvent {
 self.addEventListener('install', (event: InstallEvent) => {
   // Where the browser supports static routes, these requests do not even wake the worker.
   const rules = SERVER_PREFIXES.map((prefix) => ({
-    condition: { urlPattern: `${prefix}*` },
+    condition: { urlPattern: `${BASE}${prefix}*` },
     source: 'network' as const,
   }));
   event.addRoutes?.(rules).catch(() => undefined);
@@ -32,8 +34,9 @@ self.addEventListener('activate', (event) => {
 
 self.addEventListener('fetch', (event) => {
   const { request } = event;
-  const { origin, pathname } = new URL(request.url);
-  if (origin !== self.location.origin) return;
+  const url = new URL(request.url);
+  if (url.origin !== self.location.origin || !url.pathname.startsWith(`${BASE}/`)) return;
+  const pathname = url.pathname.slice(BASE.length);
   if (SERVER_PREFIXES.some((prefix) => `${pathname}/`.startsWith(prefix))) return;
   if (request.method === 'POST' && pathname === '/share-target') {
     event.respondWith(receiveShare(request));
@@ -49,8 +52,8 @@ self.addEventListener('fetch', (event) => {
 async function install() {
   const cache = await caches.open(SHELL);
   try {
-    await cache.addAll(BUILD.files);
-    await cache.add(new Request('/', { cache: 'reload' }));
+    await cache.addAll(BUILD.files.map((path) => BASE + path));
+    await cache.add(new Request(`${BASE}/`, { cache: 'reload' }));
   } catch (error) {
     await caches.delete(SHELL);
     throw error;
@@ -73,7 +76,7 @@ async function page(request: Request): Promise<Response> {
   const timeout = new Promise<undefined>((resolve) => setTimeout(resolve, NAVIGATION_TIMEOUT_MS));
   const response = await Promise.race([network.catch(() => undefined), timeout]);
   if (response && response.status < 500) return response;
-  return (await fromShell('/')) ?? network;
+  return (await fromShell(`${BASE}/`)) ?? network;
 }
 
 async function asset(request: Request): Promise<Response> {
@@ -85,8 +88,8 @@ async function receiveShare(request: Request): Promise<Response> {
   try {
     const form = await request.formData();
     await storeSharedFiles(form.getAll('files').filter((value) => value instanceof File));
-    return Response.redirect('/share-target', 303);
+    return Response.redirect(`${BASE}/share-target`, 303);
   } catch {
-    return Response.redirect('/share-target?failed', 303);
+    return Response.redirect(`${BASE}/share-target?failed`, 303);
   }
 }

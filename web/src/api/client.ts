@@ -1,5 +1,7 @@
 import createClient, { type Middleware } from 'openapi-fetch';
+import { BASE } from '../lib/base';
 import { asSentence } from '../lib/format';
+import { t } from '../lib/i18n';
 import type { paths } from './schema';
 import { fetchWithRetry } from './throttling';
 
@@ -29,7 +31,7 @@ export function isApiError(error: unknown, code: string): boolean {
 }
 
 export function errorMessage(error: unknown): string {
-  return error instanceof Error ? error.message : 'Something went wrong. Try again.';
+  return error instanceof Error ? error.message : t('Something went wrong. Try again.');
 }
 
 /** Sent on `window` when the server answers 401, so that the app checks its session. */
@@ -37,8 +39,8 @@ export const UNAUTHENTICATED_EVENT = 'holdfast:unauthenticated';
 
 export function offlineError(): ApiError {
   const message = navigator.onLine
-    ? 'The server cannot be reached. Check your connection and try again.'
-    : 'You are offline. Connect to a network and try again.';
+    ? t('The server cannot be reached. Check your connection and try again.')
+    : t('You are offline. Connect to a network and try again.');
   return new ApiError(0, 'offline', message);
 }
 
@@ -55,11 +57,11 @@ export function replyError(status: number, body: unknown): ApiError {
   }
   // A reverse proxy answers in its own format.
   if (status === 429)
-    return new ApiError(status, 'busy', 'There are too many requests. Try again in a moment.');
+    return new ApiError(status, 'busy', t('There are too many requests. Try again in a moment.'));
   if (status >= 502 && status <= 504) {
-    return new ApiError(status, 'busy', 'The server is not available right now. Try again in a moment.');
+    return new ApiError(status, 'busy', t('The server is not available right now. Try again in a moment.'));
   }
-  return new ApiError(status, 'internal', `The server answered with status ${status}.`);
+  return new ApiError(status, 'internal', t('The server answered with status {status}.', { status }));
 }
 
 function networkError(error: unknown): unknown {
@@ -75,7 +77,7 @@ export const throwApiErrors: Middleware = {
 };
 
 /** The typed client. Wrap each call in `unwrap`. */
-export const api = createClient<paths>({ headers: CSRF_HEADER, fetch: fetchWithRetry });
+export const api = createClient<paths>({ baseUrl: BASE, headers: CSRF_HEADER, fetch: fetchWithRetry });
 
 /** Returns the data of a reply, or throws an `ApiError`. */
 export async function unwrap<T>(
@@ -88,7 +90,7 @@ export async function unwrap<T>(
   return data as T;
 }
 
-/** `fetch` for file contents, with the CSRF header and the same errors as `unwrap`. */
+/** `fetch` for file contents at a URL that has the base, with the CSRF header and the same errors as `unwrap`. */
 export async function apiFetch(url: string, init: RequestInit = {}): Promise<Response> {
   const headers = new Headers(init.headers);
   for (const [name, value] of Object.entries(CSRF_HEADER)) headers.set(name, value);

@@ -1,17 +1,18 @@
+import { BASE } from '../lib/base';
 import { queryString } from '../lib/query-string';
 import type { Space } from './types';
 
 export function contentUrl(space: Pick<Space, 'id'>, path: string, version?: string): string {
-  return `/api/v1/content${queryString({ space: space.id, path, version })}`;
+  return `${BASE}/api/v1/content${queryString({ space: space.id, path, version })}`;
 }
 
 export function thumbnailUrl(space: Pick<Space, 'id'>, path: string, version?: string, size?: 1600): string {
-  return `/api/v1/thumbnail${queryString({ space: space.id, path, version, size })}`;
+  return `${BASE}/api/v1/thumbnail${queryString({ space: space.id, path, version, size })}`;
 }
 
 /** A ZIP of the folder `path`, or of only those of its children that are named. */
 export function zipUrl(space: Pick<Space, 'id'>, path: string, names?: string[]): string {
-  return `/api/v1/zip${queryString({ space: space.id, path, name: names })}`;
+  return `${BASE}/api/v1/zip${queryString({ space: space.id, path, name: names })}`;
 }
 
 /** Hands a URL to the browser's download manager. */

@@ -1,9 +1,12 @@
 // Everything that the first page does not need.
 import { lazy } from 'react';
+import { loadCatalogue } from '../lib/i18n';
+
+const importConsole = () => loadCatalogue('console').then(() => import('../features/console'));
 
 export const AccountPage = lazy(async () => ({ default: (await import('../features/account')).AccountPage }));
-export const Console = lazy(async () => ({ default: (await import('../features/console')).Console }));
-export const HealthLink = lazy(async () => ({ default: (await import('../features/console')).HealthLink }));
+export const Console = lazy(async () => ({ default: (await importConsole()).Console }));
+export const HealthLink = lazy(async () => ({ default: (await importConsole()).HealthLink }));
 export const ConnectPage = lazy(async () => ({
   default: (await import('../features/entry/ConnectPage')).ConnectPage,
 }));

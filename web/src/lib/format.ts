@@ -1,3 +1,5 @@
+import { language, t } from './i18n';
+
 const UNITS = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
 const MINUTE = 60_000;
 
@@ -18,11 +20,6 @@ export function formatBytes(bytes: number): string {
   return `${size.format(value >= 100 ? Math.round(value) : value)} ${UNITS[unit] ?? ''}`;
 }
 
-/** "1 file", "1,200 files". */
-export function formatCount(count: number, noun: string, plural = `${noun}s`): string {
-  return `${number.format(count)} ${count === 1 ? noun : plural}`;
-}
-
 export const formatNumber = (value: number) => number.format(value);
 
 const DURATIONS = [
@@ -34,13 +31,14 @@ const DURATIONS = [
 
 /** "45 seconds", "3 hours": the largest unit of which there are at least two. */
 export function formatDuration(seconds: number): string {
-  const [noun, length] = DURATIONS.find(([, length]) => seconds >= 2 * length) ?? ['second', 1];
-  return formatCount(Math.round(seconds / length), noun);
+  const [unit, length] = DURATIONS.find(([, length]) => seconds >= 2 * length) ?? ['second', 1];
+  const formatter = new Intl.NumberFormat(language, { style: 'unit', unit, unitDisplay: 'long' });
+  return formatter.format(Math.round(seconds / length));
 }
 
 /** Clients set modification times, so a time can be outside the range of `Date`. */
 function format(formatter: Intl.DateTimeFormat, ms: number): string {
-  return Number.isNaN(new Date(ms).getTime()) ? 'Unknown' : formatter.format(ms);
+  return Number.isNaN(new Date(ms).getTime()) ? t('Unknown') : formatter.format(ms);
 }
 
 export const formatDate = (ms: number) => format(date, ms);
@@ -50,11 +48,12 @@ export const formatDateTime = (ms: number) => format(dateTime, ms);
 /** "Just now", "Today, 14:05", "Yesterday, 09:12", or the date. */
 export function formatWhen(ms: number): string {
   const now = new Date();
-  if (Math.abs(now.getTime() - ms) < MINUTE) return 'Just now';
+  if (Math.abs(now.getTime() - ms) < MINUTE) return t('Just now');
   const midnight = (days: number) =>
     new Date(now.getFullYear(), now.getMonth(), now.getDate() + days).getTime();
   if (ms < midnight(-1) || ms >= midnight(1)) return formatDate(ms);
-  return `${ms < midnight(0) ? 'Yesterday' : 'Today'}, ${formatTime(ms)}`;
+  const values = { time: formatTime(ms) };
+  return ms < midnight(0) ? t('Yesterday, {time}', values) : t('Today, {time}', values);
 }
 
 /** Shows a server message as a sentence. A first word with digits or punctuation is a name, and keeps its case. */

@@ -58,7 +58,8 @@ export async function loadCatalogue(part: Part): Promise<void> {
 /** Plural forms follow the message's language, but numbers follow the browser's locale. */
 const number = new Intl.NumberFormat();
 const formatters = {
-  getNumberFormat: () => number,
+  getNumberFormat: (_locales?: Intl.LocalesArgument, options?: object) =>
+    options ? new Intl.NumberFormat(undefined, options) : number,
   getDateTimeFormat: (_locales?: Intl.LocalesArgument, options?: Intl.DateTimeFormatOptions) =>
     new Intl.DateTimeFormat(undefined, options),
   getPluralRules: (_locales?: Intl.LocalesArgument, options?: Intl.PluralRulesOptions) =>
@@ -95,6 +96,7 @@ export function rich(
     name,
     typeof value === 'function' ? (parts: ReactNode[]) => value(join(parts)) : value,
   ]);
-  const filled = Object.fromEntries(entries) as Record<string, ReactNode | ((parts: ReactNode[]) => ReactNode)>;
+  type Value = ReactNode | ((parts: ReactNode[]) => ReactNode);
+  const filled = Object.fromEntries(entries) as Record<string, Value>;
   return join([compiled(message).format<ReactNode>(filled)].flat());
 }

@@ -1,57 +1,69 @@
 import { useMemo } from 'react';
 import { navigate as changeLocation, useLocationProperty } from 'wouter/use-browser-location';
 import type { Entry, Space } from '../api/types';
+import { BASE, withBase } from './base';
 import { baseName, parentPath } from './paths';
 import { queryString } from './query-string';
 
 type SpaceRef = Pick<Space, 'id'>;
 
-/** The app's URLs. Names go in the query string, because browsers and proxies normalize paths. */
+/** The app's URLs, with the base. Names go in the query string, because browsers and proxies normalize paths. */
 export const routes = {
-  home: '/',
+  home: withBase('/'),
   /** A folder. `preview` is the name of a file in it to show. If the names do not lead to `id`, the id wins. */
   files: (space: SpaceRef, path = '', preview?: string, id?: string) =>
-    `/files${queryString({ space: space.id, path: path || undefined, preview, id })}`,
+    `${BASE}/files${queryString({ space: space.id, path: path || undefined, preview, id })}`,
   /** A file or folder, for everybody who has access to it. */
-  byId: (id: string) => `/files${queryString({ id })}`,
+  byId: (id: string) => `${BASE}/files${queryString({ id })}`,
   /** The file or folder at `path`. */
   entry: (space: SpaceRef, path: string, { id, kind }: Pick<Entry, 'id' | 'kind'>): string =>
     kind === 'folder'
       ? routes.files(space, path, undefined, id)
       : routes.files(space, parentPath(path), baseName(path), id),
-  search: (space: SpaceRef, q: string) => `/search${queryString({ space: space.id, q })}`,
-  trash: (space: SpaceRef) => `/trash${queryString({ space: space.id })}`,
-  activity: (space: SpaceRef) => `/activity${queryString({ space: space.id })}`,
-  sharedByMe: (space: SpaceRef) => `/sharing${queryString({ space: space.id })}`,
-  storage: (space: SpaceRef) => `/storage${queryString({ space: space.id })}`,
-  account: '/account',
+  search: (space: SpaceRef, q: string) => `${BASE}/search${queryString({ space: space.id, q })}`,
+  trash: (space: SpaceRef) => `${BASE}/trash${queryString({ space: space.id })}`,
+  activity: (space: SpaceRef) => `${BASE}/activity${queryString({ space: space.id })}`,
+  sharedByMe: (space: SpaceRef) => `${BASE}/sharing${queryString({ space: space.id })}`,
+  storage: (space: SpaceRef) => `${BASE}/storage${queryString({ space: space.id })}`,
+  // The paths of the pages above, for `<Route>`.
+  filesPath: withBase('/files'),
+  searchPath: withBase('/search'),
+  trashPath: withBase('/trash'),
+  activityPath: withBase('/activity'),
+  sharingPath: withBase('/sharing'),
+  storagePath: withBase('/storage'),
+  account: withBase('/account'),
   /** The former address of the user list. */
-  people: '/people',
-  invitation: '/invitation',
-  connect: '/connect',
-  console: '/console',
-  topology: '/console/topology',
-  jobs: '/console/jobs',
-  backup: '/console/backup',
-  buckets: '/console/buckets',
+  people: withBase('/people'),
+  invitation: withBase('/invitation'),
+  confirmAddress: withBase('/confirm-address'),
+  forgotPassword: withBase('/forgot-password'),
+  connect: withBase('/connect'),
+  console: withBase('/console'),
+  topology: withBase('/console/topology'),
+  jobs: withBase('/console/jobs'),
+  backup: withBase('/console/backup'),
+  buckets: withBase('/console/buckets'),
   bucket: (name: string, view: { tab?: string; prefix?: string } = {}) =>
-    `/console/buckets${queryString({ name, ...view })}`,
-  users: '/console/users',
-  groups: '/console/groups',
-  links: '/console/links',
-  iam: '/console/iam',
-  keys: '/console/keys',
-  shares: '/console/shares',
-  limits: '/console/limits',
-  fileLog: '/console/file-log',
-  signOn: '/console/sign-on',
-  audit: '/console/audit',
-  offline: '/offline',
-  setup: '/setup',
-  shareTarget: '/share-target',
+    `${BASE}/console/buckets${queryString({ name, ...view })}`,
+  users: withBase('/console/users'),
+  groups: withBase('/console/groups'),
+  links: withBase('/console/links'),
+  iam: withBase('/console/iam'),
+  keys: withBase('/console/keys'),
+  shares: withBase('/console/shares'),
+  limits: withBase('/console/limits'),
+  fileLog: withBase('/console/file-log'),
+  signOn: withBase('/console/sign-on'),
+  mail: withBase('/console/mail'),
+  integrations: withBase('/console/integrations'),
+  audit: withBase('/console/audit'),
+  offline: withBase('/offline'),
+  setup: withBase('/setup'),
+  shareTarget: withBase('/share-target'),
 };
 
-export const CONSOLE_PATHS = /^\/console(\/|$)/;
+export const CONSOLE_PATHS = new RegExp(`^${routes.console.replaceAll('.', '\\.')}(/|$)`);
 
 export function isConsolePath(pathname: string): boolean {
   return CONSOLE_PATHS.test(pathname);

@@ -1,5 +1,6 @@
 import { Check, Copy } from 'lucide-react';
 import { useEffect, useId, useRef, useState } from 'react';
+import { t } from '../lib/i18n';
 import { Button } from './Button';
 import { toast } from './Toast';
 
@@ -33,7 +34,7 @@ export function CopyField({ label, value, hint, rows }: CopyFieldProps) {
       input.current?.select();
       // eslint-disable-next-line @typescript-eslint/no-deprecated -- plain HTTP has no Clipboard API
       if (document.execCommand('copy')) setCopied(true);
-      else toast('The browser did not allow copying. Copy the selected text yourself.', { isError: true });
+      else toast(t('The browser did not allow copying. Copy the selected text yourself.'), { isError: true });
     }
   }
 
@@ -53,7 +54,7 @@ export function CopyField({ label, value, hint, rows }: CopyFieldProps) {
           onFocus={() => input.current?.select()}
         />
         <Button icon={copied ? Check : Copy} onPress={() => void copy()}>
-          {copied ? 'Copied' : 'Copy'}
+          {copied ? t('Copied') : t('Copy')}
         </Button>
       </div>
       {hint && <span className="field-hint">{hint}</span>}

@@ -2,6 +2,7 @@ import { useMutation } from '@tanstack/react-query';
 import { X } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { Dialog as AriaDialog, Form, Heading, Modal, ModalOverlay } from 'react-aria-components';
+import { t } from '../lib/i18n';
 import { Button, IconButton } from './Button';
 import { ErrorNotice } from './States';
 
@@ -21,7 +22,7 @@ function Frame({ title, onClose, wide, children }: FrameProps) {
             <Heading slot="title" className="grow dialog-title">
               {title}
             </Heading>
-            <IconButton label="Close" icon={X} onPress={onClose} />
+            <IconButton label={t('Close')} icon={X} onPress={onClose} />
           </div>
           {children}
         </AriaDialog>
@@ -71,7 +72,7 @@ export function FormDialog({
           <ErrorNotice error={submit.error} />
         </div>
         <div className="dialog-footer">
-          <Button onPress={frame.onClose}>Cancel</Button>
+          <Button onPress={frame.onClose}>{t('Cancel')}</Button>
           <Button
             type="submit"
             variant={danger ? 'danger' : 'primary'}

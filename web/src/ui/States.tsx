@@ -1,6 +1,7 @@
 import { CircleAlert, CloudOff, Info, RotateCw, TriangleAlert, type LucideIcon } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { errorMessage, isApiError } from '../api/client';
+import { t } from '../lib/i18n';
 import { Button } from './Button';
 
 type Tone = 'neutral' | 'accent' | 'warning' | 'danger';
@@ -34,18 +35,18 @@ interface ErrorStateProps {
 }
 
 /** Takes the place of content that failed to load. */
-export function ErrorState({ error, title = 'This could not be loaded', onRetry, actions }: ErrorStateProps) {
+export function ErrorState({ error, title = t('This could not be loaded'), onRetry, actions }: ErrorStateProps) {
   const offline = isApiError(error, 'offline');
   return (
     <EmptyState
       icon={offline ? CloudOff : CircleAlert}
       tone="danger"
-      title={offline ? 'No connection' : title}
+      title={offline ? t('No connection') : title}
       actions={
         <>
           {onRetry && (
             <Button icon={RotateCw} onPress={() => void onRetry()}>
-              Try again
+              {t('Try again')}
             </Button>
           )}
           {actions}
@@ -59,7 +60,7 @@ export function ErrorState({ error, title = 'This could not be loaded', onRetry,
 
 export function Skeleton({ rows = 5 }: { rows?: number }) {
   return (
-    <div className="skeleton" role="status" aria-label="Loading">
+    <div className="skeleton" role="status" aria-label={t('Loading')}>
       {Array.from({ length: rows }, (_, index) => (
         <div key={index} className="skeleton-row" />
       ))}

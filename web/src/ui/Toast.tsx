@@ -1,6 +1,7 @@
 import { CircleAlert, CircleCheck, X } from 'lucide-react';
 import { useEffect, useState, useSyncExternalStore } from 'react';
 import { errorMessage } from '../api/client';
+import { t } from '../lib/i18n';
 import { Button, IconButton, Spinner } from './Button';
 
 interface ToastOptions {
@@ -76,7 +77,7 @@ function ToastView({ id, message, action, isError, isPending }: Toast) {
           {action.label}
         </Button>
       )}
-      <IconButton label="Dismiss" icon={X} onPress={() => dismiss(id)} />
+      <IconButton label={t('Dismiss')} icon={X} onPress={() => dismiss(id)} />
     </div>
   );
 }
@@ -87,7 +88,7 @@ export function Toasts() {
     // The data attribute keeps toasts usable while a dialog is open.
     <section
       className="toasts"
-      aria-label="Notifications"
+      aria-label={t('Notifications')}
       aria-live="polite"
       data-react-aria-top-layer="true"
     >

@@ -1,6 +1,7 @@
 // Starts the service worker, and ties the offline files to the signed-in user.
 import { QueryObserver } from '@tanstack/react-query';
 import { queryClient, sessionQuery, type Session } from '../../api';
+import { withBase } from '../../lib/base';
 import { forgetAllUploads } from '../uploads/resume';
 import { discardSharedFiles } from '../uploads/shared-files';
 import { offlineFilesChanged, refreshQuery } from './queries';
@@ -12,7 +13,7 @@ const REFRESH_MS = 5 * 60_000;
 export function registerServiceWorker(): void {
   if (!offlineSupported) return;
   // This fails with an untrusted certificate. The app then works online only.
-  if (import.meta.env.PROD) navigator.serviceWorker.register('/sw.js').catch(() => undefined);
+  if (import.meta.env.PROD) navigator.serviceWorker.register(withBase('/sw.js')).catch(() => undefined);
 
   // While this observer has a subscriber, it also refreshes on reconnect and when the tab gets the focus.
   const refresher = new QueryObserver(queryClient, { ...refreshQuery, refetchInterval: REFRESH_MS });

@@ -15,8 +15,8 @@ import { Loading, NoPreview } from './states';
 
 GlobalWorkerOptions.workerSrc = workerUrl;
 
-/** build/pdf-data.ts puts the files there. */
-const DATA_URL = `/assets/pdfjs-${version}`;
+/** build/pdf-data.ts puts the files beside the worker. */
+const DATA_URL = new URL(`pdfjs-${version}`, new URL(workerUrl, location.href)).href;
 const MAX_PAGES = 2000;
 const MAX_CANVAS_PIXELS = 12_000_000;
 const MAX_ZOOM = 3;

@@ -1,11 +1,12 @@
 import { useMutation, useQuery } from '@tanstack/react-query';
 import createClient, { type ClientPathsWithMethod, type MethodResponse } from 'openapi-fetch';
+import { withBase } from '../../../lib/base';
 import { CSRF_HEADER, queryClient, throwApiErrors, unwrap, useUser } from '../../../api';
 import type { paths } from '../../../api/admin-schema';
 import { toast, toastError } from '../../../ui';
 
 /** The typed client of the admin API. A failed call throws an `ApiError`; `unwrap` returns a reply's data. */
-export const admin = createClient<paths>({ baseUrl: '/api/admin', headers: CSRF_HEADER });
+export const admin = createClient<paths>({ baseUrl: withBase('/api/admin'), headers: CSRF_HEADER });
 admin.use(throwApiErrors);
 
 type GetPath = ClientPathsWithMethod<typeof admin, 'get'>;
