@@ -54,7 +54,7 @@ pub async fn run(home: &Home, options: SetupOptions) -> Result<()> {
 async fn is_logged_in(home: &Home, server: &str, user: Option<&str>) -> bool {
     let Ok(account) = home.account() else { return false };
     let is_same =
-        account.server == server || account.web.is_some() && account.web == login::web_origin(server).ok();
+        account.server == server || account.web.as_deref().is_some_and(|web| login::is_page_of(web, server));
     is_same && user.is_none_or(|user| user == account.user) && Api::new(account).spaces().await.is_ok()
 }
 

@@ -63,6 +63,13 @@ pub async fn find_web_app(text: &str, proxy: &Proxy) -> Result<String> {
     Ok(format!("{origin}{base}"))
 }
 
+/// Whether `text` is the address of the web app at `web`, or of one of its pages.
+pub fn is_page_of(web: &str, text: &str) -> bool {
+    web_url(text).is_ok_and(|url| {
+        format!("{}{}/", url.origin().ascii_serialization(), url.path()).starts_with(&format!("{web}/"))
+    })
+}
+
 fn web_url(text: &str) -> Result<Url> {
     let text = text.trim();
     let url = if text.contains("://") { Url::parse(text) } else { Url::parse(&format!("https://{text}")) };
@@ -217,6 +224,8 @@ mod tests {
             assert_eq!(origin.as_deref(), Some("https://files.example.org"), "{text}");
             assert!(!is_sync_address(text), "{text}");
         }
+        assert!(is_page_of("https://example.org/holdfast", "example.org/holdfast/files?space=docs"));
+        assert!(!is_page_of("https://example.org/holdfast", "example.org/holdfast2"));
         assert!(web_url("").is_err() && web_url("file:///etc").is_err() && web_url("a b").is_err());
         assert!(is_sync_address("files.example.org:9002") && is_sync_address("[::1]:9002"));
     }

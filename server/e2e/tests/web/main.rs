@@ -4,6 +4,7 @@ mod access;
 mod account;
 mod admin;
 mod backup;
+mod base_path;
 mod client;
 mod content;
 mod credentials;
