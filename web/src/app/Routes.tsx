@@ -133,22 +133,22 @@ export function Routes({ space }: { space?: Space }) {
     <Switch>
       <Route path={routes.home} component={HomePage} />
       <Route path={routes.setup} component={HomePage} />
-      <Route path="/files">
+      <Route path={routes.filesPath}>
         <SpacePage space={space} page={FolderPage} />
       </Route>
-      <Route path="/search">
+      <Route path={routes.searchPath}>
         <SpacePage space={space} page={SearchPage} live />
       </Route>
-      <Route path="/trash">
+      <Route path={routes.trashPath}>
         <SpacePage space={space} page={TrashPage} live />
       </Route>
-      <Route path="/activity">
+      <Route path={routes.activityPath}>
         <SpacePage space={space} page={ActivityPage} live />
       </Route>
-      <Route path="/sharing">
+      <Route path={routes.sharingPath}>
         <SpacePage space={space} page={SharedByMePage} live />
       </Route>
-      <Route path="/storage">
+      <Route path={routes.storagePath}>
         <SpacePage space={space} page={StoragePage} live />
       </Route>
       <Route path={routes.account} component={AccountPage} />
