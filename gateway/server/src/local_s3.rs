@@ -64,7 +64,20 @@ impl LocalS3 {
         let target = url.as_str().trim_start_matches("http://localhost");
         let mut request = Request::builder().method(method).uri(target).body(Full::new(Bytes::from(body)))?;
         *request.headers_mut() = headers;
+        let request = request.map(|body| body.map_err(std::io::Error::other).boxed_unsync());
+        let response = self.exchange(request).await?;
+        Ok((response.status(), response.into_body().collect().await?.to_bytes()))
+    }
 
+    /// Sends a signed request. Both bodies are streamed.
+    ///
+    /// # Errors
+    /// If the request's body fails, or the front end closes the connection without a response.
+    #[boxed]
+    pub async fn exchange(
+        &self,
+        request: Request<http_body_util::combinators::UnsyncBoxBody<Bytes, std::io::Error>>,
+    ) -> hyper::Result<Response<hyper::body::Incoming>> {
         let (near, far) = tokio::io::duplex(PIPE_BYTES);
         // Nothing crosses a network, so policies that demand TLS are met.
         let (front, peer) =
@@ -74,10 +87,9 @@ impl LocalS3 {
             async move { front.answer(peer, request).await }
         });
         let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(near)).await?;
-        let mut ends = tokio::task::JoinSet::new();
-        ends.spawn(connection);
-        ends.spawn(hyper::server::conn::http1::Builder::new().serve_connection(TokioIo::new(far), answer));
-        let response = sender.send_request(request).await?;
-        Ok((response.status(), response.into_body().collect().await?.to_bytes()))
+        // Both tasks end when the response has been read or dropped.
+        tokio::spawn(connection);
+        tokio::spawn(hyper::server::conn::http1::Builder::new().serve_connection(TokioIo::new(far), answer));
+        sender.send_request(request).await
     }
 }

@@ -47,8 +47,19 @@ pub struct AdminCall {
     pub read_only: bool,
 }
 
-/// Answers with a status and a JSON body.
-pub type AdminApi = Arc<dyn Fn(AdminCall) -> BoxFuture<'static, (StatusCode, Bytes)> + Send + Sync>;
+type JsonHandler = dyn Fn(AdminCall) -> BoxFuture<'static, (StatusCode, Bytes)> + Send + Sync;
+type ContentHandler = dyn Fn(AdminCall, hyper::HeaderMap, axum::body::Body) -> BoxFuture<'static, axum::response::Response>
+    + Send
+    + Sync;
+
+/// The console's way to the admin API.
+#[derive(Clone)]
+pub struct AdminApi {
+    /// Answers with a status and a JSON body.
+    pub call: Arc<JsonHandler>,
+    /// Streams an object's bytes. It takes the request's headers and body, and trusts that the caller is authorized.
+    pub content: Arc<ContentHandler>,
+}
 
 /// The state of the API's handlers.
 #[derive(Clone)]

@@ -232,6 +232,21 @@ fn message(bucket: &Bucket, config: &BucketConfig, event: &Event<'_>, subscripti
     }]})
 }
 
+/// Sends S3's test event to a webhook or a broker.
+///
+/// # Errors
+/// With the reason why the target did not take it.
+pub fn send_test(target: Webhook) -> futures::future::BoxFuture<'static, Result<(), String>> {
+    Box::pin(async move {
+        let sender = Sender::new(target, outbound::client(TIMEOUT).map_err(outbound::explain)?);
+        let event = json!({ "Service": "Amazon S3", "Event": "s3:TestEvent", "Time": rfc3339_ms(unix_ms()) });
+        match sender.send("test", event.to_string()).await {
+            Ok(()) => Ok(()),
+            Err(Failure::Refused(reason) | Failure::Unavailable(reason)) => Err(reason),
+        }
+    })
+}
+
 impl Notifier {
     /// # Errors
     /// If TLS cannot be set up.

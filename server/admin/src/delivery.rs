@@ -1,15 +1,21 @@
 //! The backlogs of replication and events, and copies of existing objects.
 
 use crate::{Admin, AdminError, Code, submit_all};
-use holdfast_gateway_bucket::replication::{self, Destination, Rule, existing};
+use holdfast_gateway_bucket::{
+    notification,
+    replication::{self, Destination, Rule, existing},
+};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_machine::{
-    ask::{CursorOf, LookAt, UsageOf},
+    ask::{CursorOf, JournalLines, LookAt, UsageOf},
     cluster_version::EXISTING_OBJECT_REPLICATION,
     command::{Command, ConfigChange, Request},
-    records::{Bucket, BucketConfig},
+    records::{Bucket, BucketConfig, Change},
 };
-use holdfast_meta_raft_server::{Meta, delivery::DeliveryReport};
+use holdfast_meta_raft_server::{
+    Meta,
+    delivery::{DeliveryKind, DeliveryReport},
+};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use utoipa::ToSchema;
@@ -37,6 +43,28 @@ pub struct DeliveryBacklog {
     /// Why delivery fails; absent if it is only slow.
     pub cause: Option<String>,
 }
+
+/// The backlog of one replication destination or event rule.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct BucketBacklog {
+    /// `replication` or `events`.
+    pub kind: String,
+    /// `REMOTE/BUCKET`, a webhook's name, or the host of a URL.
+    pub target: String,
+    /// The ID of an event rule.
+    pub rule: Option<String>,
+    /// Journal records that the target has not received.
+    pub waiting: u64,
+    /// How long the oldest has waited, in seconds. Null if none waits, or if its time is unknown.
+    pub oldest_s: Option<u64>,
+    /// The target fails, or its oldest change has waited for 15 minutes.
+    pub delayed: bool,
+    /// Why delivery fails.
+    pub cause: Option<String>,
+}
+
+/// Only uploads have a time in the journal. This many waiting records are searched for one.
+const TIMED_RECORDS: u32 = 16;
 
 /// The replication of a bucket to one destination.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
@@ -86,6 +114,58 @@ impl Admin {
             });
         }
         Ok(DeliveryBacklogs { backlogs, omitted })
+    }
+
+    /// The backlog of each replication destination and event rule of a bucket.
+    ///
+    /// # Errors
+    /// If the bucket does not exist.
+    pub async fn bucket_backlogs(&self, name: String) -> Result<Vec<BucketBacklog>, AdminError> {
+        let meta = self.metadata();
+        let (bucket, config, rules) = bucket_with_rules(&meta, name).await?;
+        let destinations: BTreeSet<Destination> = rules.into_iter().map(|rule| rule.to).collect();
+        let mut targets = Vec::new();
+        for to in destinations {
+            targets.push((DeliveryKind::Replication, to.to_string(), None, to.cursor()));
+        }
+        for rule in notification::subscriptions(&config) {
+            // The rest of a URL can hold credentials.
+            let target = match rule.target.contains("://") {
+                true => {
+                    reqwest::Url::parse(&rule.target).ok().and_then(|url| url.host_str().map(str::to_owned))
+                }
+                false => Some(rule.target),
+            };
+            let (cursor, _) = notification::cursors(&rule.id);
+            targets.push((DeliveryKind::Events, target.unwrap_or_default(), Some(rule.id), cursor));
+        }
+        let (report, bucket) = (DeliveryReport::read(&meta).await?, bucket.id);
+        let end = meta.ask(UsageOf { bucket }).await?.unwrap_or_default().journal_next;
+        let mut backlogs = Vec::new();
+        for (kind, target, rule, cursor) in targets {
+            let delay =
+                report.delays.iter().find(|delay| delay.bucket_id == bucket && delay.cursor == cursor);
+            let from = meta.ask(CursorOf { bucket, name: cursor }).await?.unwrap_or(0);
+            let since_ms = match delay {
+                _ if from >= end => None,
+                Some(delay) => Some(delay.since_ms),
+                None => {
+                    let lines = meta.ask(JournalLines { bucket, from, limit: TIMED_RECORDS }).await?;
+                    let mut uploads = lines.into_iter().filter(|(_, line)| line.record.change == Change::Put);
+                    uploads.find_map(|(_, line)| line.made).map(|made| made.modified_ms)
+                }
+            };
+            backlogs.push(BucketBacklog {
+                kind: kind.name().to_owned(),
+                target,
+                rule,
+                waiting: end.saturating_sub(from),
+                oldest_s: since_ms.map(|since_ms| unix_ms().saturating_sub(since_ms) / 1000),
+                delayed: delay.is_some(),
+                cause: delay.and_then(|delay| delay.cause.clone()),
+            });
+        }
+        Ok(backlogs)
     }
 
     /// The state of each replication destination of a bucket.

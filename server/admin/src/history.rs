@@ -57,6 +57,8 @@ fn percentile(traffic: &Traffic, percent: u64) -> Option<f64> {
 pub struct CapacityOutlook {
     pub usable_total: u64,
     pub usable_free: u64,
+    /// The share in use, from 0 to 1. It is defined like the `fill` of a device.
+    pub fill: f64,
     /// The sizes of all objects and versions.
     pub logical: u64,
     /// What they take after deduplication and compression. It includes garbage and the metadata's backup, and is an
@@ -119,6 +121,7 @@ impl Admin {
         Ok(CapacityOutlook {
             usable_total: room.usable_total,
             usable_free: room.usable_free,
+            fill: holdfast_server_health::load::fill(room.usable_total, room.usable_free),
             logical: used(&meta).await?.values().sum(),
             stored: without_parity(capacity.raw_stored) as u64,
             growth_per_day,

@@ -11,6 +11,7 @@ mod buckets;
 mod bulk;
 mod cluster;
 pub mod console;
+mod content;
 mod durability;
 mod events;
 mod groups;
@@ -20,6 +21,7 @@ mod kms;
 mod limits;
 mod links;
 pub mod local;
+mod mail;
 mod objects;
 mod operations;
 mod people;
@@ -273,6 +275,7 @@ fn routes() -> OpenApiRouter<Admin> {
         .merge(kms::routes())
         .merge(limits::routes())
         .merge(links::routes())
+        .merge(mail::routes())
         .merge(shares::routes())
         .merge(objects::routes())
         .merge(operations::routes())

@@ -13,6 +13,7 @@ use holdfast_proto::{DeviceBeat, HealthNow};
 use holdfast_server_health::{
     Liveness, assess, backup,
     capacity::Capacity,
+    load::{DeviceLoad, HostLoad, fill},
     model::{
         Device, Group, GroupDetail, GroupShard, JobStatus, Member, Node, Plan, PlannedChange, Pool, Status,
     },
@@ -105,6 +106,14 @@ impl Cluster {
                 leaving,
                 live: beat.map(|beat| beat.live),
                 free: beat.map(|beat| beat.free),
+                usable_total: beat.map(|beat| beat.total.saturating_sub(beat.reserve)),
+                fill: beat.map(|beat| {
+                    fill(beat.total.saturating_sub(beat.reserve), beat.free.saturating_sub(beat.reserve))
+                }),
+                load: beat
+                    .filter(|_| live.is_up(*id))
+                    .and_then(|beat| beat.load.as_ref())
+                    .map(DeviceLoad::from),
                 shards: beat.map(|beat| beat.shards),
                 scrubbed: beat.map(scrubbed).map(|percent| (percent.min(100.0) * 10.0).round() / 10.0),
             }
@@ -133,6 +142,11 @@ impl Cluster {
             }
             .to_owned(),
             version: live.host_facts(*id).map(|facts| facts.release.clone()),
+            load: live
+                .host_facts(*id)
+                .filter(|_| live.is_host_up(*id))
+                .and_then(|facts| facts.load.as_ref())
+                .map(HostLoad::from),
             cluster_version: live.host(*id).map(|beat| beat.version).filter(|version| *version > 0),
         };
         Ok(self.topology.hosts.iter().map(node).collect())

@@ -5,6 +5,7 @@
 
 pub mod backup;
 pub mod capacity;
+pub mod changes;
 mod checks;
 pub mod clocks;
 mod delivery;
@@ -14,6 +15,8 @@ pub mod impact;
 mod key_service;
 mod layout;
 pub mod limits;
+pub mod mail;
+pub mod load;
 pub mod model;
 pub mod quorum;
 #[cfg(test)]
@@ -111,6 +114,7 @@ codes! {
     ReplicationFailing "replication_failing" Warning,
     EventsFailing "events_failing" Warning,
     DeliveryBehind "delivery_behind" Warning,
+    MailFailing "mail_failing" Warning,
     CollectionStopped "collection_stopped" Warning,
     CertificateExpiring "certificate_expiring" Warning,
     MixedVersions "mixed_versions" Warning,
@@ -189,6 +193,7 @@ impl Reason {
                 | Code::ReplicationFailing
                 | Code::EventsFailing
                 | Code::DeliveryBehind
+                | Code::MailFailing
                 | Code::CertificateExpiring
                 | Code::MixedVersions
                 | Code::Maintenance
@@ -244,6 +249,7 @@ pub fn assess(facts: &Facts) -> Health {
     reasons.extend(limits::check(facts, &live));
     reasons.extend(key_service::check(facts, &live));
     reasons.extend(delivery::check(facts));
+    reasons.extend(mail::check(facts, &live));
     reasons.extend(backup::check(facts, &live));
     Health::of(reasons)
 }

@@ -99,12 +99,20 @@ pub struct Device {
     pub shards: Option<u64>,
     /// How far the scrub's round is, in percent.
     pub scrubbed: Option<f64>,
+    /// The size of its file system without the reserve, in bytes.
+    pub usable_total: Option<u64>,
+    /// The share of `usable_total` in use, from 0 to 1, including other files on the file system.
+    pub fill: Option<f64>,
+    /// Null while it is down, and on a host of an older release.
+    pub load: Option<crate::load::DeviceLoad>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Node {
     pub host: u64,
     pub name: String,
+    /// Null while it is down, and on a host of an older release.
+    pub load: Option<crate::load::HostLoad>,
     pub roles: String,
     pub address: String,
     pub place: String,

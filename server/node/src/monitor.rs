@@ -1,7 +1,9 @@
 //! Every host assesses the cluster in the background. Probes and metrics answer from the latest result, without waiting.
 
 mod clock;
+mod host_load;
 mod key_service;
+mod mail;
 mod metrics;
 
 use crate::system::SystemError;
@@ -122,7 +124,8 @@ impl Monitor {
     pub fn own_facts(&self) -> HostFacts {
         let (sync_connections, sync_connections_max) =
             self.sync_connections.get().map_or((0, 0), |limit| (limit.used(), limit.max()));
-        HostFacts { sync_connections, sync_connections_max, ..HostFacts::clone(&self.own.load()) }
+        let load = host_load::read();
+        HostFacts { sync_connections, sync_connections_max, load, ..HostFacts::clone(&self.own.load()) }
     }
 
     /// The last assessment.

@@ -7,6 +7,7 @@
 mod access;
 mod foreground;
 mod index;
+mod load;
 mod metrics;
 mod notes;
 mod remote;
@@ -258,6 +259,13 @@ impl Device {
         self.health.failed.load(Ordering::Acquire)
     }
 
+    /// The recent reads and writes, and the current queue depth.
+    pub fn recent_load(&self) -> holdfast_proto::DeviceLoad {
+        let writes = self.writer.queue.as_ref().map_or(0, Sender::len);
+        let queued = (writes + WAITING_MAX.saturating_sub(self.waiting.available_permits())) as u32;
+        holdfast_proto::DeviceLoad { queued, ..self.metrics.load.recent(Instant::now()) }
+    }
+
     /// Whether the disk does not answer: it may, later.
     pub fn hangs(&self) -> bool {
         self.hangs.load(Ordering::Acquire)
@@ -296,7 +304,9 @@ impl Device {
     /// # Errors
     /// As [`ShardStore::read`].
     pub fn read(&self, id: ShardId, offset: u32, len: u32) -> Result<Bytes, ShardError> {
+        let start = Instant::now();
         let result = self.noticed(self.store.read(id, offset, len));
+        self.metrics.load.reads.record(result.as_ref().map_or(0, Bytes::len), start.elapsed());
         match &result {
             Ok(bytes) => self.metrics.read_bytes.inc_by(bytes.len() as u64),
             Err(_) => self.metrics.read_errors.inc(),
@@ -506,6 +516,7 @@ fn write_batches(store: &FsStore, queue: &Receiver<Put>, metrics: &DeviceMetrics
                 metrics.put_seconds.observe(start.elapsed().as_secs_f64());
                 metrics.put_bytes.inc_by(bytes as u64);
                 metrics.put_batches.inc();
+                metrics.load.writes.record(bytes, start.elapsed());
                 // Whoever opens it anew begins behind the place that cannot be written.
                 let broken = results.iter().find_map(|result| match result {
                     Err(error @ ShardError::Disk(_)) => Some(error),

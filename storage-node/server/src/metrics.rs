@@ -1,10 +1,12 @@
 //! What a device counts.
 
+use crate::load::LoadMeter;
 use holdfast_core::ids::DeviceId;
 use prometheus::{
     Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, IntGauge, IntGaugeVec, Opts, Registry,
     exponential_buckets,
 };
+use std::sync::Arc;
 
 /// One device's series.
 #[derive(Debug, Clone)]
@@ -18,6 +20,7 @@ pub struct DeviceMetrics {
     pub live_bytes: IntGauge,
     pub free_bytes: IntGauge,
     pub shards: IntGauge,
+    pub(crate) load: Arc<LoadMeter>,
 }
 
 /// The series of all devices of a process. Cheap to clone.
@@ -89,6 +92,7 @@ impl DeviceSeries {
             live_bytes: self.live_bytes.with_label_values(&label),
             free_bytes: self.free_bytes.with_label_values(&label),
             shards: self.shards.with_label_values(&label),
+            load: Arc::default(),
         }
     }
 }

@@ -4,17 +4,21 @@ use super::{
     auth::session_secret,
     error::{ApiError, ApiResult},
 };
-use crate::app::{AdminCall, App};
+use crate::{
+    app::{AdminCall, App},
+    download::{attachment_headers, media_type},
+};
 use axum::{
     Extension,
     body::{Body, Bytes, HttpBody, to_bytes},
     extract::{Request, State},
-    http::{Method, StatusCode, header},
+    http::{HeaderMap, Method, StatusCode, header},
     response::{IntoResponse, Response},
 };
+use futures::StreamExt;
 use holdfast_gateway_common::Peer;
 use holdfast_gateway_files::AdminRole;
-use std::time::Duration;
+use std::{io, time::Duration};
 
 /// As for the admin API's own listener.
 const BODY_MAX: usize = 2 << 20;
@@ -40,6 +44,16 @@ pub(super) async fn forward(
     let is_health = head.method == Method::GET && path == HEALTH;
     // The first check keeps strangers from sending bodies. The role may end while a body arrives.
     let mut caller = authorize(&app, secret, peer, is_health).await?;
+    if is_content(path) {
+        let (user, role) = caller;
+        if role == AdminRole::ReadOnly {
+            return Err(ApiError::denied("a read-only administrator cannot read or write objects"));
+        }
+        let (method, path) = (head.method.clone(), path.to_owned());
+        let call =
+            AdminCall { method, path, body: Bytes::new(), user, client: peer.address, read_only: false };
+        return Ok(transfer(&app, secret, peer, call, head.headers.clone(), body).await);
+    }
     let mut content = Bytes::new();
     if !body.is_end_stream() {
         content = read_body(body).await?;
@@ -54,8 +68,51 @@ pub(super) async fn forward(
         client: peer.address,
         read_only: role == AdminRole::ReadOnly,
     };
-    let (status, body) = (app.admin)(call).await;
+    let (status, body) = (app.admin.call)(call).await;
     Ok((status, [(header::CONTENT_TYPE, "application/json")], body).into_response())
+}
+
+/// Whether `path` is `/v1/buckets/BUCKET/content`, with any query.
+fn is_content(path: &str) -> bool {
+    let path = path.split_once('?').map_or(path, |(path, _)| path);
+    let rest = path.strip_prefix("/v1/buckets/").and_then(|rest| rest.split_once('/'));
+    rest.is_some_and(|(_, rest)| rest == "content")
+}
+
+/// Streams an object's bytes in either direction. A download is sandboxed like one of the files API.
+async fn transfer(
+    app: &App,
+    secret: &str,
+    peer: Peer,
+    call: AdminCall,
+    headers: HeaderMap,
+    body: Body,
+) -> Response {
+    let query = call.path.split_once('?').map_or("", |(_, query)| query);
+    let key = form_urlencoded::parse(query.as_bytes()).find(|(name, _)| name == "key");
+    let key = key.map(|(_, key)| key.into_owned()).unwrap_or_default();
+    let is_download = call.method == Method::GET;
+    let mut response = (app.admin.content)(call, headers, while_authorized(app, secret, peer, body)).await;
+    if !is_download || !response.status().is_success() {
+        return response;
+    }
+    let name = super::content::last_name(&key);
+    response.headers_mut().extend(attachment_headers(name.as_bytes(), media_type(name)));
+    response.map(|body| while_authorized(app, secret, peer, body))
+}
+
+/// Fails `body` at the first chunk after the session or the full administrator's role has ended.
+fn while_authorized(app: &App, secret: &str, peer: Peer, body: Body) -> Body {
+    let (app, secret) = (app.clone(), secret.to_owned());
+    Body::from_stream(body.into_data_stream().then(move |chunk| {
+        let (app, secret) = (app.clone(), secret.clone());
+        async move {
+            match authorize(&app, &secret, peer, false).await {
+                Ok((_, role)) if role != AdminRole::ReadOnly => chunk.map_err(io::Error::other),
+                Ok(_) | Err(_) => Err(io::Error::other("the administrator is no longer authorized")),
+            }
+        }
+    }))
 }
 
 /// The name and the current role of a session's user.

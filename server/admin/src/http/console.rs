@@ -1,6 +1,6 @@
 //! Carries the console's requests from a gateway to the admin API, which runs on the metadata members.
 
-use super::{HealthSource, PATIENCE, SignedIn, operations, problem};
+use super::{HealthSource, PATIENCE, SignedIn, content, operations, problem};
 use crate::{AdminError, Code};
 use axum::{
     Extension, Router,
@@ -10,16 +10,23 @@ use axum::{
 };
 use bytes::Bytes;
 use holdfast_core::roles::Role;
-use holdfast_gateway_server::{AdminApi, AdminCall};
+use holdfast_gateway_bucket::Gateway;
+use holdfast_gateway_server::{AdminApi, AdminCall, LocalS3};
 use holdfast_meta_raft_server::RemoteMeta;
 use holdfast_net::{Answer, Caller, NetError, PAYLOAD_MAX};
 use holdfast_proto::{AdminRequest, AdminResponse, Failure, call::Method, failure, reply};
-use hyper::{Request, StatusCode, header};
+use hyper::{HeaderMap, Request, StatusCode, header};
 use std::{net::SocketAddr, sync::Arc};
 use tower::ServiceExt;
 
 /// `local` is the admin API of this host, if it is a member. Other hosts answer for their own health, and forward the rest.
-pub fn admin_api(local: Option<Router>, meta: RemoteMeta, health: HealthSource) -> AdminApi {
+pub fn admin_api(
+    local: Option<Router>,
+    meta: RemoteMeta,
+    health: HealthSource,
+    gateway: &Gateway,
+) -> AdminApi {
+    let (s3, own_meta) = (Arc::new(LocalS3::new(gateway.clone())), gateway.meta().clone());
     let router = local.unwrap_or_else(|| {
         Router::from(operations::health_route::<()>())
             .fallback(move |Extension(request): Extension<AdminRequest>, body: Bytes| {
@@ -28,12 +35,22 @@ pub fn admin_api(local: Option<Router>, meta: RemoteMeta, health: HealthSource) 
             .layer(Extension(health))
             .layer(middleware::map_response(problem::ensure))
     });
-    Arc::new(move |call: AdminCall| {
-        let AdminCall { method, path, body, user, client, read_only } = call;
-        let request =
-            AdminRequest { method: method.to_string(), path, user, client: client.to_string(), read_only };
-        Box::pin(serve(router.clone(), request, body))
-    })
+    AdminApi {
+        content: Arc::new(move |call: AdminCall, headers: HeaderMap, body: Body| {
+            Box::pin(content::serve(s3.clone(), own_meta.clone(), call, headers, body))
+        }),
+        call: Arc::new(move |call: AdminCall| {
+            let AdminCall { method, path, body, user, client, read_only } = call;
+            let request = AdminRequest {
+                method: method.to_string(),
+                path,
+                user,
+                client: client.to_string(),
+                read_only,
+            };
+            Box::pin(serve(router.clone(), request, body))
+        }),
+    }
 }
 
 /// A member's side of a forwarded request. `from` must have passed `MetaService::check`.

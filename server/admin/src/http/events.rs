@@ -4,6 +4,7 @@ use super::{Answer, Problem};
 use crate::{
     Admin,
     events::{Changes, JournalQuery, WebhookOrder, WebhookShown},
+    target_checks::TargetTestResult,
 };
 use axum::{
     Json,
@@ -15,6 +16,7 @@ pub fn routes() -> OpenApiRouter<Admin> {
     OpenApiRouter::new()
         .routes(routes!(webhooks, create_webhook))
         .routes(routes!(delete_webhook))
+        .routes(routes!(test_webhook))
         .routes(routes!(changes))
 }
 
@@ -47,4 +49,11 @@ async fn changes(
     Query(wanted): Query<JournalQuery>,
 ) -> Answer<Changes> {
     admin.changes(name, wanted).await.map(Json)
+}
+
+/// Sends a test event to a webhook or a broker.
+#[utoipa::path(post, path = "/v1/webhooks/{name}/test", params(("name" = String, Path)),
+    responses((status = 200, body = TargetTestResult), (status = 404, body = Problem)))]
+async fn test_webhook(State(admin): State<Admin>, Path(name): Path<String>) -> Answer<TargetTestResult> {
+    admin.test_webhook(name).await.map(Json)
 }

@@ -3,8 +3,9 @@
 use super::{Answer, Problem};
 use crate::{
     Admin,
-    delivery::{DeliveryBacklogs, DestinationStatus},
+    delivery::{BucketBacklog, DeliveryBacklogs, DestinationStatus},
     remotes::{RemoteOrder, RemoteShown},
+    target_checks::{RemoteTest, TargetTestResult},
 };
 use axum::{
     Json,
@@ -19,6 +20,8 @@ pub fn routes() -> OpenApiRouter<Admin> {
         .routes(routes!(delivery_backlogs))
         .routes(routes!(replication_status))
         .routes(routes!(copy_existing))
+        .routes(routes!(test_remote))
+        .routes(routes!(bucket_backlogs))
 }
 
 /// Other clusters.
@@ -66,4 +69,22 @@ async fn copy_existing(
     Path(name): Path<String>,
 ) -> Answer<Vec<DestinationStatus>> {
     admin.copy_existing(name).await.map(Json)
+}
+
+/// Checks that a remote accepts its keys for a bucket. Nothing is written.
+#[utoipa::path(post, path = "/v1/remotes/{name}/test", params(("name" = String, Path)), request_body = RemoteTest,
+    responses((status = 200, body = TargetTestResult), (status = 404, body = Problem)))]
+async fn test_remote(
+    State(admin): State<Admin>,
+    Path(name): Path<String>,
+    Json(test): Json<RemoteTest>,
+) -> Answer<TargetTestResult> {
+    admin.test_remote(name, test).await.map(Json)
+}
+
+/// The backlog of each replication destination and event rule of a bucket, including the healthy ones.
+#[utoipa::path(get, path = "/v1/buckets/{bucket}/backlogs", params(("bucket" = String, Path)),
+    responses((status = 200, body = Vec<BucketBacklog>), (status = 404, body = Problem)))]
+async fn bucket_backlogs(State(admin): State<Admin>, Path(name): Path<String>) -> Answer<Vec<BucketBacklog>> {
+    admin.bucket_backlogs(name).await.map(Json)
 }

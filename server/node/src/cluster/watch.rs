@@ -269,5 +269,6 @@ fn beat_of(device: &Device) -> DeviceBeat {
         scrub_began_ms: scrub.began_ms,
         scrub_finished_ms: scrub.finished_ms,
         scrub_asked_ms: scrub.asked_ms,
+        load: Some(device.recent_load()),
     }
 }

@@ -46,7 +46,7 @@ pub(super) async fn start(
     let health = monitor.health_source();
     let recording = recorder::run(meta, host.id, engine.metrics().clone(), move || monitor.raw_stored());
     duties.spawn(recording.map(Ok));
-    let console = console::admin_api(host.admin.get().cloned(), host.remote.clone(), health);
+    let console = console::admin_api(host.admin.get().cloned(), host.remote.clone(), health, &gateway);
     let files = Files::new(gateway, host.config.door.url(address), host.config.door.public_url.is_some());
     let mut endpoints = Endpoints { s3_url: host.config.door.url(address), sync: None };
     let mut tunnels = None;

@@ -1,0 +1,75 @@
+//! Connection tests for webhooks, brokers and remotes. They run on the member that serves the request.
+
+use crate::{Admin, AdminError, Code, object_requests::internal};
+use holdfast_gateway_common::{outbound, s3_client::Signer};
+use holdfast_gateway_identity::targets::{Remote, Webhook};
+use hyper::{Method, StatusCode};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use std::time::Duration;
+use utoipa::ToSchema;
+
+/// Well below the admin API's limit for a request, so that the result names the cause.
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+#[derive(Serialize, ToSchema)]
+pub struct TargetTestResult {
+    /// Null if the test succeeded.
+    pub error: Option<String>,
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RemoteTest {
+    /// A bucket on the remote.
+    pub bucket: String,
+}
+
+async fn check_remote(remote: &Remote, bucket: &str) -> Result<(), String> {
+    let base = reqwest::Url::parse(&remote.url).map_err(|error| error.to_string())?;
+    let signer = Signer::new(base, &remote.region, &remote.access_key, &remote.secret_key);
+    let url = signer.url(bucket, "", &[]).ok_or("the bucket's name is not valid")?;
+    let headers = signer.sign(&Method::HEAD, &url, &[], None).map_err(|error| error.to_string())?;
+    let client = outbound::client(TIMEOUT).map_err(outbound::explain)?;
+    match client.head(url).headers(headers).send().await.map_err(outbound::explain)?.status() {
+        status if status.is_success() => Ok(()),
+        StatusCode::NOT_FOUND => Err(format!("the remote has no bucket {bucket}: create it there")),
+        StatusCode::FORBIDDEN => {
+            Err("the remote denied access: check the keys, and that they may list the bucket".to_owned())
+        }
+        status => Err(format!("the remote answered {status}: check its URL and region")),
+    }
+}
+
+impl Admin {
+    async fn stored_target<T: DeserializeOwned>(&self, kind: &str, name: &str) -> Result<T, AdminError> {
+        let identities = holdfast_gateway_identity::current(&self.metadata()).await?;
+        let prefix = format!("{kind}/");
+        let mut records = identities.records.below(&prefix);
+        let found = records.find_map(|(_, text)| {
+            serde_json::from_str::<serde_json::Value>(text).ok().filter(|record| record["name"] == name)
+        });
+        let missing = || AdminError::new(Code::NotFound, format!("there is no {kind} {name}"));
+        serde_json::from_value(found.ok_or_else(missing)?).map_err(internal)
+    }
+
+    /// Sends S3's test event to a webhook or a broker.
+    ///
+    /// # Errors
+    /// If there is no such webhook. A failed delivery is a result.
+    pub async fn test_webhook(&self, name: String) -> Result<TargetTestResult, AdminError> {
+        let webhook: Webhook = self.stored_target("webhook", &name).await?;
+        Ok(TargetTestResult { error: holdfast_gateway_workers::notify::send_test(webhook).await.err() })
+    }
+
+    /// Checks that a remote accepts its keys for a bucket. Nothing is written.
+    ///
+    /// # Errors
+    /// If there is no such remote, or the bucket's name is not valid. A failed connection is a result.
+    pub async fn test_remote(&self, name: String, test: RemoteTest) -> Result<TargetTestResult, AdminError> {
+        if test.bucket.is_empty() || test.bucket.contains('/') {
+            return Err(AdminError::invalid("give the name of a bucket on the remote"));
+        }
+        let remote: Remote = self.stored_target("remote", &name).await?;
+        Ok(TargetTestResult { error: check_remote(&remote, &test.bucket).await.err() })
+    }
+}
