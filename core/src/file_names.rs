@@ -71,6 +71,14 @@ pub fn is_program_litter(name: &[u8]) -> bool {
         || [&b".DS_Store"[..], b"Thumbs.db", b"4913"].contains(&name)
 }
 
+/// Whether an operating system or an office program left this file or folder, so that it is of no use to a link's visitors.
+pub fn is_system_litter(name: &[u8]) -> bool {
+    let names = [&b".DS_Store"[..], b"Thumbs.db", b"desktop.ini", b"__MACOSX"];
+    names.iter().any(|litter| name.eq_ignore_ascii_case(litter))
+        || [b"._", b"~$"].iter().any(|start| name.len() > start.len() && name.starts_with(*start))
+        || name.starts_with(b".~lock.") && name.ends_with(b"#")
+}
+
 /// Whether `name` is `target` with a further ending and perhaps a leading dot, such as `.plan.txt.Ab12Cd` for `plan.txt`.
 /// Some programs write new content under such a name.
 pub fn extends_name(name: &[u8], target: &[u8]) -> bool {
@@ -97,6 +105,18 @@ mod tests {
         }
         for name in ["~WRL0002.tmp", "5E6F7A8B.tmp", "A1B2C3D4", "main.rs___jb_old___"] {
             assert!(!is_chosen_by_people(name.as_bytes()), "{name}");
+        }
+    }
+
+    #[test]
+    fn system_litter_is_told_from_documents() {
+        for name in
+            [".DS_Store", "._a.jpg", "thumbs.db", "Desktop.ini", "__MACOSX", "~$a.docx", ".~lock.a.odt#"]
+        {
+            assert!(is_system_litter(name.as_bytes()), "{name}");
+        }
+        for name in ["", "._", "4913", ".gitignore", "~plan", "my desktop.ini"] {
+            assert!(!is_system_litter(name.as_bytes()), "{name}");
         }
     }
 

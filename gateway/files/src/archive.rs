@@ -9,6 +9,7 @@ use futures::{
     StreamExt,
     stream::{self, BoxStream},
 };
+use holdfast_core::file_names::is_system_litter;
 use holdfast_gateway_bucket::{ErrorKind, Result, encryption::Encryption, recheck::Recheck};
 use std::collections::{BTreeSet, VecDeque};
 
@@ -41,9 +42,19 @@ struct Selection {
 }
 
 impl Selection {
+    /// A link's archive leaves out system litter, and everything in a folder that is litter.
+    fn is_hidden(&self, step: &Step) -> bool {
+        let (Step::Enter(key) | Step::File(key, _)) = step else { return false };
+        let path = key.get(self.root_len..).unwrap_or_default();
+        self.space.link.is_some() && path.split(|byte| *byte == b'/').any(is_system_litter)
+    }
+
     async fn next_step(&mut self) -> Result<Option<Step>> {
         loop {
             if let Some(step) = self.steps.pop_front() {
+                if self.is_hidden(&step) {
+                    continue;
+                }
                 return Ok(Some(step));
             }
             if let Some(walk) = &mut self.walk

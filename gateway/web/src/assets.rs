@@ -87,6 +87,15 @@ fn media_type(path: &str) -> &'static str {
     }
 }
 
+pub(crate) fn exists(path: &str) -> bool {
+    FILES.contains_key(path)
+}
+
+/// The uncompressed content of a file of the app.
+pub(crate) fn content(path: &str) -> Option<&'static [u8]> {
+    FILES.get(path)?.plain()
+}
+
 fn accepts_gzip(headers: &HeaderMap) -> bool {
     let values = headers.get_all(header::ACCEPT_ENCODING).iter().filter_map(|value| value.to_str().ok());
     values.flat_map(|value| value.split(',')).any(|coding| {

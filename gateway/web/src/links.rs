@@ -1,17 +1,25 @@
-//! Public links: pages without scripts, downloads and uploads, on the S3 port and on the web port.
+//! Public links: pages, downloads and uploads, on the S3 port and on the web port.
 //!
 //! | Request below a link's URL | Answer |
 //! |---|---|
 //! | `GET` of the URL itself, or of `FOLDER/` | A page; with `?zip`, the folder as an archive |
 //! | `GET NAME` | The file; with `?view`, its page; with `?preview`, its bytes for that page |
+//! | `GET NAME?thumbnail`, `GET NAME?open` | A small copy of an image; a PDF for the browser's viewer |
+//! | `GET` of a page or a file with `?json` | The page's data |
 //! | `POST` | A password, or the form of an upload link |
 //! | `PUT NAME` | A file for an upload link |
 
 mod browse;
+mod bundle;
 mod files;
 mod html;
+mod listing;
+mod model;
 mod password;
+mod texts;
+mod thumbnails;
 mod upload;
+mod upload_page;
 
 use async_recursion::async_recursion as boxed;
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
@@ -22,14 +30,18 @@ use holdfast_gateway_bucket::{
 };
 use holdfast_gateway_common::{LINK_PREFIX, Peer, clock::unix_ms};
 use holdfast_gateway_files::{Files, GatewayError, LinkKind, LinkVisit};
+use html::Site;
 use hyper::{Method, Request, Response, http::request::Parts};
 use password::Passwords;
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, percent_encode};
-use std::net::IpAddr;
+use std::{net::IpAddr, time::Duration};
 
 /// Uploads and archives that one address can have in progress on a gateway.
 const UPLOADS_PER_ADDRESS: usize = 8;
 const ARCHIVES_PER_ADDRESS: usize = 4;
+
+/// How long a thumbnail waits for a request limit. A page asks for many at once, and browsers do not retry images.
+const THUMBNAIL_PATIENCE: Duration = Duration::from_secs(20);
 
 type Reply = Response<s3s::Body>;
 
@@ -59,25 +71,41 @@ struct Address {
     secret: [u8; 16],
     /// The decoded path below the link.
     rest: Vec<u8>,
-    /// The path of the link's first page.
+    /// The path of the link's first page, with the base path.
     page: String,
 }
 
 impl Address {
-    fn parse(path: &str) -> Option<Self> {
+    fn parse(path: &str, base: &str) -> Option<Self> {
         let mut parts = path.strip_prefix(LINK_PREFIX)?.splitn(3, '/');
         let (bucket, text) = (parts.next()?, parts.next()?);
         let secret = BASE64_URL_SAFE_NO_PAD.decode(text).ok()?.try_into().ok()?;
         let rest = percent_decode_str(parts.next().unwrap_or_default()).collect();
-        Some(Self { bucket: bucket.to_owned(), secret, rest, page: format!("{LINK_PREFIX}{bucket}/{text}") })
+        Some(Self {
+            bucket: bucket.to_owned(),
+            secret,
+            rest,
+            page: format!("{base}{LINK_PREFIX}{bucket}/{text}"),
+        })
     }
 
-    /// The URL of a path below the link, escaped for an attribute.
+    /// The URL of a path below the link.
     fn href(&self, path: &[u8]) -> String {
         let names =
             path.split(|byte| *byte == b'/').map(|name| percent_encode(name, NON_ALPHANUMERIC).to_string());
-        format!("{}/{}", html::text(&self.page), names.collect::<Vec<_>>().join("/"))
+        format!("{}/{}", self.page, names.collect::<Vec<_>>().join("/"))
     }
+}
+
+/// The part of a download link that a request asks for.
+#[derive(PartialEq, Eq)]
+enum Target {
+    FolderPage,
+    Archive,
+    FilePage,
+    Content,
+    /// With the name of its size.
+    Thumbnail(Vec<u8>),
 }
 
 /// A request for a valid link.
@@ -86,6 +114,7 @@ struct Visit {
     found: LinkVisit,
     peer: Peer,
     head: Parts,
+    site: Site,
 }
 
 impl Visit {
@@ -93,6 +122,28 @@ impl Visit {
     fn parameter(&self, name: &str) -> Option<Vec<u8>> {
         let pairs = self.head.uri.query()?.split('&').map(|pair| pair.split_once('=').unwrap_or((pair, "")));
         pairs.filter(|(key, _)| *key == name).map(|(_, value)| percent_decode_str(value).collect()).next()
+    }
+
+    fn wants_json(&self) -> bool {
+        self.parameter("json").is_some()
+    }
+
+    /// With a download limit, a preview would give away the content without counting.
+    fn allows_previews(&self) -> bool {
+        self.found.kind == LinkKind::Download && self.found.link.downloads.is_none()
+    }
+
+    fn target(&self) -> Target {
+        let rest = &self.address.rest;
+        if self.found.is_directory() && (rest.is_empty() || rest.ends_with(b"/")) {
+            if self.parameter("zip").is_some() { Target::Archive } else { Target::FolderPage }
+        } else if let Some(size) = self.parameter("thumbnail") {
+            Target::Thumbnail(size)
+        } else if rest.is_empty() || self.parameter("view").is_some() || self.wants_json() {
+            Target::FilePage
+        } else {
+            Target::Content
+        }
     }
 
     fn is_read(&self) -> bool {
@@ -125,42 +176,51 @@ impl Links {
     #[boxed]
     pub async fn answer(&self, request: Request<s3s::Body>) -> Result<Reply, Overloaded> {
         let (head, mut body) = request.into_parts();
+        let site = Site::of(&head);
         let (Some(peer), Some(address)) =
-            (head.extensions.get::<Peer>().copied(), Address::parse(head.uri.path()))
+            (head.extensions.get::<Peer>().copied(), Address::parse(head.uri.path(), &site.base))
         else {
-            return Ok(html::asset(head.uri.path()).unwrap_or_else(html::not_found));
+            return Ok(bundle::serve(&head).await.unwrap_or_else(|| html::not_found(&site)));
         };
         let Some(found) = self.find(&address, peer, unix_ms()).await? else {
             let has_expired = self.find(&address, peer, 0).await?.is_some();
-            return Ok(if has_expired { html::expired() } else { html::not_found() });
+            return Ok(if has_expired { html::expired(&site) } else { html::not_found(&site) });
         };
-        let mut visit = Visit { address, found, peer, head };
+        let mut visit = Visit { address, found, peer, head, site };
         if let Some(reply) = self.passwords.challenge(&visit, &mut body).await? {
             return Ok(reply);
         }
         if self.charge(&visit).await.is_err() {
-            return Ok(html::throttled());
+            return Ok(html::throttled(&visit.site));
         }
         visit.address.rest = self.files.resolve_in_link(&visit.found, &visit.address.rest).await?;
         match visit.found.kind {
             LinkKind::Upload => self.receive(&visit, body).await,
             LinkKind::Download if visit.is_read() => Ok(self.serve(&visit).await?),
-            LinkKind::Download => Ok(html::not_allowed("GET, HEAD", "This link is for downloads only.")),
+            LinkKind::Download => {
+                Ok(html::not_allowed(&visit.site, "GET, HEAD", visit.site.texts.downloads_only))
+            }
         }
     }
 
     /// Charges a visit to the visitors' allowances of the link's creator and bucket, and queues it by the visitor's address.
     async fn charge(&self, visit: &Visit) -> Result<(), Throttled> {
         let gateway = self.files.gateway();
-        gateway.charge(Payer::Visitors(&visit.found.link.creator)).await?;
-        gateway.charge(Payer::PublicBucket(&visit.found.bucket.bucket.name)).await?;
-        let rest = &visit.address.rest;
-        let is_folder = visit.found.is_directory() && (rest.is_empty() || rest.ends_with(b"/"));
-        let work = match visit.found.kind {
-            // These have a limit per address.
-            LinkKind::Upload => return Ok(()),
-            LinkKind::Download if is_folder && visit.parameter("zip").is_none() => Work::Listing,
-            LinkKind::Download => Work::Download(u64::MAX),
+        let target = visit.target();
+        let patience =
+            if matches!(target, Target::Thumbnail(_)) { THUMBNAIL_PATIENCE } else { Duration::ZERO };
+        gateway.charge_within(Payer::Visitors(&visit.found.link.creator), patience).await?;
+        gateway.charge_within(Payer::PublicBucket(&visit.found.bucket.bucket.name), patience).await?;
+        // These have a limit per address.
+        if visit.found.kind == LinkKind::Upload {
+            return Ok(());
+        }
+        let work = match target {
+            // A file's page lists its folder to find its neighbours.
+            Target::FolderPage | Target::FilePage => Work::Listing,
+            Target::Archive | Target::Content => Work::Download(u64::MAX),
+            // It reserves its work when it is rendered.
+            Target::Thumbnail(_) => return Ok(()),
         };
         gateway.admit(&Party::anonymous(visit.peer), work).await
     }
@@ -176,18 +236,20 @@ impl Links {
     }
 
     async fn serve(&self, visit: &Visit) -> Result<Reply, GatewayError> {
-        let (rest, is_directory) = (&visit.address.rest, visit.found.is_directory());
-        if is_directory && (rest.is_empty() || rest.ends_with(b"/")) {
-            return match visit.parameter("zip") {
-                Some(_) => self.send_archive(visit).await,
-                None => browse::folder(visit).await,
-            };
+        let target = visit.target();
+        if target == Target::FolderPage {
+            return browse::folder(visit).await;
+        }
+        if target == Target::Archive {
+            return self.send_archive(visit).await;
         }
         let file = match self.open(visit).await? {
             Ok(file) => file,
             Err(refusal) => return Ok(refusal),
         };
-        if rest.is_empty() || visit.parameter("view").is_some() {
+        if let Target::Thumbnail(size) = &target {
+            self.send_thumbnail(visit, &file, size).await
+        } else if target == Target::FilePage {
             browse::file(visit, &file).await
         } else {
             self.send_file(visit, &file).await
@@ -203,12 +265,14 @@ mod tests {
     fn paths_are_taken_apart_and_written_back() {
         let secret = BASE64_URL_SAFE_NO_PAD.encode([7; 16]);
         let path = format!("{LINK_PREFIX}docs/{secret}/a%20b/%FFc");
-        let address = Address::parse(&path).expect("a path");
+        let address = Address::parse(&path, "").expect("a path");
         assert_eq!((address.bucket.as_str(), address.secret), ("docs", [7; 16]));
         assert_eq!(address.rest, b"a b/\xffc");
         assert_eq!(address.href(&address.rest), path);
+        let below = Address::parse(&path, "/holdfast").expect("a path");
+        assert_eq!(below.href(&below.rest), format!("/holdfast{path}"));
         for bad in ["", "docs", "docs/short", "docs/!!!!"] {
-            assert!(Address::parse(&format!("{LINK_PREFIX}{bad}")).is_none(), "{bad}");
+            assert!(Address::parse(&format!("{LINK_PREFIX}{bad}"), "").is_none(), "{bad}");
         }
     }
 }

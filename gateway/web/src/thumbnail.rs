@@ -1,7 +1,9 @@
 //! Scales an image down. The image is untrusted, so its size is checked before its pixels are decoded.
 
+mod file;
 mod jpeg;
 
+pub(crate) use self::file::{Failure, SIDES, is_likely, of_file};
 use self::jpeg::jpeg_coefficient_bytes;
 use image::{
     DynamicImage, ImageDecoder, ImageError, ImageFormat, ImageReader, Limits,
@@ -45,7 +47,7 @@ fn reader(source: &[u8], memory: u64) -> Result<ImageReader<Cursor<&[u8]>>, Refu
 }
 
 /// The memory that [`render`] needs besides `source`, from the image's headers. Call it on a blocking thread.
-pub(crate) fn estimate(source: &[u8], side: u32) -> Result<u64, Refusal> {
+fn estimate(source: &[u8], side: u32) -> Result<u64, Refusal> {
     let reader = reader(source, OVERHEAD_BYTES)?;
     let format = reader.format();
     let decoder = reader.into_decoder()?;
@@ -69,7 +71,7 @@ pub(crate) fn estimate(source: &[u8], side: u32) -> Result<u64, Refusal> {
 
 /// An upright copy that fits into a square of `side` pixels: a PNG if the image has transparency, or else a JPEG.
 /// `memory` is its [`estimate`]. This takes long, so call it on a blocking thread.
-pub(crate) fn render(source: &[u8], side: u32, memory: u64) -> Result<Thumbnail, Refusal> {
+fn render(source: &[u8], side: u32, memory: u64) -> Result<Thumbnail, Refusal> {
     let mut decoder = reader(source, memory)?.into_decoder()?;
     // The limits above do not cover the buffer for the result.
     if decoder.total_bytes() > DECODED_BYTES_MAX {

@@ -67,7 +67,7 @@ pub(super) fn last_name(path: &str) -> &str {
 }
 
 /// Adds an `ETag` to a response's headers, and tells whether the request says that the client has that content.
-pub(super) fn tag(response: &mut HeaderMap, request: &HeaderMap, tag: &str) -> bool {
+pub(crate) fn tag(response: &mut HeaderMap, request: &HeaderMap, tag: &str) -> bool {
     let quoted = format!("\"{tag}\"");
     let lists = request.get_all(header::IF_NONE_MATCH).iter().filter_map(|list| list.to_str().ok());
     let mut known = lists.flat_map(|list| list.split(',')).map(|tag| tag.trim().trim_start_matches("W/"));

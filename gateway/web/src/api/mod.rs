@@ -3,7 +3,7 @@
 mod account;
 mod auth;
 mod console;
-mod content;
+pub(crate) mod content;
 pub(crate) mod error;
 mod events;
 mod extract;
@@ -13,6 +13,7 @@ mod listing;
 mod locks;
 mod model;
 mod openapi;
+mod people;
 mod scim;
 mod session;
 mod sharing;
@@ -37,7 +38,7 @@ use utoipa_axum::router::OpenApiRouter;
 const PREFIX: &str = "/api/v1";
 
 fn public_routes() -> OpenApiRouter<App> {
-    session::public_routes().merge(account::public_routes())
+    session::public_routes().merge(account::public_routes()).merge(people::public_routes())
 }
 
 /// The routes that need a signed-in user.
@@ -50,6 +51,7 @@ fn protected_routes() -> OpenApiRouter<App> {
         .merge(history::routes())
         .merge(listing::routes())
         .merge(locks::routes())
+        .merge(people::routes())
         .merge(session::routes())
         .merge(sharing::routes())
         .merge(spaces::routes())

@@ -3,145 +3,157 @@
 use super::{
     Reply, Visit,
     html::{self, Icon, icon},
-    name_of,
+    listing,
+    model::{Content, Entry, Model},
+    texts::{Texts, fill},
 };
 use crate::download::media_type;
 use futures::TryStreamExt;
 use holdfast_gateway_files::{GatewayError, OpenFile};
-use holdfast_meta_raft_machine::list::Item;
 use hyper::StatusCode;
+use maud::{Markup, html};
 use percent_encoding::{NON_ALPHANUMERIC, percent_encode};
-
-/// Entries on one page.
-const ENTRIES: usize = 1000;
 
 /// The largest file that is shown as text.
 const TEXT_BYTES_MAX: u64 = 64 << 10;
 
-/// Links to the folders above the current page, from the link's own folder down.
-fn breadcrumbs(visit: &Visit) -> String {
-    let rest = &visit.address.rest;
-    if rest.is_empty() || !visit.found.is_directory() {
-        return String::new();
-    }
-    let slashes = rest[..rest.len() - 1].iter().enumerate().filter(|(_, byte)| **byte == b'/');
-    let crumb = |end: usize| {
-        let (href, name) = (visit.address.href(&rest[..end]), html::name(&visit.name_at(&rest[..end])));
-        format!(r#"<li><a href="{href}"><bdi>{name}</bdi></a></li>"#)
-    };
-    let crumbs: Vec<String> = [0].into_iter().chain(slashes.map(|(at, _)| at + 1)).map(crumb).collect();
-    format!(r#"<nav aria-label="Parent folders"><ol class="crumbs">{}</ol></nav>"#, crumbs.concat())
+pub(super) fn is_pdf(name: &str) -> bool {
+    name.rsplit_once('.').is_some_and(|(_, extension)| extension.eq_ignore_ascii_case("pdf"))
 }
 
 /// A wide page. `action` is the address and the label of its button.
-fn layout(visit: &Visit, action: Option<(String, String)>, content: &str) -> Reply {
-    let title = visit.name_at(&visit.address.rest);
-    let button = action.map(|(href, label)| {
-        format!(r#"<a class="button" href="{href}">{}{label}</a>"#, icon(Icon::Download))
-    });
-    let main = format!(
-        r#"{}<div class="heading"><div><h1><bdi>{}</bdi></h1>{}</div>{}</div>
-{content}"#,
-        breadcrumbs(visit),
-        html::name(&title),
-        html::facts(&visit.found),
-        button.unwrap_or_default(),
-    );
-    html::page(StatusCode::OK, &title, &main)
-}
-
-fn placeholder(symbol: Icon, text: &str) -> String {
-    format!(
-        r#"<div class="card empty"><span class="badge">{}</span><p class="muted">{text}</p></div>"#,
-        icon(symbol)
-    )
-}
-
-/// `bytes` is `None` for a folder.
-fn row(visit: &Visit, path: &[u8], bytes: Option<u64>) -> String {
-    let (href, name) = (visit.address.href(path), html::name(&name_of(path)));
-    let Some(bytes) = bytes else {
-        return format!(
-            r#"<li class="folder"><a class="name" href="{href}">{}<bdi>{name}</bdi></a></li>"#,
-            icon(Icon::Folder)
-        );
+fn layout(visit: &Visit, data: Content, action: Option<(String, String)>, content: Markup) -> Reply {
+    let model = Model::new(visit, data);
+    let markup = html! {
+        @if !model.parents.is_empty() {
+            nav aria-label=(visit.site.texts.parents) {
+                ol class="crumbs" {
+                    @for parent in &model.parents { li { a href=(parent.url) { bdi { (parent.name) } } } }
+                }
+            }
+        }
+        div class="heading" {
+            div { h1 { bdi { (model.name) } } (html::facts(visit)) }
+            @if let Some((href, label)) = action { a class="button" href=(href) { (icon(Icon::Download)) (label) } }
+        }
+        (content)
     };
-    format!(
-        r#"<li><a class="name" href="{href}?view">{}<bdi>{name}</bdi></a><span class="size">{}</span><a class="save" href="{href}" aria-label="Download {name}">{}</a></li>"#,
-        icon(Icon::File),
-        html::size(bytes),
-        icon(Icon::Download),
-    )
+    html::app_page(visit, StatusCode::OK, &model.name, &model, markup)
+}
+
+fn used_up(visit: &Visit) -> Reply {
+    html::used_up(&visit.site, if visit.wants_json() { StatusCode::GONE } else { StatusCode::OK })
+}
+
+fn placeholder(symbol: Icon, text: &str) -> Markup {
+    html! { div class="card empty" { span class="badge" { (icon(symbol)) } p class="muted" { (text) } } }
+}
+
+fn row(texts: &Texts, entry: &Entry) -> Markup {
+    html! {
+        @if let Some(bytes) = entry.bytes {
+            li {
+                a class="name" href={ (entry.url) "?view" } {
+                    span class="picture" {
+                        @if entry.has_thumbnail {
+                            img loading="lazy" alt="" src={ (entry.url) "?thumbnail" };
+                        } @else {
+                            (icon(Icon::File))
+                        }
+                    }
+                    bdi { (entry.name) }
+                }
+                span class="size" { (texts.size(bytes)) }
+                a class="save" href=(entry.url) aria-label=(fill(texts.download_name, &entry.name)) {
+                    (icon(Icon::Download))
+                }
+            }
+        } @else {
+            li class="folder" {
+                a class="name" href=(entry.url) { span class="picture" { (icon(Icon::Folder)) } bdi { (entry.name) } }
+            }
+        }
+    }
 }
 
 pub(super) async fn folder(visit: &Visit) -> Result<Reply, GatewayError> {
-    let (rest, after) = (&visit.address.rest, visit.parameter("after").unwrap_or_default());
-    let Some(page) = visit.found.list(rest, &after, ENTRIES).await? else { return Ok(html::not_found()) };
+    let (texts, after) = (visit.site.texts, visit.parameter("after").unwrap_or_default());
+    let Some(listing::Page { entries, is_sorted, next }) = listing::page(visit, &after).await? else {
+        return Ok(html::not_found(&visit.site));
+    };
     if visit.found.link.downloads == Some(0) {
-        return Ok(html::used_up(StatusCode::OK));
+        return Ok(used_up(visit));
     }
-    let directory = visit.found.to_key(rest);
-    let (mut folders, mut files) = (Vec::new(), Vec::new());
-    for item in &page.items {
-        let Some(name) = item.name().strip_prefix(directory.as_slice()).filter(|name| !name.is_empty())
-        else {
-            continue;
-        };
-        let path = [rest, name].concat();
-        match item {
-            Item::Object { summary, .. } => files.push(row(visit, &path, Some(summary.bytes))),
-            Item::CommonPrefix(_) => folders.push(row(visit, &path, None)),
+    let url = visit.address.href(&visit.address.rest);
+    let more = next.map(|name| format!("?after={}", percent_encode(&name, NON_ALPHANUMERIC)));
+    let is_gallery = 2 * entries.iter().filter(|entry| entry.has_thumbnail).count() > entries.len();
+    let is_empty = entries.is_empty() && more.is_none();
+    let class = if is_gallery { "gallery" } else { "card entries" };
+    let content = html! {
+        @if is_empty {
+            (placeholder(Icon::Folder, texts.empty))
+        } @else {
+            ul class=(class) { @for entry in &entries { (row(texts, entry)) } }
         }
-    }
-    if folders.is_empty() && files.is_empty() {
-        return Ok(layout(visit, None, &placeholder(Icon::Folder, "This folder is empty.")));
-    }
-    let next = page.items.last().filter(|_| page.truncated);
-    let more = next.and_then(|last| last.name().strip_prefix(directory.as_slice())).map(|name| {
-        format!(
-            r#"<p class="more"><a href="?after={}">More files</a></p>"#,
-            percent_encode(name, NON_ALPHANUMERIC)
-        )
-    });
-    let rows = [folders, files].concat().join("\n");
-    let content = format!("<ul class=\"card entries\">\n{rows}\n</ul>{}", more.unwrap_or_default());
-    Ok(layout(
-        visit,
-        Some((format!("{}?zip", visit.address.href(rest)), "Download all".to_owned())),
-        &content,
-    ))
+        @if let Some(more) = &more { p class="more" { a href=(more) { (texts.more) } } }
+    };
+    let action = (!is_empty).then(|| (format!("{url}?zip"), texts.download_all.to_owned()));
+    let next_url = more.map(|query| format!("{url}{query}"));
+    Ok(layout(visit, Content::Folder { entries, is_sorted, is_gallery, next_url }, action, content))
 }
 
 pub(super) async fn file(visit: &Visit, file: &OpenFile) -> Result<Reply, GatewayError> {
-    let (rest, bytes) = (&visit.address.rest, file.version.bytes);
+    if visit.found.link.downloads == Some(0) {
+        return Ok(used_up(visit));
+    }
+    let (texts, rest, bytes) = (visit.site.texts, visit.address.rest.as_slice(), file.version.bytes);
     let name = visit.name_at(rest);
-    let href = visit.address.href(if rest.is_empty() { name.as_bytes() } else { rest });
-    let preview = match visit.found.link.downloads {
-        Some(0) => return Ok(html::used_up(StatusCode::OK)),
-        // A preview would give away the content without counting.
-        Some(_) => placeholder(Icon::File, "A link with a download limit has no preview."),
-        None => preview(file, &name, &href).await?,
+    let path = if rest.is_empty() { name.as_bytes() } else { rest };
+    let entry = Entry::new(visit, path, Some((bytes, file.version.modified_ms)));
+    let [previous, next] = listing::neighbours(visit).await?;
+    let shown = if visit.wants_json() {
+        html! {}
+    } else if visit.allows_previews() {
+        preview(texts, file, &entry).await?
+    } else {
+        placeholder(Icon::File, texts.limited)
     };
-    let content = format!(r#"{preview}<p class="note">{}</p>"#, html::exact_size(bytes));
-    Ok(layout(visit, Some((href, format!("Download ({})", html::size(bytes)))), &content))
+    let content = html! {
+        @if previous.is_some() || next.is_some() {
+            nav class="neighbours" aria-label=(texts.neighbours) {
+                @if let Some(other) = &previous { a rel="prev" href={ (other.url) "?view" } { (texts.previous) } }
+                @if let Some(other) = &next { a rel="next" href={ (other.url) "?view" } { (texts.next) } }
+            }
+        }
+        (shown)
+        p class="note" { (texts.exact_size(bytes)) }
+    };
+    let action = (entry.url.clone(), fill(texts.download_size, texts.size(bytes)));
+    Ok(layout(visit, Content::File { file: entry, previous, next }, Some(action), content))
 }
 
 /// Browsers run nothing that is in an `<img>`, `<audio>` or `<video>` element, not even the scripts of an SVG image.
-async fn preview(file: &OpenFile, name: &str, href: &str) -> Result<String, GatewayError> {
-    let label = format!("Preview of {}", html::name(name));
-    let element = match media_type(name).split_once('/') {
-        Some(("image", format)) if format != "heic" => format!(r#"<img src="{href}?preview" alt="{label}">"#),
-        Some((tag @ ("audio" | "video"), _)) => {
-            format!(
-                r#"<{tag} src="{href}?preview" controls preload="metadata" aria-label="{label}"></{tag}>"#
-            )
-        }
+async fn preview(texts: &Texts, file: &OpenFile, entry: &Entry) -> Result<Markup, GatewayError> {
+    if is_pdf(&entry.name) {
+        return Ok(html! {
+            div class="card empty" {
+                span class="badge" { (icon(Icon::File)) }
+                a class="button" href={ (entry.url) "?open" } { (texts.open_pdf) }
+            }
+        });
+    }
+    let (label, source) = (fill(texts.preview_of, &entry.name), format!("{}?preview", entry.url));
+    let element = match media_type(&entry.name).split_once('/') {
+        Some(("image", format)) if format != "heic" => html! { img src=(source) alt=(label); },
+        Some(("audio", _)) => html! { audio src=(source) controls preload="metadata" aria-label=(label) {} },
+        Some(("video", _)) => html! { video src=(source) controls preload="metadata" aria-label=(label) {} },
         Some(_) | None => match short_text(file).await? {
-            Some(text) => format!("<pre>\n{}</pre>", html::text(&text.replace("\r\n", "\n"))),
-            None => return Ok(placeholder(Icon::File, "This file has no preview. Download it to open it.")),
+            // Browsers drop the first line break of a `<pre>` element.
+            Some(text) => html! { pre { "\n" (text.replace("\r\n", "\n")) } },
+            None => return Ok(placeholder(Icon::File, texts.no_preview)),
         },
     };
-    Ok(format!(r#"<div class="card preview">{element}</div>"#))
+    Ok(html! { div class="card preview" { (element) } })
 }
 
 async fn short_text(file: &OpenFile) -> Result<Option<String>, GatewayError> {

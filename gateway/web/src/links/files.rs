@@ -2,7 +2,9 @@
 
 use super::{
     Links, Reply, Visit,
+    browse::is_pdf,
     html::{self, Icon},
+    texts::fill,
 };
 use crate::{
     download::{OCTET_STREAM, attachment_headers, media_type},
@@ -23,6 +25,9 @@ use hyper::{
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use std::{io, ops::Range};
 
+/// The policy of a PDF that the browser shows itself. Its viewer does not start in a sandbox, and needs inline styles.
+const PDF_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'";
+
 /// The requested part of a version, or all of it. `None` if the version has no such part.
 fn requested_range(headers: &HeaderMap, version: &Version) -> Option<Range<u64>> {
     let text = headers.get(header::RANGE).and_then(|text| text.to_str().ok());
@@ -37,8 +42,8 @@ fn requested_range(headers: &HeaderMap, version: &Version) -> Option<Range<u64>>
 async fn count(visit: &Visit) -> Result<Option<Reply>, GatewayError> {
     let Err(error) = visit.found.count_download().await else { return Ok(None) };
     match error.rejection() {
-        Some(Rejection::PreconditionFailed) => Ok(Some(html::used_up(StatusCode::GONE))),
-        Some(_) => Ok(Some(html::not_found())),
+        Some(Rejection::PreconditionFailed) => Ok(Some(html::used_up(&visit.site, StatusCode::GONE))),
+        Some(_) => Ok(Some(html::not_found(&visit.site))),
         None => Err(error),
     }
 }
@@ -54,14 +59,20 @@ impl Links {
     /// The requested file, or the page that says why it cannot be read.
     pub(super) async fn open(&self, visit: &Visit) -> Result<Result<OpenFile, Reply>, GatewayError> {
         let Some(object) = visit.found.file(&visit.address.rest).await? else {
-            return Ok(Err(html::not_found()));
+            return Ok(Err(html::not_found(&visit.site)));
         };
         match visit.found.open_file(&visit.address.rest, *object).await {
             Ok(file) => Ok(Ok(file)),
             Err(busy) if busy.kind() == ErrorKind::Busy => Err(busy),
             Err(_) => {
-                let text = "It is encrypted with a key that the link's creator may not use.";
-                Ok(Err(html::message(StatusCode::FORBIDDEN, Icon::Lock, "This file cannot be opened", text)))
+                let text = visit.site.texts.encrypted;
+                Ok(Err(html::message(
+                    &visit.site,
+                    StatusCode::FORBIDDEN,
+                    Icon::Lock,
+                    visit.site.texts.cannot_open,
+                    text,
+                )))
             }
         }
     }
@@ -74,17 +85,28 @@ impl Links {
         let Some(range) = range else {
             let status = StatusCode::RANGE_NOT_SATISFIABLE;
             return Ok(html::message(
+                &visit.site,
                 status,
                 Icon::Alert,
-                "Invalid byte range",
-                "The requested range is outside the file.",
+                visit.site.texts.bad_range,
+                visit.site.texts.outside_file,
             ));
         };
-        // A preview is a download with a media type. It counts like any other.
+        // A preview is a download with a media type. It counts against a limit like any other.
         let is_preview = visit.parameter("preview").is_some();
         let mut response = attachment(&name, if is_preview { media_type(&name) } else { OCTET_STREAM });
+        // With this type and `nosniff`, a browser gives the bytes to its PDF viewer, whatever they are.
+        let is_inline = visit.parameter("open").is_some() && is_pdf(&name);
+        if is_inline {
+            let headers = response.headers_mut();
+            headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/pdf"));
+            headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(PDF_POLICY));
+        }
+        let disposition = if is_inline { "inline" } else { "attachment" };
+        // Without a limit, the count is a statistic, which leaves out previews and the later parts of a file.
+        let counts = !in_parts || (range.start == 0 && !is_preview && !is_inline);
         if visit.head.method != Method::HEAD {
-            if let Some(refusal) = count(visit).await? {
+            if counts && let Some(refusal) = count(visit).await? {
                 return Ok(refusal);
             }
             let content = file.read(range.clone()).await?.map_err(io::Error::other);
@@ -99,7 +121,7 @@ impl Links {
             (header::CONTENT_LENGTH, (range.end - range.start).to_string()),
             (header::ACCEPT_RANGES, if in_parts { "bytes" } else { "none" }.to_owned()),
             (header::ETAG, format!("\"{}\"", version.etag)),
-            (header::CONTENT_DISPOSITION, format!("attachment; filename*=UTF-8''{name}")),
+            (header::CONTENT_DISPOSITION, format!("{disposition}; filename*=UTF-8''{name}")),
         ];
         for (name, value) in
             headers.into_iter().chain((range != all).then_some((header::CONTENT_RANGE, part)))
@@ -112,20 +134,26 @@ impl Links {
     }
 
     pub(super) async fn send_archive(&self, visit: &Visit) -> Result<Reply, GatewayError> {
-        let (rest, title) = (&visit.address.rest, "This folder cannot be downloaded at once");
+        let (rest, title) = (&visit.address.rest, visit.site.texts.no_archive);
         if visit.found.link.downloads == Some(0) {
-            return Ok(html::used_up(StatusCode::GONE));
+            return Ok(html::used_up(&visit.site, StatusCode::GONE));
         }
         let Some(seat) = self.archives.take(address_of(visit.peer.address)) else {
-            let text = "Wait until one of your other downloads has finished.";
-            return Ok(html::message(StatusCode::TOO_MANY_REQUESTS, Icon::Clock, "Try again later", text));
+            let text = visit.site.texts.other_downloads;
+            return Ok(html::message(
+                &visit.site,
+                StatusCode::TOO_MANY_REQUESTS,
+                Icon::Clock,
+                visit.site.texts.later,
+                text,
+            ));
         };
         let items = match visit.found.archive(rest.strip_suffix(b"/").unwrap_or(rest)).await {
             Ok(items) => items,
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(html::not_found()),
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(html::not_found(&visit.site)),
             Err(error) if matches!(error.kind(), ErrorKind::Invalid | ErrorKind::Denied) => {
-                let text = format!("Download its files or subfolders one by one. The reason: {error}.");
-                return Ok(html::message(StatusCode::FORBIDDEN, Icon::Alert, title, &text));
+                let text = fill(visit.site.texts.one_by_one, &error);
+                return Ok(html::message(&visit.site, StatusCode::FORBIDDEN, Icon::Alert, title, &text));
             }
             Err(error) => return Err(error),
         };

@@ -1,18 +1,42 @@
 //! The frame of all link pages, their small parts, and the pages that only carry a message.
 
-use super::Reply;
-use holdfast_gateway_bucket::admission::Throttled;
-use holdfast_gateway_common::{LINK_PREFIX, clock::rfc3339_s, text::escaped};
-use holdfast_gateway_files::{LinkKind, LinkVisit};
-use hyper::{
-    HeaderMap, Response, StatusCode,
-    header::{self, HeaderValue},
+use super::{
+    Reply, Visit,
+    bundle::{APP_FOLDER, BUNDLE},
+    model::Model,
+    texts::{Texts, fill},
 };
+use holdfast_gateway_bucket::admission::Throttled;
+use holdfast_gateway_common::{BasePath, LINK_PREFIX, clock::rfc3339_s};
+use holdfast_gateway_files::LinkKind;
+use holdfast_gateway_inbox::Language;
+use hyper::{
+    HeaderMap, Method, Response, StatusCode,
+    header::{self, HeaderValue},
+    http::request::Parts,
+};
+use maud::{DOCTYPE, Markup, html};
 
-const POLICY: &str = "default-src 'none'; style-src 'self'; img-src 'self'; media-src 'self'; base-uri 'none'; \
-    form-action 'self'; frame-ancestors 'none'";
+const POLICY: &str = "default-src 'none'; style-src 'self'; img-src 'self' blob: data:; media-src 'self' blob:; \
+    base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
 
-const ANCHOR: &str = r#"<circle cx="16" cy="9" r="2.5"/><path d="M16 11.5V25M12 15h8M8 18a8 7 0 0 0 16 0"/>"#;
+/// The language of a request's pages, and the path under which they are served.
+#[derive(Clone)]
+pub(super) struct Site {
+    pub language: Language,
+    pub texts: &'static Texts,
+    /// Empty, or such as `/holdfast`.
+    pub base: String,
+}
+
+impl Site {
+    pub(super) fn of(head: &Parts) -> Self {
+        let accepted = head.headers.get(header::ACCEPT_LANGUAGE).and_then(|value| value.to_str().ok());
+        let language = Language::from_accept_language(accepted.unwrap_or_default());
+        let base = head.extensions.get::<BasePath>().map(|base| base.as_str().to_owned()).unwrap_or_default();
+        Self { language, texts: Texts::of(language), base }
+    }
+}
 
 #[derive(Clone, Copy)]
 pub(super) enum Icon {
@@ -27,7 +51,7 @@ pub(super) enum Icon {
     User,
 }
 
-pub(super) fn icon(icon: Icon) -> String {
+pub(super) fn icon(icon: Icon) -> Markup {
     let path = match icon {
         Icon::Alert => "M3 12a9 9 0 1 0 18 0 9 9 0 1 0-18 0M12 7.5v5M12 16v.1",
         Icon::Check => "M5 12.5l4.5 4.5L19 7",
@@ -41,81 +65,119 @@ pub(super) fn icon(icon: Icon) -> String {
         Icon::Upload => "M12 15V4M7 9l5-5 5 5M5 20h14",
         Icon::User => "M8 8a4 4 0 1 0 8 0 4 4 0 1 0-8 0M5 21a7 6 0 0 1 14 0",
     };
-    format!(r#"<svg class="icon" viewBox="0 0 24 24" aria-hidden="true"><path d="{path}"/></svg>"#)
+    html! { svg class="icon" viewBox="0 0 24 24" aria-hidden="true" { path d=(path) {} } }
 }
 
-/// User text for an element or a quoted attribute.
-pub(super) fn text(text: &str) -> String {
-    escaped(text).replace('"', "&quot;")
-}
-
-/// [`text`] for a name. Bidirectional controls could make "gpj.exe" look like "exe.jpg".
-pub(super) fn name(name: &str) -> String {
+/// A name without control characters. Bidirectional controls could make "gpj.exe" look like "exe.jpg".
+pub(super) fn visible(name: &str) -> String {
     let is_hidden =
         |c: char| c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    text(&name.replace(is_hidden, "\u{fffd}"))
-}
-
-pub(super) fn exact_size(bytes: u64) -> String {
-    let digits = bytes.to_string();
-    let groups: Vec<&str> =
-        digits.as_bytes().rchunks(3).rev().filter_map(|group| std::str::from_utf8(group).ok()).collect();
-    format!("{} {}", groups.join("\u{a0}"), if bytes == 1 { "byte" } else { "bytes" })
-}
-
-pub(super) fn size(bytes: u64) -> String {
-    let mut tenths = bytes;
-    for (unit, divisor) in [("kB", 100), ("MB", 1000), ("GB", 1000), ("TB", 1000)] {
-        tenths /= divisor;
-        match tenths {
-            0..10 => break,
-            10..100 => return format!("{}.{} {unit}", tenths / 10, tenths % 10),
-            100..10_000 => return format!("{} {unit}", tenths / 10),
-            _ => {}
-        }
-    }
-    exact_size(bytes)
+    name.replace(is_hidden, "\u{fffd}")
 }
 
 /// A time in UTC, because the server does not know the reader's time zone.
-fn time(unix_ms: u64) -> Option<String> {
+fn time(texts: &Texts, unix_ms: u64) -> Option<Markup> {
     let full = rfc3339_s(unix_ms);
-    Some(format!(r#"<time datetime="{full}">{} at {} UTC</time>"#, full.get(..10)?, full.get(11..16)?))
+    let shown = format!("{} {} {} UTC", full.get(..10)?, texts.at, full.get(11..16)?);
+    Some(html! { time datetime=(full) { (shown) } })
 }
 
 /// The owner, the expiry and the remaining downloads of a link.
-pub(super) fn facts(found: &LinkVisit) -> String {
-    let verb = if found.kind == LinkKind::Upload { "Requested" } else { "Shared" };
-    let owner = (Icon::User, format!("{verb} by <bdi>{}</bdi>", name(&found.owner())));
-    let expiry = found.link.until_ms.and_then(time).map(|time| (Icon::Clock, format!("Expires {time}")));
-    let times = |left| format!("Can be downloaded {left} more {}", if left == 1 { "time" } else { "times" });
-    let left = found.link.downloads.map(|left| (Icon::Download, times(left)));
-    let item = |(symbol, text)| format!("<li>{}<span>{text}</span></li>", icon(symbol));
-    let items: Vec<String> = [owner].into_iter().chain(expiry).chain(left).map(item).collect();
-    format!(r#"<ul class="facts">{}</ul>"#, items.concat())
+pub(super) fn facts(visit: &Visit) -> Markup {
+    let (found, texts) = (&visit.found, visit.site.texts);
+    let by = if found.kind == LinkKind::Upload { texts.requested_by } else { texts.shared_by };
+    let expiry = found.link.until_ms.and_then(|until_ms| time(texts, until_ms));
+    let left = found.link.downloads.filter(|_| found.kind == LinkKind::Download);
+    let left =
+        left.map(|left| fill(if left == 1 { texts.one_download_left } else { texts.downloads_left }, left));
+    html! {
+        ul class="facts" {
+            li { (icon(Icon::User)) span { (by) " " bdi { (visible(&found.owner())) } } }
+            @if let Some(expiry) = expiry { li { (icon(Icon::Clock)) span { (texts.expires) " " (expiry) } } }
+            @if let Some(left) = left { li { (icon(Icon::Download)) span { (left) } } }
+        }
+    }
 }
 
-/// A whole page. `title` is plain text, and `main` is HTML.
-pub(super) fn page(status: StatusCode, title: &str, main: &str) -> Reply {
-    let title = name(title);
-    let page = format!(
-        r#"<!doctype html>
-<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
-<meta name="color-scheme" content="light dark"><meta name="robots" content="noindex"><title>{title} · Holdfast</title>
-<link rel="stylesheet" href="{LINK_PREFIX}style.css"><link rel="icon" href="{LINK_PREFIX}icon.svg"></head>
-<body><header class="brand"><svg viewBox="0 0 32 32" aria-hidden="true"><rect width="32" height="32" rx="8"/><g>{ANCHOR}</g></svg>Holdfast</header>
-<main>
-{main}
-</main></body></html>
-"#
-    );
-    let mut response = Response::new(s3s::Body::from(page));
+/// A whole page. With a `model` in JSON, it loads the script that takes it over.
+fn page(site: &Site, status: StatusCode, title: &str, content: Markup, model: Option<String>) -> Reply {
+    let prefix = format!("{}{LINK_PREFIX}", site.base);
+    let app = |file: &str| format!("{prefix}{APP_FOLDER}/{file}");
+    let bundle = BUNDLE.as_ref().filter(|_| model.is_some());
+    let nonce = format!("{:032x}", rand::random::<u128>());
+    let markup = html! {
+        (DOCTYPE)
+        html lang=(site.language.code()) {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                meta name="color-scheme" content="light dark";
+                meta name="robots" content="noindex";
+                title { (visible(title)) " · Holdfast" }
+                @if let Some(bundle) = bundle {
+                    meta property="csp-nonce" nonce=(nonce);
+                    @for file in &bundle.styles { link rel="stylesheet" href=(app(file)); }
+                    @for file in &bundle.imports { link rel="modulepreload" nonce=(nonce) href=(app(file)); }
+                    script type="module" nonce=(nonce) src=(app(&bundle.script)) {}
+                }
+                link id="link-style" rel="stylesheet" href={ (prefix) "style.css" };
+                link rel="icon" href={ (prefix) "icon.svg" };
+            }
+            body {
+                div id="root" data-model=[model.as_deref()] {
+                    header class="brand" {
+                        svg viewBox="0 0 32 32" aria-hidden="true" {
+                            rect width="32" height="32" rx="8" {}
+                            g { circle cx="16" cy="9" r="2.5" {} path d="M16 11.5V25M12 15h8M8 18a8 7 0 0 0 16 0" {} }
+                        }
+                        "Holdfast"
+                    }
+                    main { (content) }
+                }
+            }
+        }
+    };
+    // On the S3 port, users' objects have this origin, so `'self'` must not allow scripts. Workers follow `script-src`.
+    let policy = match bundle {
+        Some(_) => format!(
+            "{POLICY}; script-src 'nonce-{nonce}' 'strict-dynamic' 'wasm-unsafe-eval'; connect-src 'self'; \
+             font-src 'self' data:"
+        ),
+        None => POLICY.to_owned(),
+    };
+    let mut response = localized(status, "text/html; charset=utf-8", markup.into_string());
+    let policy = HeaderValue::try_from(policy).unwrap_or(HeaderValue::from_static(POLICY));
+    response.headers_mut().insert(header::CONTENT_SECURITY_POLICY, policy);
+    response
+}
+
+fn localized(status: StatusCode, media_type: &'static str, body: String) -> Reply {
+    let mut response = Response::new(s3s::Body::from(body));
     *response.status_mut() = status;
     let headers = response.headers_mut();
-    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("text/html; charset=utf-8"));
-    headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
+    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type));
+    headers.insert(header::VARY, HeaderValue::from_static("Accept-Language"));
     protect(headers);
     response
+}
+
+/// The page of a folder, a file or an upload link, or only its model for `?json`. The page counts as a view.
+pub(super) fn app_page(
+    visit: &Visit,
+    status: StatusCode,
+    title: &str,
+    model: &Model,
+    content: Markup,
+) -> Reply {
+    let json = serde_json::to_string(model).unwrap_or_default();
+    if visit.wants_json() {
+        localized(status, "application/json", json)
+    } else {
+        if visit.head.method == Method::GET {
+            visit.found.count_view();
+        }
+        page(&visit.site, status, title, content, Some(json))
+    }
 }
 
 /// Turns off caching, referrers and the guessing of media types.
@@ -125,68 +187,45 @@ pub(super) fn protect(headers: &mut HeaderMap) {
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
 }
 
-/// A narrow page with a heading. `body` is HTML.
-pub(super) fn card(status: StatusCode, symbol: Icon, title: &str, body: &str) -> Reply {
-    let (symbol, heading) = (icon(symbol), name(title));
-    page(
-        status,
-        title,
-        &format!(
-            r#"<div class="card narrow"><span class="badge">{symbol}</span><h1>{heading}</h1>{body}</div>"#
-        ),
-    )
+/// The content of a narrow page with a heading.
+pub(super) fn narrow(symbol: Icon, title: &str, body: Markup) -> Markup {
+    html! { div class="card narrow" { span class="badge" { (icon(symbol)) } h1 { (visible(title)) } (body) } }
 }
 
-/// A page with a heading and one paragraph of plain text.
-pub(super) fn message(status: StatusCode, symbol: Icon, title: &str, paragraph: &str) -> Reply {
-    card(status, symbol, title, &format!(r#"<p class="muted">{}</p>"#, text(paragraph)))
+/// A narrow page without a script.
+pub(super) fn card(site: &Site, status: StatusCode, symbol: Icon, title: &str, body: Markup) -> Reply {
+    page(site, status, title, narrow(symbol, title, body), None)
 }
 
-pub(super) fn not_found() -> Reply {
-    let text = "The link is incomplete, has expired or was removed, or its file is gone. Ask the sender for a new one.";
-    message(StatusCode::NOT_FOUND, Icon::Alert, "This link is not available", text)
+/// A page with a heading and one paragraph.
+pub(super) fn message(site: &Site, status: StatusCode, symbol: Icon, title: &str, paragraph: &str) -> Reply {
+    card(site, status, symbol, title, html! { p class="muted" { (paragraph) } })
 }
 
-pub(super) fn expired() -> Reply {
-    message(StatusCode::NOT_FOUND, Icon::Clock, "This link has expired", "Ask the sender for a new one.")
+pub(super) fn not_found(site: &Site) -> Reply {
+    message(site, StatusCode::NOT_FOUND, Icon::Alert, site.texts.unavailable, site.texts.unavailable_why)
 }
 
-pub(super) fn used_up(status: StatusCode) -> Reply {
-    message(status, Icon::Download, "This link has no downloads left", "Ask the sender for a new one.")
+pub(super) fn expired(site: &Site) -> Reply {
+    message(site, StatusCode::NOT_FOUND, Icon::Clock, site.texts.expired, site.texts.ask_again)
 }
 
-pub(super) fn throttled() -> Reply {
+pub(super) fn used_up(site: &Site, status: StatusCode) -> Reply {
+    message(site, status, Icon::Download, site.texts.used_up, site.texts.ask_again)
+}
+
+pub(super) fn throttled(site: &Site) -> Reply {
     let mut response =
-        message(StatusCode::TOO_MANY_REQUESTS, Icon::Clock, "This link is busy", "Try again in a moment.");
+        message(site, StatusCode::TOO_MANY_REQUESTS, Icon::Clock, site.texts.busy, site.texts.in_a_moment);
     response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from(Throttled::RETRY_SECONDS));
     response
 }
 
-pub(super) fn not_allowed(methods: &'static str, paragraph: &str) -> Reply {
+pub(super) fn not_allowed(site: &Site, methods: &'static str, paragraph: &str) -> Reply {
     let mut response =
-        message(StatusCode::METHOD_NOT_ALLOWED, Icon::Alert, "This link does not allow that", paragraph);
+        message(site, StatusCode::METHOD_NOT_ALLOWED, Icon::Alert, site.texts.not_allowed, paragraph);
     response.headers_mut().insert(header::ALLOW, HeaderValue::from_static(methods));
     response
-}
-
-/// The style sheet or the icon of the pages. Their paths have no secret, so no link can have them.
-pub(super) fn asset(path: &str) -> Option<Reply> {
-    let (media_type, body) = match path.strip_prefix(LINK_PREFIX)? {
-        "style.css" => ("text/css; charset=utf-8", include_str!("style.css").to_owned()),
-        "icon.svg" => (
-            "image/svg+xml",
-            format!(
-                r##"<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 32 32"><rect width="32" height="32" rx="8" fill="#0f766e"/><g fill="none" stroke="#fff" stroke-width="2.2" stroke-linecap="round">{ANCHOR}</g></svg>"##
-            ),
-        ),
-        _ => return None,
-    };
-    let mut response = Response::new(s3s::Body::from(body));
-    let headers = response.headers_mut();
-    protect(headers);
-    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type));
-    headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("max-age=300"));
-    Some(response)
 }
 
 #[cfg(test)]
@@ -195,12 +234,7 @@ mod tests {
 
     #[test]
     fn names_stay_text() {
-        assert_eq!(name("<b>\"&\u{202e}.txt"), "&lt;b&gt;&quot;&amp;\u{fffd}.txt");
-    }
-
-    #[test]
-    fn sizes_are_short() {
-        let sizes = [0, 1, 999, 1000, 999_999, 1_234_567, 52_000_000_000].map(size);
-        assert_eq!(sizes, ["0 bytes", "1 byte", "999 bytes", "1.0 kB", "999 kB", "1.2 MB", "52 GB"]);
+        let page = narrow(Icon::File, "<b>\"&\u{202e}.txt", html! {}).into_string();
+        assert!(page.contains("<h1>&lt;b&gt;&quot;&amp;\u{fffd}.txt</h1>"), "{page}");
     }
 }

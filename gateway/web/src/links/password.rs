@@ -2,18 +2,20 @@
 
 use super::{
     Address, Overloaded, Reply, Visit,
-    html::{self, Icon},
+    html::{self, Icon, Site},
+    texts::fill,
     upload,
 };
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use holdfast_core::seats::{Seats, address_of};
-use holdfast_gateway_common::guesses::{Guesses, too_many};
+use holdfast_gateway_common::guesses::Guesses;
 use holdfast_gateway_identity::devices;
 use http_body_util::{BodyExt, Limited};
 use hyper::{
     HeaderMap, Method, StatusCode,
     header::{self, HeaderValue},
 };
+use maud::html;
 use std::{
     net::IpAddr,
     sync::Arc,
@@ -58,27 +60,26 @@ fn basic_password(headers: &HeaderMap) -> Option<String> {
     credentials.strip_prefix(':').map(str::to_owned)
 }
 
-fn form(address: &Address, was_wrong: bool) -> Reply {
-    let (state, error) = match was_wrong {
-        true => (
-            r#" aria-invalid="true" aria-describedby="error""#,
-            r#"<p id="error" class="error" role="alert">That is not the password. Try again.</p>"#,
-        ),
-        false => ("", ""),
+fn form(visit: &Visit, was_wrong: bool) -> Reply {
+    let texts = visit.site.texts;
+    let (invalid, described_by) = was_wrong.then_some(("true", "error")).unzip();
+    let body = html! {
+        p class="muted" { (texts.enter_password) }
+        form method="post" action=(visit.address.page) {
+            label for="password" { (texts.password) }
+            input id="password" type="password" name="password" autocomplete="off" required autofocus
+                aria-invalid=[invalid] aria-describedby=[described_by];
+            @if was_wrong { p id="error" class="error" role="alert" { (texts.wrong_password) } }
+            button class="button" { (texts.open) }
+        }
     };
-    let form = format!(
-        r#"<p class="muted">Enter the password that the sender gave you.</p>
-<form method="post" action="{}"><label for="password">Password</label>
-<input id="password" type="password" name="password" autocomplete="off" required autofocus{state}>{error}
-<button class="button">Open</button></form>"#,
-        html::text(&address.page)
-    );
-    html::card(StatusCode::FORBIDDEN, Icon::Lock, "This link needs a password", &form)
+    html::card(&visit.site, StatusCode::FORBIDDEN, Icon::Lock, texts.needs_password, body)
 }
 
-fn come_back(wait: Duration) -> Reply {
-    let text = format!("This link is locked for now, because {}.", too_many(wait));
-    let mut response = html::message(StatusCode::TOO_MANY_REQUESTS, Icon::Clock, "Try again later", &text);
+fn come_back(site: &Site, wait: Duration) -> Reply {
+    let text = fill(site.texts.locked, wait.as_secs().div_ceil(60).max(1));
+    let mut response =
+        html::message(site, StatusCode::TOO_MANY_REQUESTS, Icon::Clock, site.texts.later, &text);
     response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from(wait.as_secs() + 1));
     response
 }
@@ -90,10 +91,11 @@ fn admit(visit: &Visit, hash: &str) -> Reply {
     let cookie =
         format!("link={token}; Path={page}; Max-Age={COOKIE_SECONDS}; HttpOnly; SameSite=Strict{secure}");
     let mut response = html::message(
+        &visit.site,
         StatusCode::SEE_OTHER,
         Icon::Check,
-        "Password accepted",
-        "You can now view the shared files.",
+        visit.site.texts.accepted,
+        visit.site.texts.can_view,
     );
     if let (Ok(cookie), Ok(to)) = (cookie.parse(), page.parse()) {
         response.headers_mut().insert(header::SET_COOKIE, cookie);
@@ -124,10 +126,10 @@ impl Passwords {
             return self.refusal(visit, hash, password).await;
         }
         if head.method != Method::POST || upload::boundary(&head.headers).is_some() {
-            return Ok(Some(form(address, false)));
+            return Ok(Some(form(visit, false)));
         }
         let Ok(Ok(fields)) = timeout(FORM_TIMEOUT, Limited::new(body, FORM_BYTES_MAX).collect()).await else {
-            return Ok(Some(form(address, true)));
+            return Ok(Some(form(visit, true)));
         };
         let fields = fields.to_bytes();
         let given = form_urlencoded::parse(&fields).find(|(name, _)| name == "password");
@@ -153,9 +155,9 @@ impl Passwords {
             Ok(false) => {
                 let bucket = visit.address.bucket.as_str();
                 tracing::warn!(address = %visit.peer.address, bucket, "wrong link password");
-                Some(form(&visit.address, true))
+                Some(form(visit, true))
             }
-            Err(wait) => Some(come_back(wait)),
+            Err(wait) => Some(come_back(&visit.site, wait)),
         })
     }
 }
@@ -166,7 +168,7 @@ mod tests {
 
     #[test]
     fn the_cookie_cannot_be_made_from_the_link_alone() {
-        let address = Address::parse("/-/links/docs/BwcHBwcHBwcHBwcHBwcHBw").expect("a path");
+        let address = Address::parse("/-/links/docs/BwcHBwcHBwcHBwcHBwcHBw", "").expect("a path");
         let with =
             |cookie: String| HeaderMap::from_iter([(header::COOKIE, cookie.parse().expect("a cookie"))]);
         let good = token(&address, "its hash").to_hex();

@@ -149,7 +149,7 @@ fn previews_and_archives_respect_a_download_limit() {
     let open = link(&alice, json!({ "path": "team", "kind": "download" }));
     let page = get(&open, "/page.html?view").text();
     assert!(
-        page.contains("&lt;script&gt;one") && !page.contains("<script") && page.contains("alice"),
+        page.contains("&lt;script&gt;one") && !page.contains("<script>") && page.contains("alice"),
         "{page}"
     );
     assert_eq!(get(&open, "/page.html?preview").headers["content-type"], "application/octet-stream");
@@ -161,7 +161,7 @@ fn previews_and_archives_respect_a_download_limit() {
     );
 
     let limited = link(&alice, json!({ "path": "team", "kind": "download", "downloads": 2 }));
-    assert!(!get(&limited, "/page.html?view").text().contains("script"));
+    assert!(!get(&limited, "/page.html?view").text().replace("&gt;", ">").contains("script>one"));
     let (status, archive) = curl(&[&format!("http://{}{limited}?zip", world.web())]);
     assert!(status == 200 && archive.starts_with("PK") && archive.contains("more/logo.svg"), "{archive}");
     assert!(archive.contains("<script>one") && !archive.contains("private"));
