@@ -69,7 +69,10 @@ pub fn credentials_of(identities: &Identities, user: &str) -> Vec<Credential> {
 
 impl Files {
     /// The current identities and the caller's record. Only a browser session can manage an account.
-    pub(crate) async fn account(&self, caller: &Caller) -> Result<(Arc<Identities>, User)> {
+    ///
+    /// # Errors
+    /// `Denied` for any other caller.
+    pub async fn account(&self, caller: &Caller) -> Result<(Arc<Identities>, User)> {
         self.identify(caller).await?;
         let identities = self.gateway().identities.directory.now();
         let login = caller.device.as_ref().and_then(|id| identities.logins.get(id));
@@ -83,7 +86,10 @@ impl Files {
     }
 
     /// Changes identities for the caller, and records it in the audit log.
-    pub(crate) async fn audited<T>(
+    ///
+    /// # Errors
+    /// The error of `work`, or if the metadata service does not answer.
+    pub async fn audited<T>(
         &self,
         caller: &Caller,
         name: &str,

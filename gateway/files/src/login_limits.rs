@@ -54,6 +54,27 @@ pub(crate) struct LoginLimits<'a> {
 }
 
 impl Files {
+    /// Counts an attempt across all gateways: `burst` are allowed at once, and then one for each `pause`. If this one is
+    /// not allowed, returns the time to wait.
+    ///
+    /// # Errors
+    /// If the metadata service does not answer.
+    pub async fn count_attempt(&self, key: &str, burst: u32, pause: Duration) -> Result<Option<Duration>> {
+        let limit = Limit { burst: burst.max(1), pause };
+        for _ in 0..TRIES {
+            let old = self.get_expiring(key).await?;
+            let debt = debt_of(old.as_deref());
+            if let Some(wait) = limit.wait(debt) {
+                return Ok(Some(wait));
+            }
+            let new = (unix_ms() + (debt + pause).as_millis() as u64).to_be_bytes().to_vec();
+            if self.swap_expiring(key, old, Some(new), debt + pause).await? {
+                return Ok(None);
+            }
+        }
+        Ok(Some(pause))
+    }
+
     pub(crate) fn login_limits(&self, user: &str, address: IpAddr) -> LoginLimits<'_> {
         // The name may be a mistyped password, so only a short hash of it is stored.
         let user = &blake3::hash(user.as_bytes()).to_hex()[..8];

@@ -113,7 +113,7 @@ impl Files {
             let hash = self.hash_password(password).await?;
             let caller = Caller { user: link.user.clone(), device: None, peer, via: crate::Via::Web };
             let reset = mailed_links::reset_password(meta, &link, &hash, unix_ms());
-            self.audited(&caller, "web.password-reset", &[], reset).await?;
+            self.audited(&caller, "web.password_reset", &[], reset).await?;
             return Ok(caller.user);
         }
         let Some(user) = invitations::user_of(records, token, unix_ms()) else {
@@ -159,7 +159,7 @@ impl Files {
             user.display_name.clone_from(&name);
             Ok(())
         });
-        self.audited(caller, "web.display-name", &[("display_name", name.as_str())], change).await.map(drop)
+        self.audited(caller, "web.display_name", &[("display_name", name.as_str())], change).await.map(drop)
     }
 
     /// The user of a browser session, as this gateway last knew it.

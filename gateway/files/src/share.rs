@@ -94,6 +94,7 @@ impl Space {
     /// # Errors
     /// If the caller is not the owner, the user or the directory does not exist, or there are too many shares.
     pub async fn share(&self, path: &[u8], user: &str, role: Role) -> Result<()> {
+        let user: &str = &self.gateway().identities.directory.now().resolve_subject(user);
         let path: &[u8] = &self.resolve(path).await?;
         let mut details = audit_details(path, user);
         details.push(("role", role.name().to_owned()));
@@ -105,6 +106,7 @@ impl Space {
     /// # Errors
     /// As [`share`](Self::share).
     pub async fn share_entry(&self, path: &[u8], user: &str, role: Role) -> Result<()> {
+        let user: &str = &self.gateway().identities.directory.now().resolve_subject(user);
         let path: &[u8] = &self.resolve(path).await?;
         let mut details = audit_details(path, user);
         details.push(("role", role.name().to_owned()));
@@ -254,6 +256,7 @@ impl Space {
     /// # Errors
     /// If the caller is not the owner, or there is no such share.
     pub async fn unshare(&self, path: &[u8], user: &str) -> Result<()> {
+        let user: &str = &self.gateway().identities.directory.now().resolve_subject(user);
         let path: &[u8] = &self.resolve_in_history(path).await?;
         if user == self.caller.user && self.require_owner().is_err() {
             return self.decline_share(path).await;
@@ -357,8 +360,9 @@ impl Files {
         const FOUND_MAX: usize = 50;
         self.identify(caller).await?;
         let (identities, search) = (self.gateway().identities.directory.now(), search.to_lowercase());
-        let names = identities.records.below("group/").map(|(name, _)| name.to_owned());
-        Ok(names.filter(|name| name.to_lowercase().contains(&search)).take(FOUND_MAX).collect())
+        let names = holdfast_gateway_identity::discovery::visible_groups(&identities, &caller.user, &search);
+        let found = names.filter(|name| name.to_lowercase().contains(&search));
+        Ok(found.take(FOUND_MAX).map(str::to_owned).collect())
     }
 
     /// Refuses a feature until a rolling upgrade has reached its cluster version.

@@ -69,7 +69,10 @@ impl Files {
     }
 
     /// Asks a signed-in local user for the password again.
-    pub(crate) async fn confirm_password(
+    ///
+    /// # Errors
+    /// See [`LoginError`].
+    pub async fn confirm_password(
         &self,
         caller: &Caller,
         password: &str,

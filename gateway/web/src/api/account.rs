@@ -10,6 +10,7 @@ use axum::{
     http::{HeaderMap, StatusCode, Uri, header, uri::Authority},
 };
 use holdfast_gateway_files::{self as files, IamEntry, IamKind};
+use holdfast_gateway_teamwork::profile;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -46,9 +47,19 @@ struct Account {
     /// For users of OpenID Connect: devices, keys and app passwords lapse at this time, unless the user signs in again.
     #[serde(skip_serializing_if = "Option::is_none")]
     credentials_lapse_ms: Option<u64>,
+    /// The confirmed e-mail address.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    address: Option<String>,
+    /// An address that the user has entered. It has no effect until it is confirmed or an administrator sets it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pending_address: Option<String>,
+    /// A mail server is set up.
+    mail_available: bool,
+    /// The version of the server, for choosing a client.
+    server_version: String,
 }
 
-/// Show the quota, and the addresses for S3 and sync
+/// Show the quota, the e-mail address, and the addresses for S3 and sync
 #[utoipa::path(get, path = "/account", responses((status = 200, body = Account)))]
 async fn get_account(
     State(app): State<App>,
@@ -57,6 +68,7 @@ async fn get_account(
     headers: HeaderMap,
 ) -> ApiResult<Json<Account>> {
     let spaces = user.files.list_spaces(&user.caller).await?;
+    let addresses = profile::addresses(&user.files, &user.caller).await?;
     let host = &request_host(&uri, &headers);
     // A port that listens on all addresses is reached by the name that the browser used.
     let s3_url = ["//0.0.0.0:", "//[::]:"]
@@ -71,6 +83,10 @@ async fn get_account(
         sync_address,
         sync_fingerprint,
         credentials_lapse_ms: user.files.credentials_lapse_ms(&user.caller.user),
+        address: addresses.confirmed,
+        pending_address: addresses.pending,
+        mail_available: addresses.has_mail,
+        server_version: env!("CARGO_PKG_VERSION").to_owned(),
     }))
 }
 

@@ -14,6 +14,7 @@ use axum::{
 };
 use holdfast_gateway_common::{BasePath, Peer};
 use holdfast_gateway_files::{AdminRole, Files, NewPerson, Person, SignIn};
+use holdfast_gateway_teamwork::password_reset;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -52,6 +53,9 @@ struct Session {
     /// The metadata service does not answer. Only the console's health page works.
     #[serde(skip_serializing_if = "Option::is_none")]
     outage: Option<bool>,
+    /// The sign-in page should offer to mail a link for a forgotten password.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    password_reset: Option<bool>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -109,6 +113,7 @@ async fn session_of(files: &Files, user: Option<&str>) -> ApiResult<Session> {
         user,
         setup_needed: files.needs_setup().await?,
         sso_label: files.sso_label(),
+        password_reset: password_reset::is_offered(files).then_some(true),
         ..Session::default()
     })
 }

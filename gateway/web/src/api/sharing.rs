@@ -56,9 +56,11 @@ struct Share {
     path: String,
     kind: EntryKind,
     user: String,
+    display_name: String,
     role: Role,
     /// Who gave the share: a user, or `group:NAME` for a team.
     issuer: String,
+    issuer_display_name: String,
     /// The share gives nothing: it is `in_trash`, or its issuer has left, or is disabled or deleted, and nobody has adopted it.
     suspended: bool,
     /// Its folder is in the trash, and `path` begins with `[in trash] `. The share returns when the folder is restored.
@@ -69,7 +71,10 @@ struct Share {
 /// List the shares of a space
 #[utoipa::path(get, path = "/shares", params(InSpace), responses((status = 200, body = [Share])))]
 async fn list_shares(user: User, Query(at): Query<InSpace>) -> ApiResult<Json<Vec<Share>>> {
+    let identities = user.files.gateway().identities.directory.now();
     let convert = |share: ShareInfo| Share {
+        display_name: identities.display_name(&share.user),
+        issuer_display_name: identities.display_name(&share.issuer),
         kind: if share.is_file() { EntryKind::File } else { EntryKind::Folder },
         path: path_text(share.path),
         user: share.user,

@@ -86,7 +86,7 @@ fn every_route_refuses_who_has_no_right() {
         "/files/undelete paths": ["plans/gone.txt"],
         "/files/move/undo id": "1", "/trash/restore id": "1", "/trash/purge id": "1", "location": "eA",
         "/files/by-id id": ok(alice.get("/files/entry", &[("space", "docs"), ("path", "plans/a.png")]))["id"],
-        "/account/iam/{kind} kind": "users", "disabled": true,
+        "address": "new@example.org", "/account/iam/{kind} kind": "users", "disabled": true,
         "at_ms": ok(alice.get("/versions", &[("space", "docs"), ("path", "plans/a.png")]))[1]["modified_ms"],
     }));
     let document = ok(alice.get("/openapi.json", &[]));
@@ -118,7 +118,10 @@ fn every_route_refuses_who_has_no_right() {
     for web in [&Web::stranger(world.web()), &signed_out, &disabled] {
         assert_eq!(
             open_to(web, &[401]),
-            set(&[&["GET /session", "GET /sync", "POST /setup", "POST /invitation"]])
+            set(&[
+                &["GET /session", "GET /sync", "POST /setup", "POST /invitation"],
+                &["POST /confirm-address", "POST /password-reset"]
+            ])
         );
     }
     let own_account: &[&str] = &[
@@ -136,6 +139,10 @@ fn every_route_refuses_who_has_no_right() {
         "POST /account/sign-out-everywhere",
         "GET /account/two-step",
         "POST /account/two-step/confirm",
+        "PUT /account/display-name",
+        "DELETE /account/pending-address",
+        "POST /password-reset",
+        "GET /people",
         "GET /groups",
         "GET /spaces",
         "POST /spaces",

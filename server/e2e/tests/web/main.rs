@@ -20,6 +20,7 @@ mod ldap;
 mod limits;
 mod link_pages;
 mod listing;
+mod mail;
 mod people;
 mod revocation;
 mod safeguards;
