@@ -18,13 +18,19 @@ use axum::{
 use futures::StreamExt;
 use holdfast_gateway_common::Peer;
 use holdfast_gateway_files::AdminRole;
-use std::{io, time::Duration};
+use std::{
+    io,
+    time::{Duration, Instant},
+};
 
 /// As for the admin API's own listener.
 const BODY_MAX: usize = 2 << 20;
 
 /// How long a browser may take to send a request's body.
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// How often a running transfer refreshes the identities. Each refresh is a metadata round trip.
+const REFRESH_EVERY: Duration = Duration::from_secs(1);
 
 /// The only route that answers while the metadata service does not.
 const HEALTH: &str = "/v1/health";
@@ -101,15 +107,21 @@ async fn transfer(
     response.map(|body| while_authorized(app, secret, peer, body))
 }
 
-/// Fails `body` at the first chunk after the session or the full administrator's role has ended.
+/// Fails `body` once the session or the full administrator's role has ended.
 fn while_authorized(app: &App, secret: &str, peer: Peer, body: Body) -> Body {
-    let (app, secret) = (app.clone(), secret.to_owned());
+    let (files, secret, mut refreshed) = (app.files.clone(), secret.to_owned(), Instant::now());
     Body::from_stream(body.into_data_stream().then(move |chunk| {
-        let (app, secret) = (app.clone(), secret.clone());
+        let is_fresh = refreshed.elapsed() < REFRESH_EVERY;
+        if !is_fresh {
+            refreshed = Instant::now();
+        }
+        let (files, secret) = (files.clone(), secret.clone());
         async move {
-            match authorize(&app, &secret, peer, false).await {
-                Ok((_, role)) if role != AdminRole::ReadOnly => chunk.map_err(io::Error::other),
-                Ok(_) | Err(_) => Err(io::Error::other("the administrator is no longer authorized")),
+            let is_current = is_fresh || files.is_metadata_up().await;
+            let role = files.last_known_person(&secret, peer).and_then(|person| person.role);
+            match is_current && role.is_some_and(|role| role != AdminRole::ReadOnly) {
+                true => chunk.map_err(io::Error::other),
+                false => Err(io::Error::other("the administrator is no longer authorized")),
             }
         }
     }))
