@@ -97,7 +97,7 @@ pub use login::{LoginError, SESSION_SECONDS, SignIn};
 pub use matching::{LocalFile, VersionMatch};
 pub use operation::Operation;
 pub use paths::{OnConflict, Placed, Placement, check_path};
-pub use people::{NewPerson, Person};
+pub use people::{NewPerson, Person, checked_display_name};
 pub use personal_space::{create_first_space, remove_empty_personal_space};
 pub use read::{ByteStream, OpenFile};
 pub use restore::RestoreReport;

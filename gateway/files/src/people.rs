@@ -47,7 +47,10 @@ pub struct NewPerson {
 }
 
 /// A display name as it is stored. `None` if it is blank.
-fn checked_display_name(text: &str) -> Result<Option<String>> {
+///
+/// # Errors
+/// If it is too long or not one line.
+pub fn checked_display_name(text: &str) -> Result<Option<String>> {
     let name = crate::composed(text.trim());
     // Line separators, and the characters that reverse the text after the name.
     let is_forbidden =

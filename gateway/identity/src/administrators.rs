@@ -32,6 +32,11 @@ pub(super) fn role_of(records: &Records, user: &str) -> Option<AdminRole> {
     Some(if text.is_empty() { AdminRole::Administrator } else { AdminRole::ReadOnly })
 }
 
+/// The users who have either role, including disabled ones.
+pub fn names(records: &Records) -> impl Iterator<Item = &str> {
+    records.below(PREFIX).map(|(name, _)| name)
+}
+
 /// Whether any enabled user is an administrator.
 pub(super) fn exists(records: &Records) -> bool {
     let is_enabled = |name| records.parse::<User>(&format!("user/{name}")).is_some_and(|user| !user.disabled);

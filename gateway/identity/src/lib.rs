@@ -15,6 +15,7 @@ use std::{
 };
 use subtle::ConstantTimeEq;
 
+pub mod address;
 pub mod administrators;
 pub mod attached;
 mod authenticator;

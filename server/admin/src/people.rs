@@ -4,11 +4,17 @@ use crate::{
     Admin, AdminError, Code,
     audit::Origin,
     buckets,
+    mail::not_set_up,
     users::{PolicyShown, UserShown},
 };
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_files::{CredentialKind, credentials_of};
-use holdfast_gateway_identity::{IdentityError, current, devices, invitations, logins, totp};
+use holdfast_gateway_identity::{
+    IdentityError, current, devices,
+    discovery::{self, Discovery},
+    invitations, logins, totp,
+};
+use holdfast_gateway_inbox::mail::{self, Letter};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -43,6 +49,24 @@ pub struct InvitationShown {
     /// Append it to the web app's address.
     pub path: String,
     pub expires_ms: u64,
+    /// The whole link, if the mail settings name the web app's address.
+    pub url: Option<String>,
+    pub mail_queued: bool,
+    /// Why the mail was not queued. The link works all the same.
+    pub mail_error: Option<String>,
+}
+
+#[derive(Default, Serialize, Deserialize, ToSchema)]
+pub struct InvitationOrder {
+    /// Also sends the link to the user's address.
+    #[serde(default)]
+    pub send_mail: bool,
+}
+
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DiscoverySetting {
+    pub mode: Discovery,
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -96,11 +120,56 @@ impl Admin {
     }
 
     /// Makes a link with which the user sets a password, once. It replaces an earlier link.
-    pub async fn invite_user(&self, origin: &Origin, name: String) -> Result<InvitationShown, AdminError> {
+    pub async fn invite_user(
+        &self,
+        origin: &Origin,
+        name: String,
+        order: InvitationOrder,
+    ) -> Result<InvitationShown, AdminError> {
         let meta = self.metadata();
-        let expires_ms = self.within_lifetime_of(&origin.actor, unix_ms() + invitations::LIFETIME_MS).await?;
-        let token = invitations::create(&meta, &name, &origin.actor, expires_ms).await?;
-        Ok(InvitationShown { path: format!("/invitation#{token}"), expires_ms })
+        let identities = current(&meta).await?;
+        let user = &identities.users.get(&name).ok_or(IdentityError::Unknown("user"))?.user;
+        let web_url = mail::settings(&identities).map(|settings| settings.web_url);
+        // Checked first, so that a refusal leaves the earlier link valid.
+        let to = match (order.send_mail, &web_url, &user.email) {
+            (false, _, _) => None,
+            (true, None, _) => return Err(not_set_up()),
+            (true, Some(_), None) => {
+                return Err(AdminError::invalid(format!(
+                    "{name} has no email address: add one in the console, or with \"holdfast user edit\""
+                )));
+            }
+            (true, Some(_), Some(address)) => Some(mail::check_address(address)?),
+        };
+        let until_ms = self.within_lifetime_of(&origin.actor, unix_ms() + invitations::LIFETIME_MS).await?;
+        let token = invitations::create(&meta, &name, &origin.actor, until_ms).await?;
+        let path = format!("/invitation#{token}");
+        let url = web_url.map(|base| format!("{base}{path}"));
+        let mut shown =
+            InvitationShown { path, expires_ms: until_ms, url, mail_queued: false, mail_error: None };
+        if let Some(to) = to {
+            let by = origin.actor.strip_prefix("user:").unwrap_or_default().to_owned();
+            let letter = match user.password.is_some() {
+                true => Letter::PasswordReset { user: name, token, until_ms },
+                false => Letter::Invitation { user: name, by, token, until_ms },
+            };
+            shown.mail_error =
+                mail::queue(&meta, &to, None, letter).await.err().map(|error| error.to_string());
+            shown.mail_queued = shown.mail_error.is_none();
+        }
+        Ok(shown)
+    }
+
+    /// Whom users can find when they share.
+    pub async fn discovery(&self) -> Result<DiscoverySetting, AdminError> {
+        let identities = current(&self.metadata()).await?;
+        Ok(DiscoverySetting { mode: Discovery::of_cluster(&identities.records) })
+    }
+
+    /// Sets whom users can find when they share.
+    pub async fn set_discovery(&self, setting: DiscoverySetting) -> Result<DiscoverySetting, AdminError> {
+        discovery::set(&self.metadata(), setting.mode).await?;
+        Ok(setting)
     }
 
     /// Turns a user's two-step verification off, as after the loss of a phone.

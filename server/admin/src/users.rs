@@ -3,7 +3,7 @@
 use crate::{Admin, AdminError, access::ambiguity_warnings, audit::Origin, people::refuse_lockout, submit};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{
-    Identities, Key, OWNER, User,
+    Identities, Key, OWNER, User, address,
     administrators::{self, AdminRole},
     change::{self, IdentityError, NewUser, Pair},
     current, devices,
@@ -14,6 +14,7 @@ use holdfast_gateway_identity::{
         status::{self, ProviderStatus},
     },
 };
+use holdfast_gateway_inbox::mail::check_address;
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, UsedByOwners},
     command::Command,
@@ -27,6 +28,12 @@ use std::{
 use utoipa::{IntoParams, ToSchema};
 
 const QUOTAS_AT_ONCE: usize = 100;
+
+fn checked_display_name(text: &str) -> Result<String, AdminError> {
+    let name = holdfast_gateway_files::checked_display_name(text);
+    name.map_err(|error| AdminError::invalid(error.to_string()))?
+        .ok_or_else(|| AdminError::invalid("a display name cannot be blank"))
+}
 
 /// A user.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
@@ -152,6 +159,11 @@ pub struct UserChange {
     /// Lets a user whom SCIM has deactivated or deleted sign in again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub readmit: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub display_name: Option<String>,
+    /// An empty text removes the address. A change ends the user's unused invitation and reset links.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub email: Option<String>,
 }
 
 /// An access key. Its secret is shown when it is made, and never again.
@@ -254,6 +266,8 @@ impl UserChange {
             role,
             no_role,
             readmit,
+            display_name,
+            email,
             quota: _,
             no_quota: _,
         } = self;
@@ -262,7 +276,7 @@ impl UserChange {
             && !no_role
             && !readmit
             && password.is_none()
-            && [attach, detach, delete_policy].into_iter().all(Option::is_none)
+            && [attach, detach, delete_policy, display_name, email].into_iter().all(Option::is_none)
             && put_policy.is_none()
     }
 }
@@ -391,6 +405,11 @@ impl Admin {
         if let Some((_, document)) = &wanted.put_policy {
             change::check_policy(document)?;
         }
+        let display_name = wanted.display_name.as_deref().map(checked_display_name).transpose()?;
+        if let Some(email) = wanted.email.as_deref() {
+            let email = if email.is_empty() { None } else { Some(check_address(email)?) };
+            address::set(&meta, &name, email).await?;
+        }
         if wanted.readmit {
             scim::readmit(&meta, &name, unix_ms()).await?;
         }
@@ -398,6 +417,9 @@ impl Admin {
         let changed = change::change_user(&meta, &name, |user| {
             user.password = password.clone().or(user.password.take());
             user.disabled = wanted.disabled.unwrap_or(user.disabled);
+            if let Some(display_name) = &display_name {
+                user.display_name.clone_from(display_name);
+            }
             if let Some((name, document)) = &wanted.put_policy {
                 user.policies.insert(name.clone(), document.clone());
             }

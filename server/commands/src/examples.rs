@@ -130,7 +130,11 @@ Examples:
   # Create a user who can log in with hf, on a server that runs on this host
   echo 'a long password' | holdfast user create alice --password-stdin --data ./data
 
-  # Limit the user to 100 GB
+  # Create a user who chooses a password through a mailed link
+  holdfast user create bob --email bob@example.org --data ./data
+  holdfast user invite bob --mail --data ./data
+
+  # Limit alice to 100 GB
   holdfast user quota alice 100GB --data ./data
 
   # List the users of a cluster

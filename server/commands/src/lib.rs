@@ -3,5 +3,7 @@
 pub mod backup;
 pub mod examples;
 pub mod kms;
+pub mod mail;
 pub mod migrate;
+pub mod people;
 pub mod units;

@@ -15,8 +15,8 @@ pub mod impact;
 mod key_service;
 mod layout;
 pub mod limits;
-pub mod mail;
 pub mod load;
+pub mod mail;
 pub mod model;
 pub mod quorum;
 #[cfg(test)]

@@ -20,6 +20,9 @@ pub enum UsersCommand {
     /// Manage encryption keys
     #[command(subcommand, after_help = examples::KMS)]
     Kms(holdfast_server_commands::kms::KmsCommand),
+    /// Set up the mail server for invitations and notifications
+    #[command(subcommand, after_help = holdfast_server_commands::mail::EXAMPLES)]
+    Mail(holdfast_server_commands::mail::MailCommand),
     /// Manage webhooks for bucket notifications, and read a bucket's change journal
     #[command(subcommand, after_help = examples::WEBHOOK)]
     Webhook(WebhookCommand),
@@ -47,6 +50,8 @@ pub enum UserCommand {
         #[arg(long)]
         password_stdin: bool,
     },
+    #[command(flatten)]
+    People(holdfast_server_commands::people::PeopleCommand),
     /// Give a user a role in the admin console, or take it away
     Role {
         /// User name

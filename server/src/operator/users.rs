@@ -47,6 +47,10 @@ pub async fn run(options: TargetOptions, json: bool, command: UsersCommand) -> R
             show(json, &kms::COLUMNS, kms::run(client, command).await?);
             Ok(())
         }
+        UsersCommand::Mail(command) => {
+            let print = |columns: &[&str], answer: Value| show(json, columns, answer);
+            Ok(holdfast_server_commands::mail::run(client, json, command, print).await?)
+        }
         UsersCommand::Audit(command) => super::audit::run(client, json, command).await,
         UsersCommand::Remote(command) => remote(client, json, command).await,
         UsersCommand::Webhook(command) => webhook(client, json, command).await,
@@ -213,6 +217,11 @@ async fn user(client: &AdminClient, json: bool, command: UserCommand) -> Result<
                 args::ConsoleRole::None => None,
             };
             change(&name, UserChange { role, no_role: role.is_none(), ..UserChange::default() }).await?
+        }
+        UserCommand::People(command) => {
+            let (columns, answer) = holdfast_server_commands::people::run(client, command).await?;
+            show(json, columns, answer);
+            return Ok(());
         }
         UserCommand::ResetTotp { name } => {
             client.send(Method::POST, &format!("/v1/users/{}/reset-totp", encoded(&name)), &()).await?

@@ -2,13 +2,14 @@
 
 use super::{Answer, Problem};
 use crate::{
-    Admin,
+    Admin, AdminError,
     audit::Origin,
-    people::{CredentialShown, HandOver, InvitationShown, Revocation},
+    people::{CredentialShown, DiscoverySetting, HandOver, InvitationOrder, InvitationShown, Revocation},
     users::{PolicyShown, UserShown},
 };
 use axum::{
     Extension, Json,
+    body::Bytes,
     extract::{Path, State},
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -20,6 +21,7 @@ pub fn routes() -> OpenApiRouter<Admin> {
         .routes(routes!(user_credentials))
         .routes(routes!(revoke_credential))
         .routes(routes!(invite_user))
+        .routes(routes!(discovery, set_discovery))
         .routes(routes!(reset_totp))
         .routes(routes!(hand_over))
 }
@@ -61,13 +63,38 @@ async fn revoke_credential(
 
 /// Makes a link with which the user sets a password, once. It replaces an earlier link.
 #[utoipa::path(post, path = "/v1/users/{user}/invite", params(("user" = String, Path)),
-    responses((status = 200, body = InvitationShown), (status = 404, body = Problem)))]
+    request_body = Option<InvitationOrder>,
+    responses((status = 200, body = InvitationShown), (status = 400, body = Problem), (status = 404, body = Problem)))]
 async fn invite_user(
     State(admin): State<Admin>,
     Extension(origin): Extension<Origin>,
     Path(name): Path<String>,
+    body: Bytes,
 ) -> Answer<InvitationShown> {
-    admin.invite_user(&origin, name).await.map(Json)
+    // `Json` refuses an empty body, which is valid here.
+    let order: Option<InvitationOrder> = match body.is_empty() {
+        true => None,
+        false => serde_json::from_slice(&body).map_err(|_| {
+            AdminError::invalid(r#"the request body must be empty or like {"send_mail": true}"#)
+        })?,
+    };
+    admin.invite_user(&origin, name, order.unwrap_or_default()).await.map(Json)
+}
+
+/// Whom users can find when they share.
+#[utoipa::path(get, path = "/v1/discovery", responses((status = 200, body = DiscoverySetting)))]
+async fn discovery(State(admin): State<Admin>) -> Answer<DiscoverySetting> {
+    admin.discovery().await.map(Json)
+}
+
+/// Sets whom users can find when they share.
+#[utoipa::path(put, path = "/v1/discovery", request_body = DiscoverySetting,
+    responses((status = 200, body = DiscoverySetting)))]
+async fn set_discovery(
+    State(admin): State<Admin>,
+    Json(setting): Json<DiscoverySetting>,
+) -> Answer<DiscoverySetting> {
+    admin.set_discovery(setting).await.map(Json)
 }
 
 /// Turns a user's two-step verification off, as after the loss of a phone.

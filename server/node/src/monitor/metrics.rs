@@ -124,6 +124,12 @@ fn cluster(page: &mut Page, facts: &Facts) {
     page.one("holdfast_cluster_leader", "Host ID of the metadata leader", facts.heartbeats.leader);
     page.one("holdfast_cluster_version", "The active cluster version", facts.header.cluster_version.into());
 
+    if let Some(queue) = holdfast_server_health::mail::queue(facts, &live) {
+        page.one("holdfast_mail_waiting", "Entries in the mail queue", queue.waiting);
+        let help = "Age of the oldest entry in the mail queue; 0 if it is empty";
+        page.one("holdfast_mail_oldest_age_seconds", help, queue.oldest_age_ms / 1000);
+    }
+
     let oldest_s = |kind: DeliveryKind| {
         let delay = facts.delivery.delays.iter().find(|delay| delay.kind == kind);
         (kind.name(), delay.map_or(0, |delay| facts.now_ms.saturating_sub(delay.since_ms) / 1000))

@@ -44,6 +44,8 @@ pub(super) async fn start(
     }
     let (meta, monitor) = (gateway.meta().clone(), host.watch.monitor.clone());
     let health = monitor.health_source();
+    duties.spawn(holdfast_gateway_inbox::mail::run_sender(meta.clone(), until(host.stopped.clone())).map(Ok));
+    duties.spawn(monitor.clone().watch_mail(meta.clone()));
     let recording = recorder::run(meta, host.id, engine.metrics().clone(), move || monitor.raw_stored());
     duties.spawn(recording.map(Ok));
     let console = console::admin_api(host.admin.get().cloned(), host.remote.clone(), health, &gateway);
