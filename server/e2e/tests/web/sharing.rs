@@ -76,7 +76,8 @@ fn a_shared_file_shows_nothing_beside_it() {
     let shares = ok(alice.get("/shares", &[("space", "docs")]));
     assert_eq!(
         shares,
-        json!([{ "path": "private/a.txt", "kind": "file", "user": "bob", "role": "viewer", "issuer": "alice", "suspended": false }])
+        json!([{ "path": "private/a.txt", "kind": "file", "user": "bob", "role": "viewer", "issuer": "alice", "suspended": false,
+            "display_name": "bob", "issuer_display_name": "alice" }])
     );
     let spaces = ok(bob.get("/spaces", &[]));
     assert_eq!(
