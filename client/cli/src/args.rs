@@ -339,7 +339,7 @@ pub struct CreateSpace {
 
 #[derive(Debug, Subcommand)]
 pub enum LinkCommand {
-    /// Create a public link and print its URL, which cannot be shown again
+    /// Create a public link and print its URL
     #[command(after_help = examples::LINK_CREATE)]
     Create {
         /// File, folder or space to link to
@@ -354,6 +354,9 @@ pub enum LinkCommand {
         /// Allow at most this many downloads; each download that starts counts
         #[arg(long, value_name = "COUNT")]
         max_downloads: Option<u64>,
+        /// Name the link in your list of links; visitors do not see it
+        #[arg(long, value_name = "TEXT")]
+        label: Option<String>,
     },
     /// List the links of a space
     List {

@@ -18,7 +18,7 @@ const LINK_PREFIX: &str = "/-/links/";
 pub async fn run(remote: &Remote<'_>, command: LinkCommand) -> Result<()> {
     let api = &remote.api;
     match command {
-        LinkCommand::Create { place, password, expires, max_downloads } => {
+        LinkCommand::Create { place, password, expires, max_downloads, label } => {
             let Place { space, path } = remote.any(&place).await?;
             let make = MakeLink {
                 space: space.clone(),
@@ -29,6 +29,7 @@ pub async fn run(remote: &Remote<'_>, command: LinkCommand) -> Result<()> {
                     None => None,
                 },
                 downloads: max_downloads,
+                label,
             };
             let made = api.make_link(make).await?;
             let web = remote.home.account().ok().and_then(|account| account.web);
@@ -67,17 +68,44 @@ fn space_of_url(url: &str) -> Result<String> {
 
 async fn list(remote: &Remote<'_>, space: Option<&str>, json: bool) -> Result<()> {
     let mut listing = Listing::new(json, format!("{:<12}  PATH", "ID"));
+    let web = remote.home.account().ok().and_then(|account| account.web);
     for space in remote.given_or_own(space).await? {
-        for Link { name, path, until_ms, downloads, password } in remote.api.links(&space).await? {
+        for link in remote.api.links(&space).await? {
+            let Link {
+                name,
+                path,
+                until_ms,
+                downloads,
+                password,
+                label,
+                url,
+                has_listen_address,
+                created_ms,
+                views,
+                downloaded,
+                last_used_ms,
+            } = link;
+            let url = url.map(|url| {
+                reachable_url(&MadeLink { url, name: String::new(), has_listen_address }, web.as_deref())
+            });
+            let named = label.as_ref().map(|label| format!("  {label:?}")).unwrap_or_default();
+            let used = match (views.zip(downloaded), last_used_ms) {
+                (Some((views, downloaded)), Some(last)) => {
+                    format!("  views: {views}, downloads: {downloaded}, last used {}", times::show(last))
+                }
+                (Some(_) | None, _) => String::new(),
+            };
+            let address = url.as_deref().unwrap_or("(the address cannot be shown)");
             let path = String::from_utf8_lossy(&path);
             let until = until_ms.map(|until| format!("  until {}", times::show(until))).unwrap_or_default();
             let left = downloads.map(|left| format!("  {left} downloads left")).unwrap_or_default();
             let protected = if password { "  with a password" } else { "" };
             listing.row(
-                &format!("{name}  {space}/{path}{until}{left}{protected}"),
+                &format!("{name}  {space}/{path}{named}{until}{left}{protected}{used}  {address}"),
                 json!({
                     "id": name, "space": space, "path": path, "expires_ms": until_ms, "downloads_left": downloads,
-                    "password": password,
+                    "password": password, "label": label, "url": url, "created_ms": created_ms, "views": views,
+                    "downloads": downloaded, "last_used_ms": last_used_ms,
                 }),
             );
         }

@@ -155,6 +155,8 @@ impl Files {
         if !is_behind && let Err(error) = self.store_batches(&mut unsent).await {
             tracing::warn!(%error, "cannot store file log entries: they wait in memory");
         }
+        drop(unsent);
+        self.flush_link_use(None).await;
     }
 
     async fn store_batches(&self, batches: &mut VecDeque<FileBatch>) -> Result<()> {

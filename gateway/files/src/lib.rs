@@ -27,8 +27,11 @@ mod history;
 mod issuer;
 mod link;
 mod link_hashes;
+mod link_limits;
 mod link_policy;
+mod link_settings;
 mod link_upload;
+mod link_use;
 mod link_visit;
 mod listing;
 mod locate;
@@ -88,7 +91,10 @@ pub use holdfast_gateway_identity::link_policy::{LinkPolicy, LinkPolicyChange};
 pub use holdfast_gateway_signon::scim::error_body as scim_error_body;
 pub use holdfast_meta_raft_machine::records::Via;
 pub use link::{CreatedLink, LinkInfo, LinkKind, NewLink, stored_links};
+pub use link_limits::{LinkLimit, UploadLimits};
 pub use link_policy::LinkPolicies;
+pub use link_settings::{LinkAddress, LinkChange, LinkDetails, LinkSettings, link_settings_and_use};
+pub use link_use::LinkUse;
 pub use link_visit::LinkVisit;
 pub use listing::{ChangePage, Entry, EntryChange, FileInfo, Listing};
 pub use locate::Located;
@@ -156,6 +162,7 @@ struct Inner {
     log: file_log::FileLog,
     password_hashes: Arc<Semaphore>,
     link_hashes: link_hashes::LinkHashes,
+    link_use: link_use::PendingUse,
     name_restores: Seats<String>,
     /// Login attempts in progress, by client address.
     logins: Seats<std::net::IpAddr>,
@@ -175,6 +182,7 @@ impl Files {
             has_public_url,
             password_hashes: Arc::new(Semaphore::new(PASSWORD_HASHES_AT_ONCE)),
             link_hashes: link_hashes::LinkHashes::new(),
+            link_use: link_use::PendingUse::default(),
             name_restores: Seats::new(NAME_RESTORES_PER_USER),
             logins: Seats::new(login::ATTEMPTS_PER_ADDRESS),
             directory_logins: Arc::new(Semaphore::new(external_login::DIRECTORY_LOGINS_AT_ONCE)),

@@ -1,6 +1,6 @@
 //! Public links: a space's owner creates, lists and removes them.
 
-use crate::{Operation, Space, fail};
+use crate::{LinkSettings, Operation, Space, fail};
 use base64::{Engine as _, prelude::BASE64_URL_SAFE_NO_PAD};
 use holdfast_core::{ids::BucketId, limits::KEY_BYTES_MAX};
 use holdfast_gateway_bucket::{
@@ -11,14 +11,14 @@ use holdfast_gateway_common::{LINK_PREFIX, clock::unix_ms};
 use holdfast_gateway_pipeline::EngineError;
 use holdfast_meta_raft_machine::{
     ask::{LinksOf, UploadLinksOf},
-    cluster_version::UPLOAD_LINKS,
+    cluster_version::{LINK_SETTINGS, UPLOAD_LINKS},
     command::{Command, Rejection},
     records::Link,
 };
 use holdfast_meta_raft_server::{Meta, MetaError, audit_log::add_detail};
 
 /// Hexadecimal digits of a link's id that form its name.
-const NAME_DIGITS: usize = 12;
+pub(crate) const NAME_DIGITS: usize = 12;
 
 /// What the holder of a link can do. The kinds are stored apart, so that one is never taken for the other.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -56,11 +56,12 @@ pub struct NewLink {
     /// When the link expires, in milliseconds since 1970.
     pub until_ms: Option<u64>,
     pub downloads: Option<u64>,
+    pub settings: LinkSettings,
 }
 
 #[derive(Clone, PartialEq, Eq)]
 pub struct CreatedLink {
-    /// The URL contains the link's secret, which is not stored and cannot be shown again.
+    /// The URL contains the link's secret.
     pub url: String,
     pub name: String,
 }
@@ -103,6 +104,19 @@ fn name_in_url(url: &str) -> Option<String> {
     Some(name_of(&link_id(&BASE64_URL_SAFE_NO_PAD.decode(secret).ok()?.try_into().ok()?)))
 }
 
+pub(crate) fn check_link_limits(kind: LinkKind, until_ms: Option<u64>, downloads: Option<u64>) -> Result<()> {
+    if kind == LinkKind::Upload && downloads.is_some() {
+        return fail(ErrorKind::Invalid, "an upload link cannot have a download limit");
+    }
+    if downloads == Some(0) {
+        return fail(ErrorKind::Invalid, "the download limit must be at least 1");
+    }
+    if until_ms.is_some_and(|until| until <= unix_ms()) {
+        return fail(ErrorKind::Invalid, "the link's expiry time must be in the future");
+    }
+    Ok(())
+}
+
 impl Space {
     /// # Errors
     /// If the caller is not the owner, nothing has that path, or the link could never be used.
@@ -112,16 +126,23 @@ impl Space {
         details.extend(new.until_ms.map(|until| ("until_ms", until.to_string())));
         details.extend(new.downloads.map(|downloads| ("downloads", downloads.to_string())));
         details.extend((new.kind == LinkKind::Upload).then(|| ("kind", "upload".to_owned())));
+        details.extend(new.settings.max_file_bytes.map(|bytes| ("max_file_bytes", bytes.to_string())));
+        details.extend(new.settings.max_total_bytes.map(|bytes| ("max_total_bytes", bytes.to_string())));
         self.audited("link.create", details, self.store_link(new)).await
     }
 
     async fn store_link(&self, new: NewLink) -> Result<CreatedLink> {
         self.require_owner()?;
-        let NewLink { path, kind, password, until_ms, downloads } = new;
+        let NewLink { path, kind, password, until_ms, downloads, settings } = new;
+        check_link_limits(kind, until_ms, downloads)?;
+        let settings = settings.checked(kind)?;
+        if settings != LinkSettings::default() {
+            self.files.require_cluster_version(LINK_SETTINGS).await?;
+        }
         let path = self.resolve(&path).await?;
         let key = match kind {
             LinkKind::Download => self.to_key(&path),
-            LinkKind::Upload => self.upload_link_key(&path, downloads).await?,
+            LinkKind::Upload => self.upload_link_key(&path).await?,
         };
         self.require(if kind == LinkKind::Upload { Operation::Write } else { Operation::Read }, Some(&key))?;
         if key.len() > KEY_BYTES_MAX {
@@ -130,13 +151,7 @@ impl Space {
                 format!("the path must be at most {KEY_BYTES_MAX} bytes long"),
             );
         }
-        if downloads == Some(0) {
-            return fail(ErrorKind::Invalid, "the download limit must be at least 1");
-        }
-        if until_ms.is_some_and(|until| until <= unix_ms()) {
-            return fail(ErrorKind::Invalid, "the link's expiry time must be in the future");
-        }
-        let (created_ms, until_ms) = self.apply_link_policy(password.as_deref(), until_ms)?;
+        let (created_ms, until_ms) = self.apply_link_policy(password.as_deref(), until_ms, None)?;
         let password = match password {
             Some(password) => Some(self.files.0.link_hashes.hash(&self.caller.user, password).await?),
             None => None,
@@ -159,19 +174,22 @@ impl Space {
             }
             created => created?,
         }
+        // The secret has not left this function, so the link cannot be used before its limits are stored.
+        if let Err(error) = self.attach_to_link(&secret, &settings).await {
+            self.change_link(Command::RemoveLink { bucket, id }).await?;
+            return Err(error);
+        }
+        Ok(CreatedLink { url: self.link_url(&secret), name: name_of(&id) })
+    }
+
+    pub(crate) fn link_url(&self, secret: &[u8; 16]) -> String {
         let (base, secret) = (&self.files.0.public_url, BASE64_URL_SAFE_NO_PAD.encode(secret));
-        Ok(CreatedLink {
-            url: format!("{base}{LINK_PREFIX}{}/{secret}", self.bucket.bucket.name),
-            name: name_of(&id),
-        })
+        format!("{base}{LINK_PREFIX}{}/{secret}", self.bucket.bucket.name)
     }
 
     /// The key of the directory for a new upload link.
-    async fn upload_link_key(&self, path: &[u8], downloads: Option<u64>) -> Result<Vec<u8>> {
+    async fn upload_link_key(&self, path: &[u8]) -> Result<Vec<u8>> {
         self.files.require_cluster_version(UPLOAD_LINKS).await?;
-        if downloads.is_some() {
-            return fail(ErrorKind::Invalid, "an upload link cannot have a download limit");
-        }
         let mut key = self.to_key(path);
         if !key.is_empty() && !key.ends_with(b"/") {
             key.push(b'/');
@@ -194,6 +212,10 @@ impl Space {
     /// # Errors
     /// If the caller is not the owner.
     pub async fn list_links(&self) -> Result<Vec<LinkInfo>> {
+        Ok(self.listed_links().await?.into_iter().map(|(_, _, info)| info).collect())
+    }
+
+    pub(crate) async fn listed_links(&self) -> Result<Vec<([u8; 32], Link, LinkInfo)>> {
         self.require_owner()?;
         let links = self.stored_links().await?;
         let identities = self.gateway().identities.directory.now();
@@ -201,7 +223,7 @@ impl Space {
         let is_listed = |link: &Link| {
             link.path.starts_with(&self.base) && policy.expiry_ms(link).is_none_or(|until| unix_ms() < until)
         };
-        let info = |(kind, id, link): (LinkKind, [u8; 32], Link)| LinkInfo {
+        let info = |kind: LinkKind, id: [u8; 32], link: Link| LinkInfo {
             name: name_of(&id),
             active: link_is_active(&identities, &self.bucket, &link, unix_ms()),
             until_ms: policy.expiry_ms(&link),
@@ -212,7 +234,8 @@ impl Space {
             downloads: link.downloads,
             has_password: link.password.is_some(),
         };
-        Ok(links.into_iter().filter(|(_, _, link)| is_listed(link)).map(info).collect())
+        let listed = links.into_iter().filter(|(_, _, link)| is_listed(link));
+        Ok(listed.map(|(kind, id, link)| (id, link.clone(), info(kind, id, link))).collect())
     }
 
     /// # Errors
@@ -226,15 +249,14 @@ impl Space {
 
     async fn delete_link(&self, name: &str) -> Result<()> {
         self.require_owner()?;
-        let bucket = self.bucket.bucket.id;
         let links = self.stored_links().await?;
         let Some((_, id, _)) = links.into_iter().find(|(_, id, _)| name_of(id) == name) else {
             return fail(ErrorKind::NotFound, "this space has no link with that ID");
         };
-        self.change_link(Command::RemoveLink { bucket, id }).await
+        self.end_link(id).await
     }
 
-    async fn change_link(&self, command: Command) -> Result<()> {
+    pub(crate) async fn change_link(&self, command: Command) -> Result<()> {
         match self.gateway().engine.run(command).await {
             Err(EngineError::Rejected(Rejection::NoSuchKey)) => {
                 fail(ErrorKind::NotFound, "the file, folder or link does not exist")

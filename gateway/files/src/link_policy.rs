@@ -63,11 +63,13 @@ impl Space {
         self.audited("link.policy", details, work).await
     }
 
-    /// The creation time and the expiry time of a new link. Without a time of its own, it gets the longest lifetime.
+    /// The creation time and the expiry time of a link; `created_ms` is `None` for a new one. Without an expiry time of
+    /// its own, it gets the longest lifetime.
     pub(crate) fn apply_link_policy(
         &self,
         password: Option<&str>,
         until_ms: Option<u64>,
+        created_ms: Option<u64>,
     ) -> Result<(u64, Option<u64>)> {
         let policy = self.link_policies()?.effective;
         if policy.disabled {
@@ -78,7 +80,7 @@ impl Space {
         if policy.require_password && password.is_none_or(str::is_empty) {
             return fail(ErrorKind::Invalid, "links in this space must have a password: set one");
         }
-        let created_ms = policy.creation_ms(unix_ms());
+        let created_ms = created_ms.unwrap_or_else(|| policy.creation_ms(unix_ms()));
         let latest = policy.latest_expiry_ms(created_ms);
         if until_ms.zip(latest).is_some_and(|(until, latest)| until > latest.saturating_add(CLOCK_SKEW_MS)) {
             let longest = match policy.max_lifetime_seconds.unwrap_or_default() {

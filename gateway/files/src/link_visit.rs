@@ -1,7 +1,7 @@
 //! What the holder of a public link can do. A link has the permissions of the user who created it.
 
 use crate::{
-    ArchiveItem, Caller, Files, LinkKind, OpenFile, Operation, Space, fail, file_events::Recorder,
+    ArchiveItem, Caller, Files, LinkKind, LinkUse, OpenFile, Operation, Space, fail, file_events::Recorder,
     link::link_id, read::Reauthorize,
 };
 use futures::{FutureExt, stream::BoxStream};
@@ -33,7 +33,9 @@ pub struct LinkVisit {
     pub id: [u8; 32],
     pub kind: LinkKind,
     pub bucket: Arc<BucketView>,
-    files: Files,
+    pub(crate) files: Files,
+    /// The name that the visitor of an upload link gave. It is not verified.
+    pub(crate) sender: Option<String>,
     auth: AuthContext,
     peer: Peer,
     /// When the request began. What began before a link expired may finish.
@@ -46,6 +48,8 @@ pub(crate) struct LinkAccess {
     pub(crate) id: [u8; 32],
     /// The key of the link's directory.
     directory: Vec<u8>,
+    /// The device that the version history names.
+    device: String,
     at_ms: u64,
 }
 
@@ -65,7 +69,7 @@ impl Space {
     pub(crate) fn through_link(self, link: LinkAccess) -> Self {
         Self {
             base: link.directory.clone(),
-            auth: self.auth.on_device("Upload link"),
+            auth: self.auth.on_device(&link.device),
             // What others have shared with the creator is not the creator's to publish.
             shares: Vec::new(),
             link: Some(link),
@@ -125,7 +129,7 @@ impl Files {
             return Ok(None);
         };
         let auth = AuthContext::for_peer(Who::User(creator), Some(bucket.clone()), peer);
-        Ok(Some(LinkVisit { link, id, kind, bucket, files: self.clone(), auth, peer, at_ms }))
+        Ok(Some(LinkVisit { link, id, kind, bucket, files: self.clone(), sender: None, auth, peer, at_ms }))
     }
 }
 
@@ -145,7 +149,9 @@ impl LinkVisit {
         let creator =
             Caller { user: self.link.creator.clone(), device: None, peer: self.peer, via: crate::Via::Link };
         let space = self.files.open(&creator, &self.bucket.bucket.name).await?;
-        let link = LinkAccess { id: self.id, directory: self.link.path.clone(), at_ms: self.at_ms };
+        let device =
+            self.sender.as_ref().map_or("Upload link".to_owned(), |name| format!("Upload link ({name})"));
+        let link = LinkAccess { id: self.id, directory: self.link.path.clone(), device, at_ms: self.at_ms };
         link.check(&space).await?;
         Ok(space.through_link(link))
     }
@@ -240,7 +246,7 @@ impl LinkVisit {
         Ok(Some(self.files.gateway().meta().ask(Listing { bucket: self.bucket.bucket.id, wanted }).await?))
     }
 
-    /// Counts one download, if the link has a limit.
+    /// Counts one download. It writes metadata only if the link has a limit.
     ///
     /// # Errors
     /// The rejection `PreconditionFailed` if no download is left, and another one if the link is gone.
@@ -249,6 +255,7 @@ impl LinkVisit {
             let command = Command::CountDownload { bucket: self.bucket.bucket.id, id: self.id };
             self.files.gateway().engine.run(command).await?;
         }
+        self.count(LinkUse { downloads: 1, ..LinkUse::default() });
         Ok(())
     }
 }

@@ -50,14 +50,17 @@ struct Plan {
     user: String,
     piece_bytes: u64,
     file: NewUpload,
+    /// Whether the visitor of an upload link sends it in the user's name.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    through_link: bool,
 }
 
 /// An unfinished upload, opened by the user who started it.
 pub struct Upload {
-    space: Space,
+    pub(crate) space: Space,
     path: Vec<u8>,
-    key: Vec<u8>,
-    id: UploadId,
+    pub(crate) key: Vec<u8>,
+    pub(crate) id: UploadId,
     plan: Plan,
     encryption: Option<Encryption>,
 }
@@ -107,7 +110,8 @@ impl Space {
         // The pieces count towards the quota beside the file that they replace.
         self.room_for(file.bytes, None).await?;
         let encryption = self.encryption_over(replaced).await?;
-        let plan = Plan { user: self.caller.user.clone(), piece_bytes, file };
+        let plan =
+            Plan { user: self.caller.user.clone(), piece_bytes, file, through_link: self.link.is_some() };
         let document = serde_json::to_string(&plan)
             .map_err(|error| GatewayError::new(ErrorKind::Internal, error.to_string()))?;
         let extra = Extra { documents: [(RESUMABLE_UPLOAD.to_owned(), document)].into(), ..Extra::default() };
@@ -128,17 +132,26 @@ impl Files {
     /// # Errors
     /// `NotFound` if it has finished, has expired or is another user's. `Denied` if the caller may no longer write it.
     pub async fn open_upload(&self, caller: &Caller, id: &str) -> Result<Upload> {
-        let missing = || GatewayError::new(ErrorKind::NotFound, "the upload has finished or expired");
         let (id, space, path) = parse_id(id).ok_or_else(missing)?;
-        let space = self.open(caller, &space).await?;
-        let key = space.entry_key(&path)?;
-        let query = UploadWith { bucket: space.bucket.bucket.id, key: key.clone(), id };
-        let (_, extra) = space.meta().ask(query).await?.ok_or_else(missing)?;
+        self.open(caller, &space).await?.open_upload(id, path).await
+    }
+}
+
+pub(crate) fn missing() -> GatewayError {
+    GatewayError::new(ErrorKind::NotFound, "the upload has finished or expired")
+}
+
+impl Space {
+    pub(crate) async fn open_upload(self, id: UploadId, path: Vec<u8>) -> Result<Upload> {
+        let key = self.entry_key(&path)?;
+        let query = UploadWith { bucket: self.bucket.bucket.id, key: key.clone(), id };
+        let (_, extra) = self.meta().ask(query).await?.ok_or_else(missing)?;
         let plan = extra.documents.get(RESUMABLE_UPLOAD).and_then(|text| serde_json::from_str(text).ok());
-        let plan = plan.filter(|plan: &Plan| plan.user == caller.user).ok_or_else(missing)?;
-        space.require(Operation::Write, Some(&key))?;
-        let encryption = Encryption::opened(self.gateway(), Some(&space.auth), None, &extra).await?;
-        Ok(Upload { space, path, key, id, plan, encryption })
+        let is_own = |plan: &Plan| plan.user == self.caller.user && plan.through_link == self.link.is_some();
+        let plan = plan.filter(is_own).ok_or_else(missing)?;
+        self.require(Operation::Write, Some(&key))?;
+        let encryption = Encryption::opened(self.gateway(), Some(&self.auth), None, &extra).await?;
+        Ok(Upload { space: self, path, key, id, plan, encryption })
     }
 }
 
@@ -165,7 +178,7 @@ impl Upload {
         &self.space.bucket().bucket.name
     }
 
-    fn pieces(&self) -> u64 {
+    pub fn pieces(&self) -> u64 {
         self.plan.file.bytes.div_ceil(self.plan.piece_bytes)
     }
 

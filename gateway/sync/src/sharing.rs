@@ -2,7 +2,7 @@
 
 use crate::{Answer, Session, refuse, say, say_done};
 use holdfast_client_link::Stream;
-use holdfast_gateway_files::{CreatedLink, LinkInfo, LinkKind, NewLink, Role, ShareInfo};
+use holdfast_gateway_files::{CreatedLink, LinkDetails, LinkKind, LinkSettings, NewLink, Role, ShareInfo};
 use holdfast_proto::sync::{
     Link, Links, ListLinks, ListShares, MadeLink, MakeLink, RemoveLink, Share, ShareFolder, Shares,
     failure::Code, reply::Reply,
@@ -32,23 +32,32 @@ impl Session {
     }
 
     pub(super) async fn make_link(&self, stream: &mut Stream, call: MakeLink) -> Answer {
-        let MakeLink { space, path, password, until_ms, downloads } = call;
-        let new = NewLink { path, kind: LinkKind::Download, password, until_ms, downloads };
+        let MakeLink { space, path, password, until_ms, downloads, label } = call;
+        let settings = LinkSettings { label, ..LinkSettings::default() };
+        let new = NewLink { path, kind: LinkKind::Download, password, until_ms, downloads, settings };
         let CreatedLink { url, name } = self.at(&space).await?.create_link(new).await?;
         let has_listen_address = !self.door.files.has_public_url();
         say(stream, Reply::MadeLink(MadeLink { url, name, has_listen_address })).await
     }
 
     pub(super) async fn list_links(&self, stream: &mut Stream, call: ListLinks) -> Answer {
-        let mut links = self.at(&call.space).await?.list_links().await?;
+        let mut links = self.at(&call.space).await?.describe_links().await?;
         // Clients take every listed link for a download link.
-        links.retain(|link| link.kind == LinkKind::Download && link.active);
-        let encode = |LinkInfo { name, path, until_ms, downloads, has_password, .. }| Link {
-            name,
-            path,
-            until_ms,
-            downloads,
-            password: has_password,
+        links.retain(|link| link.info.kind == LinkKind::Download && link.info.active);
+        let has_listen_address = !self.door.files.has_public_url();
+        let encode = |LinkDetails { info, created_ms, settings, usage, address }: LinkDetails| Link {
+            name: info.name,
+            path: info.path,
+            until_ms: info.until_ms,
+            downloads: info.downloads,
+            password: info.has_password,
+            label: settings.label,
+            url: address.url().map(str::to_owned),
+            has_listen_address,
+            created_ms: Some(created_ms),
+            views: Some(usage.views),
+            downloaded: Some(usage.downloads),
+            last_used_ms: usage.last_used_ms,
         };
         say(stream, Reply::Links(Links { links: links.into_iter().map(encode).collect() })).await
     }

@@ -6,7 +6,7 @@ use holdfast_gateway_bucket::{
     grants::{ADMIN_LINK_POLICY, link_is_active, link_policy, stored_link_policy},
 };
 use holdfast_gateway_common::clock::unix_ms;
-use holdfast_gateway_files::stored_links;
+use holdfast_gateway_files::{link_settings_and_use, stored_links};
 use holdfast_gateway_identity::{
     Identities, current,
     link_policy::{LinkPolicy, LinkPolicyChange, change_cluster, require_support},
@@ -24,7 +24,7 @@ use utoipa::{IntoParams, ToSchema};
 /// The part of a link's ID that the web app, `hf` and the file log show.
 const SHORT_ID_BYTES: usize = 6;
 
-/// A link without its secret, which is not stored.
+/// A link without its secret, which administrators never see.
 #[derive(Serialize, ToSchema)]
 pub struct LinkShown {
     /// Pass the last one as `after` to continue.
@@ -41,6 +41,13 @@ pub struct LinkShown {
     pub downloads_left: Option<u64>,
     /// False if the link has expired, the link policy has ended it, or its creator can no longer share the bucket.
     pub active: bool,
+    pub label: Option<String>,
+    /// The counts can lag by a few seconds.
+    pub views: u64,
+    pub downloads: u64,
+    pub received_files: u64,
+    pub received_bytes: u64,
+    pub last_used_ms: Option<u64>,
 }
 
 impl LinkShown {
@@ -64,6 +71,12 @@ impl LinkShown {
             has_password: link.password.is_some(),
             downloads_left: link.downloads,
             active,
+            label: None,
+            views: 0,
+            downloads: 0,
+            received_files: 0,
+            received_bytes: 0,
+            last_used_ms: None,
         }
     }
 }
@@ -189,6 +202,7 @@ impl Admin {
         })?;
         let (matches, mut links, mut more) = (page.matcher(), Vec::new(), true);
         let (identities, mut last_view) = (current(&meta).await?, None::<BucketView>);
+        let (mut rows, mut ids) = (Vec::new(), Vec::new());
         while more && links.len() < page.limit() {
             let found;
             (found, more) = meta.ask(LinksAfter { after }).await?;
@@ -208,8 +222,18 @@ impl Admin {
                         view => Some(view?),
                     };
                 }
+                if let Some(view) = &last_view {
+                    rows.push(links.len());
+                    ids.push((view.bucket.id, found.id));
+                }
                 links.push(LinkShown::new(found, &identities, last_view.as_ref()));
             }
+        }
+        for (row, (settings, usage)) in rows.into_iter().zip(link_settings_and_use(&meta, &ids).await?) {
+            let link: &mut LinkShown = &mut links[row];
+            (link.label, link.last_used_ms) = (settings.label, usage.last_used_ms);
+            (link.views, link.downloads) = (usage.views, usage.downloads);
+            (link.received_files, link.received_bytes) = (usage.files, usage.bytes);
         }
         Ok(links)
     }

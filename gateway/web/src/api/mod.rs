@@ -9,6 +9,7 @@ mod events;
 mod extract;
 mod files;
 mod history;
+mod links;
 mod listing;
 mod locks;
 mod model;
@@ -54,6 +55,7 @@ fn protected_routes() -> OpenApiRouter<App> {
         .merge(people::routes())
         .merge(session::routes())
         .merge(sharing::routes())
+        .merge(links::routes())
         .merge(spaces::routes())
         .merge(thumbnails::routes())
         .merge(trash::routes())

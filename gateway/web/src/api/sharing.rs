@@ -1,13 +1,13 @@
-//! Shares with other users, and public links. Only a space's owner can give and list them.
+//! Shares with other users, and the policy for public links. Only a space's owner can give and list them.
 
 use super::{
     error::ApiResult,
-    extract::{Json, Path, Query, User},
+    extract::{Json, Query, User},
     model::{EntryKind, InSpace, path_text},
 };
 use crate::app::App;
 use axum::http::StatusCode;
-use holdfast_gateway_files::{self as files, LinkInfo, ShareInfo};
+use holdfast_gateway_files::{self as files, ShareInfo};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -16,8 +16,6 @@ pub(super) fn routes() -> OpenApiRouter<App> {
     OpenApiRouter::new()
         .routes(routes!(find_groups))
         .routes(routes!(list_shares, share, unshare))
-        .routes(routes!(list_links, create_link))
-        .routes(routes!(remove_link))
         .routes(routes!(adopt_share))
         .routes(routes!(decline_share))
         .routes(routes!(link_policy, change_link_policy))
@@ -206,102 +204,6 @@ async fn change_link_policy(user: User, Json(change): Json<LinkRulesChange>) -> 
     let LinkRulesChange { space, enabled, require_password, max_lifetime_seconds } = change;
     let change = files::LinkPolicyChange { enabled, require_password, max_lifetime_seconds };
     user.open(&space).await?.change_link_policy(change).await?;
-    Ok(StatusCode::NO_CONTENT)
-}
-
-#[derive(Clone, Copy, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "snake_case")]
-enum LinkKind {
-    Download,
-    Upload,
-}
-
-#[derive(Serialize, ToSchema)]
-struct Link {
-    id: String,
-    path: String,
-    kind: LinkKind,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    expires_ms: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    downloads_left: Option<u64>,
-    has_password: bool,
-    creator: String,
-    /// False if the link policy has ended the link, or its creator can no longer share the space.
-    active: bool,
-    /// Its folder is in the trash, and `path` begins with `[in trash] `. The link is inactive until the folder is restored.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    in_trash: bool,
-}
-
-impl From<LinkInfo> for Link {
-    fn from(
-        LinkInfo { name, path, kind, until_ms, downloads, has_password, creator, active, in_trash }: LinkInfo,
-    ) -> Self {
-        let kind = match kind {
-            files::LinkKind::Download => LinkKind::Download,
-            files::LinkKind::Upload => LinkKind::Upload,
-        };
-        let path = path_text(path);
-        Self {
-            id: name,
-            path,
-            kind,
-            expires_ms: until_ms,
-            downloads_left: downloads,
-            has_password,
-            creator,
-            active,
-            in_trash,
-        }
-    }
-}
-
-/// List the links of a space that have not expired
-#[utoipa::path(get, path = "/links", params(InSpace), responses((status = 200, body = [Link])))]
-async fn list_links(user: User, Query(at): Query<InSpace>) -> ApiResult<Json<Vec<Link>>> {
-    Ok(Json(user.open(&at.space).await?.list_links().await?.into_iter().map(Link::from).collect()))
-}
-
-#[derive(Deserialize, ToSchema)]
-struct NewLink {
-    space: String,
-    /// Empty for the whole space. An upload link needs a folder.
-    path: String,
-    kind: LinkKind,
-    password: Option<String>,
-    /// When the link expires.
-    expires_ms: Option<u64>,
-    /// How often a download link can be used.
-    downloads: Option<u64>,
-}
-
-#[derive(Serialize, ToSchema)]
-struct CreatedLink {
-    id: String,
-    /// The link's URL without its origin. It holds the link's secret, and cannot be shown again.
-    url_path: String,
-}
-
-/// Create a link for people without an account
-#[utoipa::path(post, path = "/links", request_body = NewLink, responses((status = 200, body = CreatedLink)))]
-async fn create_link(user: User, Json(new): Json<NewLink>) -> ApiResult<Json<CreatedLink>> {
-    let NewLink { space, path, kind, password, expires_ms, downloads } = new;
-    let kind = match kind {
-        LinkKind::Download => files::LinkKind::Download,
-        LinkKind::Upload => files::LinkKind::Upload,
-    };
-    let new = files::NewLink { path: path.into_bytes(), kind, password, until_ms: expires_ms, downloads };
-    let space = user.open(&space).await?;
-    space.require_unambiguous(&new.path).await?;
-    let created = space.create_link(new).await?;
-    Ok(Json(CreatedLink { url_path: created.url_path().to_owned(), id: created.name }))
-}
-
-/// Remove a link
-#[utoipa::path(delete, path = "/links/{id}", params(("id" = String, Path), InSpace), responses((status = 204)))]
-async fn remove_link(user: User, Path(id): Path<String>, Query(at): Query<InSpace>) -> ApiResult<StatusCode> {
-    user.open(&at.space).await?.remove_link(&id).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -19,6 +19,7 @@ mod large_chunks;
 mod ldap;
 mod limits;
 mod link_pages;
+mod link_settings;
 mod listing;
 mod mail;
 mod people;
