@@ -60,20 +60,20 @@ pub async fn run(
                 return Err(AdminError::invalid(format!("the invitation was not sent: {cause}")));
             }
             if link["url"].is_string() {
-                return Ok((&["url", "expires_ms", "mail_queued"], link));
+                return Ok((&["url", "expires_ms", "mail_queued"][..], link));
             }
             eprintln!("note: append the path to the address of the web app");
-            Ok((&["path", "expires_ms"], link))
+            Ok((&["path", "expires_ms"][..], link))
         }
         PeopleCommand::Edit { name, display_name, email, no_email } => {
             let email = if no_email { Some(String::new()) } else { email };
             let change = UserChange { display_name, email, ..UserChange::default() };
             let user = client.send(Method::PATCH, &format!("/v1/users/{}", encoded(&name)), &change).await?;
-            Ok((&["name", "display_name", "email"], user))
+            Ok((&["name", "display_name", "email"][..], user))
         }
-        PeopleCommand::Discovery { mode: None } => Ok((&["mode"], client.get("/v1/discovery").await?)),
+        PeopleCommand::Discovery { mode: None } => Ok((&["mode"][..], client.get("/v1/discovery").await?)),
         PeopleCommand::Discovery { mode: Some(mode) } => {
-            Ok((&["mode"], client.send(Method::PUT, "/v1/discovery", &json!({ "mode": mode })).await?))
+            Ok((&["mode"][..], client.send(Method::PUT, "/v1/discovery", &json!({ "mode": mode })).await?))
         }
     }
 }

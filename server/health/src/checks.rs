@@ -296,7 +296,11 @@ impl<'a> Checks<'a> {
     fn jobs(&mut self) {
         let until_ms = self.facts.heartbeats.archived_until_ms;
         let lags = until_ms != 0 && self.facts.now_ms.saturating_sub(until_ms) > ARCHIVE_LAG_MS;
-        if lags || self.facts.topology.layouts.iter().any(|(_, layout)| layout.awaits_archive) {
+        if until_ms == 0 && self.facts.lost_archive_pieces > 0 {
+            let message = "part of the metadata archive is lost: a recovery from the devices can fail until the \
+                           leader has written a new archive";
+            self.add(Code::ArchiveBehind, message, "if this lasts, find the cause in the leader's log");
+        } else if lags || self.facts.topology.layouts.iter().any(|(_, layout)| layout.awaits_archive) {
             let message =
                 "the metadata archive is behind: a recovery from the devices would miss recent changes";
             self.add(Code::ArchiveBehind, message, "if this lasts, find the cause in the leader's log");

@@ -39,10 +39,10 @@ pub(super) fn is_lost_archive_piece(pack: &Pack) -> bool {
     pack.domain == ARCHIVE_DOMAIN && pack.is_lost()
 }
 
-/// Takes the lost pieces of the metadata archive out of the counts.
-async fn without_archive(meta: &Meta, mut damage: PackDamage) -> Result<PackDamage, MetaError> {
+/// Takes the lost pieces of the metadata archive out of the counts, and returns their number too.
+async fn without_archive(meta: &Meta, mut damage: PackDamage) -> Result<(PackDamage, u64), MetaError> {
     if damage.lost == 0 {
-        return Ok(damage);
+        return Ok((damage, 0));
     }
     let limit = damage.degraded.min(LOST_PACKS_READ.into()) as u32;
     let mut worst = meta.ask(DegradedPacks { after: None, limit }).await?;
@@ -58,7 +58,7 @@ async fn without_archive(meta: &Meta, mut damage: PackDamage) -> Result<PackDama
     damage.lost = damage.lost.saturating_sub(pieces);
     damage.degraded = damage.degraded.saturating_sub(pieces);
     damage.worst_spare = damage.worst_spare.filter(|_| damage.degraded > 0);
-    Ok(damage)
+    Ok((damage, pieces))
 }
 
 /// What is known about a cluster at one moment.
@@ -69,6 +69,8 @@ pub struct Facts {
     pub header: Header,
     pub settings: Settings,
     pub packs: PackDamage,
+    /// They remain for a while after the archive has been written again.
+    pub lost_archive_pieces: u64,
     pub delivery: DeliveryReport,
     /// `None` if the cluster has never had a backup.
     pub backup: Option<BackupReport>,
@@ -105,7 +107,7 @@ impl Facts {
             meta.ask(HeaderNow {}),
             meta.ask(SettingsNow {}),
             meta.ask(MaintenanceNow {}),
-            Self::count_packs(meta, unreachable, limit)
+            Self::count_damage(meta, unreachable, limit)
         );
         let now_ms = UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis() as u64);
         let delivery = unless_refused(DeliveryReport::read(meta).await)?;
@@ -114,12 +116,14 @@ impl Facts {
             window.until_ms > now_ms && topology.host(*id).is_some_and(|host| !host.revoked)
         });
         let (header, settings) = (header?.unwrap_or_default(), unless_refused(settings)?);
+        let (packs, lost_archive_pieces) = packs?;
         Ok(Self {
             topology,
             heartbeats,
             header,
             settings,
-            packs: packs?,
+            packs,
+            lost_archive_pieces,
             delivery,
             backup,
             maintenance,
@@ -137,6 +141,15 @@ impl Facts {
         unreachable: Vec<DeviceId>,
         limit: u32,
     ) -> Result<PackDamage, MetaError> {
+        Ok(Self::count_damage(meta, unreachable, limit).await?.0)
+    }
+
+    /// [`Self::count_packs`], and the lost pieces of the metadata archive.
+    async fn count_damage(
+        meta: &Meta,
+        unreachable: Vec<DeviceId>,
+        limit: u32,
+    ) -> Result<(PackDamage, u64), MetaError> {
         match meta.ask(PackDamageNow { unreachable, limit }).await {
             Err(MetaError::Refused(_)) => {}
             other => return without_archive(meta, other?).await,
@@ -145,12 +158,13 @@ impl Facts {
         let worst = degraded.iter().take_while(|(spare, _)| *spare == 0).take(PACKS_READ_SINGLY);
         let reads: Vec<_> = worst.map(|(_, id)| meta.ask(PackOf { id: *id })).collect();
         let worst = futures::future::try_join_all(reads).await?;
-        Ok(PackDamage {
+        let damage = PackDamage {
             degraded: degraded.len() as u64,
             lost: worst.iter().flatten().filter(|pack| pack.is_lost()).count() as u64,
             blocked: 0,
             worst_spare: degraded.first().map(|(spare, _)| *spare),
-        })
+        };
+        Ok((damage, 0))
     }
 
     pub fn liveness(&self) -> Liveness<'_> {

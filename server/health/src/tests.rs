@@ -181,6 +181,15 @@ fn hosts_and_devices_are_reported_before_their_limits_and_refused_at_them() {
 }
 
 #[test]
+fn a_lost_metadata_archive_is_a_warning_until_it_is_written_again() {
+    let mut facts = Facts { lost_archive_pieces: 1, ..cluster(1, 6, "4+2", FailureDomain::Device) };
+    for (archived_until_ms, warns) in [(0, true), (facts.now_ms, false)] {
+        facts.heartbeats.archived_until_ms = archived_until_ms;
+        assert_eq!(assess(&facts).find(Code::ArchiveBehind).is_some(), warns);
+    }
+}
+
+#[test]
 fn every_code_is_documented() {
     let manual = include_str!("../../../docs/operations/monitoring.md");
     for code in Code::ALL {
