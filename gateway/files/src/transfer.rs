@@ -328,6 +328,8 @@ impl Transfer<'_> {
         changes.extend(removal.take_if(|_| self.is_same_bucket()).map(Guarded::from));
         self.target.commit_guarded(changes).await?;
         if let Some(removal) = removal {
+            let moved = vec![(key.to_vec(), file.version.node, destination.key.clone())];
+            self.source.carry_comments(self.target, moved).await?;
             // The copy exists, so a lost race must not start another attempt.
             self.source.change_all(vec![removal]).await.map_err(explain)?;
         }
@@ -373,6 +375,13 @@ impl Transfer<'_> {
                 target.commit_guarded(batch).await?;
             }
             if self.is_move {
+                let mut moved = Vec::new();
+                for step in &steps {
+                    if let Step::File(key, of) = step {
+                        moved.push((key.clone(), of.0, new_key(key)));
+                    }
+                }
+                source.carry_comments(&target, moved).await?;
                 source.remove_steps(steps, &mut deleted).await?;
             }
         }

@@ -19,9 +19,10 @@ use axum::{
 };
 use bytes::Bytes;
 use futures::{Stream, StreamExt, TryStreamExt};
+use holdfast_core::ids::NodeId;
 use holdfast_gateway_bucket::admission::Work;
 use holdfast_gateway_bucket::versions::range_applies;
-use holdfast_gateway_files::{OpenFile, WriteOptions};
+use holdfast_gateway_files::{OpenFile, Placement, WriteOptions};
 use holdfast_gateway_pipeline::upload::BoxError;
 use s3s::dto;
 use serde::Deserialize;
@@ -142,6 +143,8 @@ struct UploadQuery {
     /// The file's modification time, which synced devices get too.
     modified_ms: Option<i64>,
     on_conflict: Option<OnConflict>,
+    /// Replaces the file only if this is its current version, and fails with `conflict` otherwise. Overrides `on_conflict`.
+    if_version: Option<String>,
 }
 
 /// Upload a whole file
@@ -161,8 +164,16 @@ async fn upload_file(
     }
     let (length, body) = incoming(&headers, body);
     user.admit(Work::Upload(length.unwrap_or(u64::MAX))).await?;
-    let (mtime_ns, placement) = (nanoseconds(query.modified_ms)?, placement(query.on_conflict));
-    let (space, options) = (user.open(&query.space).await?, WriteOptions { length, mtime_ns, placement });
+    let (mtime_ns, space) = (nanoseconds(query.modified_ms)?, user.open(&query.space).await?);
+    let placement = match query.if_version.as_deref().map(parse_version).transpose()? {
+        None => placement(query.on_conflict),
+        Some(version) => {
+            // The write checks both numbers. No file has the root's node, so a missing file is a conflict.
+            let node = space.stat(query.path.as_bytes()).await?.map_or(NodeId::ROOT, |entry| entry.node);
+            Placement { expected: Some((node, version)), ..placement(Some(OnConflict::Replace)) }
+        }
+    };
+    let options = WriteOptions { length, mtime_ns, placement };
     Ok(Json(space.write_file(query.path.as_bytes(), options, body).await?.into()))
 }
 

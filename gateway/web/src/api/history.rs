@@ -165,6 +165,8 @@ async fn rewind(State(app): State<App>, user: User, Json(request): Json<Rewind>)
 #[into_params(parameter_in = Query)]
 struct ActivityQuery {
     space: String,
+    /// Only the changes of this file, or in this folder.
+    path: Option<String>,
     /// The `next` of the page before.
     #[param(value_type = Option<String>)]
     before: Option<u64>,
@@ -216,7 +218,8 @@ struct ActivityPage {
 /// List the recent changes of a space, newest first
 #[utoipa::path(get, path = "/activity", params(ActivityQuery), responses((status = 200, body = ActivityPage)))]
 async fn list_activity(user: User, Query(query): Query<ActivityQuery>) -> ApiResult<Json<ActivityPage>> {
-    let page = user.open(&query.space).await?.activity(query.before).await?;
+    let path = query.path.unwrap_or_default();
+    let page = user.open(&query.space).await?.activity_at(path.as_bytes(), query.before).await?;
     let items = page.events.into_iter().map(|event| {
         let kind = match event.kind {
             EventKind::Saved => ActivityKind::Saved,

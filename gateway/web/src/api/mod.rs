@@ -2,13 +2,16 @@
 
 mod account;
 mod auth;
+mod comments;
 mod console;
 pub(crate) mod content;
+mod details;
 pub(crate) mod error;
 mod events;
 mod extract;
 mod files;
 mod history;
+mod home;
 mod links;
 mod listing;
 mod locks;
@@ -46,7 +49,10 @@ fn public_routes() -> OpenApiRouter<App> {
 fn protected_routes() -> OpenApiRouter<App> {
     OpenApiRouter::new()
         .merge(account::routes())
+        .merge(comments::routes())
         .merge(content::routes())
+        .merge(details::routes())
+        .merge(home::routes())
         .merge(events::routes())
         .merge(files::routes())
         .merge(history::routes())

@@ -58,7 +58,7 @@ fn every_route_refuses_who_has_no_right() {
     let world = World::new();
     let alice = Web::alice(&world);
     let version = alice.put("docs", "plans/a.png", SECRET.as_bytes())["entry"]["version"].clone();
-    alice.put("docs", "plans/a.png", SECRET.as_bytes());
+    let file_id = alice.put("docs", "plans/a.png", SECRET.as_bytes())["entry"]["id"].clone();
     alice.put("docs", "plans/gone.txt", b"gone");
     world.client().delete("/docs/plans/gone.txt");
     let new_upload = json!({ "space": "docs", "path": "plans/new.txt", "bytes": 5 });
@@ -84,6 +84,7 @@ fn every_route_refuses_who_has_no_right() {
         "/account/credentials/{id} id": credentials[0], "/files path": "plans", "/zip path": "plans",
         "/rewind path": "plans", "/files/folder path": "plans/new", "/uploads path": "plans/new.txt",
         "/files/undelete paths": ["plans/gone.txt"],
+        "/comments text": "a comment", "/comments id": "missing", "/favourites id": file_id, "/recent id": file_id,
         "/files/move/undo id": "1", "/trash/restore id": "1", "/trash/purge id": "1", "location": "eA",
         "/files/by-id id": ok(alice.get("/files/entry", &[("space", "docs"), ("path", "plans/a.png")]))["id"],
         "address": "new@example.org", "/account/iam/{kind} kind": "users", "disabled": true,
@@ -143,6 +144,10 @@ fn every_route_refuses_who_has_no_right() {
         "DELETE /account/pending-address",
         "POST /password-reset",
         "GET /people",
+        "GET /favourites",
+        "DELETE /favourites",
+        "GET /recent",
+        "GET /recent/shares",
         "GET /groups",
         "GET /spaces",
         "POST /spaces",
@@ -151,6 +156,13 @@ fn every_route_refuses_who_has_no_right() {
         "GET /files",
         "GET /files/entry",
         "GET /files/by-id",
+        "GET /files/access",
+        "POST /files/marks",
+        "GET /comments",
+        "POST /comments",
+        "GET /comments/people",
+        "PUT /favourites",
+        "POST /recent",
         "GET /content",
         "GET /thumbnail",
         "GET /zip",

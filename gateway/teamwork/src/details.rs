@@ -1,0 +1,170 @@
+//! Who has access to a file or folder, and the marks that a folder's list shows.
+
+use crate::{
+    comments::count_comments,
+    home::favourite_ids,
+    readers::{LOOKUPS_AT_ONCE, Named},
+};
+use async_recursion::async_recursion as boxed;
+use futures::future::try_join_all;
+use holdfast_core::ids::NodeId;
+use holdfast_gateway_bucket::settings::Ownership;
+use holdfast_gateway_files::{Caller, ErrorKind, Files, GatewayError, Result, Role, Space};
+use holdfast_gateway_identity::groups;
+use std::collections::BTreeSet;
+
+/// Files whose comments one request counts: more than a screen shows.
+const COUNTED_MAX: usize = 200;
+
+/// Entries in one list of who has access. It must fit in one response.
+const GRANTS_MAX: usize = 1000;
+
+/// Why a user or group has access.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Reason {
+    Owner,
+    Team,
+    /// The item itself is shared.
+    Share,
+    /// A folder above it is shared. The path is absent if that folder is outside the caller's space.
+    FolderShare(Option<Vec<u8>>),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Grant {
+    pub who: Named,
+    pub role: Role,
+    pub reason: Reason,
+    pub suspended: bool,
+    /// The grant is the caller's own, or that of one of the caller's groups.
+    pub includes_caller: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Access {
+    pub grants: Vec<Grant>,
+    /// The list of grants was cut.
+    pub has_more: bool,
+    /// Active links to the item, and to folders above it. Only owners get them.
+    pub links: Option<(u64, u64)>,
+    /// A bucket policy or an ACL may give or deny further access.
+    pub has_other_rules: bool,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Marks {
+    /// Names of children.
+    pub shared: BTreeSet<Vec<u8>>,
+    pub linked: BTreeSet<Vec<u8>>,
+    /// All favourites of the caller, in any folder.
+    pub favourites: Vec<NodeId>,
+    /// The requested names that have comments, with their number.
+    pub comments: Vec<(String, u64)>,
+}
+
+/// Whether a share or link of `shared` gives access to `key`. A folder's key ends with a slash, or is empty.
+pub(crate) fn leads_to(shared: &[u8], key: &[u8]) -> bool {
+    shared == key || (shared.is_empty() || shared.ends_with(b"/")) && key.starts_with(shared)
+}
+
+fn folder_path(path: &[u8]) -> Vec<u8> {
+    if path.is_empty() { Vec::new() } else { [path, b"/"].concat() }
+}
+
+/// The name of `key`, if it is directly in `folder`.
+fn child_name(folder: &[u8], key: &[u8]) -> Option<Vec<u8>> {
+    let rest = key.strip_prefix(folder)?;
+    let name = rest.strip_suffix(b"/").unwrap_or(rest);
+    (!name.is_empty() && !name.contains(&b'/')).then(|| name.to_vec())
+}
+
+/// The keys of the active links in the caller's bucket, or `None` for a guest.
+async fn link_keys(files: &Files, caller: &Caller, space: &Space) -> Result<Option<Vec<Vec<u8>>>> {
+    if !space.is_owned_by_caller() {
+        return Ok(None);
+    }
+    let links = files.open(caller, &space.bucket().bucket.name).await?.list_links().await?;
+    Ok(Some(links.into_iter().filter(|link| link.active).map(|link| link.path).collect()))
+}
+
+/// Who has access to the file or folder at `path`, as far as the caller may know.
+///
+/// # Errors
+/// If the path does not exist.
+#[boxed]
+pub async fn access(files: &Files, caller: &Caller, space: &Space, path: &[u8]) -> Result<Access> {
+    let path = space.resolve(path).await?;
+    let missing = || GatewayError::new(ErrorKind::NotFound, "there is no such file or folder");
+    let is_file = space.stat(&path).await?.ok_or_else(missing)?.file.is_some();
+    let key = if is_file { space.to_key(&path) } else { space.to_key(&folder_path(&path)) };
+    let (identities, bucket) = (files.gateway().identities.directory.now(), space.bucket());
+    let (own, root, owner) = (identities.subjects_of(&caller.user), space.to_key(b""), &bucket.config.owner);
+    let mut grants = vec![Grant {
+        who: Named::new(&identities, owner),
+        role: Role::Owner,
+        reason: if groups::name_of(owner).is_some() { Reason::Team } else { Reason::Owner },
+        suspended: !identities.is_enabled(owner),
+        includes_caller: own.contains(owner),
+    }];
+    for share in space.visible_shares().await? {
+        if leads_to(&share.key, &key) {
+            let above = share.key.strip_prefix(root.as_slice()).map(<[u8]>::to_vec);
+            grants.push(Grant {
+                who: Named::new(&identities, &share.subject),
+                role: share.role,
+                reason: if share.key == key { Reason::Share } else { Reason::FolderShare(above) },
+                suspended: share.suspended || !identities.is_enabled(&share.subject),
+                includes_caller: own.contains(&share.subject),
+            });
+        }
+    }
+    grants[1..].sort_by_key(|grant| (!grant.includes_caller, grant.reason != Reason::Share));
+    let has_more = grants.len() > GRANTS_MAX;
+    grants.truncate(GRANTS_MAX);
+    let links = link_keys(files, caller, space).await?.map(|links| {
+        let direct = links.iter().filter(|link| **link == key).count();
+        (direct as u64, (links.iter().filter(|link| leads_to(link, &key)).count() - direct) as u64)
+    });
+    // Objects can have ACLs of their own unless the bucket's owner owns them all.
+    let has_acls = !matches!(bucket.ownership, Ownership::BucketOwnerEnforced);
+    Ok(Access { grants, has_more, links, has_other_rules: bucket.policy.is_some() || has_acls })
+}
+
+/// The marks of the folder at `path`. Comments are counted for the files with these `names` that the caller may read.
+///
+/// # Errors
+/// If there are too many names, or one is invalid.
+#[boxed]
+pub async fn marks(
+    files: &Files,
+    caller: &Caller,
+    space: &Space,
+    path: &[u8],
+    names: &[String],
+) -> Result<Marks> {
+    if names.len() > COUNTED_MAX {
+        let message = format!("comments are counted for at most {COUNTED_MAX} names at once: send fewer");
+        return Err(GatewayError::new(ErrorKind::Invalid, message));
+    }
+    holdfast_gateway_files::check_path(path)?;
+    let path = folder_path(&space.resolve(path).await?);
+    let folder = space.to_key(&path);
+    let shares = space.visible_shares().await?;
+    let links = link_keys(files, caller, space).await?.unwrap_or_default();
+    let favourites = favourite_ids(files, caller).await?.into_iter().map(|(node, _)| node).collect();
+    let mut comments = Vec::new();
+    for some in names.chunks(LOOKUPS_AT_ONCE) {
+        let mut counts = Vec::new();
+        for name in some {
+            counts.push(count_comments(files, caller, space, [path.as_slice(), name.as_bytes()].concat()));
+        }
+        let counts = try_join_all(counts).await?;
+        comments.extend(some.iter().cloned().zip(counts).filter(|(_, count)| *count > 0));
+    }
+    Ok(Marks {
+        shared: shares.iter().filter_map(|share| child_name(&folder, &share.key)).collect(),
+        linked: links.iter().filter_map(|key| child_name(&folder, key)).collect(),
+        favourites,
+        comments,
+    })
+}
