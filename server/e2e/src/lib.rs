@@ -16,6 +16,7 @@ pub mod mounted;
 pub mod network;
 pub mod nginx;
 pub mod random;
+pub mod smtp;
 pub mod suites;
 pub mod token_issuer;
 
