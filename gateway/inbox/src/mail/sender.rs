@@ -1,0 +1,240 @@
+//! The loop that sends queued mail. Every gateway runs it.
+
+use super::{
+    Settings, catalogue, message,
+    outbox::{self, Content, Job, QueueStatus, Queued, Wake},
+    settings,
+    smtp::{Connection, Failure, SEND_TIMEOUT},
+};
+use crate::{DAY_MS, HOUR_MS, invalid, list, preferences, quota};
+use async_recursion::async_recursion as boxed;
+use holdfast_gateway_common::clock::unix_ms;
+use holdfast_gateway_identity::{Identities, IdentityError, current};
+use holdfast_meta_raft_server::Meta;
+use std::time::{Duration, Instant};
+
+/// Mails that one round reads and sends over one connection.
+const ROUND_MAX: u32 = 20;
+
+/// How often a gateway looks for mail that others have queued, and for settings while there are none.
+const POLL: Duration = Duration::from_secs(5);
+const POLL_WITHOUT_SETTINGS: Duration = Duration::from_secs(30);
+
+/// A claimed mail becomes due again after this time. It leaves room for slow metadata and for clocks that differ.
+const LEASE_MS: u64 = 3 * SEND_TIMEOUT.as_millis() as u64;
+
+const FIRST_RETRY_MS: u64 = 2000;
+
+/// The longest pause between attempts to reach a server that is down.
+const RECONNECT_MS_MAX: u64 = 60_000;
+
+/// A mail that the server still defers after this time is given up. A server that is down makes no mail expire.
+const GIVE_UP_MS: u64 = 5 * DAY_MS;
+
+fn backoff_ms(failures: u32, max_ms: u64) -> u64 {
+    (FIRST_RETRY_MS << failures.saturating_sub(1).min(20)).min(max_ms)
+}
+
+/// A server that failed. All mail waits for the next attempt, so no mail waits for a timeout of its own.
+struct Outage {
+    settings: Settings,
+    failures: u32,
+    retry_at: Instant,
+}
+
+/// Whether a mail's link has expired, or its recipient is disabled or deleted.
+fn is_obsolete(job: &Job, identities: &Identities, now_ms: u64) -> bool {
+    let (user, until_ms) = match &job.content {
+        Content::Letter { letter, .. } => (letter.user(), letter.until_ms()),
+        Content::Bundle { user } => (user.as_str(), None),
+    };
+    until_ms.is_some_and(|until_ms| until_ms <= now_ms) || !identities.is_enabled(user)
+}
+
+/// The address and the content of a mail. `None` if nothing is left to say.
+async fn compose(meta: &Meta, job: &Job) -> Result<Option<(String, message::Draft)>, IdentityError> {
+    let identities = current(meta).await?;
+    if is_obsolete(job, &identities, unix_ms()) {
+        return Ok(None);
+    }
+    match &job.content {
+        Content::Letter { to, language, letter } => {
+            Ok(Some((to.clone(), catalogue::letter(&identities, *language, letter))))
+        }
+        Content::Bundle { user } => {
+            let wanted = preferences(meta, user).await?;
+            let mut events =
+                list::update(meta, user, |list: &mut list::List| list.take_for_mail(&job.id)).await?;
+            events.retain(|event| wanted.channels(event).mail);
+            let to = identities.users.get(user).and_then(|known| known.user.email.clone());
+            Ok(to.zip(catalogue::bundle(&identities, wanted.language.unwrap_or_default(), &events)))
+        }
+    }
+}
+
+fn note_failure(report: &mut QueueStatus, text: String) {
+    tracing::warn!(error = %text, "cannot send mail");
+    report.last_error = Some(text);
+    report.last_error_ms = Some(unix_ms());
+}
+
+/// Sends the mails over one connection. Returns false if the server has failed.
+#[boxed]
+async fn send_all(
+    meta: &Meta,
+    settings: &Settings,
+    due: Vec<Queued>,
+    report: &mut QueueStatus,
+) -> Result<bool, IdentityError> {
+    let mut connection = match Connection::open(settings).await {
+        Ok(connection) => connection,
+        Err(failure) => {
+            note_failure(report, failure.into_text());
+            return Ok(false);
+        }
+    };
+    for queued in due {
+        let Some(claimed) = queued.claim(meta, unix_ms() + LEASE_MS).await? else { continue };
+        let job = &claimed.job;
+        let Some((to, draft)) = compose(meta, job).await? else {
+            claimed.remove(meta).await?;
+            continue;
+        };
+        let sent = match message::build(settings, &to, &job.id, &draft) {
+            Ok(message) => connection.send(&message).await,
+            Err(error) => Err(Failure::Refused(error.to_string())),
+        };
+        let now_ms = unix_ms();
+        let retry_ms = now_ms + backoff_ms(job.attempts, HOUR_MS);
+        match sent {
+            Ok(()) => {
+                report.last_sent_ms = Some(now_ms);
+                claimed.remove(meta).await?;
+                continue;
+            }
+            Err(Failure::Server(text)) => {
+                note_failure(report, text);
+                claimed.postpone(meta, retry_ms).await?;
+                return Ok(false);
+            }
+            Err(Failure::Deferred(text)) if now_ms.saturating_sub(job.created_ms) < GIVE_UP_MS => {
+                note_failure(report, format!("a mail to {to} was deferred: {text}"));
+                claimed.postpone(meta, retry_ms).await?;
+            }
+            Err(Failure::Deferred(text) | Failure::Refused(text)) => {
+                note_failure(report, format!("a mail to {} was refused: {text}", to.escape_debug()));
+                report.failed += 1;
+                claimed.remove(meta).await?;
+            }
+        }
+        if !connection.reset().await {
+            return Ok(false);
+        }
+    }
+    connection.close().await;
+    Ok(true)
+}
+
+/// Sends the mail that is due, and returns the pause before the next round.
+#[boxed]
+async fn round(meta: &Meta, outage: &mut Option<Outage>) -> Result<Duration, IdentityError> {
+    let identities = current(meta).await?;
+    let Some(settings) = settings(&identities) else { return Ok(POLL_WITHOUT_SETTINGS) };
+    outage.take_if(|outage| outage.settings != settings);
+    let wait = outage.as_ref().and_then(|outage| outage.retry_at.checked_duration_since(Instant::now()));
+    if let Some(wait) = wait {
+        return Ok(wait.min(POLL));
+    }
+    let first = outbox::first(meta, ROUND_MAX).await?;
+    let (now_ms, mut due, mut pause) = (unix_ms(), Vec::new(), POLL);
+    for queued in first {
+        if queued.due_ms > now_ms {
+            pause = pause.min(Duration::from_millis(queued.due_ms - now_ms));
+        } else if is_obsolete(&queued.job, &identities, now_ms) {
+            queued.remove(meta).await?;
+            pause = Duration::ZERO;
+        } else {
+            due.push(queued);
+        }
+    }
+    if due.is_empty() {
+        return Ok(pause);
+    }
+    let mut report = QueueStatus::default();
+    if send_all(meta, &settings, due, &mut report).await? {
+        *outage = None;
+    } else {
+        let earlier = outage.as_ref().filter(|_| report.last_sent_ms.is_none());
+        let failures = earlier.map_or(1, |outage| outage.failures.saturating_add(1));
+        let retry_at = Instant::now() + Duration::from_millis(backoff_ms(failures, RECONNECT_MS_MAX));
+        *outage = Some(Outage { settings, failures, retry_at });
+    }
+    outbox::record_round(meta, &report).await?;
+    Ok(Duration::ZERO)
+}
+
+async fn send_forever(meta: &Meta) {
+    let (wake, mut outage) = (meta.shared::<Wake>(), None);
+    loop {
+        let pause = round(meta, &mut outage).await.unwrap_or_else(|error| {
+            tracing::debug!(%error, "cannot read or update the mail queue");
+            POLL
+        });
+        let _woken = tokio::time::timeout(pause, wake.0.notified()).await;
+    }
+}
+
+/// Sends queued mail and warns of nearly full quotas until `stop` completes.
+pub async fn run_sender(meta: Meta, stop: impl Future<Output = ()> + Send) {
+    tokio::select! {
+        () = stop => {}
+        () = send_forever(&meta) => {}
+        () = quota::watch(&meta) => {}
+    }
+}
+
+/// Sends a test mail at once, without the queue.
+///
+/// # Errors
+/// `Invalid`, with the server's answer, if the mail was not accepted.
+#[boxed]
+pub async fn send_test(settings: &Settings, to: &str) -> Result<(), IdentityError> {
+    let message = message::build(settings, to, &outbox::new_id(), &catalogue::test_mail())?;
+    let failed =
+        |failure: Failure| invalid::<()>(format!("the test mail was not sent: {}", failure.into_text()));
+    let mut connection = match Connection::open(settings).await {
+        Ok(connection) => connection,
+        Err(failure) => return failed(failure),
+    };
+    let sent = connection.send(&message).await;
+    connection.close().await;
+    sent.or_else(failed)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Language, mail::Letter};
+
+    #[test]
+    fn expired_letters_and_mail_to_missing_users_are_dropped() {
+        let job = |user: &str| {
+            let letter = Letter::PasswordReset { user: user.to_owned(), token: "t".to_owned(), until_ms: 10 };
+            let content =
+                Content::Letter { to: "a@example.org".to_owned(), language: Language::English, letter };
+            Job { id: "1".to_owned(), created_ms: 0, attempts: 0, content }
+        };
+        // The empty name is the system's owner, who is always enabled.
+        for (user, now_ms, obsolete) in [("", 9, false), ("", 10, true), ("deleted", 9, true)] {
+            assert_eq!(is_obsolete(&job(user), &Identities::default(), now_ms), obsolete, "{user} {now_ms}");
+        }
+    }
+
+    #[test]
+    fn retries_slow_down_to_a_limit() {
+        assert_eq!(
+            [1, 2, 3, u32::MAX].map(|failures| backoff_ms(failures, HOUR_MS)),
+            [2000, 4000, 8000, HOUR_MS]
+        );
+    }
+}

@@ -1,0 +1,142 @@
+//! One connection to the mail server. It tells a failure of the server from the refusal of one mail.
+
+use super::{Security, Settings};
+use holdfast_gateway_common::outbound::plain_cause;
+use lettre::{
+    Message,
+    transport::smtp::{
+        Error,
+        authentication::{Credentials, Mechanism},
+        client::{AsyncSmtpConnection, Certificate, CertificateStore, TlsParameters},
+        commands::{Data, Mail, Rcpt, Rset},
+        extension::ClientId,
+    },
+};
+use std::time::Duration;
+use tokio::time::timeout;
+use url::Url;
+
+/// For connecting with TLS and login, and for the reset after a refusal.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// For one mail. Servers may scan a mail before they answer.
+pub(super) const SEND_TIMEOUT: Duration = Duration::from_secs(60);
+
+const QUIT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Characters of a server's answer that are stored and logged.
+const ANSWER_CHARS_MAX: usize = 300;
+
+const TIMED_OUT: &str = "the mail server did not answer in time: check its host, port and security setting";
+
+pub(super) enum Failure {
+    /// No mail can be sent over this connection.
+    Server(String),
+    /// This mail may be accepted later.
+    Deferred(String),
+    /// This mail will never be accepted.
+    Refused(String),
+}
+
+impl Failure {
+    pub fn into_text(self) -> String {
+        match self {
+            Self::Server(text) | Self::Deferred(text) | Self::Refused(text) => text,
+        }
+    }
+
+    fn of_server(error: Error) -> Self {
+        Self::Server(describe(&error))
+    }
+
+    fn of_mail(error: Error) -> Self {
+        // 421 closes the connection, and 530 asks for a login or TLS. Neither is about this mail.
+        match error.status().map(|code| code.to_string()).as_deref() {
+            None | Some("421" | "530") => Self::of_server(error),
+            Some(_) if error.is_permanent() => Self::Refused(describe(&error)),
+            Some(_) => Self::Deferred(describe(&error)),
+        }
+    }
+}
+
+fn describe(error: &Error) -> String {
+    let text = plain_cause(&error.to_string());
+    text.chars().filter(|character| !character.is_control()).take(ANSWER_CHARS_MAX).collect()
+}
+
+/// Blocks while it reads the host's CA certificates.
+fn tls_parameters(host: String, ca: Option<String>) -> Result<TlsParameters, Error> {
+    let builder = TlsParameters::builder(host);
+    match ca {
+        Some(ca) => builder
+            .certificate_store(CertificateStore::None)
+            .add_root_certificate(Certificate::from_pem(ca.as_bytes())?)
+            .build(),
+        None => builder.build(),
+    }
+}
+
+pub(super) struct Connection(AsyncSmtpConnection);
+
+impl Connection {
+    pub async fn open(settings: &Settings) -> Result<Self, Failure> {
+        let tls = if settings.security == Security::None {
+            None
+        } else {
+            let (host, ca) = (settings.host.clone(), settings.ca_pem.clone());
+            let built = tokio::task::spawn_blocking(move || tls_parameters(host, ca)).await;
+            Some(built.map_err(|error| Failure::Server(error.to_string()))?.map_err(Failure::of_server)?)
+        };
+        match timeout(CONNECT_TIMEOUT, Self::connect(settings, tls)).await {
+            Ok(connected) => connected.map_err(Failure::of_server),
+            Err(_) => Err(Failure::Server(TIMED_OUT.to_owned())),
+        }
+    }
+
+    async fn connect(settings: &Settings, tls: Option<TlsParameters>) -> Result<Self, Error> {
+        let domain = Url::parse(&settings.web_url).ok().and_then(|url| url.domain().map(str::to_owned));
+        let hello = domain.map(ClientId::Domain).unwrap_or_default();
+        let (at_once, later) = if settings.security == Security::Tls { (tls, None) } else { (None, tls) };
+        let server = (settings.host.clone(), settings.port);
+        let mut connection = AsyncSmtpConnection::connect_tokio1(server, None, &hello, at_once, None).await?;
+        if let Some(tls) = later {
+            connection.starttls(tls, &hello).await?;
+        }
+        if let (Some(user), Some(password), true) =
+            (&settings.username, &settings.password, connection.is_encrypted())
+        {
+            let credentials = Credentials::new(user.clone(), password.clone());
+            connection.auth(&[Mechanism::Plain, Mechanism::Login], &credentials).await?;
+        }
+        Ok(Self(connection))
+    }
+
+    pub async fn send(&mut self, message: &Message) -> Result<(), Failure> {
+        timeout(SEND_TIMEOUT, self.transfer(message))
+            .await
+            .unwrap_or_else(|_| Err(Failure::Server(TIMED_OUT.to_owned())))
+    }
+
+    async fn transfer(&mut self, message: &Message) -> Result<(), Failure> {
+        let envelope = message.envelope();
+        self.0.command(Mail::new(envelope.from().cloned(), Vec::new())).await.map_err(Failure::of_server)?;
+        for to in envelope.to() {
+            self.0.command(Rcpt::new(to.clone(), Vec::new())).await.map_err(Failure::of_mail)?;
+        }
+        self.0.command(Data).await.map_err(Failure::of_mail)?;
+        // A refusal of the content is often a sending limit or a filter that an operator can fix, so it is retried.
+        match self.0.message(&message.formatted()).await.map_err(Failure::of_mail) {
+            Err(Failure::Refused(text)) => Err(Failure::Deferred(text)),
+            sent => sent.map(drop),
+        }
+    }
+
+    /// Prepares for the next mail after a refusal. Returns false if the connection is no longer usable.
+    pub async fn reset(&mut self) -> bool {
+        matches!(timeout(CONNECT_TIMEOUT, self.0.command(Rset)).await, Ok(Ok(_)))
+    }
+
+    pub async fn close(mut self) {
+        let _closed = timeout(QUIT_TIMEOUT, self.0.abort()).await;
+    }
+}
