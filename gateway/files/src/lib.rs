@@ -53,6 +53,7 @@ mod save;
 mod search;
 mod share;
 mod share_listing;
+mod share_notice;
 mod sharing_counts;
 mod space;
 mod space_label;

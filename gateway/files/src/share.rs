@@ -155,7 +155,10 @@ impl Space {
         if role == Role::Viewer {
             self.check_no_editor_above(&key, user).await?;
         }
-        self.set_file_share(key, user, Some(role == Role::Editor)).await
+        let target = self.new_share_target(path, &key, user).await?;
+        self.set_file_share(key, user, Some(role == Role::Editor)).await?;
+        self.notify_of_share(target, user, role).await;
+        Ok(())
     }
 
     /// The command that gives a share in the caller's name, or with `writes` of `None` removes it.
@@ -248,7 +251,10 @@ impl Space {
         if role == Role::Viewer {
             self.check_no_editor_above(&key, user).await?;
         }
-        self.set_share(key, user, Some(role == Role::Editor)).await
+        let target = self.new_share_target(path, &key, user).await?;
+        self.set_share(key, user, Some(role == Role::Editor)).await?;
+        self.notify_of_share(target, user, role).await;
+        Ok(())
     }
 
     /// Stops sharing a directory or a file with a user. Guests who name themselves decline their share.

@@ -16,6 +16,7 @@ mod links;
 mod listing;
 mod locks;
 mod model;
+mod notifications;
 mod openapi;
 mod people;
 mod scim;
@@ -58,6 +59,7 @@ fn protected_routes() -> OpenApiRouter<App> {
         .merge(history::routes())
         .merge(listing::routes())
         .merge(locks::routes())
+        .merge(notifications::routes())
         .merge(people::routes())
         .merge(session::routes())
         .merge(sharing::routes())
