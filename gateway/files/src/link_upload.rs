@@ -10,7 +10,7 @@ use crate::{
 use async_recursion::async_recursion as boxed;
 use bytes::Bytes;
 use futures::{Stream, StreamExt, stream};
-use holdfast_core::ids::NodeId;
+use holdfast_core::{file_names::is_system_litter, ids::NodeId};
 use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, lifecycle::RESUMABLE_UPLOAD_DAYS};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::keyring::LINK_KEY;
@@ -56,12 +56,6 @@ fn clean_sender(name: &str) -> Option<String> {
     let words = name.split_whitespace().collect::<Vec<_>>().join(" ");
     let name: String = words.chars().filter(is_visible).take(SENDER_CHARS_MAX).collect();
     Some(name.trim().to_owned()).filter(|name| !name.is_empty())
-}
-
-/// Whether an operating system put this file into a folder.
-fn is_system_litter(path: &str) -> bool {
-    let name = path.rsplit('/').next().unwrap_or_default();
-    name.starts_with("._") || [".DS_Store", "Thumbs.db", "desktop.ini"].contains(&name)
 }
 
 const KEEP_BOTH: Placement =
@@ -185,7 +179,7 @@ impl LinkVisit {
         body: Body<'_>,
     ) -> Result<()> {
         let space = self.space(LinkKind::Upload).await?;
-        let is_skipped = folder.is_some() && is_system_litter(path);
+        let is_skipped = folder.is_some() && is_system_litter(split(path.as_bytes()).1);
         let path = self.received_path(&space, folder, path, false).await?;
         if is_skipped {
             return Ok(());

@@ -184,14 +184,15 @@ impl Links {
         };
         let Some(found) = self.find(&address, peer, unix_ms()).await? else {
             let has_expired = self.find(&address, peer, 0).await?.is_some();
-            return Ok(if has_expired { html::expired(&site) } else { html::not_found(&site) });
+            let page = if has_expired { html::expired(&site) } else { html::not_found(&site) };
+            return Ok(upload::for_scripts(&head.headers, page));
         };
         let mut visit = Visit { address, found, peer, head, site };
         if let Some(reply) = self.passwords.challenge(&visit, &mut body).await? {
-            return Ok(reply);
+            return Ok(upload::for_scripts(&visit.head.headers, reply));
         }
         if self.charge(&visit).await.is_err() {
-            return Ok(html::throttled(&visit.site));
+            return Ok(upload::for_scripts(&visit.head.headers, html::throttled(&visit.site)));
         }
         visit.address.rest = self.files.resolve_in_link(&visit.found, &visit.address.rest).await?;
         match visit.found.kind {

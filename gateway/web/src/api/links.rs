@@ -6,7 +6,8 @@ use super::{
     model::{InSpace, path_text},
 };
 use crate::app::App;
-use axum::http::StatusCode;
+use axum::{Extension, http::StatusCode};
+use holdfast_gateway_common::BasePath;
 use holdfast_gateway_files::{self as files, LinkAddress, LinkDetails, LinkInfo, LinkSettings};
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
@@ -68,8 +69,8 @@ struct Link {
     last_used_ms: Option<u64>,
 }
 
-impl From<LinkDetails> for Link {
-    fn from(LinkDetails { info, created_ms, settings, usage, address }: LinkDetails) -> Self {
+impl Link {
+    fn new(base: &BasePath, LinkDetails { info, created_ms, settings, usage, address }: LinkDetails) -> Self {
         let LinkInfo { name, path, kind, until_ms, downloads, has_password, creator, active, in_trash } =
             info;
         let hidden = match address {
@@ -95,7 +96,7 @@ impl From<LinkDetails> for Link {
             in_trash,
             created_ms,
             label: settings.label,
-            url_path: address.url_path().map(str::to_owned),
+            url_path: address.url_path().map(|path| format!("{base}{path}")),
             hidden,
             max_file_bytes: settings.max_file_bytes,
             max_total_bytes: settings.max_total_bytes,
@@ -110,8 +111,20 @@ impl From<LinkDetails> for Link {
 
 /// List the links of a space that have not expired
 #[utoipa::path(get, path = "/links", params(InSpace), responses((status = 200, body = [Link])))]
-async fn list_links(user: User, Query(at): Query<InSpace>) -> ApiResult<Json<Vec<Link>>> {
-    Ok(Json(user.open(&at.space).await?.describe_links().await?.into_iter().map(Link::from).collect()))
+async fn list_links(
+    Extension(base): Extension<BasePath>,
+    user: User,
+    Query(at): Query<InSpace>,
+) -> ApiResult<Json<Vec<Link>>> {
+    Ok(Json(
+        user.open(&at.space)
+            .await?
+            .describe_links()
+            .await?
+            .into_iter()
+            .map(|link| Link::new(&base, link))
+            .collect(),
+    ))
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -142,7 +155,11 @@ struct CreatedLink {
 
 /// Create a link for people without an account
 #[utoipa::path(post, path = "/links", request_body = NewLink, responses((status = 200, body = CreatedLink)))]
-async fn create_link(user: User, Json(new): Json<NewLink>) -> ApiResult<Json<CreatedLink>> {
+async fn create_link(
+    Extension(base): Extension<BasePath>,
+    user: User,
+    Json(new): Json<NewLink>,
+) -> ApiResult<Json<CreatedLink>> {
     let NewLink {
         space,
         path,
@@ -164,7 +181,7 @@ async fn create_link(user: User, Json(new): Json<NewLink>) -> ApiResult<Json<Cre
     let space = user.open(&space).await?;
     space.require_unambiguous(&new.path).await?;
     let created = space.create_link(new).await?;
-    Ok(Json(CreatedLink { url_path: created.url_path().to_owned(), id: created.name }))
+    Ok(Json(CreatedLink { url_path: format!("{base}{}", created.url_path()), id: created.name }))
 }
 
 /// Tells a field that is null from one that is omitted.

@@ -136,8 +136,8 @@ fn content_length(visit: &Visit) -> Option<u64> {
     visit.head.headers.get(header::CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
 }
 
-fn wants_json(visit: &Visit) -> bool {
-    let accept = visit.head.headers.get(header::ACCEPT).and_then(|value| value.to_str().ok());
+fn accepts_json(headers: &HeaderMap) -> bool {
+    let accept = headers.get(header::ACCEPT).and_then(|value| value.to_str().ok());
     accept.is_some_and(|accept| accept.contains("application/json"))
 }
 
@@ -150,6 +150,26 @@ fn json_reply(status: StatusCode, value: &Value) -> Reply {
     let mut response = plain(status, &value.to_string());
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
     response
+}
+
+/// Replaces a page that refuses a visit with an error in JSON, if the request asks for that.
+pub(super) fn for_scripts(request: &HeaderMap, page: Reply) -> Reply {
+    let (code, text) = match page.status() {
+        _ if !accepts_json(request) => return page,
+        StatusCode::FORBIDDEN => ("password_required", "this link needs its password"),
+        StatusCode::NOT_FOUND | StatusCode::GONE => {
+            ("link_ended", "this link does not exist or has ended: ask for a new one")
+        }
+        StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE => {
+            ("busy", "there are too many requests: try again later")
+        }
+        _ => return page,
+    };
+    let mut reply = Refusal { status: page.status(), code, text: text.to_owned() }.to_json();
+    if let Some(wait) = page.headers().get(header::RETRY_AFTER) {
+        reply.headers_mut().insert(header::RETRY_AFTER, wait.clone());
+    }
+    reply
 }
 
 /// A line of text for a program.
@@ -309,7 +329,7 @@ async fn answer_form(visit: &Visit, body: &mut s3s::Body) -> Reply {
     let refusal = save_form(visit, body, &mut saved, &mut sender).await.err();
     let drain = async { while let Some(Ok(_)) = body.next().await {} };
     let _timed_out = timeout(DRAIN_TIMEOUT, drain).await.is_err();
-    if wants_json(visit) {
+    if accepts_json(&visit.head.headers) {
         return refusal.map_or_else(|| json_reply(StatusCode::OK, &json!({})), |refusal| refusal.to_json());
     }
     // The receipt matters more than the limits beside it.
@@ -326,9 +346,6 @@ impl Links {
             return Ok(html::not_found(&visit.site));
         }
         if visit.is_read() && upload.is_none() {
-            if method == Method::GET && visit.parameter("json").is_none() {
-                visit.found.count_view();
-            }
             return Ok(upload_page::form(visit, limits(visit).await?));
         }
         let is_for_upload = upload.is_some() && (visit.is_read() || method == Method::DELETE);
@@ -339,7 +356,7 @@ impl Links {
         let answer = if let Some(id) = upload {
             continue_upload(visit, &id, body).await
         } else if method == Method::PUT {
-            return Ok(match (save_body(visit, body).await, wants_json(visit)) {
+            return Ok(match (save_body(visit, body).await, accepts_json(&visit.head.headers)) {
                 (Ok(()), true) => json_reply(StatusCode::CREATED, &json!({})),
                 (Ok(()), false) => plain(StatusCode::CREATED, "The file was received."),
                 (Err(refusal), true) => refusal.to_json(),

@@ -125,5 +125,6 @@ fn an_upload_link_takes_new_folders_and_pieces_up_to_its_limits() {
     ok(edit(&alice, &route, json!({ "max_total_bytes": null })));
     ok(start(6));
     ok(alice.send("DELETE", &format!("{route}?space=docs"), b""));
+    assert_code(start(6), 404, "link_ended");
     assert_eq!(ok(alice.get("/uploads", &[("space", "docs")])), json!([]));
 }
