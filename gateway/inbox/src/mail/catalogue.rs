@@ -146,7 +146,11 @@ pub(super) fn letter(identities: &Identities, language: Language, letter: &Lette
     let user = letter.user();
     let (subject, mut blocks) = match letter {
         Letter::Invitation { by, token, .. } => {
-            let by = display_name(identities, by);
+            // It is empty if a command or an admin token created the invitation.
+            let by = match by.is_empty() {
+                true => pick(language, "An administrator", "Ein Administrator").to_owned(),
+                false => display_name(identities, by),
+            };
             let text = say!(
                 language,
                 "{by} invited you to Holdfast, where you can store and share files. Your user name is {user}.",
