@@ -59,9 +59,9 @@ fn compare(what: &str, servers: &[(World, Web); 2], work: impl Fn(&Web, usize)) 
 
 /// Prints the median and the longest time of suggestions, each right after a change of identities.
 fn suggestions(admin: &Web) {
-    ok(admin.admin("POST", "/groups", json!({ "name": "team" })));
+    ok(admin.admin("POST", "/user-groups", json!({ "name": "team" })));
     for member in ["admin", "user-1", "user-99999"] {
-        ok(admin.admin("PUT", &format!("/groups/team/members/{member}"), Value::Null));
+        ok(admin.admin("PUT", &format!("/user-groups/team/members/{member}"), Value::Null));
     }
     println!("{:<36} {:>10} {:>10}", "suggestions, ms:", "median", "longest");
     for mode in ["everyone", "groups", "exact"] {

@@ -24,7 +24,7 @@ fn people_are_found_as_the_setting_allows_and_only_by_confirmed_addresses() {
     let (alice, admin) = (Web::alice(&world), Web::administrator(&world));
     let bob = json!({ "name": "bm", "display_name": "Bob Müller", "email": "Bob@example.org" });
     ok(admin.admin("POST", "/users", bob));
-    ok(admin.admin("POST", "/groups", json!({ "name": "sales" })));
+    ok(admin.admin("POST", "/user-groups", json!({ "name": "sales" })));
     let found = |web: &Web, text: &str| each(&ok(web.get("/people", &[("q", text)]))["matches"], "user");
     let share = |web: &Web, space: &str, user: &str| {
         web.json("PUT", "/shares", json!({ "space": space, "path": "", "user": user, "role": "viewer" }))
