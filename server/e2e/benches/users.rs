@@ -61,7 +61,7 @@ fn compare(what: &str, servers: &[(World, Web); 2], work: impl Fn(&Web, usize)) 
 fn suggestions(admin: &Web) {
     ok(admin.admin("POST", "/user-groups", json!({ "name": "team" })));
     for member in ["admin", "user-1", "user-99999"] {
-        ok(admin.admin("PUT", &format!("/user-groups/team/members/{member}"), Value::Null));
+        ok(admin.admin("POST", "/user-groups/team/add-member", json!({ "user": member })));
     }
     println!("{:<36} {:>10} {:>10}", "suggestions, ms:", "median", "longest");
     for mode in ["everyone", "groups", "exact"] {
