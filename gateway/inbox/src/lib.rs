@@ -13,7 +13,6 @@ pub use event::{Event, Target, display_name};
 pub use list::{Notification, mark_read, notifications, unread_count};
 pub use notify::notify;
 pub use preferences::{Channels, Language, Preferences, preferences, set_preferences};
-pub use quota::DISPLAY_NAME;
 
 use holdfast_gateway_identity::IdentityError;
 

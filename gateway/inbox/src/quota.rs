@@ -29,8 +29,8 @@ const PAUSE: Duration = Duration::from_secs(5);
 /// The pause is at least this many times as long as the round before it, so that many busy buckets cause little load.
 const PAUSE_FACTOR: u32 = 10;
 
-/// The bucket document that holds a space's display name.
-pub const DISPLAY_NAME: &str = "display-name";
+/// The stored name of the bucket document in which the `files` crate keeps a display name.
+const DISPLAY_NAME: &str = "display-name";
 
 /// Updates the usage at the last warning, and returns whether to warn now. A raised quota also resets the warning.
 fn step(warned: &mut Option<u64>, used: u64, quota: u64) -> bool {

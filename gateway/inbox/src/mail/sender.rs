@@ -18,7 +18,6 @@ const ROUND_MAX: u32 = 20;
 
 /// How often a gateway looks for mail that others have queued, and for settings while there are none.
 const POLL: Duration = Duration::from_secs(5);
-const POLL_WITHOUT_SETTINGS: Duration = Duration::from_secs(30);
 
 /// A claimed mail becomes due again after this time. It leaves room for slow metadata and for clocks that differ.
 const LEASE_MS: u64 = 3 * SEND_TIMEOUT.as_millis() as u64;
@@ -139,7 +138,7 @@ async fn send_all(
 #[boxed]
 async fn round(meta: &Meta, outage: &mut Option<Outage>) -> Result<Duration, IdentityError> {
     let identities = current(meta).await?;
-    let Some(settings) = settings(&identities) else { return Ok(POLL_WITHOUT_SETTINGS) };
+    let Some(settings) = settings(&identities) else { return Ok(POLL) };
     outage.take_if(|outage| outage.settings != settings);
     let wait = outage.as_ref().and_then(|outage| outage.retry_at.checked_duration_since(Instant::now()));
     if let Some(wait) = wait {

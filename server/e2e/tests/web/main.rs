@@ -24,6 +24,7 @@ mod link_pages;
 mod link_settings;
 mod listing;
 mod mail;
+mod notifications;
 mod people;
 mod revocation;
 mod safeguards;
