@@ -13,6 +13,7 @@ mod activity_rows;
 mod archive;
 mod bucket_quota;
 mod change;
+mod collaboration;
 mod content;
 mod custom_properties;
 mod delete;
@@ -27,8 +28,11 @@ mod history;
 mod issuer;
 mod link;
 mod link_hashes;
+mod link_limits;
 mod link_policy;
+mod link_settings;
 mod link_upload;
+mod link_use;
 mod link_visit;
 mod listing;
 mod locate;
@@ -49,6 +53,7 @@ mod save;
 mod search;
 mod share;
 mod share_listing;
+mod share_notice;
 mod sharing_counts;
 mod space;
 mod space_label;
@@ -75,6 +80,7 @@ pub use account::{AccessKeyInfo, Credential, CredentialKind, credentials_of};
 pub use activity::{Activity, ActivityPage, EventKind};
 pub use archive::{ARCHIVE_ENTRIES_MAX, ArchiveItem};
 pub use change::{Change, NewFile, VersionRef};
+pub use collaboration::{COMMENT_PREFIX, ReceivedShare, StoredComment, VisibleShare};
 pub use content::no_such_file;
 pub use custom_properties::CustomProperties;
 pub use delete::Deleted;
@@ -88,7 +94,10 @@ pub use holdfast_gateway_identity::link_policy::{LinkPolicy, LinkPolicyChange};
 pub use holdfast_gateway_signon::scim::error_body as scim_error_body;
 pub use holdfast_meta_raft_machine::records::Via;
 pub use link::{CreatedLink, LinkInfo, LinkKind, NewLink, stored_links};
+pub use link_limits::{LinkLimit, UploadLimits};
 pub use link_policy::LinkPolicies;
+pub use link_settings::{LinkAddress, LinkChange, LinkDetails, LinkSettings, link_settings_and_use};
+pub use link_use::LinkUse;
 pub use link_visit::LinkVisit;
 pub use listing::{ChangePage, Entry, EntryChange, FileInfo, Listing};
 pub use locate::Located;
@@ -97,7 +106,7 @@ pub use login::{LoginError, SESSION_SECONDS, SignIn};
 pub use matching::{LocalFile, VersionMatch};
 pub use operation::Operation;
 pub use paths::{OnConflict, Placed, Placement, check_path};
-pub use people::{NewPerson, Person};
+pub use people::{NewPerson, Person, checked_display_name};
 pub use personal_space::{create_first_space, remove_empty_personal_space};
 pub use read::{ByteStream, OpenFile};
 pub use restore::RestoreReport;
@@ -156,6 +165,7 @@ struct Inner {
     log: file_log::FileLog,
     password_hashes: Arc<Semaphore>,
     link_hashes: link_hashes::LinkHashes,
+    link_use: link_use::PendingUse,
     name_restores: Seats<String>,
     /// Login attempts in progress, by client address.
     logins: Seats<std::net::IpAddr>,
@@ -175,6 +185,7 @@ impl Files {
             has_public_url,
             password_hashes: Arc::new(Semaphore::new(PASSWORD_HASHES_AT_ONCE)),
             link_hashes: link_hashes::LinkHashes::new(),
+            link_use: link_use::PendingUse::default(),
             name_restores: Seats::new(NAME_RESTORES_PER_USER),
             logins: Seats::new(login::ATTEMPTS_PER_ADDRESS),
             directory_logins: Arc::new(Semaphore::new(external_login::DIRECTORY_LOGINS_AT_ONCE)),

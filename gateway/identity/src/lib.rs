@@ -15,12 +15,14 @@ use std::{
 };
 use subtle::ConstantTimeEq;
 
+pub mod address;
 pub mod administrators;
 pub mod attached;
 mod authenticator;
 mod cache;
 pub mod change;
 pub mod devices;
+pub mod discovery;
 pub mod download_keys;
 pub mod external_keys;
 mod global;
@@ -33,11 +35,13 @@ pub mod keyring;
 pub mod kms;
 pub mod link_policy;
 pub mod logins;
+pub mod mailed_links;
 mod principal;
 pub mod rate_limits;
 mod records;
 pub mod revocation;
 pub mod root_key;
+pub mod search;
 pub mod session;
 pub mod sign_on;
 pub mod targets;

@@ -2,17 +2,23 @@
 
 mod account;
 mod auth;
+mod comments;
 mod console;
-mod content;
+pub(crate) mod content;
+mod details;
 pub(crate) mod error;
 mod events;
 mod extract;
 mod files;
 mod history;
+mod home;
+mod links;
 mod listing;
 mod locks;
 mod model;
+mod notifications;
 mod openapi;
+mod people;
 mod scim;
 mod session;
 mod sharing;
@@ -26,7 +32,7 @@ mod uploads;
 use crate::app::App;
 use axum::{
     Router,
-    http::{StatusCode, header},
+    http::StatusCode,
     middleware,
     routing::{any, get},
 };
@@ -37,21 +43,27 @@ use utoipa_axum::router::OpenApiRouter;
 const PREFIX: &str = "/api/v1";
 
 fn public_routes() -> OpenApiRouter<App> {
-    session::public_routes().merge(account::public_routes())
+    session::public_routes().merge(account::public_routes()).merge(people::public_routes())
 }
 
 /// The routes that need a signed-in user.
 fn protected_routes() -> OpenApiRouter<App> {
     OpenApiRouter::new()
         .merge(account::routes())
+        .merge(comments::routes())
         .merge(content::routes())
+        .merge(details::routes())
+        .merge(home::routes())
         .merge(events::routes())
         .merge(files::routes())
         .merge(history::routes())
         .merge(listing::routes())
         .merge(locks::routes())
+        .merge(notifications::routes())
+        .merge(people::routes())
         .merge(session::routes())
         .merge(sharing::routes())
+        .merge(links::routes())
         .merge(spaces::routes())
         .merge(thumbnails::routes())
         .merge(trash::routes())
@@ -65,7 +77,6 @@ static DOCUMENT: LazyLock<String> = LazyLock::new(|| {
 });
 
 pub(crate) fn router(app: &App) -> Router<App> {
-    let document = || async { ([(header::CONTENT_TYPE, "application/json")], DOCUMENT.as_str()) };
     let unknown = || async {
         ApiError::new(StatusCode::NOT_FOUND, "not_found", "there is no such route: see /api/v1/openapi.json")
     };
@@ -75,7 +86,7 @@ pub(crate) fn router(app: &App) -> Router<App> {
     let routes = Router::from(protected_routes())
         .route_layer(middleware::from_fn_with_state(app.clone(), auth::require_user))
         .merge(public_routes())
-        .route("/openapi.json", get(document))
+        .route("/openapi.json", get(openapi::serve))
         .method_not_allowed_fallback(wrong_method)
         .route_layer(middleware::from_fn(auth::refuse_cross_site));
     // The provider's redirect is a request from another site.

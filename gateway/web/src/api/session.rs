@@ -12,8 +12,9 @@ use axum::{
     http::{HeaderMap, StatusCode, header},
     response::{IntoResponse, Response},
 };
-use holdfast_gateway_common::Peer;
+use holdfast_gateway_common::{BasePath, Peer};
 use holdfast_gateway_files::{AdminRole, Files, NewPerson, Person, SignIn};
+use holdfast_gateway_teamwork::password_reset;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -52,6 +53,9 @@ struct Session {
     /// The metadata service does not answer. Only the console's health page works.
     #[serde(skip_serializing_if = "Option::is_none")]
     outage: Option<bool>,
+    /// The sign-in page should offer to mail a link for a forgotten password.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    password_reset: Option<bool>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -109,6 +113,7 @@ async fn session_of(files: &Files, user: Option<&str>) -> ApiResult<Session> {
         user,
         setup_needed: files.needs_setup().await?,
         sso_label: files.sso_label(),
+        password_reset: password_reset::is_offered(files).then_some(true),
         ..Session::default()
     })
 }
@@ -170,6 +175,7 @@ async fn get_session(
 async fn sign_in(
     State(app): State<App>,
     Extension(peer): Extension<Peer>,
+    Extension(base): Extension<BasePath>,
     headers: HeaderMap,
     Json(login): Json<Login>,
 ) -> ApiResult<Response> {
@@ -182,7 +188,8 @@ async fn sign_in(
     match app.files.sign_in(login.user.trim(), &login.password, code, &browser_name(&headers), peer).await? {
         SignIn::Session { user, secret, recovery_codes } => {
             let session = Session { recovery_codes, ..session_of(&app.files, Some(&user)).await? };
-            Ok(([(header::SET_COOKIE, session_cookie(Some(&secret), peer))], Json(session)).into_response())
+            let cookie = [(header::SET_COOKIE, session_cookie(Some(&secret), peer, &base))];
+            Ok((cookie, Json(session)).into_response())
         }
         SignIn::NeedsCode => needs_code(None).await,
         SignIn::NeedsEnrollment(secret) => needs_code(Some(secret)).await,
@@ -206,19 +213,21 @@ async fn accept_invitation(
 async fn set_up(
     State(app): State<App>,
     Extension(peer): Extension<Peer>,
+    Extension(base): Extension<BasePath>,
     headers: HeaderMap,
     Json(setup): Json<Setup>,
 ) -> ApiResult<Response> {
     let user = setup.user.trim();
     let new = NewPerson { name: user.to_owned(), display_name: setup.display_name, password: setup.password };
     let secret = app.files.set_up(setup.token.trim(), new, &browser_name(&headers), peer).await?;
-    let cookie = [(header::SET_COOKIE, session_cookie(Some(&secret), peer))];
+    let cookie = [(header::SET_COOKIE, session_cookie(Some(&secret), peer, &base))];
     Ok((cookie, Json(session_of(&app.files, Some(user)).await?)).into_response())
 }
 
 /// Sign out
 #[utoipa::path(delete, path = "/session", responses((status = 204)))]
-async fn sign_out(User { files, caller }: User) -> ApiResult<Response> {
+async fn sign_out(Extension(base): Extension<BasePath>, User { files, caller }: User) -> ApiResult<Response> {
     files.revoke_credential(&caller, caller.device.as_deref().unwrap_or_default()).await?;
-    Ok((StatusCode::NO_CONTENT, [(header::SET_COOKIE, session_cookie(None, caller.peer))]).into_response())
+    let cookie = [(header::SET_COOKIE, session_cookie(None, caller.peer, &base))];
+    Ok((StatusCode::NO_CONTENT, cookie).into_response())
 }
