@@ -270,7 +270,9 @@ fn planted_bugs_are_caught() {
     for planted in [InBackup::EarlyCheckpoint, InBackup::EarlyRemoteDeletion, InBackup::DeletedQueuedPack] {
         caught(&format!("{planted:?}"), 0, |seed| backup::run(seed, planted).violation.is_some());
     }
-    for (planted, seed) in [(InDevices::AcknowledgedUnmade, 0), (InDevices::UnheardChanges, 4), (InDevices::TimesThatStand, 0)] {
+    for (planted, seed) in
+        [(InDevices::AcknowledgedUnmade, 0), (InDevices::UnheardChanges, 4), (InDevices::TimesThatStand, 0)]
+    {
         caught(&format!("{planted:?}"), seed, |seed| {
             ends_badly(|| devices::run(seed, planted).violation.is_some())
         });

@@ -9,7 +9,8 @@ mod readers;
 pub use comments::{Comment, SavedComment, Thread, open_thread};
 pub use details::{Access, Grant, Marks, Reason, access, marks};
 pub use home::{
-    HomeItem, HomeList, add_favourite, favourites, recent_files, recent_shares, record_opened, remove_favourite,
+    HomeItem, HomeList, add_favourite, favourites, recent_files, recent_shares, record_opened,
+    remove_favourite,
 };
 pub use readers::Named;
 
