@@ -1,17 +1,22 @@
 import { useEffect, useState, type ReactNode } from 'react';
-import { apiFetch } from '../../api';
+
+export interface ThumbnailProps {
+  url: string;
+  fallback: ReactNode;
+  /** Tries once more after a failure. An <img> does not tell whether the reason was a request limit. */
+  refetch?: (url: string, init: RequestInit) => Promise<Response>;
+}
 
 /** Give it a new `key` for another URL. */
-export function Thumbnail({ url, fallback }: { url: string; fallback: ReactNode }) {
+export function Thumbnail({ url, fallback, refetch }: ThumbnailProps) {
   const [failures, setFailures] = useState(0);
   const [fetched, setFetched] = useState<string>();
 
-  // An <img> does not tell why it failed. `apiFetch` waits if the reason was a request limit.
   useEffect(() => {
-    if (failures !== 1) return;
+    if (failures !== 1 || !refetch) return;
     const controller = new AbortController();
     let blobUrl: string | undefined;
-    apiFetch(url, { signal: controller.signal })
+    refetch(url, { signal: controller.signal })
       .then((response) => response.blob())
       .then((blob) => {
         controller.signal.throwIfAborted();
@@ -23,13 +28,14 @@ export function Thumbnail({ url, fallback }: { url: string; fallback: ReactNode 
       controller.abort();
       if (blobUrl) URL.revokeObjectURL(blobUrl);
     };
-  }, [url, failures]);
+  }, [url, failures, refetch]);
 
   const src = [url, fetched][failures];
   if (!src) return fallback;
   return (
     <img
       src={src}
+      className="thumbnail"
       alt=""
       loading="lazy"
       decoding="async"

@@ -4,13 +4,16 @@ import { preference } from '../../lib/preference';
 export const sortKey = preference('sort', ['name', 'modified', 'items', 'size']);
 export const sortDirection = preference('direction', ['ascending', 'descending']);
 export const view = preference('view', ['list', 'grid']);
+export const systemFiles = preference('system-files', ['hidden', 'shown']);
 
 export type SortKey = ReturnType<typeof sortKey.get>;
+
+type Named = Pick<Entry, 'name' | 'kind'>;
 
 const collator = new Intl.Collator(undefined, { numeric: true });
 
 /** Folders first, then names as people read them: "2" before "10". */
-function compare(a: Entry, b: Entry): number {
+export function compareByName(a: Named, b: Named): number {
   if (a.kind !== b.kind) return a.kind === 'folder' ? -1 : 1;
   return collator.compare(a.name, b.name);
 }
@@ -19,11 +22,11 @@ function compare(a: Entry, b: Entry): number {
 export function mergeByName(sorted: Entry[], additions: Entry[]): Entry[] {
   const merged: Entry[] = [];
   let copied = 0;
-  for (const entry of additions.toSorted(compare)) {
+  for (const entry of additions.toSorted(compareByName)) {
     let [low, high] = [copied, sorted.length];
     // Neighbours in a page usually stay neighbours, so the first probe is at the previous position.
     for (let probe = low; low < high; probe = (low + high) >>> 1) {
-      if (compare(sorted[probe] as Entry, entry) <= 0) low = probe + 1;
+      if (compareByName(sorted[probe] as Entry, entry) <= 0) low = probe + 1;
       else high = probe;
     }
     while (copied < low) merged.push(sorted[copied++] as Entry);
