@@ -1,9 +1,10 @@
 import type { Entry, Space } from '../../api';
+import { isEditable } from './kind';
 import { PreviewFrame, type FrameProps } from './PreviewFrame';
-import { serverSource } from './source';
+import { serverSource } from './server-source';
 import { Viewer } from './Viewer';
 
-interface Props extends Pick<FrameProps, 'onClose' | 'onPrevious' | 'onNext' | 'actions'> {
+interface Props extends Omit<FrameProps, 'entry' | 'downloadUrl' | 'children'> {
   space: Space;
   path: string;
   entry: Entry;
@@ -11,10 +12,16 @@ interface Props extends Pick<FrameProps, 'onClose' | 'onPrevious' | 'onNext' | '
   version?: string;
 }
 
-export function PreviewDialog({ space, path, entry, version, ...frame }: Props) {
+/** Shows a file of a space. `onEdit` is offered only for files that the editor may be able to open. */
+export function PreviewDialog({ space, path, entry, version, onEdit, ...frame }: Props) {
   const source = serverSource(space, path, entry, version);
   return (
-    <PreviewFrame {...frame} entry={entry} downloadUrl={source.url}>
+    <PreviewFrame
+      {...frame}
+      entry={entry}
+      downloadUrl={source.url}
+      onEdit={version === undefined && isEditable(entry) ? onEdit : undefined}
+    >
       <Viewer key={`${source.url} ${entry.version ?? ''}`} source={source} />
     </PreviewFrame>
   );

@@ -1,18 +1,24 @@
-import { ChevronLeft, ChevronRight, Download, X } from 'lucide-react';
+import { ChevronLeft, ChevronRight, Download, Pencil, X } from 'lucide-react';
 import { useEffect, type ReactNode } from 'react';
 import { Dialog, Heading, Modal, ModalOverlay } from 'react-aria-components';
-import { startDownload, type Entry } from '../../api';
+import { startDownload } from '../../api/urls';
 import { formatBytes, formatDateTime } from '../../lib/format';
+import { t } from '../../lib/i18n';
 import { IconButton, Name } from '../../ui';
+import { scrollsSideways, useSwipe } from './useSwipe';
 import './preview.css';
 
 export interface FrameProps {
-  entry: Entry;
+  entry: { name: string; bytes: number; modified_ms?: number };
   downloadUrl: string | undefined;
   onClose: () => void;
   onPrevious?: () => void;
   onNext?: () => void;
+  /** Adds an Edit button. */
+  onEdit?: () => void;
   actions?: ReactNode;
+  /** Shown beside the file, or over it on phones. */
+  panel?: ReactNode;
   children: ReactNode;
 }
 
@@ -23,9 +29,12 @@ export function PreviewFrame({
   onClose,
   onPrevious,
   onNext,
+  onEdit,
   actions,
+  panel,
   children,
 }: FrameProps) {
+  const swipe = useSwipe(onPrevious, onNext);
   useEffect(() => {
     function onKeyDown(event: KeyboardEvent) {
       const { target } = event;
@@ -33,6 +42,8 @@ export function PreviewFrame({
       // Players use the arrow keys to seek, and a dialog on top has its own keys.
       if (!(target instanceof Element) || target instanceof HTMLMediaElement) return;
       if (target !== document.body && !target.closest('.preview')) return;
+      if (target.closest('input, textarea, select, .preview-panel')) return;
+      if (scrollsSideways(target)) return;
       if (event.key === 'ArrowLeft') onPrevious?.();
       if (event.key === 'ArrowRight') onNext?.();
     }
@@ -58,27 +69,31 @@ export function PreviewFrame({
               {(onPrevious ?? onNext) && (
                 <div className="preview-steps">
                   <IconButton
-                    label="Previous file"
+                    label={t('Previous file')}
                     icon={ChevronLeft}
                     isDisabled={!onPrevious}
                     onPress={onPrevious}
                   />
-                  <IconButton label="Next file" icon={ChevronRight} isDisabled={!onNext} onPress={onNext} />
+                  <IconButton label={t('Next file')} icon={ChevronRight} isDisabled={!onNext} onPress={onNext} />
                 </div>
               )}
+              {onEdit && <IconButton label={t('Edit')} icon={Pencil} onPress={onEdit} />}
               {actions}
               {downloadUrl && (
                 <IconButton
-                  label="Download"
+                  label={t('Download')}
                   icon={Download}
                   onPress={() => startDownload(downloadUrl, entry.name)}
                 />
               )}
             </div>
-            <IconButton label="Close" icon={X} onPress={onClose} />
+            <IconButton label={t('Close')} icon={X} onPress={onClose} />
           </div>
-          <div className="preview-body" role="region" aria-label="Preview" tabIndex={0}>
-            {children}
+          <div className="preview-main">
+            <div className="preview-content" {...swipe}>
+              {children}
+            </div>
+            {panel && <div className="preview-panel">{panel}</div>}
           </div>
         </Dialog>
       </Modal>

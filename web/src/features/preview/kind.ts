@@ -2,7 +2,7 @@
 import { fileType } from '../../lib/file-types';
 import { extension } from '../../lib/paths';
 
-export type PreviewKind = 'image' | 'pdf' | 'markdown' | 'audio' | 'video' | 'text' | 'none';
+export type PreviewKind = 'image' | 'pdf' | 'markdown' | 'table' | 'audio' | 'video' | 'text' | 'none';
 
 /** An unknown extension counts as text until the content shows otherwise. */
 export function previewKind(name: string): PreviewKind {
@@ -19,10 +19,20 @@ export function previewKind(name: string): PreviewKind {
     case 'other':
       return 'text';
     case 'spreadsheet':
-      return ['csv', 'tsv'].includes(extension(name)) ? 'text' : 'none';
+      return ['csv', 'tsv'].includes(extension(name)) ? 'table' : 'none';
     case 'document':
     case 'presentation':
     case 'archive':
       return 'none';
   }
+}
+
+/** A text area gets slow with more. */
+export const EDITABLE_BYTES = 1_000_000;
+/** Rendering more Markdown than this would freeze the page for seconds, so it is shown as text. */
+export const MARKDOWN_BYTES = 200_000;
+
+/** Whether to offer the editor, which also checks the content. */
+export function isEditable({ name, bytes }: { name: string; bytes: number }): boolean {
+  return bytes <= EDITABLE_BYTES && ['text', 'markdown', 'table'].includes(previewKind(name));
 }

@@ -1,31 +1,42 @@
 // Where a preview gets its bytes: from the server, or from a copy on this device.
-import { apiFetch, contentUrl, thumbnailUrl, type Entry, type Space } from '../../api';
+import { apiFetch } from '../../api/client';
 import { hasThumbnail } from '../../lib/file-types';
+import { t } from '../../lib/i18n';
 import { extension } from '../../lib/paths';
 
 /** Smaller images are shown as they are. */
 const THUMBNAIL_FROM_BYTES = 1_000_000;
 
+/** The space or link around a file. Its paths are decoded, relative to its root, and never contain "..". */
+export interface FileTree {
+  /** The path of the file that is shown. */
+  path: string;
+  /** The URL of a file's bytes. */
+  contentUrl: (path: string) => string;
+  /** The URL of the page that shows a file or folder. */
+  pageUrl: (path: string, isFolder: boolean) => string;
+  /** Goes to a `pageUrl` without loading the page again. */
+  navigate?: (url: string) => void;
+}
+
 export interface Source {
   name: string;
   bytes: number;
-  /** For <img>, <audio>, <video> and downloads. Never navigate to it or frame it. */
+  /** For <img>, <audio>, <video> and `fetch`. Never navigate to it or frame it. */
   url: string;
+  /** The default is `url`. */
+  downloadUrl?: string;
+  /** A reduced picture, which is shown until the user zooms in. See `prefersThumbnail`. */
   thumbnailUrl?: string;
   /** Set for a copy on this device. The Content-Security-Policy does not allow fetching its URL. */
   blob?: Blob;
+  /** Without it, relative images and links in Markdown stay text. */
+  tree?: FileTree;
 }
 
-export function serverSource(space: Space, path: string, entry: Entry, version?: string): Source {
-  const { name, bytes } = entry;
+export function prefersThumbnail(name: string, bytes: number): boolean {
   // A thumbnail of a GIF would lose the animation.
-  const reduce = bytes > THUMBNAIL_FROM_BYTES && hasThumbnail(name) && extension(name) !== 'gif';
-  return {
-    name,
-    bytes,
-    url: contentUrl(space, path, version),
-    thumbnailUrl: reduce ? thumbnailUrl(space, path, version, 1600) : undefined,
-  };
+  return bytes > THUMBNAIL_FROM_BYTES && hasThumbnail(name) && extension(name) !== 'gif';
 }
 
 /** Revoke the source's URL after use. */
@@ -41,7 +52,7 @@ function dataUrl(blob: Blob, type: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const reader = new FileReader();
     reader.onload = () => resolve(reader.result as string);
-    reader.onerror = () => reject(new Error('The copy on this device cannot be read.'));
+    reader.onerror = () => reject(new Error(t('The copy on this device cannot be read.')));
     reader.readAsDataURL(blob.slice(0, blob.size, type));
   });
 }

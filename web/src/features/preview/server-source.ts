@@ -1,0 +1,25 @@
+import { contentUrl, thumbnailUrl, type Entry, type Space } from '../../api';
+import { baseName, parentPath } from '../../lib/paths';
+import { navigate, routes } from '../../lib/router';
+import { prefersThumbnail, type FileTree, type Source } from './source';
+
+export function spaceTree(space: Space, path: string): FileTree {
+  return {
+    path,
+    contentUrl: (other) => contentUrl(space, other),
+    pageUrl: (other, isFolder) =>
+      isFolder ? routes.files(space, other) : routes.files(space, parentPath(other), baseName(other)),
+    navigate,
+  };
+}
+
+export function serverSource(space: Space, path: string, entry: Entry, version?: string): Source {
+  const { name, bytes } = entry;
+  return {
+    name,
+    bytes,
+    url: contentUrl(space, path, version),
+    thumbnailUrl: prefersThumbnail(name, bytes) ? thumbnailUrl(space, path, version, 1600) : undefined,
+    tree: spaceTree(space, path),
+  };
+}
