@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import { formatBytes, formatDateTime } from '../../lib/format';
+import { rich, t } from '../../lib/i18n';
 import { baseName } from '../../lib/paths';
 import { Button, Checkbox, Dialog, displayName } from '../../ui';
 import type { Item, Resolution } from './item';
@@ -14,38 +15,39 @@ export function ConflictDialog({ item }: { item: Item }) {
   const choose = (resolution: Resolution) => () => uploadQueue.resolve(item, resolution, applyToAll);
   const { existing, file } = item;
   const isFile = existing?.kind === 'file';
+  const name = <strong>{displayName(baseName(item.path))}</strong>;
   return (
     <Dialog
-      title="This name is already in use"
+      title={t('This name is already in use')}
       onClose={choose('skip')}
       footer={
         <>
-          <Button onPress={choose('skip')}>Skip</Button>
-          <Button onPress={choose('keep_both')}>Keep both</Button>
+          <Button onPress={choose('skip')}>{t('Skip')}</Button>
+          <Button onPress={choose('keep_both')}>{t('Keep both')}</Button>
           {isFile && (
             <Button variant="primary" onPress={choose('replace')}>
-              Replace
+              {t('Replace')}
             </Button>
           )}
         </>
       }
     >
       <p>
-        A {isFile ? 'file' : 'folder'} named <strong>{displayName(baseName(item.path))}</strong> already
-        exists.
-        {isFile && ' Replacing it saves your upload as its newest version.'}
+        {isFile
+          ? rich('A file named {name} already exists. Replacing it saves your upload as its newest version.', { name })
+          : rich('A folder named {name} already exists.', { name })}
       </p>
       {isFile && file && (
         <dl className="upload-compare small">
-          <dt className="muted">Existing</dt>
+          <dt className="muted">{t('Existing')}</dt>
           <dd>{describe(existing.bytes, existing.modified_ms)}</dd>
-          <dt className="muted">Your upload</dt>
+          <dt className="muted">{t('Your upload')}</dt>
           <dd>{describe(file.size, file.lastModified)}</dd>
         </dl>
       )}
       {item.batch.size > 1 && (
         <Checkbox isSelected={applyToAll} onChange={setApplyToAll}>
-          Apply to all files in this upload
+          {t('Apply to all files in this upload')}
         </Checkbox>
       )}
     </Dialog>

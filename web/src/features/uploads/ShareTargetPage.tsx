@@ -2,7 +2,8 @@ import { useInfiniteQuery, useQuery } from '@tanstack/react-query';
 import { ArrowUp, ChevronRight, Share, Upload } from 'lucide-react';
 import { useState } from 'react';
 import { api, canWrite, spaceLabel, spaceName, spacesQuery, unwrap, type Space } from '../../api';
-import { formatBytes, formatCount } from '../../lib/format';
+import { formatBytes } from '../../lib/format';
+import { t } from '../../lib/i18n';
 import { joinPath, parentPath } from '../../lib/paths';
 import { navigate, routes, useLocation } from '../../lib/router';
 import { Button, EmptyState, ErrorState, FileIcon, IconButton, Name, Page, Select, Skeleton } from '../../ui';
@@ -23,21 +24,21 @@ export function ShareTargetPage() {
   let content = <Skeleton />;
   if (failed) {
     content = (
-      <ErrorState title="The files did not arrive" error={new Error('This device may be out of storage.')} />
+      <ErrorState title={t('The files did not arrive')} error={new Error(t('This device may be out of storage.'))} />
     );
   } else if (error) {
     content = <ErrorState error={error} onRetry={() => Promise.all([files.refetch(), spaces.refetch()])} />;
   } else if (files.data?.length === 0) {
     content = (
-      <EmptyState icon={Share} title="Nothing to upload">
-        Choose Share in another app, then pick Holdfast.
+      <EmptyState icon={Share} title={t('Nothing to upload')}>
+        {t('Choose Share in another app, then pick Holdfast.')}
       </EmptyState>
     );
   } else if (files.data && spaces.data) {
     const writable = spaces.data.filter((space) => canWrite(space) && space.kind === 'folder');
     content = <Destination files={files.data} spaces={writable} />;
   }
-  return <Page title="Upload shared files">{content}</Page>;
+  return <Page title={t('Upload shared files')}>{content}</Page>;
 }
 
 function Destination({ files, spaces }: { files: File[]; spaces: Space[] }) {
@@ -45,8 +46,8 @@ function Destination({ files, spaces }: { files: File[]; spaces: Space[] }) {
   const space = spaces.find(({ id }) => id === place.id) ?? spaces[0];
   if (!space) {
     return (
-      <EmptyState icon={Upload} title="You have no space to upload to">
-        Create a space, then share the files again.
+      <EmptyState icon={Upload} title={t('You have no space to upload to')}>
+        {t('Create a space, then share the files again.')}
       </EmptyState>
     );
   }
@@ -67,10 +68,10 @@ function Destination({ files, spaces }: { files: File[]; spaces: Space[] }) {
         ))}
       </ul>
       {files.length > NAMES_SHOWN && (
-        <p className="muted">and {formatCount(files.length - NAMES_SHOWN, 'more file')}</p>
+        <p className="muted">{t('and {count, plural, one {# more file} other {# more files}}', { count: files.length - NAMES_SHOWN })}</p>
       )}
       <Select
-        label="Space"
+        label={t('Space')}
         value={space.id}
         options={spaces.map((choice) => ({ value: choice.id, label: spaceLabel(choice) }))}
         onChange={(id) => setPlace({ id, path: '' })}
@@ -78,7 +79,7 @@ function Destination({ files, spaces }: { files: File[]; spaces: Space[] }) {
       <div className="card">
         <div className="row">
           <IconButton
-            label="Parent folder"
+            label={t('Parent folder')}
             icon={ArrowUp}
             isDisabled={!place.path}
             onPress={() => open(parentPath(place.path))}
@@ -96,9 +97,9 @@ function Destination({ files, spaces }: { files: File[]; spaces: Space[] }) {
             leave(routes.files(space, place.path));
           }}
         >
-          Upload here
+          {t('Upload here')}
         </Button>
-        <Button onPress={() => leave(routes.home)}>Discard</Button>
+        <Button onPress={() => leave(routes.home)}>{t('Discard')}</Button>
       </div>
     </div>
   );
@@ -126,10 +127,10 @@ function Subfolders({ space, path, onOpen }: { space: Space; path: string; onOpe
       ))}
       {listing.hasNextPage ? (
         <Button isPending={listing.isFetching} onPress={() => void listing.fetchNextPage()}>
-          Look for more folders
+          {t('Look for more folders')}
         </Button>
       ) : (
-        folders.length === 0 && <p className="muted small">This folder has no subfolders.</p>
+        folders.length === 0 && <p className="muted small">{t('This folder has no subfolders.')}</p>
       )}
     </div>
   );

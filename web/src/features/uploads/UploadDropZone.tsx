@@ -1,11 +1,12 @@
 import { CloudUpload } from 'lucide-react';
 import { useEffect, useState, type DragEvent, type ReactNode } from 'react';
 import { spaceName, type Space } from '../../api';
-import { formatCount } from '../../lib/format';
+import { t } from '../../lib/i18n';
 import { baseName } from '../../lib/paths';
-import { displayName, Name, toast } from '../../ui';
+import { Name, toast } from '../../ui';
 import { fromDrop } from './pick';
 import { uploadQueue } from './queue';
+import { unreadableText } from './texts';
 import './uploads.css';
 
 interface Props {
@@ -45,12 +46,7 @@ export function UploadDropZone({ space, path, disabled, children }: Props) {
     setDepth(0);
     const { picked, unreadable } = await fromDrop(data);
     uploadQueue.add(space.id, path, picked);
-    if (unreadable[0] !== undefined) {
-      const first = displayName(unreadable[0]);
-      toast(`${formatCount(unreadable.length, 'item')} could not be read, starting with “${first}”.`, {
-        isError: true,
-      });
-    }
+    if (unreadable.length > 0) toast(unreadableText(unreadable), { isError: true });
   }
 
   return (
@@ -65,7 +61,7 @@ export function UploadDropZone({ space, path, disabled, children }: Props) {
       {depth > 0 && (
         <div className="upload-zone-hint">
           <CloudUpload size={40} aria-hidden />
-          <Name>{`Drop to upload to ${baseName(path) || spaceName(space)}`}</Name>
+          <Name>{t('Drop to upload to {folder}', { folder: baseName(path) || spaceName(space) })}</Name>
         </div>
       )}
     </div>

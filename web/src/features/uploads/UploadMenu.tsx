@@ -1,6 +1,7 @@
 import { Camera, FileUp, FolderUp, Upload } from 'lucide-react';
 import { useRef, type ChangeEvent } from 'react';
 import type { Space } from '../../api';
+import { t } from '../../lib/i18n';
 import { Button, Menu, MenuItem } from '../../ui';
 import { fromFileList } from './pick';
 import { uploadQueue } from './queue';
@@ -23,19 +24,19 @@ export function UploadMenu({ space, path }: { space: Space; path: string }) {
       <Menu
         trigger={
           <Button variant="primary" icon={Upload}>
-            Upload
+            {t('Upload')}
           </Button>
         }
       >
         <MenuItem icon={FileUp} onAction={() => files.current?.click()}>
-          Files
+          {t('Files')}
         </MenuItem>
         <MenuItem icon={FolderUp} onAction={() => folder.current?.click()}>
-          Folder
+          {t('Folder')}
         </MenuItem>
         {matchMedia('(pointer: coarse)').matches && (
           <MenuItem icon={Camera} onAction={() => camera.current?.click()}>
-            Take a photo
+            {t('Take a photo')}
           </MenuItem>
         )}
       </Menu>

@@ -15,7 +15,9 @@ export interface Resumable {
 /** Serves retries in this tab where localStorage is full or blocked. */
 const inMemory = new Map<string, Resumable>();
 
-const keyOf = ({ user, space, path, file }: Item) =>
+type Key = Pick<Item, 'user' | 'space' | 'path' | 'file'>;
+
+const keyOf = ({ user, space, path, file }: Key) =>
   PREFIX + JSON.stringify([user, space, path, file?.size, file?.lastModified]);
 
 function withStorage<T>(action: (storage: Storage) => T): T | undefined {
@@ -29,16 +31,16 @@ function withStorage<T>(action: (storage: Storage) => T): T | undefined {
 const read = (key: string) =>
   withStorage((storage) => JSON.parse(storage.getItem(key) ?? 'null') as Resumable | null) ?? undefined;
 
-export const recall = (item: Item) => inMemory.get(keyOf(item)) ?? read(keyOf(item));
+export const recall = (item: Key) => inMemory.get(keyOf(item)) ?? read(keyOf(item));
 
-export function remember(item: Item, upload: Resumable) {
+export function remember(item: Key, upload: Resumable) {
   inMemory.set(keyOf(item), upload);
   withStorage((storage) => {
     storage.setItem(keyOf(item), JSON.stringify(upload));
   });
 }
 
-export function forget(item: Item) {
+export function forget(item: Key) {
   inMemory.delete(keyOf(item));
   withStorage((storage) => {
     storage.removeItem(keyOf(item));

@@ -4,10 +4,17 @@ import { CONNECTIONS, withConnection } from './connections';
 import type { Item } from './item';
 import { forget, recall, remember } from './resume';
 import * as server from './transport';
-import type { Target, Upload } from './transport';
+import type { OnProgress, Target, Upload } from './transport';
 
 /** Files up to this size go in one request. */
 const SINGLE_REQUEST_BYTES = 8 * 1024 * 1024;
+
+/**
+ * A server that refuses a body early can look like a lost connection. Creating an upload has no body, so
+ * repeated failures go that way and get the real answer.
+ */
+export const needsPieces = (item: Item, file: File) =>
+  file.size > SINGLE_REQUEST_BYTES || (item.failures >= 2 && file.size > 0);
 
 export type Outcome = 'done' | 'skipped' | 'conflict';
 
@@ -69,9 +76,7 @@ async function sendFile(attempt: Attempt, file: File): Promise<Outcome> {
   let upload = saved && (await server.getUpload(saved.id, signal));
   if (!upload) {
     forget(item);
-    // A server that refuses a body early can look like a lost connection. Creating an upload has
-    // no body, so repeated failures go that way and get the real answer.
-    const inPieces = file.size > SINGLE_REQUEST_BYTES || (item.failures >= 2 && file.size > 0);
+    const inPieces = needsPieces(item, file);
     const destination = await chooseDestination(attempt, inPieces);
     if (typeof destination === 'string') return destination;
     const target: Target = {
@@ -89,7 +94,10 @@ async function sendFile(attempt: Attempt, file: File): Promise<Outcome> {
     upload = await server.createUpload(target, file.size, signal);
     remember(item, { ...destination, id: upload.id, startedMs: Date.now() });
   }
-  await sendPieces(attempt, file, upload);
+  const { id } = upload;
+  await sendPieces(attempt, file, upload, (number, body, onProgress) =>
+    server.putPiece(id, number, body, signal, onProgress),
+  );
   await server.completeUpload(upload.id, signal);
   forget(item);
   return 'done';
@@ -145,7 +153,7 @@ function numbered(path: string, number: number): string {
 }
 
 /** Turns the running total of one request into increments. */
-function progress({ item, onSent }: Attempt) {
+export function progress({ item, onSent }: Attempt) {
   let reported = 0;
   return (total: number) => {
     item.sent += total - reported;
@@ -154,8 +162,14 @@ function progress({ item, onSent }: Attempt) {
   };
 }
 
-async function sendPieces(attempt: Attempt, file: File, upload: Upload) {
-  const { item, signal } = attempt;
+/** Sends the pieces that the server lacks. */
+export async function sendPieces(
+  attempt: Attempt,
+  file: File,
+  upload: Pick<Upload, 'piece_bytes' | 'received'>,
+  putPiece: (number: number, body: Blob, onProgress: OnProgress) => Promise<unknown>,
+) {
+  const { item } = attempt;
   const size = upload.piece_bytes;
   const piece = (number: number) => file.slice((number - 1) * size, number * size);
   const received = new Set(upload.received);
@@ -171,9 +185,7 @@ async function sendPieces(attempt: Attempt, file: File, upload: Upload) {
       const number = missing.pop();
       if (number === undefined) return;
       try {
-        await withConnection(() =>
-          server.putPiece(upload.id, number, piece(number), signal, progress(attempt)),
-        );
+        await withConnection(() => putPiece(number, piece(number), progress(attempt)));
         item.failures = 0;
       } catch (error) {
         errors.push(error);

@@ -9,6 +9,8 @@ import {
   type Entry,
   type Schemas,
 } from '../../api';
+import { withBase } from '../../lib/base';
+import { t } from '../../lib/i18n';
 
 type Found = Schemas['Found'];
 export type Upload = Schemas['Upload'];
@@ -23,10 +25,10 @@ export interface Target {
   on_conflict: 'fail' | 'replace';
 }
 
-type OnProgress = (sent: number) => void;
+export type OnProgress = (sent: number) => void;
 
 interface Options {
-  query?: object;
+  headers?: Record<string, string>;
   body?: Blob | object;
   signal?: AbortSignal;
   onProgress?: OnProgress;
@@ -34,7 +36,7 @@ interface Options {
 
 function errorFrom(xhr: XMLHttpRequest): ApiError {
   if (xhr.status === 413 && !xhr.response) {
-    return new ApiError(413, 'too_large', 'A proxy in front of the server refused a request of this size.');
+    return new ApiError(413, 'too_large', t('A proxy in front of the server refused a request of this size.'));
   }
   return replyError(xhr.status, xhr.response);
 }
@@ -50,9 +52,9 @@ export const isThrottled = () => Date.now() < throttledUntil;
  * Repeats a throttled request until it is cancelled. Repeating the whole transfer would not do: it starts with
  * several requests, which a low limit never allows in a row.
  */
-async function request<T>(method: string, route: string, options: Options): Promise<T> {
+export async function uploadRequest<T>(method: string, url: string, options: Options): Promise<T> {
   for (;;) {
-    const xhr = await send(method, route, options);
+    const xhr = await send(method, url, options);
     if (xhr.status < 300) return xhr.response as T;
     const delay = throttleDelayMs(xhr.status, xhr.getResponseHeader('Retry-After'), xhr.response);
     if (delay === undefined) throw errorFrom(xhr);
@@ -62,8 +64,8 @@ async function request<T>(method: string, route: string, options: Options): Prom
   }
 }
 
-function send(method: string, route: string, options: Options): Promise<XMLHttpRequest> {
-  const { query, body, signal, onProgress } = options;
+function send(method: string, url: string, options: Options): Promise<XMLHttpRequest> {
+  const { headers = {}, body, signal, onProgress } = options;
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
     const xhr = new XMLHttpRequest();
@@ -71,10 +73,9 @@ function send(method: string, route: string, options: Options): Promise<XMLHttpR
       xhr.abort();
     };
     let watchdog = setTimeout(abort, STALL_MS);
-    const search = new URLSearchParams(Object.entries(query ?? {}).map(([k, v]) => [k, String(v)]));
-    xhr.open(method, `/api/v1${route}${query ? `?${search.toString()}` : ''}`);
+    xhr.open(method, url);
     xhr.responseType = 'json';
-    for (const [name, value] of Object.entries(CSRF_HEADER)) xhr.setRequestHeader(name, value);
+    for (const [name, value] of Object.entries(headers)) xhr.setRequestHeader(name, value);
     xhr.upload.onprogress = (event) => {
       clearTimeout(watchdog);
       watchdog = setTimeout(abort, STALL_MS);
@@ -97,6 +98,13 @@ function send(method: string, route: string, options: Options): Promise<XMLHttpR
       xhr.send();
     }
   });
+}
+
+function request<T>(method: string, route: string, options: Options & { query?: object }): Promise<T> {
+  const { query } = options;
+  const search = new URLSearchParams(Object.entries(query ?? {}).map(([k, v]) => [k, String(v)]));
+  const url = withBase(`/api/v1${route}${query ? `?${search.toString()}` : ''}`);
+  return uploadRequest<T>(method, url, { ...options, headers: CSRF_HEADER });
 }
 
 async function unlessMissing<T>(reply: Promise<T>): Promise<T | undefined> {
