@@ -1,5 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import type { Space } from '../../api';
+import { t } from '../../lib/i18n';
 import { routes } from '../../lib/router';
 import { CopyField, Dialog, Skeleton } from '../../ui';
 import { addressQuery } from './address';
@@ -15,18 +16,17 @@ export function AddressDialog({ space, id, url, onClose }: Address & { space: Sp
   // The id alone does not reveal the folders above a share. During an upgrade, the server cannot resolve it yet.
   const lookup = useQuery({ ...addressQuery(id ?? ''), enabled: id !== undefined });
   return (
-    <Dialog title="Copy address" onClose={onClose}>
+    <Dialog title={t('Copy link')} onClose={onClose}>
       <p>
-        This address works only for people who already have access and are signed in. It keeps working after a
-        rename, or a move within the space.
+        {t('This link works only for people who already have access and are signed in. It keeps working after a rename, or a move within the space.')}
       </p>
       {lookup.isLoading ? (
         <Skeleton rows={1} />
       ) : (
         <CopyField
-          label="Address"
+          label={t('Address')}
           value={location.origin + (id !== undefined && lookup.isSuccess ? routes.byId(id) : url)}
-          hint={`It is not a public link.${space.role === 'owner' ? ' To give access or to create one, use Share.' : ''}`}
+          hint={space.role === 'owner' ? t('It is not a public link. To give access or to create one, use Share.') : t('It is not a public link.')}
         />
       )}
     </Dialog>

@@ -1,6 +1,7 @@
 import { ChevronRight, Ellipsis, Folder } from 'lucide-react';
 import { Link } from 'react-aria-components';
 import { useIsPhone } from '../../lib/hooks';
+import { t } from '../../lib/i18n';
 import { routes } from '../../lib/router';
 import { IconButton, Menu, MenuItem, Name } from '../../ui';
 import { dropTarget } from './drag';
@@ -12,11 +13,11 @@ export function Breadcrumbs({ place }: { place: Place }) {
   const hidden = parents.splice(0, Math.max(0, parents.length - (useIsPhone() ? 1 : 3)));
   const separator = <ChevronRight size={16} aria-hidden />;
   return (
-    <nav className="breadcrumbs" aria-label="Breadcrumbs">
+    <nav className="breadcrumbs" aria-label={t('Breadcrumbs')}>
       <ol>
         {hidden.length > 0 && (
           <li className="breadcrumbs-more">
-            <Menu placement="bottom start" trigger={<IconButton label="Parent folders" icon={Ellipsis} />}>
+            <Menu placement="bottom start" trigger={<IconButton label={t('Parent folders')} icon={Ellipsis} />}>
               {hidden.map((parent) => (
                 <MenuItem key={parent.path} icon={Folder} href={routes.files(parent.space, parent.path)}>
                   {placeName(parent)}

@@ -3,6 +3,7 @@ import { Download } from 'lucide-react';
 import type { ReactNode } from 'react';
 import type { Entry } from '../../api';
 import { formatBytes, formatDateTime } from '../../lib/format';
+import { t } from '../../lib/i18n';
 import { Button, Dialog, displayName, ErrorNotice, FileIcon, IconButton, Name, Notice } from '../../ui';
 import { originalName } from './conflicts';
 import { useListing } from './listing';
@@ -27,12 +28,12 @@ function Side({
         <div className="grow">
           <Name>{entry.name}</Name>
           <p className="small muted">
-            {entry.kind === 'file' ? formatBytes(entry.bytes) : 'Folder'}
+            {entry.kind === 'file' ? formatBytes(entry.bytes) : t('Folder')}
             {entry.modified_ms !== undefined && ` · ${formatDateTime(entry.modified_ms)}`}
           </p>
         </div>
         <IconButton
-          label={`Download ${displayName(entry.name)}`}
+          label={t('Download {name}', { name: displayName(entry.name) })}
           icon={Download}
           onPress={() => download(place, [entry], false)}
         />
@@ -61,24 +62,24 @@ export function ConflictDialog({ place, copy, onClose }: { place: Place; copy: E
     </div>
   );
   return (
-    <Dialog title="Resolve conflict" wide onClose={onClose}>
-      <p className="muted">Two devices made changes at the same time, so both results were kept.</p>
-      <Side place={place} entry={copy} heading="Conflicted copy">
+    <Dialog title={t('Resolve conflict')} wide onClose={onClose}>
+      <p className="muted">{t('Two devices made changes at the same time, so both results were kept.')}</p>
+      <Side place={place} entry={copy} heading={t('Conflicted copy')}>
         {original?.kind === 'file' &&
           copy.kind === 'file' &&
-          choice('copy', 'Keep this copy', 'It becomes the newest version of the original.')}
+          choice('copy', t('Keep this copy'), t('It becomes the newest version of the original.'))}
       </Side>
       {original ? (
         <>
-          <Side place={place} entry={original} heading="Original">
-            {choice('original', 'Keep the original', 'The conflicted copy goes to the trash.')}
+          <Side place={place} entry={original} heading={t('Original')}>
+            {choice('original', t('Keep the original'), t('The conflicted copy goes to the trash.'))}
           </Side>
-          {choice('both', 'Keep both', 'The conflicted copy gets an ordinary name with a number.')}
+          {choice('both', t('Keep both'), t('The conflicted copy gets an ordinary name with a number.'))}
         </>
       ) : (
         <>
-          <Notice>The original, “{displayName(name)}”, is no longer in this folder.</Notice>
-          {choice('both', 'Keep this copy', 'It gets the name of the original.')}
+          <Notice>{t('The original, “{name}”, is no longer in this folder.', { name: displayName(name) })}</Notice>
+          {choice('both', t('Keep this copy'), t('It gets the name of the original.'))}
         </>
       )}
       <ErrorNotice error={resolve.error} />

@@ -10,14 +10,18 @@ import {
 } from 'react';
 import { canWrite, type Entry } from '../../api';
 import { useIsPhone } from '../../lib/hooks';
+import { t } from '../../lib/i18n';
 import type { CommandId } from './commands';
 import { startDrag } from './drag';
 import { EntryRow } from './EntryRow';
+import type { Marks } from './marks';
 import { placeName, type Place } from './operations';
 import type { Selection } from './selection';
 
 const TILE = { width: 168, height: 196 };
 const TYPE_AHEAD_MS = 800;
+/** Rows that only scroll past are not reported as visible. */
+const SETTLE_MS = 120;
 
 export interface MenuRequest {
   entries: Entry[];
@@ -30,14 +34,17 @@ interface EntryGridProps {
   place: Place;
   entries: Entry[];
   selection: Selection;
+  marks: Marks;
   isTiles: boolean;
+  onVisibleFiles: (names: string[]) => void;
   onOpen: (entry: Entry) => void;
   onCommand: (id: CommandId, entries: Entry[]) => void;
   onMenu: (request: MenuRequest) => void;
 }
 
 /** The virtualized list or grid. It holds the focus itself, so rows can come and go while scrolling. */
-export function EntryGrid({ place, entries, selection, isTiles, onOpen, onCommand, onMenu }: EntryGridProps) {
+export function EntryGrid(props: EntryGridProps) {
+  const { place, entries, selection, marks, isTiles, onVisibleFiles, onOpen, onCommand, onMenu } = props;
   const scroller = useRef<HTMLDivElement>(null);
   const isTouch = useRef(false);
   const typed = useRef({ text: '', at: 0 });
@@ -97,6 +104,7 @@ export function EntryGrid({ place, entries, selection, isTiles, onOpen, onComman
       selection.select(index, 'toggle');
     } else if (part === 'conflict') onCommand('resolve', [entry]);
     else if (part === 'lock') onCommand('lock', [entry]);
+    else if (part === 'comments') onCommand('comments', [entry]);
     else if (part === 'name' || isTouch.current) {
       // The second click of a double click would land in the folder that the first one opened.
       if (event.detail > 1 && !isTouch.current) return;
@@ -164,6 +172,16 @@ export function EntryGrid({ place, entries, selection, isTiles, onOpen, onComman
   }
 
   const visible = lines.getVirtualItems();
+  const start = (visible[0]?.index ?? 0) * columns;
+  const end = start + visible.length * columns;
+  useEffect(() => {
+    const timer = setTimeout(() => {
+      const files = entries.slice(start, end).filter(({ kind }) => kind === 'file');
+      onVisibleFiles(files.map(({ name }) => name));
+    }, SETTLE_MS);
+    return () => clearTimeout(timer);
+  }, [entries, start, end, onVisibleFiles]);
+
   const isFocusRendered = visible.some(({ index }) => index === Math.floor(selection.focusIndex / columns));
   const isDraggable = canWrite(place.space) && place.space.kind === 'folder' && !isPhone;
   return (
@@ -172,7 +190,7 @@ export function EntryGrid({ place, entries, selection, isTiles, onOpen, onComman
       className="entry-grid"
       role="grid"
       tabIndex={0}
-      aria-label={`Contents of ${placeName(place)}`}
+      aria-label={t('Contents of {folder}', { folder: placeName(place) })}
       aria-multiselectable
       aria-rowcount={entries.length}
       aria-activedescendant={isFocusRendered ? `entry-${selection.focusIndex}` : undefined}
@@ -207,6 +225,7 @@ export function EntryGrid({ place, entries, selection, isTiles, onOpen, onComman
                 space={place.space}
                 folder={place.path}
                 entry={entry}
+                marks={marks}
                 index={line.index * columns + column}
                 isTile={isTiles}
                 isSelected={selection.ids.has(entry.id)}

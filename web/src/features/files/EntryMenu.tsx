@@ -2,11 +2,13 @@ import { CloudDownload, CloudOff, Eye, FolderOpen, SquareCheck } from 'lucide-re
 import { useRef } from 'react';
 import { Menu, Popover } from 'react-aria-components';
 import type { Entry } from '../../api';
+import { t } from '../../lib/i18n';
 import { joinPath } from '../../lib/paths';
 import { MenuItem, MenuSeparator } from '../../ui';
 import { useOfflineFile } from '../offline';
 import { commandsFor, type CommandId } from './commands';
 import type { MenuRequest } from './EntryGrid';
+import type { Marks } from './marks';
 import { describe, type Place } from './operations';
 
 function OfflineItem({ place, entry }: { place: Place; entry: Entry }) {
@@ -14,7 +16,7 @@ function OfflineItem({ place, entry }: { place: Place; entry: Entry }) {
   if (!supported) return null;
   return (
     <MenuItem icon={saved ? CloudOff : CloudDownload} onAction={toggle}>
-      {saved ? 'Remove offline copy' : 'Make available offline'}
+      {saved ? t('Remove offline copy') : t('Make available offline')}
     </MenuItem>
   );
 }
@@ -22,6 +24,7 @@ function OfflineItem({ place, entry }: { place: Place; entry: Entry }) {
 interface EntryMenuProps {
   place: Place;
   request: MenuRequest;
+  marks: Marks;
   onOpen: (entry: Entry) => void;
   /** Given where there is no checkbox to select with. */
   onSelect?: () => void;
@@ -30,11 +33,11 @@ interface EntryMenuProps {
 }
 
 /** The context menu. One menu serves all rows, which keeps rows cheap. */
-export function EntryMenu({ place, request, onOpen, onSelect, onCommand, onClose }: EntryMenuProps) {
+export function EntryMenu({ place, request, marks, onOpen, onSelect, onCommand, onClose }: EntryMenuProps) {
   const anchor = useRef<HTMLDivElement>(null);
   const { entries, x, y, alignEnd } = request;
   const one = entries.length === 1 ? entries[0] : undefined;
-  const commands = commandsFor(place.space, entries);
+  const commands = commandsFor(place.space, entries, marks);
   const items = (danger: boolean) =>
     commands
       .filter(({ id }) => (id === 'delete') === danger)
@@ -57,7 +60,7 @@ export function EntryMenu({ place, request, onOpen, onSelect, onCommand, onClose
       <div ref={anchor} className="menu-anchor" style={{ left: x, top: y }} />
       <Popover
         className="popover"
-        aria-label="Actions"
+        aria-label={t('Actions')}
         isOpen
         onOpenChange={onClose}
         triggerRef={anchor}
@@ -66,18 +69,18 @@ export function EntryMenu({ place, request, onOpen, onSelect, onCommand, onClose
       >
         <Menu
           className="menu"
-          aria-label={`Actions for ${describe(entries)}`}
+          aria-label={t('Actions for {items}', { items: describe(entries) })}
           autoFocus="first"
           onClose={onClose}
         >
           {one && (
             <MenuItem icon={one.kind === 'folder' ? FolderOpen : Eye} onAction={() => onOpen(one)}>
-              {one.kind === 'folder' ? 'Open' : 'Preview'}
+              {one.kind === 'folder' ? t('Open') : t('Preview')}
             </MenuItem>
           )}
           {onSelect && (
             <MenuItem icon={SquareCheck} onAction={onSelect}>
-              Select
+              {t('Select')}
             </MenuItem>
           )}
           {items(false)}

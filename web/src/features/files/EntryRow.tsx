@@ -1,37 +1,64 @@
-import { Ellipsis, Lock } from 'lucide-react';
-import { memo } from 'react';
-import { thumbnailUrl, type Entry, type Space } from '../../api';
+import { Ellipsis, Link2, Lock, MessageSquare, Star, Users } from 'lucide-react';
+import { memo, type ReactNode } from 'react';
+import { apiFetch, thumbnailUrl, type Entry, type Space } from '../../api';
 import { hasThumbnail } from '../../lib/file-types';
-import { formatBytes, formatCount, formatDateTime, formatWhen } from '../../lib/format';
+import { formatNumber } from '../../lib/format';
+import { t } from '../../lib/i18n';
 import { joinPath } from '../../lib/paths';
 import { routes } from '../../lib/router';
-import { Badge, CheckboxBox, displayName, FileIcon, Name } from '../../ui';
+import { Badge, CheckboxBox, Name } from '../../ui';
 import { isConflictedCopy } from './conflicts';
 import { dropTarget } from './drag';
-import { hasSize, itemCount } from './order';
-import { Thumbnail } from './Thumbnail';
+import { EntryItem } from './EntryItem';
+import type { Marks } from './marks';
+import { hasSize } from './order';
 
-function Picture({
-  space,
-  path,
-  entry,
-  isTile,
-}: {
-  space: Space;
-  path: string;
-  entry: Entry;
-  isTile: boolean;
-}) {
-  const url =
-    isTile && entry.kind === 'file' && hasThumbnail(entry.name) && thumbnailUrl(space, path, entry.version);
-  const icon = <FileIcon name={entry.name} kind={entry.kind} size={isTile ? 56 : 24} />;
-  return url ? <Thumbnail key={url} url={url} fallback={icon} /> : icon;
+function Mark({ label, part, children }: { label: string; part?: string; children: ReactNode }) {
+  return (
+    <span className="entry-mark" role="img" aria-label={label} title={label} data-part={part}>
+      {children}
+    </span>
+  );
+}
+
+function EntryMarks({ id, entry, marks }: { id: string; entry: Entry; marks: Marks }) {
+  const isFavourite = marks.favourites.has(entry.id);
+  const isShared = marks.shared.has(entry.name);
+  const isLinked = marks.linked.has(entry.name);
+  const count = marks.comments.get(entry.name) ?? 0;
+  if (!isFavourite && !isShared && !isLinked && count === 0) return null;
+  return (
+    <span id={id} className="entry-marks">
+      {isFavourite && (
+        <Mark label={t('Favourite')}>
+          <Star size={14} fill="currentColor" aria-hidden />
+        </Mark>
+      )}
+      {isShared && (
+        <Mark label={t('Shared')}>
+          <Users size={14} aria-hidden />
+        </Mark>
+      )}
+      {isLinked && (
+        <Mark label={t('Has a public link')}>
+          <Link2 size={14} aria-hidden />
+        </Mark>
+      )}
+      {count > 0 && (
+        <Mark label={t('{count, plural, one {# comment} other {# comments}}', { count })} part="comments">
+          <MessageSquare size={14} aria-hidden />
+          {formatNumber(count)}
+        </Mark>
+      )}
+    </span>
+  );
 }
 
 interface EntryRowProps {
   space: Space;
   folder: string;
   entry: Entry;
+  marks: Marks;
   index: number;
   isTile: boolean;
   isSelected: boolean;
@@ -41,78 +68,58 @@ interface EntryRowProps {
 
 /** A row or tile. EntryGrid handles its clicks, and tells the parts by `data-part`. */
 export const EntryRow = memo(function EntryRow(props: EntryRowProps) {
-  const { space, folder, entry, index, isTile, isSelected, isFocused, isDraggable } = props;
+  const { space, folder, entry, marks, index, isTile, isSelected, isFocused, isDraggable } = props;
   const path = joinPath(folder, entry.name);
   const isFolder = entry.kind === 'folder';
-  const hasTotals = isFolder && hasSize(entry);
-  const modified = entry.modified_ms;
+  const marksId = `entry-marks-${index}`;
   return (
-    <div
-      role="row"
+    <EntryItem
+      isInGrid
+      isTile={isTile}
+      name={entry.name}
+      kind={entry.kind}
+      href={routes.entry(space, path, entry)}
+      bytes={hasSize(entry) ? entry.bytes : undefined}
+      modifiedMs={entry.modified_ms}
+      totals={isFolder && hasSize(entry) ? { files: entry.files ?? 0, folders: entry.folders ?? 0 } : undefined}
+      thumbnail={!isFolder && hasThumbnail(entry.name) ? thumbnailUrl(space, path, entry.version) : undefined}
+      refetchThumbnail={apiFetch}
       id={`entry-${index}`}
-      className={isTile ? 'entry-item entry-tile' : 'entry-item entry-row'}
-      aria-label={displayName(entry.name)}
       aria-rowindex={index + 1}
       aria-selected={isSelected}
+      aria-describedby={isFocused ? marksId : undefined}
       data-index={index}
       data-focused={isFocused || undefined}
       draggable={isDraggable}
       {...(isFolder && dropTarget({ space, path }))}
-    >
-      <div className="entry-check" data-part="check" aria-hidden>
-        <CheckboxBox checked={isSelected} />
-      </div>
-      <div className="entry-picture" aria-hidden>
-        <Picture space={space} path={path} entry={entry} isTile={isTile} />
-      </div>
-      <div role="gridcell" className="entry-name">
-        <a href={routes.entry(space, path, entry)} data-part="name" tabIndex={-1} draggable={false}>
-          <Name>{entry.name}</Name>
-        </a>
-        {isConflictedCopy(entry) && (
-          <span data-part="conflict" className="entry-conflict">
-            <Badge tone="warning">Conflict</Badge>
-          </span>
-        )}
-        {entry.lock && (
-          <span data-part="lock" className="badge entry-lock">
-            <Lock size={12} aria-hidden />
-            <Name>{`Locked by ${entry.lock.user}`}</Name>
-          </span>
-        )}
-      </div>
-      <div
-        role="gridcell"
-        className="entry-modified"
-        title={modified === undefined ? undefined : formatDateTime(modified)}
-      >
-        {modified !== undefined && formatWhen(modified)}
-      </div>
-      <div
-        role="gridcell"
-        className="entry-items"
-        title={
-          hasTotals
-            ? `${formatCount(entry.files ?? 0, 'file')} and ${formatCount(entry.folders ?? 0, 'folder')}`
-            : undefined
-        }
-      >
-        {hasTotals && formatCount(itemCount(entry), 'item')}
-      </div>
-      <div role="gridcell" className="entry-size">
-        {hasSize(entry) && formatBytes(entry.bytes)}
-      </div>
-      <div role="gridcell" className="entry-more">
+      check={<CheckboxBox checked={isSelected} />}
+      badges={
+        <>
+          <EntryMarks id={marksId} entry={entry} marks={marks} />
+          {isConflictedCopy(entry) && (
+            <span data-part="conflict" className="entry-conflict">
+              <Badge tone="warning">{t('Conflict')}</Badge>
+            </span>
+          )}
+          {entry.lock && (
+            <span data-part="lock" className="badge entry-lock">
+              <Lock size={12} aria-hidden />
+              <Name>{t('Locked by {user}', { user: entry.lock.user })}</Name>
+            </span>
+          )}
+        </>
+      }
+      action={
         <button
           className="button button-ghost button-icon"
           data-part="menu"
           tabIndex={-1}
-          aria-label="Actions"
+          aria-label={t('Actions')}
           aria-haspopup="menu"
         >
           <Ellipsis size={18} aria-hidden />
         </button>
-      </div>
-    </div>
+      }
+    />
   );
 });

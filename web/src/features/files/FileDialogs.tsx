@@ -1,5 +1,6 @@
 import type { Entry, EntryKind } from '../../api';
 import { ConflictDialog, RewindDialog, ShareDialog, TransferDialog, VersionsDialog } from '../../app/lazy';
+import { t } from '../../lib/i18n';
 import { ConfirmDialog } from '../../ui';
 import { DeclineShareDialog, RemoveSpaceDialog, RenameSpaceDialog } from '../spaces/SpaceDialogs';
 import { AddressDialog, type Address } from './AddressDialog';
@@ -9,6 +10,7 @@ import { createFolder, describe, remove, removePermanently, rename, type Place }
 
 export type OpenDialog =
   | { type: 'create' | 'rename-space' | 'remove-space' | 'decline' }
+  | { type: 'new-text' | 'new-markdown' }
   | { type: 'rename' | 'resolve' | 'lock'; entry: Entry }
   | { type: 'move' | 'copy'; entries: Entry[] }
   | { type: 'delete' | 'delete-shared'; entries: Entry[]; sharing: string }
@@ -19,10 +21,15 @@ export type OpenDialog =
 export function FileDialogs({
   dialog,
   place,
+  entries,
+  onNewFile,
   onClose,
 }: {
   dialog: OpenDialog;
   place: Place;
+  /** All of the folder's entries. */
+  entries: Entry[];
+  onNewFile: (name: string) => void;
   onClose: () => void;
 }) {
   const { space } = place;
@@ -30,18 +37,32 @@ export function FileDialogs({
     case 'create':
       return (
         <NameDialog
-          title="New folder"
-          submitLabel="Create"
+          title={t('New folder')}
+          submitLabel={t('Create')}
           onSubmit={(name) => createFolder(place, name)}
           onClose={onClose}
         />
       );
+    case 'new-text':
+    case 'new-markdown': {
+      const isText = dialog.type === 'new-text';
+      return (
+        <NameDialog
+          title={isText ? t('New text file') : t('New Markdown file')}
+          submitLabel={t('Create')}
+          suggestion={`${t('Untitled')}.${isText ? 'txt' : 'md'}`}
+          isTaken={(name) => entries.some((entry) => entry.name === name)}
+          onSubmit={onNewFile}
+          onClose={onClose}
+        />
+      );
+    }
     case 'rename': {
       const { name } = dialog.entry;
       return (
         <NameDialog
-          title="Rename"
-          submitLabel="Rename"
+          title={t('Rename')}
+          submitLabel={t('Rename')}
           initial={name}
           onSubmit={(to) => rename(place, name, to)}
           onClose={onClose}
@@ -54,26 +75,26 @@ export function FileDialogs({
     case 'delete':
       return (
         <ConfirmDialog
-          title="Delete permanently?"
-          confirmLabel="Delete permanently"
+          title={t('Delete permanently?')}
+          confirmLabel={t('Delete permanently')}
           danger
           onConfirm={() => removePermanently(place, dialog.entries)}
           onClose={onClose}
         >
-          This space has no trash, so you cannot get {describe(dialog.entries)} back.
-          {dialog.sharing && ` This also ends ${dialog.sharing}.`}
+          {t('This space has no trash, so you cannot get {items} back.', { items: describe(dialog.entries) })}{' '}
+          {dialog.sharing && t('This also ends {sharing}.', { sharing: dialog.sharing })}
         </ConfirmDialog>
       );
     case 'delete-shared':
       return (
         <ConfirmDialog
-          title={`Delete ${describe(dialog.entries)}?`}
-          confirmLabel="Delete"
+          title={t('Delete {items}?', { items: describe(dialog.entries) })}
+          confirmLabel={t('Delete')}
           danger
           onConfirm={() => remove(place, dialog.entries)}
           onClose={onClose}
         >
-          This suspends {dialog.sharing}, so other people lose access. Restoring from the trash gives it back.
+          {t('This suspends {sharing}, so other people lose access. Restoring from the trash gives it back.', { sharing: dialog.sharing })}
         </ConfirmDialog>
       );
     case 'address':

@@ -9,9 +9,10 @@ import {
   type Entry,
   type Space,
 } from '../../api';
-import { EntryMenu } from '../../app/lazy';
-import { formatBytes, formatCount } from '../../lib/format';
+import { EditorDialog, EntryMenu } from '../../app/lazy';
+import { formatBytes } from '../../lib/format';
 import { useIsPhone, usePageTitle } from '../../lib/hooks';
+import { t } from '../../lib/i18n';
 import { joinPath, parentPath } from '../../lib/paths';
 import { usePreference } from '../../lib/preference';
 import { navigate, routes, useLocation } from '../../lib/router';
@@ -27,17 +28,22 @@ import {
   Spinner,
   toastError,
 } from '../../ui';
+import { setFavourite } from '../home/queries';
 import { UploadDropZone } from '../uploads';
 import { folderId, shownId, useAddress } from './address';
 import { Breadcrumbs } from './Breadcrumbs';
 import { commandsFor, type CommandId } from './commands';
+import { useDetails } from './details';
 import { EntryGrid, type MenuRequest } from './EntryGrid';
 import { FileDialogs, type OpenDialog } from './FileDialogs';
+import { FolderDetails } from './FolderDetails';
 import { FolderPreview, openPreview } from './FolderPreview';
 import { ENTRIES_MAX, hasPagesToLoad, useListing } from './listing';
+import { isSystemLitter } from './litter';
 import { useLiveListing } from './live';
+import { useMarks } from './marks';
 import { describeSharing, download, placeName, remove, undo } from './operations';
-import { sortDirection, sortEntries, sortKey, view } from './order';
+import { sortDirection, sortEntries, sortKey, systemFiles, view } from './order';
 import { useSelection } from './selection';
 import { ColumnHeaders, FolderToolbar, SelectionToolbar } from './Toolbar';
 import './files.css';
@@ -46,7 +52,7 @@ import './files.css';
 function useFolderShortcuts(space: Space, path: string) {
   useEffect(() => {
     const onKeyDown = (event: KeyboardEvent) => {
-      if (event.target instanceof Element && event.target.closest('input[type=search], [role=dialog]'))
+      if (event.target instanceof Element && event.target.closest('input[type=search], input[type=text], textarea, [role=dialog]'))
         return;
       if (event.key === 'z' && (event.ctrlKey || event.metaKey)) undo();
       else if (event.key === 'ArrowUp' && event.altKey && path)
@@ -72,8 +78,16 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
   const isTiles = usePreference(view) === 'grid';
   const isPhone = useIsPhone();
   const byName = listing?.entries;
-  const entries = useMemo(() => sortEntries(byName ?? [], key, descending), [byName, key, descending]);
+  const hidesLitter = usePreference(systemFiles) === 'hidden' && space.kind === 'folder';
+  const entries = useMemo(() => {
+    const all = byName ?? [];
+    return sortEntries(hidesLitter ? all.filter((entry) => !isSystemLitter(entry)) : all, key, descending);
+  }, [byName, hidesLitter, key, descending]);
+  const hiddenCount = (byName?.length ?? 0) - entries.length;
   const selection = useSelection(entries);
+  const { marks, setVisibleFiles, refresh: refreshMarks } = useMarks(place);
+  const details = useDetails();
+  const [editing, setEditing] = useState<{ path: string; entry?: Entry }>();
   const [dialog, setDialog] = useState<OpenDialog>();
   const [menu, setMenu] = useState<MenuRequest>();
   const preview = useLocation().searchParams.get('preview');
@@ -101,8 +115,14 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
 
   function run(id: CommandId, targets: Entry[]) {
     const [entry] = targets;
-    if (!entry || !commandsFor(space, targets).some((command) => command.id === id)) return;
-    if (id === 'download') download(place, targets, targets.length === entries.length && !listing?.next);
+    if (!entry || !commandsFor(space, targets, marks).some((command) => command.id === id)) return;
+    if (id === 'download') download(place, targets, targets.length === byName?.length && !listing?.next);
+    else if (id === 'edit') setEditing({ path: joinPath(path, entry.name), entry });
+    else if (id === 'favourite') void setFavourite(entry, !marks.favourites.has(entry.id));
+    else if (id === 'details' || id === 'comments') {
+      selection.select(entries.findIndex((other) => other.id === entry.id), 'only');
+      details.open(id === 'comments' ? id : undefined);
+    }
     else if (id === 'delete') {
       selection.clear();
       askOrDelete(targets).catch(toastError);
@@ -113,6 +133,16 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
     else setDialog({ type: id, path: joinPath(path, entry.name), kind: entry.kind });
   }
 
+  function closeDetails() {
+    details.close();
+    if (isPhone) selection.clear();
+  }
+
+  function closeDialog() {
+    if (dialog?.type === 'share') refreshMarks();
+    setDialog(undefined);
+  }
+
   function content() {
     const loading = (
       <div className="files-inset">
@@ -121,27 +151,27 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
     );
     if (isResolving && (isGone || preview === null)) return loading;
     if (isGone) {
-      const back = <LinkButton href={routes.files(space)}>Go to {displayName(spaceName(space))}</LinkButton>;
+      const back = <LinkButton href={routes.files(space)}>{t('Go to {space}', { space: displayName(spaceName(space)) })}</LinkButton>;
       return (
-        <EmptyState icon={FolderX} title="Folder not found" actions={back}>
-          It may have been moved, renamed or deleted.
+        <EmptyState icon={FolderX} title={t('Folder not found')} actions={back}>
+          {t('It may have been moved, renamed or deleted.')}
         </EmptyState>
       );
     }
     if (!listing && query.error) {
       const offline = isApiError(query.error, 'offline') && (
-        <LinkButton href={routes.offline}>Offline files</LinkButton>
+        <LinkButton href={routes.offline}>{t('Offline files')}</LinkButton>
       );
       return <ErrorState error={query.error} onRetry={query.refetch} actions={offline} />;
     }
     if (!listing || (entries.length === 0 && hasPagesToLoad(listing))) return loading;
     if (entries.length === 0) {
       const hint = isPhone
-        ? 'Use Upload to add files and photos.'
-        : 'Drop files or folders here, or use Upload.';
+        ? t('Use Upload to add files and photos.')
+        : t('Drop files or folders here, or use Upload.');
       return (
-        <EmptyState icon={FolderOpen} title="This folder is empty">
-          {canWrite(space) ? hint : 'Files that others add will appear here.'}
+        <EmptyState icon={FolderOpen} title={hiddenCount > 0 ? t('This folder has only system files') : t('This folder is empty')}>
+          {canWrite(space) ? hint : t('Files that others add will appear here.')}
         </EmptyState>
       );
     }
@@ -152,7 +182,9 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
           place={place}
           entries={entries}
           selection={selection}
+          marks={marks}
           isTiles={isTiles}
+          onVisibleFiles={setVisibleFiles}
           onOpen={open}
           onCommand={run}
           onMenu={setMenu}
@@ -162,21 +194,26 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
   }
 
   const problem = listing && (query.error ?? listing.error);
-  return (
+  const showsDetails = details.isOpen && listing !== undefined;
+  const toggle = { showsDetails, onToggleDetails: () => (details.isOpen ? closeDetails() : details.open()) };
+  // Of several selected entries, the panel shows the one that the keyboard is on.
+  const focused = entries[selection.focusIndex];
+  const selected = focused && selection.ids.has(focused.id) ? focused : selection.selected[0];
+  const main = (
     <>
       <div className="files-header">
         <Breadcrumbs place={place} />
-        {isTeamSpace(space) && <Badge tone="accent">Team space</Badge>}
-        {!canWrite(space) && <Badge>View only</Badge>}
+        {isTeamSpace(space) && <Badge tone="accent">{t('Team space')}</Badge>}
+        {!canWrite(space) && <Badge>{t('View only')}</Badge>}
         {!path && space.quota_bytes != null && (
           <Badge tone={space.bytes >= space.quota_bytes * 0.9 ? 'warning' : 'neutral'}>
-            {formatBytes(space.bytes)} of {formatBytes(space.quota_bytes)}
+            {t('{used} of {quota}', { used: formatBytes(space.bytes), quota: formatBytes(space.quota_bytes) })}
           </Badge>
         )}
         {listing && entries.length > 0 && (
           <span className="files-count row small muted desktop-only">
             {hasPagesToLoad(listing) && <Spinner size={14} />}
-            {formatCount(entries.length, 'item')}
+            {t('{count, plural, one {# item} other {# items}}', { count: entries.length })}
           </span>
         )}
       </div>
@@ -184,36 +221,65 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
         <SelectionToolbar
           place={place}
           selection={selection}
+          marks={marks}
+          {...toggle}
           onCommand={(id) => run(id, selection.selected)}
         />
       ) : (
         !isGone && (
-          <FolderToolbar place={place} id={listing && folderId(space, listing)} onDialog={setDialog} />
+          <FolderToolbar place={place} id={listing && folderId(space, listing)} onDialog={setDialog} {...toggle} />
         )
       )}
       {!!problem && (
         <div className="files-inset row">
-          <Notice tone="warning">This list may be incomplete or out of date. {errorMessage(problem)}</Notice>
-          <Button onPress={() => void query.refetch()}>Try again</Button>
+          <Notice tone="warning">{t('This list may be incomplete or out of date.')} {errorMessage(problem)}</Notice>
+          <Button onPress={() => void query.refetch()}>{t('Try again')}</Button>
         </div>
       )}
-      {listing?.next !== undefined && entries.length >= ENTRIES_MAX && (
+      {listing?.next !== undefined && listing.entries.length >= ENTRIES_MAX && (
         <div className="files-inset">
           <Notice>
-            Only the first {formatCount(entries.length, 'item')} are shown. Use search to find the others.
+            {t('Only the first {count, number} items are shown. Use search to find the others.', { count: entries.length })}
           </Notice>
         </div>
       )}
       {listing?.keeps_versions === false && canWrite(space) && (
         <div className="files-inset">
           <Notice tone="warning">
-            This space keeps no versions. Deleting or replacing a file is permanent.
+            {t('This space keeps no versions. Deleting or replacing a file is permanent.')}
           </Notice>
         </div>
       )}
       <UploadDropZone space={space} path={path} disabled={!canWrite(space) || !listing}>
         {content()}
       </UploadDropZone>
+      {hiddenCount > 0 && (
+        <div className="files-inset files-hidden row small muted">
+          {t('{count, plural, one {# system file is hidden.} other {# system files are hidden.}}', { count: hiddenCount })}
+          <Button variant="ghost" onPress={() => systemFiles.set('shown')}>
+            {t('Show system files')}
+          </Button>
+        </div>
+      )}
+    </>
+  );
+  return (
+    <>
+      <div className="files-page" data-details={showsDetails || undefined}>
+        <div className="files-main">{main}</div>
+        <Suspense>
+          {showsDetails && preview === null && (
+            <FolderDetails
+              key={details.request?.count}
+              place={place}
+              folderId={listing.folder}
+              entry={selected ?? (space.kind === 'file' ? entries[0] : undefined)}
+              tab={details.request?.tab}
+              onClose={closeDetails}
+            />
+          )}
+        </Suspense>
+      </div>
       <Suspense>
         {preview !== null && listing && !isResolving && (
           <FolderPreview place={place} entries={entries} name={preview} onCommand={run} />
@@ -224,6 +290,7 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
           <EntryMenu
             place={place}
             request={menu}
+            marks={marks}
             onOpen={open}
             onSelect={
               isPhone && selection.selected.length === 0
@@ -236,7 +303,18 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
         )}
       </Suspense>
       <Suspense>
-        {dialog && <FileDialogs dialog={dialog} place={place} onClose={() => setDialog(undefined)} />}
+        {dialog && (
+          <FileDialogs
+            dialog={dialog}
+            place={place}
+            entries={byName ?? []}
+            onNewFile={(name) => setEditing({ path: joinPath(path, name) })}
+            onClose={closeDialog}
+          />
+        )}
+      </Suspense>
+      <Suspense>
+        {editing && <EditorDialog space={space} {...editing} onClose={() => setEditing(undefined)} />}
       </Suspense>
     </>
   );

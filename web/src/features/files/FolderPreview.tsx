@@ -1,12 +1,15 @@
 import { useQuery } from '@tanstack/react-query';
-import { AtSign, History, Share2 } from 'lucide-react';
-import { useMemo } from 'react';
-import { api, unwrap, type Entry } from '../../api';
-import { PreviewDialog } from '../../app/lazy';
+import { History, Link2, MessageSquare, Share2 } from 'lucide-react';
+import { Suspense, useEffect, useMemo, useState } from 'react';
+import { canWrite, type Entry } from '../../api';
+import { DetailsPanel, PreviewDialog } from '../../app/lazy';
+import { t } from '../../lib/i18n';
 import { joinPath } from '../../lib/paths';
-import { navigate, routes } from '../../lib/router';
+import { navigate, routes, useLocation } from '../../lib/router';
 import { Dialog, displayName, ErrorNotice, IconButton } from '../../ui';
+import { reportOpened } from '../home/queries';
 import type { CommandId } from './commands';
+import { entryQuery } from './listing';
 import type { Place } from './operations';
 
 /** Marks a history entry that was pushed by opening a preview, so that closing it can go back. */
@@ -29,13 +32,9 @@ export function FolderPreview({ place: { space, path }, entries, name, onCommand
   const index = files.findIndex((file) => file.name === name);
   const filePath = joinPath(path, name);
   // The file may be on a page of the listing that has not arrived yet.
-  const lookup = useQuery({
-    queryKey: ['entry', space.id, filePath],
-    queryFn: () =>
-      unwrap(api.GET('/api/v1/files/entry', { params: { query: { space: space.id, path: filePath } } })),
-    enabled: index < 0,
-    gcTime: 0,
-  });
+  const lookup = useQuery({ ...entryQuery(space.id, filePath), enabled: index < 0 });
+  const commentId = useLocation().searchParams.get('comment') ?? undefined;
+  const [showsComments, setShowsComments] = useState(commentId !== undefined);
   const close = () => {
     if (history.state === PUSHED) history.back();
     else navigate(routes.files(space, path), { replace: true });
@@ -46,6 +45,11 @@ export function FolderPreview({ place: { space, path }, entries, name, onCommand
       : undefined;
 
   const entry = files[index] ?? lookup.data;
+  const openedId = entry?.kind === 'file' ? entry.id : undefined;
+  useEffect(() => {
+    if (openedId !== undefined) reportOpened({ id: openedId, kind: 'file' });
+  }, [openedId]);
+
   if (entry?.kind !== 'file') {
     return lookup.error ? (
       <Dialog title={displayName(name)} onClose={close}>
@@ -61,18 +65,39 @@ export function FolderPreview({ place: { space, path }, entries, name, onCommand
       onClose={close}
       onPrevious={show(files[index - 1])}
       onNext={show(files[index + 1])}
+      onEdit={canWrite(space) ? () => onCommand('edit', [entry]) : undefined}
+      panel={
+        showsComments && (
+          <Suspense>
+            <DetailsPanel
+              space={space}
+              path={filePath}
+              entry={entry}
+              tab="comments"
+              commentId={commentId}
+              onClose={() => setShowsComments(false)}
+            />
+          </Suspense>
+        )
+      }
       actions={
         <>
+          <IconButton
+            label={t('Comments')}
+            icon={MessageSquare}
+            aria-pressed={showsComments}
+            onPress={() => setShowsComments(!showsComments)}
+          />
           {space.role === 'owner' && (
-            <IconButton label="Share" icon={Share2} onPress={() => onCommand('share', [entry])} />
+            <IconButton label={t('Share')} icon={Share2} onPress={() => onCommand('share', [entry])} />
           )}
           <IconButton
-            label="Copy address"
-            icon={AtSign}
+            label={t('Copy link')}
+            icon={Link2}
             className="desktop-only"
             onPress={() => onCommand('address', [entry])}
           />
-          <IconButton label="Version history" icon={History} onPress={() => onCommand('versions', [entry])} />
+          <IconButton label={t('Version history')} icon={History} onPress={() => onCommand('versions', [entry])} />
         </>
       }
     />

@@ -2,11 +2,17 @@ import {
   ArrowDown,
   ArrowDownUp,
   ArrowUp,
-  AtSign,
   Download,
   Ellipsis,
+  Eye,
+  EyeOff,
+  FileCode,
+  FilePlus,
+  FileText,
   FolderPlus,
+  Info,
   LayoutGrid,
+  Link2,
   List,
   LogOut,
   Pencil,
@@ -17,34 +23,36 @@ import {
 } from 'lucide-react';
 import { canWrite, startDownload, zipUrl } from '../../api';
 import { useIsPhone } from '../../lib/hooks';
+import { t } from '../../lib/i18n';
 import { usePreference } from '../../lib/preference';
 import { routes } from '../../lib/router';
 import { Button, Checkbox, IconButton, Menu, MenuChoice, MenuItem, MenuSeparator } from '../../ui';
 import { UploadMenu } from '../uploads';
 import { commandsFor, type CommandId } from './commands';
 import type { OpenDialog } from './FileDialogs';
+import type { Marks } from './marks';
 import type { Place } from './operations';
-import { sortDirection, sortKey, toggleSort, view } from './order';
+import { sortDirection, sortKey, systemFiles, toggleSort, view } from './order';
 import type { Selection } from './selection';
 
 const KEYS = [
-  { value: 'name', label: 'Name' },
-  { value: 'modified', label: 'Modified' },
-  { value: 'items', label: 'Items' },
-  { value: 'size', label: 'Size' },
+  { value: 'name', label: t('Name') },
+  { value: 'modified', label: t('Modified') },
+  { value: 'items', label: t('Items') },
+  { value: 'size', label: t('Size') },
 ] as const;
 const DIRECTIONS = [
-  { value: 'ascending', label: 'Ascending' },
-  { value: 'descending', label: 'Descending' },
+  { value: 'ascending', label: t('Ascending') },
+  { value: 'descending', label: t('Descending') },
 ] as const;
 
 function SortMenu() {
   return (
-    <Menu trigger={<IconButton label="Sort" icon={ArrowDownUp} />}>
-      <MenuChoice label="Sort by" value={usePreference(sortKey)} options={KEYS} onChange={sortKey.set} />
+    <Menu trigger={<IconButton label={t('Sort')} icon={ArrowDownUp} />}>
+      <MenuChoice label={t('Sort by')} value={usePreference(sortKey)} options={KEYS} onChange={sortKey.set} />
       <MenuSeparator />
       <MenuChoice
-        label="Order"
+        label={t('Order')}
         value={usePreference(sortDirection)}
         options={DIRECTIONS}
         onChange={sortDirection.set}
@@ -53,76 +61,132 @@ function SortMenu() {
   );
 }
 
-interface FolderToolbarProps {
+interface DetailsProps {
+  showsDetails: boolean;
+  onToggleDetails: () => void;
+}
+
+function DetailsToggle({ showsDetails, onToggleDetails }: DetailsProps) {
+  return (
+    <IconButton
+      label={t('Details')}
+      icon={Info}
+      className="desktop-only"
+      aria-pressed={showsDetails}
+      onPress={onToggleDetails}
+    />
+  );
+}
+
+interface FolderToolbarProps extends DetailsProps {
   place: Place;
   /** The folder's id, if it has one. */
   id?: string;
   onDialog: (dialog: OpenDialog) => void;
 }
 
-export function FolderToolbar({ place, id, onDialog }: FolderToolbarProps) {
+export function FolderToolbar({ place, id, onDialog, ...details }: FolderToolbarProps) {
   const { space, path } = place;
   const isTiles = usePreference(view) === 'grid';
   const isFolder = space.kind === 'folder';
   const isOwner = space.role === 'owner';
+  const isPhone = useIsPhone();
+  const showsSystemFiles = usePreference(systemFiles) === 'shown';
+  const newFileItems = canWrite(space) && isFolder && (
+    <>
+      <MenuItem icon={FileText} onAction={() => onDialog({ type: 'new-text' })}>
+        {t('New text file')}
+      </MenuItem>
+      <MenuItem icon={FileCode} onAction={() => onDialog({ type: 'new-markdown' })}>
+        {t('New Markdown file')}
+      </MenuItem>
+    </>
+  );
   return (
     <div className="files-toolbar">
       {canWrite(space) && <UploadMenu space={space} path={path} />}
       {canWrite(space) && isFolder && (
-        <Button aria-label="New folder" icon={FolderPlus} onPress={() => onDialog({ type: 'create' })}>
-          <span className="desktop-only">New folder</span>
+        <Button aria-label={t('New folder')} icon={FolderPlus} onPress={() => onDialog({ type: 'create' })}>
+          <span className="desktop-only">{t('New folder')}</span>
         </Button>
+      )}
+      {newFileItems && !isPhone && (
+        <Menu
+          placement="bottom start"
+          trigger={
+            <Button aria-label={t('New file')} icon={FilePlus}>
+              <span className="files-command-label">{t('New file')}</span>
+            </Button>
+          }
+        >
+          {newFileItems}
+        </Menu>
       )}
       <span className="grow" />
       <div className="files-tools">
         <SortMenu />
         <IconButton
-          label={isTiles ? 'Show as list' : 'Show as grid'}
+          label={isTiles ? t('Show as list') : t('Show as grid')}
           icon={isTiles ? List : LayoutGrid}
           onPress={() => view.set(isTiles ? 'list' : 'grid')}
         />
+        <DetailsToggle {...details} />
         {(isFolder || space.shared) && (
           <Menu
-            trigger={<IconButton label={isFolder ? 'Folder actions' : 'Share actions'} icon={Ellipsis} />}
+            trigger={<IconButton label={isFolder ? t('Folder actions') : t('Share actions')} icon={Ellipsis} />}
           >
+            {isPhone && newFileItems}
+            {isPhone && (
+              <MenuItem icon={Info} onAction={details.onToggleDetails}>
+                {t('Details')}
+              </MenuItem>
+            )}
             {isOwner && (
               <MenuItem icon={Share2} onAction={() => onDialog({ type: 'share', path, kind: 'folder' })}>
-                Share
+                {t('Share')}
               </MenuItem>
             )}
             {isFolder && (
               <MenuItem
-                icon={AtSign}
+                icon={Link2}
                 onAction={() =>
                   onDialog({ type: 'address', id, url: routes.files(space, path, undefined, id) })
                 }
               >
-                Copy address
+                {t('Copy link')}
               </MenuItem>
             )}
             {isFolder && (
               <MenuItem icon={Download} onAction={() => startDownload(zipUrl(space, path))}>
-                Download as ZIP
+                {t('Download as ZIP')}
               </MenuItem>
             )}
             {isFolder && canWrite(space) && (
               <MenuItem icon={RotateCcw} onAction={() => onDialog({ type: 'rewind', path })}>
-                Restore to earlier time
+                {t('Restore to earlier time')}
+              </MenuItem>
+            )}
+            {isFolder && (
+              <MenuItem
+                icon={showsSystemFiles ? EyeOff : Eye}
+                onAction={() => systemFiles.set(showsSystemFiles ? 'hidden' : 'shown')}
+              >
+                {showsSystemFiles ? t('Hide system files') : t('Show system files')}
               </MenuItem>
             )}
             {isOwner && !path && (
               <MenuItem icon={Pencil} onAction={() => onDialog({ type: 'rename-space' })}>
-                Rename space
+                {t('Rename space')}
               </MenuItem>
             )}
             {space.shared && !path && (
               <MenuItem icon={LogOut} danger onAction={() => onDialog({ type: 'decline' })}>
-                Decline share
+                {t('Decline share')}
               </MenuItem>
             )}
             {!path && space.space_kind === 'private' && (
               <MenuItem icon={Trash2} danger onAction={() => onDialog({ type: 'remove-space' })}>
-                Remove space
+                {t('Remove space')}
               </MenuItem>
             )}
           </Menu>
@@ -132,23 +196,24 @@ export function FolderToolbar({ place, id, onDialog }: FolderToolbarProps) {
   );
 }
 
-interface SelectionToolbarProps {
+interface SelectionToolbarProps extends DetailsProps {
+  marks: Marks;
   place: Place;
   selection: Selection;
   onCommand: (id: CommandId) => void;
 }
 
-export function SelectionToolbar({ place, selection, onCommand }: SelectionToolbarProps) {
+export function SelectionToolbar({ place, selection, marks, onCommand, ...details }: SelectionToolbarProps) {
   const isPhone = useIsPhone();
-  const commands = commandsFor(place.space, selection.selected);
+  const commands = commandsFor(place.space, selection.selected, marks);
   const direct: CommandId[] = isPhone
     ? ['download', 'delete']
     : ['share', 'download', 'move', 'copy', 'delete'];
   return (
-    <div className="files-toolbar files-selection" role="group" aria-label="Selection">
-      <IconButton label="Clear selection" icon={X} onPress={selection.clear} />
+    <div className="files-toolbar files-selection" role="group" aria-label={t('Selection')}>
+      <IconButton label={t('Clear selection')} icon={X} onPress={selection.clear} />
       <span className="files-selected truncate" role="status">
-        {selection.selected.length.toLocaleString()} selected
+        {t('{count, number} selected', { count: selection.selected.length })}
       </span>
       {commands
         .filter(({ id }) => direct.includes(id))
@@ -157,7 +222,8 @@ export function SelectionToolbar({ place, selection, onCommand }: SelectionToolb
             <span className="files-command-label">{label}</span>
           </Button>
         ))}
-      <Menu trigger={<IconButton label="More actions" icon={Ellipsis} />}>
+      <DetailsToggle {...details} />
+      <Menu trigger={<IconButton label={t('More actions')} icon={Ellipsis} />}>
         {commands
           .filter(({ id }) => !direct.includes(id))
           .map(({ id, label, icon }) => (
@@ -166,7 +232,7 @@ export function SelectionToolbar({ place, selection, onCommand }: SelectionToolb
             </MenuItem>
           ))}
         <MenuItem icon={List} onAction={selection.selectAll}>
-          Select all
+          {t('Select all')}
         </MenuItem>
       </Menu>
     </div>
@@ -178,10 +244,12 @@ export function ColumnHeaders({ selection, total }: { selection: Selection; tota
   const direction = usePreference(sortDirection);
   const Arrow = direction === 'ascending' ? ArrowUp : ArrowDown;
   const count = selection.selected.length;
+  const sorted = (column: string) =>
+    direction === 'ascending' ? t('{column}, sorted ascending', { column }) : t('{column}, sorted descending', { column });
   return (
     <div className="entry-headers desktop-only">
       <Checkbox
-        aria-label="Select all"
+        aria-label={t('Select all')}
         isSelected={count === total}
         isIndeterminate={count > 0 && count < total}
         onChange={(all) => (all ? selection.selectAll() : selection.clear())}
@@ -190,7 +258,7 @@ export function ColumnHeaders({ selection, total }: { selection: Selection; tota
         <button
           key={value}
           className={`entry-header entry-header-${value}`}
-          aria-label={value === key ? `${label}, sorted ${direction}` : `Sort by ${label}`}
+          aria-label={value === key ? sorted(label) : t('Sort by {column}', { column: label })}
           onClick={() => toggleSort(value)}
         >
           {label}

@@ -2,6 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { ArrowUp, ChevronRight, FolderPlus } from 'lucide-react';
 import { useRef, useState } from 'react';
 import { canWrite, spaceLabel, spaceName, spacesQuery, type Entry } from '../../api';
+import { t } from '../../lib/i18n';
 import { joinPath, parentPath } from '../../lib/paths';
 import {
   Button,
@@ -46,10 +47,10 @@ function Folders({
       ))}
       {folders.length > limit && (
         <Button variant="ghost" onPress={() => setLimit(limit + FOLDERS_STEP)}>
-          Show more
+          {t('Show more')}
         </Button>
       )}
-      {folders.length === 0 && <p className="picker-empty muted">No folders here</p>}
+      {folders.length === 0 && <p className="picker-empty muted">{t('No folders here')}</p>}
     </>
   );
 }
@@ -68,13 +69,13 @@ export function TransferDialog({ verb, from, entries, onClose }: TransferDialogP
   const [chosen, setChosen] = useState(from);
   const [creating, setCreating] = useState(false);
   const list = useRef<HTMLDivElement>(null);
-  const label = verb === 'move' ? 'Move' : 'Copy';
-  const title = `${label} ${describe(entries)}`;
+  const items = describe(entries);
+  const title = verb === 'move' ? t('Move {items}', { items }) : t('Copy {items}', { items });
   const [first] = spaces;
   if (!first) {
     return (
       <Dialog title={title} onClose={onClose}>
-        <Notice>You have no space to copy to. Create a space first.</Notice>
+        <Notice>{t('You have no space to copy to. Create a space first.')}</Notice>
       </Dialog>
     );
   }
@@ -87,7 +88,7 @@ export function TransferDialog({ verb, from, entries, onClose }: TransferDialogP
   };
   const footer = (
     <>
-      <Button onPress={onClose}>Cancel</Button>
+      <Button onPress={onClose}>{t('Cancel')}</Button>
       <Button
         variant="primary"
         isDisabled={transferProblem(verb, from, entries, to) !== undefined}
@@ -96,7 +97,7 @@ export function TransferDialog({ verb, from, entries, onClose }: TransferDialogP
           void transfer(verb, from, entries, to);
         }}
       >
-        {label} here
+        {verb === 'move' ? t('Move here') : t('Copy here')}
       </Button>
     </>
   );
@@ -104,7 +105,7 @@ export function TransferDialog({ verb, from, entries, onClose }: TransferDialogP
     <Dialog title={title} footer={footer} onClose={onClose}>
       {spaces.length > 1 && (
         <Select
-          label="Space"
+          label={t('Space')}
           value={to.space.id}
           options={spaces.map((space) => ({ value: space.id, label: displayName(spaceLabel(space)) }))}
           onChange={(id) => setChosen({ space: spaces.find((space) => space.id === id) ?? first, path: '' })}
@@ -113,15 +114,15 @@ export function TransferDialog({ verb, from, entries, onClose }: TransferDialogP
       <div className="picker">
         <div className="picker-header row">
           <IconButton
-            label="Parent folder"
+            label={t('Parent folder')}
             icon={ArrowUp}
             isDisabled={!to.path}
             onPress={() => go(parentPath(to.path))}
           />
           <Name className="grow">{joinPath(spaceName(to.space), to.path)}</Name>
-          <IconButton label="New folder" icon={FolderPlus} onPress={() => setCreating(true)} />
+          <IconButton label={t('New folder')} icon={FolderPlus} onPress={() => setCreating(true)} />
         </div>
-        <div className="picker-list" role="group" aria-label="Folders" tabIndex={-1} ref={list}>
+        <div className="picker-list" role="group" aria-label={t('Folders')} tabIndex={-1} ref={list}>
           <Folders
             key={`${to.space.id}:${to.path}`}
             place={to}
@@ -132,8 +133,8 @@ export function TransferDialog({ verb, from, entries, onClose }: TransferDialogP
       </div>
       {creating && (
         <NameDialog
-          title="New folder"
-          submitLabel="Create"
+          title={t('New folder')}
+          submitLabel={t('Create')}
           onSubmit={async (name) =>
             setChosen({ ...to, path: joinPath(to.path, (await createFolder(to, name)).name) })
           }

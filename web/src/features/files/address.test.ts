@@ -22,6 +22,13 @@ test.each([
   ['a current address needs no request', `${OLD}&id=7`, '7', undefined, `${OLD}&id=7`],
   ['a renamed folder is followed', `${OLD}&id=7`, null, found('folder'), '?space=ada%2F%403&path=x/new&id=7'],
   [
+    'a comment stays in the address',
+    '?id=7&comment=c1',
+    null,
+    found('file'),
+    '?space=ada%2F%403&path=x&preview=new&id=7&comment=c1',
+  ],
+  [
     'the id wins over a reused name',
     `${OLD}&id=7`,
     '8',

@@ -54,10 +54,12 @@ export function useAddress(shown: string | null | undefined) {
   // An earlier answer can be from before a rename.
   const isWaiting = isStale && (lookup.isPending || lookup.isFetching);
 
+  const commentId = url.searchParams.get('comment');
+  const comment = commentId === null ? '' : `&comment=${encodeURIComponent(commentId)}`;
   let target: string | undefined;
   if (id === null && shown) target = `${here}&id=${shown}`;
   else if (isStale && !isWaiting) {
-    if (!lookup.error) target = lookup.data;
+    if (!lookup.error) target = lookup.data && lookup.data + comment;
     else if (shown && isUnknownId(lookup.error)) target = here.replace(/([?&]id=)[^&]*/, `$1${shown}`);
   }
   const redirect = target === here ? undefined : target;

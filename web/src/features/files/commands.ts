@@ -1,23 +1,35 @@
 import {
-  AtSign,
   Copy,
   Download,
+  FilePen,
   FolderInput,
   GitMerge,
   History,
+  Info,
+  Link2,
   Lock,
+  MessageSquare,
   Pencil,
   RotateCcw,
   Share2,
+  Star,
+  StarOff,
   Trash2,
   type LucideIcon,
 } from 'lucide-react';
 import { canWrite, type Entry, type Space } from '../../api';
+import { t } from '../../lib/i18n';
+import { isEditable } from '../preview/kind';
 import { isConflictedCopy } from './conflicts';
+import type { Marks } from './marks';
 
 export type CommandId =
   | 'resolve'
   | 'lock'
+  | 'edit'
+  | 'details'
+  | 'comments'
+  | 'favourite'
   | 'share'
   | 'address'
   | 'download'
@@ -36,26 +48,32 @@ export interface Command {
 }
 
 /** What the user may do with some entries. Menus, the toolbar and the keyboard all use this list. */
-export function commandsFor(space: Space, entries: Entry[]): Command[] {
+export function commandsFor(space: Space, entries: Entry[], marks: Marks): Command[] {
   if (entries.length === 0) return [];
   const one = entries.length === 1 ? entries[0] : undefined;
   // A single shared file has no folder that the user could change.
   const writable = canWrite(space) && space.kind === 'folder';
+  const isFavourite = !!one && marks.favourites.has(one.id);
   const commands: [boolean, Command][] = [
     [
       writable && !!one && isConflictedCopy(one),
-      { id: 'resolve', label: 'Resolve conflict', icon: GitMerge },
+      { id: 'resolve', label: t('Resolve conflict'), icon: GitMerge },
     ],
-    [!!one?.lock, { id: 'lock', label: 'Show lock', icon: Lock }],
-    [space.role === 'owner' && !!one, { id: 'share', label: 'Share', icon: Share2 }],
-    [!!one, { id: 'address', label: 'Copy address', icon: AtSign }],
-    [true, { id: 'download', label: 'Download', icon: Download }],
-    [writable && !!one, { id: 'rename', label: 'Rename', icon: Pencil, shortcut: 'F2' }],
-    [writable, { id: 'move', label: 'Move', icon: FolderInput }],
-    [true, { id: 'copy', label: 'Copy', icon: Copy }],
-    [one?.kind === 'file', { id: 'versions', label: 'Version history', icon: History }],
-    [writable && one?.kind === 'folder', { id: 'rewind', label: 'Restore to earlier time', icon: RotateCcw }],
-    [writable, { id: 'delete', label: 'Delete', icon: Trash2, shortcut: 'Del' }],
+    [!!one?.lock, { id: 'lock', label: t('Show lock'), icon: Lock }],
+    [canWrite(space) && one?.kind === 'file' && isEditable(one), { id: 'edit', label: t('Edit'), icon: FilePen }],
+    [space.role === 'owner' && !!one, { id: 'share', label: t('Share'), icon: Share2 }],
+    [!!one, { id: 'address', label: t('Copy link'), icon: Link2 }],
+    [true, { id: 'download', label: t('Download'), icon: Download }],
+    [!!one, { id: 'details', label: t('Details'), icon: Info }],
+    [one?.kind === 'file', { id: 'comments', label: t('Comments'), icon: MessageSquare }],
+    [!!one && !isFavourite, { id: 'favourite', label: t('Add to favourites'), icon: Star }],
+    [isFavourite, { id: 'favourite', label: t('Remove from favourites'), icon: StarOff }],
+    [writable && !!one, { id: 'rename', label: t('Rename'), icon: Pencil, shortcut: 'F2' }],
+    [writable, { id: 'move', label: t('Move'), icon: FolderInput }],
+    [true, { id: 'copy', label: t('Copy'), icon: Copy }],
+    [one?.kind === 'file', { id: 'versions', label: t('Version history'), icon: History }],
+    [writable && one?.kind === 'folder', { id: 'rewind', label: t('Restore to earlier time'), icon: RotateCcw }],
+    [writable, { id: 'delete', label: t('Delete'), icon: Trash2, shortcut: 'Del' }],
   ];
   return commands.filter(([allowed]) => allowed).map(([, command]) => command);
 }

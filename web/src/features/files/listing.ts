@@ -56,6 +56,14 @@ export function listingQuery(space: string, path: string) {
   });
 }
 
+export function entryQuery(space: string, path: string) {
+  return queryOptions({
+    queryKey: ['entry', space, path],
+    queryFn: () => unwrap(api.GET('/api/v1/files/entry', { params: { query: { space, path } } })),
+    gcTime: 0,
+  });
+}
+
 /** Changes a cached listing, unless it has been fetched again since `generation`. */
 export function updateListing(
   space: string,

@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { useEffect } from 'react';
 import { queryClient, SPACE_CHANGED_EVENT, type Schemas, type Space } from '../../api';
+import { withBase } from '../../lib/base';
 import { queryString } from '../../lib/query-string';
 import {
   applyChanges,
@@ -37,7 +38,7 @@ const refreshViews = throttled((space) => {
   const keys = [
     ['account'],
     ['spaces'],
-    ...['search', 'trash', 'activity', 'versions'].map((name) => [name, space]),
+    ...['search', 'trash', 'activity', 'versions', 'marks'].map((name) => [name, space]),
   ];
   for (const queryKey of keys) void queryClient.invalidateQueries({ queryKey });
 });
@@ -74,7 +75,7 @@ function follow(space: string, start: number, onChanges: (changes: Schemas['Chan
   function connect() {
     disconnect();
     if (document.hidden) return;
-    source = new EventSource(`/api/v1/events${queryString({ space, cursor })}`);
+    source = new EventSource(withBase(`/api/v1/events${queryString({ space, cursor })}`));
     source.onopen = () => (delay = RETRY_MIN_MS);
     source.onmessage = (event: MessageEvent<string>) => {
       const changes = JSON.parse(event.data) as Schemas['Changes'];

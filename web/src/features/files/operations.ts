@@ -12,7 +12,7 @@ import {
   type Schemas,
   type Space,
 } from '../../api';
-import { formatCount } from '../../lib/format';
+import { t } from '../../lib/i18n';
 import { baseName, isWithin, joinPath } from '../../lib/paths';
 import { displayName, toast, toastError } from '../../ui';
 
@@ -28,7 +28,9 @@ export interface Place {
 
 export function describe(entries: Entry[]): string {
   const [first] = entries;
-  return first && entries.length === 1 ? `“${displayName(first.name)}”` : formatCount(entries.length, 'item');
+  return first && entries.length === 1
+    ? t('“{name}”', { name: displayName(first.name) })
+    : t('{count, plural, one {# item} other {# items}}', { count: entries.length });
 }
 
 export function placeName({ space, path }: Place): string {
@@ -48,7 +50,7 @@ function offerUndo(message: string, revert: () => Promise<void>) {
     dismiss();
     revert().catch(toastError);
   };
-  const dismiss = toast(message, { action: { label: 'Undo', onAction } });
+  const dismiss = toast(message, { action: { label: t('Undo'), onAction } });
   lastUndo = onAction;
 }
 
@@ -75,7 +77,7 @@ export async function rename(
   // After a refusal, the refreshed list shows the lock that caused it.
   const moved = await unwrap(api.POST('/api/v1/files/move', { body })).finally(() => spaceChanged(space));
   if (onConflict === 'replace') return;
-  offerUndo(`Renamed “${displayName(from)}” to ${describe([moved.entry])}`, () =>
+  offerUndo(t('Renamed “{name}” to {item}', { name: displayName(from), item: describe([moved.entry]) }), () =>
     undoMove(space, body.from, moved),
   );
 }
@@ -98,16 +100,18 @@ export async function describeSharing({ space, path }: Place, entries: Entry[]):
     shares += counts.shares;
     links += counts.links;
   }
-  return [shares > 0 && formatCount(shares, 'share'), links > 0 && formatCount(links, 'link')]
-    .filter(Boolean)
-    .join(' and ');
+  if (shares > 0 && links > 0) {
+    return t('{shares, plural, one {# share} other {# shares}} and {links, plural, one {# link} other {# links}}', { shares, links });
+  }
+  if (shares > 0) return t('{count, plural, one {# share} other {# shares}}', { count: shares });
+  return links > 0 ? t('{count, plural, one {# link} other {# links}}', { count: links }) : '';
 }
 
 /** Moves entries to the trash. If it fails halfway, what was deleted can still be undone. */
 export async function remove({ space, path }: Place, entries: Entry[]): Promise<void> {
   const done: Schemas['Undelete'][] = [];
   const dismiss =
-    entries.length > DELETE_BATCH ? toast(`Deleting ${describe(entries)}…`, { isPending: true }) : undefined;
+    entries.length > DELETE_BATCH ? toast(t('Deleting {items}…', { items: describe(entries) }), { isPending: true }) : undefined;
   try {
     for (let start = 0; start < entries.length; start += DELETE_BATCH) {
       const paths = entries.slice(start, start + DELETE_BATCH).map(({ name }) => joinPath(path, name));
@@ -119,10 +123,10 @@ export async function remove({ space, path }: Place, entries: Entry[]): Promise<
     spaceChanged(space);
     const deleted = entries.slice(0, done.length * DELETE_BATCH);
     if (deleted.length > 0) {
-      offerUndo(`Deleted ${describe(deleted)}`, async () => {
+      offerUndo(t('Deleted {items}', { items: describe(deleted) }), async () => {
         for (const body of done) await unwrap(api.POST('/api/v1/files/undelete', { body }));
         spaceChanged(space);
-        toast(`Restored ${describe(deleted)}`);
+        toast(t('Restored {items}', { items: describe(deleted) }));
       });
     }
   }
@@ -140,7 +144,7 @@ export async function removePermanently({ space, path }: Place, entries: Entry[]
   } finally {
     spaceChanged(space);
   }
-  toast(`Deleted ${describe(entries)}`);
+  toast(t('Deleted {items}', { items: describe(entries) }));
 }
 
 /** Why entries cannot go to a folder, or nothing if they can. */
@@ -151,11 +155,11 @@ export function transferProblem(
   to: Place,
 ): string | undefined {
   if (from.space.id !== to.space.id) return undefined;
-  if (verb === 'move' && from.path === to.path) return 'Choose another folder.';
+  if (verb === 'move' && from.path === to.path) return t('Choose another folder.');
   const isInside = entries.some(
     ({ kind, name }) => kind === 'folder' && isWithin(to.path, joinPath(from.path, name)),
   );
-  return isInside ? 'A folder cannot go inside itself.' : undefined;
+  return isInside ? t('A folder cannot go inside itself.') : undefined;
 }
 
 /** Moves or copies entries, and reports the result in toasts. It never replaces anything. */
@@ -182,7 +186,8 @@ export async function transfer(
     });
   };
 
-  const dismiss = toast(`${verb === 'move' ? 'Moving' : 'Copying'} ${describe(entries)}…`, {
+  const all = { items: describe(entries) };
+  const dismiss = toast(verb === 'move' ? t('Moving {items}…', all) : t('Copying {items}…', all), {
     isPending: true,
   });
   for (const entry of entries) {
@@ -193,16 +198,20 @@ export async function transfer(
         taken.push(entry);
         continue;
       }
-      toast(`Could not ${verb} ${describe([entry])}. ${errorMessage(error)}`, { isError: true });
+      const failure = { item: describe([entry]), reason: errorMessage(error) };
+      const message =
+        verb === 'move' ? t('Could not move {item}. {reason}', failure) : t('Could not copy {item}. {reason}', failure);
+      toast(message, { isError: true });
       break;
     }
   }
   dismiss();
 
-  const summary = `${describe(done.map(({ entry }) => entry))} to “${placeName(to)}”`;
-  if (done.length > 0 && verb === 'copy') toast(`Copied ${summary}`);
+  const folder = placeName(to);
+  const summary = { items: describe(done.map(({ entry }) => entry)), folder };
+  if (done.length > 0 && verb === 'copy') toast(t('Copied {items} to “{folder}”', summary));
   if (done.length > 0 && verb === 'move') {
-    offerUndo(`Moved ${summary}`, async () => {
+    offerUndo(t('Moved {items} to “{folder}”', summary), async () => {
       for (const { entry, result } of done) {
         if (from.space.id === to.space.id)
           await undoMove(from.space, joinPath(from.path, entry.name), result);
@@ -212,10 +221,12 @@ export async function transfer(
   }
   if (taken.length > 0) {
     toast(
-      `“${placeName(to)}” already has ${describe(taken)}${taken.length > 1 ? ' with the same names' : ''}.`,
+      taken.length > 1
+        ? t('“{folder}” already has {items} with the same names.', { folder, items: describe(taken) })
+        : t('“{folder}” already has {item}.', { folder, item: describe(taken) }),
       {
         isError: true,
-        action: { label: 'Keep both', onAction: () => void transfer(verb, from, taken, to, true) },
+        action: { label: t('Keep both'), onAction: () => void transfer(verb, from, taken, to, true) },
       },
     );
   }
@@ -232,9 +243,9 @@ export function download({ space, path }: Place, entries: Entry[], isAll: boolea
   const url = zipUrl(space, path, isAll ? undefined : entries.map(({ name }) => name));
   if (url.length <= URL_MAX) startDownload(url);
   else {
-    toast('Too many items are selected for one ZIP. Select fewer, or download the whole folder.', {
+    toast(t('Too many items are selected for one ZIP. Select fewer, or download the whole folder.'), {
       isError: true,
-      action: { label: 'Download folder', onAction: () => startDownload(zipUrl(space, path)) },
+      action: { label: t('Download folder'), onAction: () => startDownload(zipUrl(space, path)) },
     });
   }
 }

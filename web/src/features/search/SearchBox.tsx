@@ -1,6 +1,7 @@
 import { Search } from 'lucide-react';
 import { useEffect, useRef, useState } from 'react';
 import { spaceName, type Space } from '../../api';
+import { t } from '../../lib/i18n';
 import { navigate, routes, useLocation } from '../../lib/router';
 import { displayName } from '../../ui';
 
@@ -37,8 +38,8 @@ export function SearchBox({ space }: { space: Space }) {
         ref={input}
         className="input"
         type="search"
-        aria-label="Search"
-        placeholder={`Search in ${displayName(spaceName(space))}`}
+        aria-label={t('Search')}
+        placeholder={t('Search in {space}', { space: displayName(spaceName(space)) })}
         value={text}
         onChange={(event) => setDraft({ url, text: event.target.value })}
       />

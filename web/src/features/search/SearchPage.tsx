@@ -3,7 +3,8 @@ import { SearchX } from 'lucide-react';
 import { useEffect, useState } from 'react';
 import { Link } from 'react-aria-components';
 import { api, spaceName, unwrap, type Space } from '../../api';
-import { formatBytes, formatCount, formatWhen } from '../../lib/format';
+import { formatBytes, formatWhen } from '../../lib/format';
+import { t } from '../../lib/i18n';
 import { joinPath, parentPath } from '../../lib/paths';
 import { routes, useLocation } from '../../lib/router';
 import { Button, displayName, EmptyState, ErrorState, FileIcon, Name, Page, Skeleton } from '../../ui';
@@ -31,13 +32,16 @@ function Results({ space, q }: { space: Space; q: string }) {
   const isSearching = isPending || needsMore;
   const hasMore = hasNextPage || results.length > wanted;
   const shown = results.slice(0, wanted);
-  const count = `${formatCount(shown.length, 'result')}${hasMore ? ' so far' : ''}`;
+  const values = { count: shown.length, space: displayName(spaceName(space)) };
+  const found = hasMore
+    ? t('{count, plural, one {# result} other {# results}} so far in {space}', values)
+    : t('{count, plural, one {# result} other {# results}} in {space}', values);
   return (
     <Page
-      title={`Results for “${displayName(q)}”`}
+      title={t('Results for “{query}”', { query: displayName(q) })}
       description={
         <span role="status">
-          {isSearching ? 'Searching' : count} in {displayName(spaceName(space))}
+          {isSearching ? t('Searching in {space}', values) : found}
         </span>
       }
     >
@@ -58,14 +62,14 @@ function Results({ space, q }: { space: Space; q: string }) {
           </li>
         ))}
       </ul>
-      {error && <ErrorState title="The search failed" error={error} onRetry={refetch} />}
+      {error && <ErrorState title={t('The search failed')} error={error} onRetry={refetch} />}
       {isSearching && <Skeleton rows={3} />}
       {!isSearching && !error && hasMore && (
-        <Button onPress={() => setWanted(wanted + RESULTS_STEP)}>Show more</Button>
+        <Button onPress={() => setWanted(wanted + RESULTS_STEP)}>{t('Show more')}</Button>
       )}
       {!isSearching && !error && results.length === 0 && (
-        <EmptyState icon={SearchX} title="No matches">
-          Search looks at the names of files and folders in this space. Try a shorter word.
+        <EmptyState icon={SearchX} title={t('No matches')}>
+          {t('Search looks at the names of files and folders in this space. Try a shorter word.')}
         </EmptyState>
       )}
     </Page>

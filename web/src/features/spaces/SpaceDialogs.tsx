@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import { api, ownerLabel, queryClient, spaceName, spacesQuery, unwrap, type Space } from '../../api';
+import { t } from '../../lib/i18n';
 import { navigate, routes } from '../../lib/router';
 import { ConfirmDialog, displayName, FormDialog, TextField, toast } from '../../ui';
 
@@ -15,18 +16,18 @@ export function NewSpaceDialog({ onClose }: { onClose: () => void }) {
     navigate(routes.files(space));
   }
   return (
-    <FormDialog title="New space" submitLabel="Create" onSubmit={create} onClose={onClose}>
+    <FormDialog title={t('New space')} submitLabel={t('Create')} onSubmit={create} onClose={onClose}>
       <TextField
-        label="Name"
-        hint="Up to 60 characters. You can change it later."
+        label={t('Name')}
+        hint={t('Up to 60 characters. You can change it later.')}
         autoFocus
         isRequired
         value={name}
         onChange={setName}
       />
       <TextField
-        label="Short name (optional)"
-        hint="For S3, WebDAV and hf: 3 to 63 lower-case letters, digits or hyphens. It cannot be changed. Leave it empty to derive it from the name."
+        label={t('Short name (optional)')}
+        hint={t('For S3, WebDAV and hf: 3 to 63 lower-case letters, digits or hyphens. It cannot be changed. Leave it empty to derive it from the name.')}
         autoComplete="off"
         value={bucket}
         onChange={setBucket}
@@ -43,10 +44,10 @@ export function RenameSpaceDialog({ space, onClose }: { space: Space; onClose: (
     await queryClient.invalidateQueries(spacesQuery);
   }
   return (
-    <FormDialog title="Rename space" submitLabel="Rename" onSubmit={rename} onClose={onClose}>
+    <FormDialog title={t('Rename space')} submitLabel={t('Rename')} onSubmit={rename} onClose={onClose}>
       <TextField
-        label="Name"
-        hint={`Everyone with access to the space sees it. In S3, WebDAV and hf, the space stays “${space.name}”.`}
+        label={t('Name')}
+        hint={t('Everyone with access to the space sees it. In S3, WebDAV and hf, the space stays “{name}”.', { name: space.name })}
         autoFocus
         autoComplete="off"
         value={name}
@@ -69,18 +70,17 @@ export function DeclineShareDialog({ space, onClose }: { space: Space; onClose: 
     forgetSpace(space);
     // It stays in the list if it is also shared with one of the user's groups.
     void queryClient.invalidateQueries(spacesQuery);
-    toast(`Declined “${name}”`);
+    toast(t('Declined “{name}”', { name }));
   }
   return (
     <ConfirmDialog
-      title={`Decline “${name}”?`}
-      confirmLabel="Decline"
+      title={t('Decline “{name}”?', { name })}
+      confirmLabel={t('Decline')}
       danger
       onConfirm={decline}
       onClose={onClose}
     >
-      You lose access, and no file is deleted. Only the owner, {ownerLabel(space.owner)}, can share it with
-      you again.
+      {t('You lose access, and no file is deleted. Only the owner, {owner}, can share it with you again.', { owner: ownerLabel(space.owner) })}
     </ConfirmDialog>
   );
 }
@@ -90,17 +90,17 @@ export function RemoveSpaceDialog({ space, onClose }: { space: Space; onClose: (
   async function remove() {
     await unwrap(api.DELETE('/api/v1/spaces', { params: { query: { space: space.id } } }));
     forgetSpace(space);
-    toast(`Removed the space “${name}”`);
+    toast(t('Removed the space “{name}”', { name }));
   }
   return (
     <ConfirmDialog
-      title={`Remove “${name}”?`}
-      confirmLabel="Remove space"
+      title={t('Remove “{name}”?', { name })}
+      confirmLabel={t('Remove space')}
       danger
       onConfirm={remove}
       onClose={onClose}
     >
-      Only an empty space can be removed. Delete its files and empty its trash first. This cannot be undone.
+      {t('Only an empty space can be removed. Delete its files and empty its trash first. This cannot be undone.')}
     </ConfirmDialog>
   );
 }

@@ -10,7 +10,8 @@ import {
   type Schemas,
   type Space,
 } from '../../api';
-import { formatBytes, formatCount, formatNumber, formatWhen } from '../../lib/format';
+import { formatBytes, formatWhen } from '../../lib/format';
+import { t } from '../../lib/i18n';
 import { baseName } from '../../lib/paths';
 import {
   Button,
@@ -33,18 +34,18 @@ const PAGE_UPLOADS = 100;
 export function StoragePage({ space }: { space: Space }) {
   return (
     <Page
-      title="Storage"
-      description={`What ${displayName(spaceName(space))} holds, and how much it may hold.`}
+      title={t('Storage')}
+      description={t('What {space} holds, and how much it may hold.', { space: displayName(spaceName(space)) })}
     >
       <Usage space={space} />
       <Section
-        title="Unfinished uploads"
-        description="Uploads by anyone that are running or were abandoned. What has arrived counts towards the quota."
+        title={t('Unfinished uploads')}
+        description={t('Uploads by anyone that are running or were abandoned. What has arrived counts towards the quota.')}
       >
         {space.role === 'owner' ? (
           <Uploads space={space} />
         ) : (
-          <Notice>Only the owner, {ownerLabel(space.owner)}, can see them.</Notice>
+          <Notice>{t('Only the owner, {owner}, can see them.', { owner: ownerLabel(space.owner) })}</Notice>
         )}
       </Section>
     </Page>
@@ -74,16 +75,16 @@ function Usage({ space: { bytes, files, quota_bytes, quota_files } }: { space: S
   const hasQuota = quota_bytes != null || quota_files != null;
   return (
     <Section
-      title="Usage"
-      description={`Old versions and the trash count too. ${hasQuota ? 'The owner’s quota also applies.' : 'This space has no quota of its own.'}`}
+      title={t('Usage')}
+      description={hasQuota ? t('Old versions and the trash count too. The owner’s quota also applies.') : t('Old versions and the trash count too. This space has no quota of its own.')}
     >
-      <Meter label="Space quota used" used={bytes} quota={quota_bytes}>
-        {quota_bytes == null ? formatBytes(bytes) : `${formatBytes(bytes)} of ${formatBytes(quota_bytes)}`}
+      <Meter label={t('Space quota used')} used={bytes} quota={quota_bytes}>
+        {quota_bytes == null ? formatBytes(bytes) : t('{used} of {quota}', { used: formatBytes(bytes), quota: formatBytes(quota_bytes) })}
       </Meter>
-      <Meter label="File quota used" used={files} quota={quota_files}>
+      <Meter label={t('File quota used')} used={files} quota={quota_files}>
         {quota_files == null
-          ? formatCount(files, 'file or version', 'files and versions')
-          : `${formatNumber(files)} of ${formatNumber(quota_files)} files and versions`}
+          ? t('{count, plural, one {# file or version} other {# files and versions}}', { count: files })
+          : t('{used, number} of {quota, number} files and versions', { used: files, quota: quota_files })}
       </Meter>
     </Section>
   );
@@ -102,17 +103,17 @@ function Uploads({ space }: { space: Space }) {
   if (query.error) return <ErrorState error={query.error} onRetry={query.refetch} />;
   if (!pages) return <Skeleton rows={1} />;
   const uploads = pages.flat();
-  if (uploads.length === 0) return <p className="muted small">There are no unfinished uploads.</p>;
+  if (uploads.length === 0) return <p className="muted small">{t('There are no unfinished uploads.')}</p>;
   return (
     <>
-      <ul className="list" aria-label="Unfinished uploads">
+      <ul className="list" aria-label={t('Unfinished uploads')}>
         {uploads.map((upload) => (
           <UploadRow key={upload.id} space={space} upload={upload} />
         ))}
       </ul>
       {pages.at(-1)?.length === PAGE_UPLOADS && (
         <Button isPending={query.isFetchingNextPage} onPress={() => void query.fetchNextPage()}>
-          Show more
+          {t('Show more')}
         </Button>
       )}
     </>
@@ -133,23 +134,23 @@ function UploadRow({ space, upload }: { space: Space; upload: Schemas['Unfinishe
       <FileIcon name={path} kind="file" />
       <div className="grow">
         <Name>{path}</Name>
-        <Name className="muted small">{user ?? 'An S3 client'}</Name>
+        <Name className="muted small">{user ?? t('An S3 client')}</Name>
         <p className="muted small">
-          {formatBytes(bytes)} so far · {formatWhen(created_ms)}
+          {t('{size} so far', { size: formatBytes(bytes) })} · {formatWhen(created_ms)}
         </p>
       </div>
-      <Button aria-label={`Cancel the upload of ${name}`} onPress={() => setConfirming(true)}>
-        Cancel
+      <Button aria-label={t('Cancel the upload of {name}', { name })} onPress={() => setConfirming(true)}>
+        {t('Cancel')}
       </Button>
       {confirming && (
         <ConfirmDialog
-          title={`Cancel the upload of “${name}”?`}
-          confirmLabel="Cancel upload"
+          title={t('Cancel the upload of “{name}”?', { name })}
+          confirmLabel={t('Cancel upload')}
           danger
           onConfirm={cancel}
           onClose={() => setConfirming(false)}
         >
-          What has arrived is deleted. If the upload is still running, it fails or starts again.
+          {t('What has arrived is deleted. If the upload is still running, it fails or starts again.')}
         </ConfirmDialog>
       )}
     </li>
