@@ -1,11 +1,13 @@
 import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { App } from './app/App';
+import { followFragmentLink } from './app/fragment-links';
 import { resumeAfterSso } from './features/entry/sso';
 import { applyTheme } from './lib/theme';
 
 applyTheme();
 resumeAfterSso();
+document.addEventListener('click', followFragmentLink);
 
 const root = document.getElementById('root');
 if (root) {

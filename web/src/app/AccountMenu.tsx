@@ -1,14 +1,15 @@
 import { LogOut, Monitor, Moon, Sun, UserRound } from 'lucide-react';
 import { api, unwrap, type Profile } from '../api';
+import { t } from '../lib/i18n';
 import { usePreference } from '../lib/preference';
 import { routes } from '../lib/router';
 import { theme } from '../lib/theme';
 import { Button, displayName, Menu, MenuChoice, MenuItem, MenuSeparator, toastError } from '../ui';
 
 const THEMES = [
-  { value: 'system', label: 'System', icon: Monitor },
-  { value: 'light', label: 'Light', icon: Sun },
-  { value: 'dark', label: 'Dark', icon: Moon },
+  { value: 'system', label: t('System'), icon: Monitor },
+  { value: 'light', label: t('Light'), icon: Sun },
+  { value: 'dark', label: t('Dark'), icon: Moon },
 ] as const;
 
 async function signOut() {
@@ -21,7 +22,7 @@ async function signOut() {
 export function AccountMenu({ user }: { user: Profile }) {
   const name = displayName(user.display_name || user.name);
   const trigger = (
-    <Button variant="ghost" className="account-button" aria-label={`Account menu: ${name}`}>
+    <Button variant="ghost" className="account-button" aria-label={t('Account menu: {name}', { name })}>
       <span className="avatar tone-accent" aria-hidden>
         {Array.from(name)[0]?.toUpperCase()}
       </span>
@@ -31,13 +32,13 @@ export function AccountMenu({ user }: { user: Profile }) {
   return (
     <Menu trigger={trigger}>
       <MenuItem icon={UserRound} href={routes.account}>
-        Account
+        {t('Account')}
       </MenuItem>
       <MenuSeparator />
-      <MenuChoice label="Theme" value={usePreference(theme)} options={THEMES} onChange={theme.set} />
+      <MenuChoice label={t('Theme')} value={usePreference(theme)} options={THEMES} onChange={theme.set} />
       <MenuSeparator />
       <MenuItem icon={LogOut} onAction={() => void signOut().catch(toastError)}>
-        Sign out
+        {t('Sign out')}
       </MenuItem>
     </Menu>
   );

@@ -6,10 +6,11 @@ import { queryClient, sessionQuery } from '../api';
 import { EntryFrame } from '../features/entry/EntryFrame';
 import { SetupPage } from '../features/entry/SetupPage';
 import { SignInPage } from '../features/entry/SignInPage';
+import { t } from '../lib/i18n';
 import { isConsolePath, navigate, routes, useLocation } from '../lib/router';
 import { ErrorState, LinkButton, Logo, Spinner, Toasts } from '../ui';
 import { ErrorBoundary } from './ErrorBoundary';
-import { ConnectPage, InvitationPage, OfflinePage } from './lazy';
+import { ConfirmAddressPage, ConnectPage, ForgotPasswordPage, InvitationPage, OfflinePage } from './lazy';
 import { Shell } from './Shell';
 import './shell.css';
 
@@ -31,17 +32,17 @@ function OfflineWithoutSession() {
 function NoSession({ session }: { session: UseQueryResult }) {
   if (session.isPending) {
     return (
-      <div className="splash muted" role="status" aria-label="Loading">
+      <div className="splash muted" role="status" aria-label={t('Loading')}>
         <Spinner size={24} />
       </div>
     );
   }
   return (
-    <EntryFrame title="Server not available">
+    <EntryFrame title={t('Server not available')}>
       <ErrorState
         error={session.error}
         onRetry={session.refetch}
-        actions={<LinkButton href={routes.offline}>Offline files</LinkButton>}
+        actions={<LinkButton href={routes.offline}>{t('Offline files')}</LinkButton>}
       />
     </EntryFrame>
   );
@@ -63,6 +64,7 @@ function Entry() {
   return (
     <Switch>
       <Route path={routes.invitation} component={InvitationPage} />
+      <Route path={routes.confirmAddress} component={ConfirmAddressPage} />
       {needsConsole && (
         <Route>
           <Redirect to={routes.console} replace />
@@ -74,6 +76,7 @@ function Entry() {
           <Shell user={user} />
         </Route>
       )}
+      {session.data && <Route path={routes.forgotPassword} component={ForgotPasswordPage} />}
       {session.data && <Route>{session.data.setup_needed ? <SetupPage /> : <SignInPage />}</Route>}
       <Route path={routes.offline} component={OfflineWithoutSession} />
       <Route>

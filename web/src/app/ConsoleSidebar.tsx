@@ -9,7 +9,9 @@ import {
   Link2,
   ListChecks,
   LogIn,
+  Mail,
   Network,
+  Plug,
   ScrollText,
   Share2,
   SlidersHorizontal,
@@ -17,39 +19,42 @@ import {
   UsersRound,
 } from 'lucide-react';
 import { Fragment } from 'react';
+import { t } from '../lib/i18n';
 import { routes } from '../lib/router';
 import { NavLink, SidebarTop } from './navigation';
 
-const SECTIONS = {
-  Cluster: [
-    ['Overview', routes.console, Gauge],
-    ['Topology', routes.topology, Network],
-    ['Jobs', routes.jobs, ListChecks],
-    ['Backup', routes.backup, DatabaseBackup],
-  ],
-  Data: [
-    ['Buckets', routes.buckets, Database],
-    ['Shares', routes.shares, Share2],
-    ['Public links', routes.links, Link2],
-  ],
-  Access: [
-    ['Users', routes.users, UserRound],
-    ['Groups', routes.groups, UsersRound],
-    ['IAM', routes.iam, Bot],
-    ['S3 keys', routes.keys, KeyRound],
-    ['Sign-on', routes.signOn, LogIn],
-    ['Limits', routes.limits, SlidersHorizontal],
-    ['Audit log', routes.audit, ScrollText],
-    ['File log', routes.fileLog, FileSearch],
-  ],
-} as const;
+const SECTIONS = [
+  { heading: t('Cluster'), links: [
+    [t('Overview'), routes.console, Gauge],
+    [t('Topology'), routes.topology, Network],
+    [t('Jobs'), routes.jobs, ListChecks],
+    [t('Backup'), routes.backup, DatabaseBackup],
+    [t('Mail'), routes.mail, Mail],
+  ] },
+  { heading: t('Data'), links: [
+    [t('Buckets'), routes.buckets, Database],
+    [t('Shares'), routes.shares, Share2],
+    [t('Public links'), routes.links, Link2],
+    [t('Integrations'), routes.integrations, Plug],
+  ] },
+  { heading: t('Access'), links: [
+    [t('Users'), routes.users, UserRound],
+    [t('Groups'), routes.groups, UsersRound],
+    [t('IAM'), routes.iam, Bot],
+    [t('S3 keys'), routes.keys, KeyRound],
+    [t('Sign-on'), routes.signOn, LogIn],
+    [t('Limits'), routes.limits, SlidersHorizontal],
+    [t('Audit log'), routes.audit, ScrollText],
+    [t('File log'), routes.fileLog, FileSearch],
+  ] },
+] as const;
 
 export function ConsoleSidebar({ onClose }: { onClose?: () => void }) {
   return (
-    <nav className="sidebar" aria-label="Main">
+    <nav className="sidebar" aria-label={t('Main')}>
       <SidebarTop onClose={onClose} />
       <div className="sidebar-spaces">
-        {Object.entries(SECTIONS).map(([heading, links]) => (
+        {SECTIONS.map(({ heading, links }) => (
           <Fragment key={heading}>
             <div className="nav-heading">{heading}</div>
             <ul aria-label={heading}>
@@ -66,7 +71,7 @@ export function ConsoleSidebar({ onClose }: { onClose?: () => void }) {
       </div>
       <div className="sidebar-bottom">
         <NavLink href={routes.home} icon={ArrowLeft}>
-          Back to files
+          {t('Back to files')}
         </NavLink>
       </div>
     </nav>

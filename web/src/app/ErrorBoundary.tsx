@@ -1,4 +1,5 @@
 import { Component, type ReactNode } from 'react';
+import { t } from '../lib/i18n';
 import { Button, ErrorState } from '../ui';
 
 interface Props {
@@ -29,7 +30,7 @@ export class ErrorBoundary extends Component<Props, State> {
   override render() {
     if (this.state.error === undefined) return this.props.children;
     if (this.props.fallback !== undefined) return this.props.fallback;
-    const reload = <Button onPress={() => location.reload()}>Reload the page</Button>;
-    return <ErrorState title="Something went wrong" error={this.state.error} actions={reload} />;
+    const reload = <Button onPress={() => location.reload()}>{t('Reload the page')}</Button>;
+    return <ErrorState title={t('Something went wrong')} error={this.state.error} actions={reload} />;
   }
 }

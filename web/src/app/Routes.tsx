@@ -9,11 +9,13 @@ import { useSpaceEvents } from '../features/files/live';
 import { NewSpaceDialog } from '../features/spaces/SpaceDialogs';
 import { ShareTargetPage } from '../features/uploads';
 import { usePageTitle } from '../lib/hooks';
+import { t } from '../lib/i18n';
 import { CONSOLE_PATHS, routes, useLocation } from '../lib/router';
 import { Button, EmptyState, ErrorState, LinkButton, Skeleton } from '../ui';
 import {
   AccountPage,
   ActivityPage,
+  HomePage,
   OfflinePage,
   SearchPage,
   SharedByMePage,
@@ -35,27 +37,27 @@ function NotFound({ title, children }: { title: string; children: string }) {
     <EmptyState
       icon={Compass}
       title={title}
-      actions={<LinkButton href={routes.home}>Go to your files</LinkButton>}
+      actions={<LinkButton href={routes.home}>{t('Go to your files')}</LinkButton>}
     >
       {children}
     </EmptyState>
   );
 }
 
-function Home({ spaces }: { spaces: Space[] }) {
+function FirstSpace({ spaces }: { spaces: Space[] }) {
   const [creating, setCreating] = useState(false);
   const first = spaces.find((space) => !space.shared) ?? spaces[0];
-  usePageTitle('Files');
+  usePageTitle(t('Files'));
   if (first) return <Redirect to={routes.files(first)} replace />;
   const create = (
     <Button variant="primary" icon={Plus} onPress={() => setCreating(true)}>
-      Create a space
+      {t('Create a space')}
     </Button>
   );
   return (
     <>
-      <EmptyState icon={HardDrive} title="Create your first space" actions={create}>
-        A space is a top-level folder. You can sync it to your computers and share what is in it.
+      <EmptyState icon={HardDrive} title={t('Create your first space')} actions={create}>
+        {t('A space is a top-level folder. You can sync it to your computers and share what is in it.')}
       </EmptyState>
       {creating && <NewSpaceDialog onClose={() => setCreating(false)} />}
     </>
@@ -66,14 +68,15 @@ function WithSpaces({ children }: { children: (spaces: Space[]) => ReactNode }) 
   const spaces = useQuery(spacesQuery);
   if (spaces.isPending) return <LoadingPage />;
   if (!spaces.data) {
-    const offline = <LinkButton href={routes.offline}>Offline files</LinkButton>;
+    const offline = <LinkButton href={routes.offline}>{t('Offline files')}</LinkButton>;
     return <ErrorState error={spaces.error} onRetry={spaces.refetch} actions={offline} />;
   }
   return children(spaces.data);
 }
 
-function HomePage() {
-  return <WithSpaces>{(spaces) => <Home spaces={spaces} />}</WithSpaces>;
+/** The root leads to the first space, which needs no request but the list of spaces. */
+function StartPage() {
+  return <WithSpaces>{(spaces) => <FirstSpace spaces={spaces} />}</WithSpaces>;
 }
 
 function LiveUpdates({ space }: { space: Space }) {
@@ -93,14 +96,14 @@ function UnknownSpace() {
   if (!error) return <SpaceNotFound />;
   if (!isUnknownId(error)) return <ErrorState error={error} onRetry={retry} />;
   return (
-    <NotFound title="File or folder not found">
-      It was deleted, or you have no access to it. Ask its owner to share it with you.
+    <NotFound title={t('File or folder not found')}>
+      {t('It was deleted, or you have no access to it. Ask its owner to share it with you.')}
     </NotFound>
   );
 }
 
 function SpaceNotFound() {
-  return <NotFound title="Space not found">It was removed, or it is no longer shared with you.</NotFound>;
+  return <NotFound title={t('Space not found')}>{t('It was removed, or it is no longer shared with you.')}</NotFound>;
 }
 
 interface SpacePageProps {
@@ -131,8 +134,10 @@ function SpacePage({ space, page: Page, live }: SpacePageProps) {
 export function Routes({ space }: { space?: Space }) {
   return (
     <Switch>
-      <Route path={routes.home} component={HomePage} />
-      <Route path={routes.setup} component={HomePage} />
+      <Route path={routes.home} component={StartPage} />
+      <Route path={routes.setup} component={StartPage} />
+      <Route path={routes.forgotPassword} component={StartPage} />
+      <Route path={routes.homePage} component={HomePage} />
       <Route path={routes.filesPath}>
         <SpacePage space={space} page={FolderPage} />
       </Route>
@@ -158,10 +163,10 @@ export function Routes({ space }: { space?: Space }) {
         <Redirect to={routes.users} replace />
       </Route>
       <Route path={CONSOLE_PATHS}>
-        <NotFound title="For administrators only">Ask an administrator if you need the console.</NotFound>
+        <NotFound title={t('For administrators only')}>{t('Ask an administrator if you need the console.')}</NotFound>
       </Route>
       <Route>
-        <NotFound title="Page not found">There is no page at this address.</NotFound>
+        <NotFound title={t('Page not found')}>{t('There is no page at this address.')}</NotFound>
       </Route>
     </Switch>
   );

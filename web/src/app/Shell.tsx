@@ -1,11 +1,14 @@
 import { useQuery } from '@tanstack/react-query';
 import { Menu as MenuIcon } from 'lucide-react';
-import { Suspense, useMemo, useState } from 'react';
+import { Suspense, useEffect, useMemo, useState } from 'react';
 import { Dialog, Modal, ModalOverlay } from 'react-aria-components';
 import { spacesQuery, type Profile } from '../api';
+import { reportLanguage } from '../features/account/preferences';
+import { NotificationBell } from '../features/notifications/NotificationBell';
 import { SearchBox } from '../features/search/SearchBox';
 import { UploadPanel } from '../features/uploads';
 import { useIsPhone } from '../lib/hooks';
+import { t } from '../lib/i18n';
 import { isConsolePath, useLocation } from '../lib/router';
 import { IconButton, Logo } from '../ui';
 import { AccountMenu } from './AccountMenu';
@@ -27,6 +30,7 @@ export function Shell({ user }: { user: Profile }) {
   const address = useMemo(() => new URL(href), [href]);
   const [drawerAt, setDrawerAt] = useState<URL>();
   const closeDrawer = () => setDrawerAt(undefined);
+  useEffect(() => void reportLanguage(), []);
   const sidebar = (onClose?: () => void) =>
     inConsole ? (
       <ConsoleSidebar onClose={onClose} />
@@ -40,7 +44,7 @@ export function Shell({ user }: { user: Profile }) {
         className="skip-link button button-primary"
         onClick={() => document.querySelector('main')?.focus()}
       >
-        Skip to content
+        {t('Skip to content')}
       </button>
       {isPhone ? (
         <ModalOverlay
@@ -50,7 +54,7 @@ export function Shell({ user }: { user: Profile }) {
           onOpenChange={closeDrawer}
         >
           <Modal className="drawer">
-            <Dialog aria-label="Navigation" className="dialog">
+            <Dialog aria-label={t('Navigation')} className="dialog">
               {sidebar(closeDrawer)}
             </Dialog>
           </Modal>
@@ -61,7 +65,7 @@ export function Shell({ user }: { user: Profile }) {
       <div className="shell-main">
         <header className="topbar">
           {isPhone && (
-            <IconButton label="Open navigation" icon={MenuIcon} onPress={() => setDrawerAt(address)} />
+            <IconButton label={t('Open navigation')} icon={MenuIcon} onPress={() => setDrawerAt(address)} />
           )}
           <div className="grow row">
             {space?.kind === 'folder' ? (
@@ -77,6 +81,7 @@ export function Shell({ user }: { user: Profile }) {
               </Suspense>
             </ErrorBoundary>
           )}
+          <NotificationBell />
           <AccountMenu user={user} />
         </header>
         <main className="shell-content" tabIndex={-1}>

@@ -7,6 +7,7 @@ import {
   FolderInput,
   Gauge,
   HardDrive,
+  House,
   Link2,
   Plus,
   Trash2,
@@ -25,6 +26,7 @@ import {
 } from '../api';
 import { NewSpaceDialog } from '../features/spaces/SpaceDialogs';
 import { formatBytes } from '../lib/format';
+import { t } from '../lib/i18n';
 import { routes } from '../lib/router';
 import { IconButton, ProgressBar, Skeleton } from '../ui';
 import { NavLink, SidebarTop } from './navigation';
@@ -49,21 +51,21 @@ function SpaceLinks({ space, isOpen }: { space: Space; isOpen: boolean }) {
       {isOpen && space.kind === 'folder' && (
         <div className="nav-children">
           <NavLink href={routes.activity(space)} icon={Activity}>
-            Activity
+            {t('Activity')}
           </NavLink>
           {space.role === 'owner' && (
             <NavLink href={routes.sharedByMe(space)} icon={Link2}>
-              Shared by me
+              {t('Shared by me')}
             </NavLink>
           )}
           {space.role === 'owner' && (
             <NavLink href={routes.storage(space)} icon={ChartPie}>
-              Storage
+              {t('Storage')}
             </NavLink>
           )}
           {space.role !== 'viewer' && (
             <NavLink href={routes.trash(space)} icon={Trash2}>
-              Trash
+              {t('Trash')}
             </NavLink>
           )}
         </div>
@@ -79,9 +81,11 @@ function Quota() {
   return (
     <div className="quota small muted">
       {quota !== undefined && (
-        <ProgressBar label="Storage used" value={used / quota} danger={used >= quota * 0.9} />
+        <ProgressBar label={t('Storage used')} value={used / quota} danger={used >= quota * 0.9} />
       )}
-      {formatBytes(used)} {quota !== undefined && `of ${formatBytes(quota)} `}used
+      {quota === undefined
+        ? t('{used} used', { used: formatBytes(used) })
+        : t('{used} of {quota} used', { used: formatBytes(used), quota: formatBytes(quota) })}
     </div>
   );
 }
@@ -104,31 +108,34 @@ export function Sidebar({
   const [own, team, shared] = [links('own'), links('team'), links('shared')];
 
   return (
-    <nav className="sidebar" aria-label="Main">
+    <nav className="sidebar" aria-label={t('Main')}>
       <SidebarTop onClose={onClose} />
       <div className="sidebar-spaces">
+        <NavLink href={routes.homePage} icon={House}>
+          {t('Home')}
+        </NavLink>
         <div className="nav-heading">
-          Spaces
-          <IconButton label="New space" icon={Plus} onPress={() => setCreating(true)} />
+          {t('Spaces')}
+          <IconButton label={t('New space')} icon={Plus} onPress={() => setCreating(true)} />
         </div>
-        {spaces.isPending ? <Skeleton rows={2} /> : <ul aria-label="Spaces">{own}</ul>}
+        {spaces.isPending ? <Skeleton rows={2} /> : <ul aria-label={t('Spaces')}>{own}</ul>}
         {team.length > 0 && (
           <>
-            <div className="nav-heading">Team spaces</div>
-            <ul aria-label="Team spaces">{team}</ul>
+            <div className="nav-heading">{t('Team spaces')}</div>
+            <ul aria-label={t('Team spaces')}>{team}</ul>
           </>
         )}
-        <div className="nav-heading">Shared with me</div>
-        {shared.length > 0 && <ul aria-label="Shared with me">{shared}</ul>}
-        {shared.length === 0 && spaces.data && <p className="nav-empty small muted">Nothing yet</p>}
+        <div className="nav-heading">{t('Shared with me')}</div>
+        {shared.length > 0 && <ul aria-label={t('Shared with me')}>{shared}</ul>}
+        {shared.length === 0 && spaces.data && <p className="nav-empty small muted">{t('Nothing yet')}</p>}
       </div>
       <div className="sidebar-bottom">
         <NavLink href={routes.offline} icon={CloudDownload}>
-          Offline files
+          {t('Offline files')}
         </NavLink>
         {user.role && (
           <NavLink href={routes.console} icon={Gauge}>
-            Admin console
+            {t('Admin console')}
           </NavLink>
         )}
         <Quota />

@@ -10,6 +10,16 @@ export const HealthLink = lazy(async () => ({ default: (await importConsole()).H
 export const ConnectPage = lazy(async () => ({
   default: (await import('../features/entry/ConnectPage')).ConnectPage,
 }));
+export const ConfirmAddressPage = lazy(async () => ({
+  default: (await import('../features/entry/ConfirmAddressPage')).ConfirmAddressPage,
+}));
+export const ForgotPasswordPage = lazy(async () => ({
+  default: (await import('../features/entry/ForgotPasswordPage')).ForgotPasswordPage,
+}));
+export const HomePage = lazy(async () => ({ default: (await import('../features/home/HomePage')).HomePage }));
+export const NotificationList = lazy(async () => ({
+  default: (await import('../features/notifications/NotificationList')).NotificationList,
+}));
 export const InvitationPage = lazy(async () => ({
   default: (await import('../features/entry/InvitationPage')).InvitationPage,
 }));

@@ -1,5 +1,6 @@
 import { X, type LucideIcon } from 'lucide-react';
 import { Link } from 'react-aria-components';
+import { t } from '../lib/i18n';
 import { routes, useLocation } from '../lib/router';
 import { IconButton, Logo, Name } from '../ui';
 
@@ -27,10 +28,10 @@ export function NavLink({ href, icon: Icon, detail, children }: NavLinkProps) {
 export function SidebarTop({ onClose }: { onClose?: () => void }) {
   return (
     <div className="sidebar-top">
-      <Link href={routes.home} className="brand">
+      <Link href={routes.homePage} className="brand">
         <Logo />
       </Link>
-      {onClose && <IconButton label="Close navigation" icon={X} onPress={onClose} />}
+      {onClose && <IconButton label={t('Close navigation')} icon={X} onPress={onClose} />}
     </div>
   );
 }

@@ -32,7 +32,10 @@ export const routes = {
   activityPath: withBase('/activity'),
   sharingPath: withBase('/sharing'),
   storagePath: withBase('/storage'),
+  /** Recent files, favourites and recent shares. `home` is the app's root, which leads to the first space. */
+  homePage: withBase('/home'),
   account: withBase('/account'),
+  accountTab: (tab: string) => `${BASE}/account${queryString({ tab })}`,
   /** The former address of the user list. */
   people: withBase('/people'),
   invitation: withBase('/invitation'),

@@ -1,6 +1,7 @@
 import { useMutation, useQuery } from '@tanstack/react-query';
 import { KeyRound, Plus } from 'lucide-react';
 import { api, queryClient, unwrap, type Schemas } from '../../api';
+import { t } from '../../lib/i18n';
 import { Badge, Button, CopyField, toastError } from '../../ui';
 import { reachable } from './addresses';
 import { RevocableRow, Rows, SecretDialog, Section } from './parts';
@@ -15,7 +16,7 @@ export function AccessKeys({ account }: { account: Schemas['Account'] }) {
     onSuccess: () => keys.refetch(),
     onError: toastError,
   });
-  const endpoint = <CopyField label="S3 endpoint" value={reachable(account.s3_url)} />;
+  const endpoint = <CopyField label={t('S3 endpoint')} value={reachable(account.s3_url)} />;
 
   async function revoke(access_key: string) {
     await unwrap(api.DELETE('/api/v1/account/keys/{access_key}', { params: { path: { access_key } } }));
@@ -24,37 +25,37 @@ export function AccessKeys({ account }: { account: Schemas['Account'] }) {
 
   return (
     <Section
-      title="S3 keys"
-      description="For backup tools and other S3 clients. Each of your spaces is a bucket."
+      title={t('S3 keys')}
+      description={t('For backup tools and other S3 clients. Each of your spaces is a bucket.')}
       action={
         <Button icon={Plus} isPending={create.isPending} onPress={() => create.mutate()}>
-          New S3 key
+          {t('New S3 key')}
         </Button>
       }
     >
       {endpoint}
-      <Rows query={keys} empty="You have no S3 keys.">
+      <Rows query={keys} empty={t('You have no S3 keys.')}>
         {({ access_key, created_ms, disabled, iam_user }) => (
           <RevocableRow
             key={access_key}
             icon={KeyRound}
             name={access_key}
             createdMs={created_ms}
-            detail={iam_user ? `IAM user ${iam_user}` : undefined}
-            badge={disabled && <Badge tone="warning">Disabled</Badge>}
-            consequence="Programs that use this key lose access."
+            detail={iam_user ? t('IAM user {name}', { name: iam_user }) : undefined}
+            badge={disabled && <Badge tone="warning">{t('Disabled')}</Badge>}
+            consequence={t('Programs that use this key lose access.')}
             onRevoke={() => revoke(access_key)}
           />
         )}
       </Rows>
       {create.data && (
-        <SecretDialog title="Your S3 key" onClose={create.reset}>
+        <SecretDialog title={t('Your S3 key')} onClose={create.reset}>
           {endpoint}
-          <CopyField label="Access key" value={create.data.access_key} />
+          <CopyField label={t('Access key')} value={create.data.access_key} />
           <CopyField
-            label="Secret key"
+            label={t('Secret key')}
             value={create.data.secret_key}
-            hint="Copy it now. It cannot be shown again."
+            hint={t('Copy it now. It cannot be shown again.')}
           />
         </SecretDialog>
       )}

@@ -1,7 +1,9 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
-import { accountQuery, api, unwrap, useUser, type Schemas } from '../../api';
+import { accountQuery, api, unwrap, useUser, type Profile, type Schemas } from '../../api';
 import { formatBytes, formatDate } from '../../lib/format';
+import { t } from '../../lib/i18n';
+import { navigate, routes, useLocation } from '../../lib/router';
 import {
   Button,
   displayName,
@@ -11,54 +13,79 @@ import {
   Page,
   ProgressBar,
   Skeleton,
+  Tabs,
   TextField,
   toast,
 } from '../../ui';
 import { AccessKeys } from './AccessKeys';
 import { AppPasswords } from './AppPasswords';
+import { Clients } from './Clients';
 import { credentialsChanged } from './credentials';
 import { Devices } from './Devices';
 import { IamUsers } from './IamUsers';
+import { LanguageChoice } from './LanguageChoice';
 import { NewPasswordFields } from './NewPasswordFields';
+import { NotificationSettings } from './NotificationSettings';
 import { Section } from './parts';
+import { ProfileSections } from './ProfileSections';
 import { SignOutEverywhere } from './SignOutEverywhere';
 import { TwoStep } from './TwoStep';
 
 export function AccountPage() {
   const user = useUser();
   const { data: account, error, refetch } = useQuery(accountQuery);
-  const [changing, setChanging] = useState(false);
+  const wanted = useLocation().searchParams.get('tab');
   if (!user || !account)
     return (
-      <Page title="Account">{error ? <ErrorState error={error} onRetry={refetch} /> : <Skeleton />}</Page>
+      <Page title={t('Account')}>{error ? <ErrorState error={error} onRetry={refetch} /> : <Skeleton />}</Page>
     );
 
   const who =
     user.display_name && user.display_name !== user.name
       ? `${displayName(user.display_name)} (${user.name})`
       : user.name;
+  const tabs = [
+    { id: 'general', label: t('General'), content: <General user={user} account={account} /> },
+    { id: 'notifications', label: t('Notifications'), content: <NotificationSettings user={user} /> },
+    { id: 'apps', label: t('Apps'), content: <Clients account={account} /> },
+  ];
   return (
-    <Page title="Account" description={`Signed in as ${who}.`}>
+    <Page title={t('Account')} description={t('Signed in as {name}.', { name: who })}>
+      <Tabs
+        label={t('Account')}
+        tabs={tabs}
+        selected={tabs.find(({ id }) => id === wanted)?.id ?? 'general'}
+        onChange={(id) => navigate(routes.accountTab(id), { replace: true })}
+      />
+    </Page>
+  );
+}
+
+function General({ user, account }: { user: Profile; account: Schemas['Account'] }) {
+  const [changing, setChanging] = useState(false);
+  return (
+    <>
+      <ProfileSections user={user} account={account} />
+      <LanguageChoice />
       <Storage account={account} />
       {user.external ? (
         <Section
-          title="Sign-in"
-          description="You sign in through your organization. Change your password and two-step verification there."
+          title={t('Sign-in')}
+          description={t('You sign in through your organization. Change your password and two-step verification there.')}
         />
       ) : (
         <>
           <Section
-            title="Password"
-            description="Changing it signs out your other browsers."
-            action={<Button onPress={() => setChanging(true)}>Change password</Button>}
+            title={t('Password')}
+            description={t('Changing it signs out your other browsers.')}
+            action={<Button onPress={() => setChanging(true)}>{t('Change password')}</Button>}
           />
           <TwoStep user={user.name} />
         </>
       )}
       {account.credentials_lapse_ms != null && (
         <Notice>
-          Your devices, app passwords, S3 keys, shares and links stop working on{' '}
-          {formatDate(account.credentials_lapse_ms)}, unless you sign in here again before then.
+          {t('Your devices, app passwords, S3 keys, shares and links stop working on {date}, unless you sign in here again before then.', { date: formatDate(account.credentials_lapse_ms) })}
         </Notice>
       )}
       <Devices user={user.name} account={account} />
@@ -67,16 +94,16 @@ export function AccountPage() {
       <IamUsers />
       <SignOutEverywhere />
       {changing && <PasswordDialog onClose={() => setChanging(false)} />}
-    </Page>
+    </>
   );
 }
 
 function Storage({ account: { used_bytes: used, quota_bytes: quota } }: { account: Schemas['Account'] }) {
   if (quota === undefined)
-    return <Section title="Storage" description={`${formatBytes(used)} used. You have no quota.`} />;
+    return <Section title={t('Storage')} description={t('{used} used. You have no quota.', { used: formatBytes(used) })} />;
   return (
-    <Section title="Storage" description={`${formatBytes(used)} of ${formatBytes(quota)} used.`}>
-      <ProgressBar label="Storage used" value={used / quota} danger={used >= quota * 0.9} />
+    <Section title={t('Storage')} description={t('{used} of {quota} used.', { used: formatBytes(used), quota: formatBytes(quota) })}>
+      <ProgressBar label={t('Storage used')} value={used / quota} danger={used >= quota * 0.9} />
     </Section>
   );
 }
@@ -87,12 +114,12 @@ function PasswordDialog({ onClose }: { onClose: () => void }) {
   async function change() {
     await unwrap(api.PUT('/api/v1/account/password', { body: { current, new: next } }));
     void credentialsChanged();
-    toast('Your password is changed.');
+    toast(t('Your password is changed.'));
   }
   return (
-    <FormDialog title="Change password" submitLabel="Change password" onClose={onClose} onSubmit={change}>
+    <FormDialog title={t('Change password')} submitLabel={t('Change password')} onClose={onClose} onSubmit={change}>
       <TextField
-        label="Current password"
+        label={t('Current password')}
         type="password"
         autoComplete="current-password"
         value={current}

@@ -1,7 +1,9 @@
 import { KeyRound, Plus } from 'lucide-react';
 import { useState } from 'react';
 import { api, unwrap } from '../../api';
+import { t } from '../../lib/i18n';
 import { Button, CopyField, FormDialog, TextField } from '../../ui';
+import { appAddress } from './addresses';
 import { credentialsChanged, revokeCredential, useCredentials } from './credentials';
 import { RevocableRow, Rows, SecretDialog, Section } from './parts';
 
@@ -10,7 +12,7 @@ export function AppPasswords({ user }: { user: string }) {
   // Undefined while the dialog is closed.
   const [name, setName] = useState<string>();
   const [password, setPassword] = useState<string>();
-  const address = <CopyField label="WebDAV address" value={`${location.origin}/dav/`} />;
+  const address = <CopyField label={t('WebDAV address')} value={`${appAddress()}/dav/`} />;
 
   async function create(label: string) {
     const created = await unwrap(api.POST('/api/v1/account/app-passwords', { body: { name: label.trim() } }));
@@ -21,37 +23,37 @@ export function AppPasswords({ user }: { user: string }) {
 
   return (
     <Section
-      title="App passwords"
-      description="For Finder, Explorer and file apps on phones, which connect over WebDAV."
+      title={t('App passwords')}
+      description={t('For Finder, Explorer and file apps on phones, which connect over WebDAV.')}
       action={
         <Button icon={Plus} onPress={() => setName('')}>
-          New app password
+          {t('New app password')}
         </Button>
       }
     >
       {address}
-      <Rows query={credentials} empty="You have no app passwords.">
+      <Rows query={credentials} empty={t('You have no app passwords.')}>
         {(credential) => (
           <RevocableRow
             key={credential.id}
             icon={KeyRound}
             name={credential.name}
             createdMs={credential.created_ms}
-            consequence="Apps that use this password lose access at once."
+            consequence={t('Apps that use this password lose access at once.')}
             onRevoke={() => revokeCredential(credential.id)}
           />
         )}
       </Rows>
       {name !== undefined && (
         <FormDialog
-          title="New app password"
-          submitLabel="Create"
+          title={t('New app password')}
+          submitLabel={t('Create')}
           onClose={() => setName(undefined)}
           onSubmit={() => create(name)}
         >
           <TextField
-            label="Name"
-            hint="Where you will use it, so that you can revoke it later."
+            label={t('Name')}
+            hint={t('Where you will use it, so that you can revoke it later.')}
             maxLength={64}
             value={name}
             onChange={setName}
@@ -61,10 +63,10 @@ export function AppPasswords({ user }: { user: string }) {
         </FormDialog>
       )}
       {password && (
-        <SecretDialog title="Your app password" onClose={() => setPassword(undefined)}>
+        <SecretDialog title={t('Your app password')} onClose={() => setPassword(undefined)}>
           {address}
-          <CopyField label="User name" value={user} />
-          <CopyField label="App password" value={password} hint="Copy it now. It cannot be shown again." />
+          <CopyField label={t('User name')} value={user} />
+          <CopyField label={t('App password')} value={password} hint={t('Copy it now. It cannot be shown again.')} />
         </SecretDialog>
       )}
     </Section>

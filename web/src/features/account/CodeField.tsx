@@ -1,3 +1,4 @@
+import { t } from '../../lib/i18n';
 import { TextField } from '../../ui';
 
 /** The one-time code of an authenticator app. */
@@ -5,7 +6,7 @@ export function CodeField(props: { value: string; onChange: (value: string) => v
   return (
     <TextField
       {...props}
-      label="6-digit code"
+      label={t('6-digit code')}
       inputMode="numeric"
       autoComplete="one-time-code"
       onChange={(value) => props.onChange(value.replace(/\s/g, ''))}

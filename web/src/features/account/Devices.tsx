@@ -1,7 +1,7 @@
 import { useMutation } from '@tanstack/react-query';
 import { Globe, Laptop, Plus } from 'lucide-react';
 import { api, unwrap, type Schemas } from '../../api';
-import { formatCount } from '../../lib/format';
+import { t } from '../../lib/i18n';
 import { Badge, Button, CopyField, toastError } from '../../ui';
 import { reachable, shellWord } from './addresses';
 import { credentialsChanged, revokeCredential, useCredentials } from './credentials';
@@ -22,32 +22,32 @@ export function Devices({ user, account }: { user: string; account: Schemas['Acc
   const { sync_address: address, sync_fingerprint: fingerprint } = account;
   return (
     <Section
-      title="Devices and browsers"
+      title={t('Devices and browsers')}
       description={
         address
-          ? 'Computers that sync with hf, and browsers where you are signed in.'
-          : 'Browsers where you are signed in. This server does not offer syncing with hf.'
+          ? t('Computers that sync with hf, and browsers where you are signed in.')
+          : t('Browsers where you are signed in. This server does not offer syncing with hf.')
       }
       action={
         address && (
           <Button icon={Plus} isPending={pair.isPending} onPress={() => pair.mutate()}>
-            Pair a device
+            {t('Pair a device')}
           </Button>
         )
       }
     >
-      <Rows query={credentials} empty="No devices.">
+      <Rows query={credentials} empty={t('No devices.')}>
         {({ id, kind, name, created_ms, current }) => (
           <RevocableRow
             key={id}
             icon={kind === 'device' ? Laptop : Globe}
             name={name}
             createdMs={created_ms}
-            badge={current && <Badge tone="accent">This browser</Badge>}
+            badge={current && <Badge tone="accent">{t('This browser')}</Badge>}
             consequence={
               kind === 'device'
-                ? 'It stops syncing at once. Its files stay on it.'
-                : 'That browser is signed out at once.'
+                ? t('It stops syncing at once. Its files stay on it.')
+                : t('That browser is signed out at once.')
             }
             onRevoke={current ? undefined : () => revokeCredential(id)}
           />
@@ -55,18 +55,17 @@ export function Devices({ user, account }: { user: string; account: Schemas['Acc
       </Rows>
       {pair.data && address && (
         <SecretDialog
-          title="Pair a device"
+          title={t('Pair a device')}
           onClose={() => {
             pair.reset();
             void credentialsChanged();
           }}
         >
           <p>
-            Run this command on the computer that you want to sync. The code works once, for{' '}
-            {formatCount(Math.round(pair.data.seconds / 60), 'minute')}.
+            {t('Run this command on the computer that you want to sync. The code works once, for {minutes, plural, one {# minute} other {# minutes}}.', { minutes: Math.round(pair.data.seconds / 60) })}
           </p>
-          <CopyField label="Command" value={loginCommand(user, pair.data.code, address, fingerprint)} />
-          <CopyField label="Pairing code" value={pair.data.code} />
+          <CopyField label={t('Command')} value={loginCommand(user, pair.data.code, address, fingerprint)} />
+          <CopyField label={t('Pairing code')} value={pair.data.code} />
         </SecretDialog>
       )}
     </Section>

@@ -1,3 +1,4 @@
+import { t } from '../../lib/i18n';
 import { TextField } from '../../ui';
 
 export function NewPasswordFields(props: {
@@ -9,18 +10,18 @@ export function NewPasswordFields(props: {
     <>
       <TextField
         {...props}
-        label="New password"
+        label={t('New password')}
         type="password"
         autoComplete="new-password"
-        hint="At least 8 characters."
+        hint={t('At least 8 characters.')}
         minLength={8}
         isRequired
       />
       <TextField
-        label="Repeat the new password"
+        label={t('Repeat the new password')}
         type="password"
         autoComplete="new-password"
-        validate={(repeated) => (repeated === props.value ? null : 'The passwords differ.')}
+        validate={(repeated) => (repeated === props.value ? null : t('The passwords differ.'))}
         isRequired
       />
     </>

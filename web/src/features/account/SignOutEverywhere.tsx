@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import { api, unwrap } from '../../api';
+import { t } from '../../lib/i18n';
 import { routes } from '../../lib/router';
 import { Button, FormDialog, Notice } from '../../ui';
 import { Section } from './parts';
@@ -15,29 +16,27 @@ export function SignOutEverywhere() {
   const [confirming, setConfirming] = useState(false);
   return (
     <Section
-      title="Lost a device or a key?"
-      description="End all your sessions, devices, app passwords and S3 keys at once."
+      title={t('Lost a device or a key?')}
+      description={t('End all your sessions, devices, app passwords and S3 keys at once.')}
       action={
         <Button variant="danger" onPress={() => setConfirming(true)}>
-          Sign out everywhere
+          {t('Sign out everywhere')}
         </Button>
       }
     >
       {confirming && (
         <FormDialog
-          title="Sign out everywhere?"
-          submitLabel="Sign out"
+          title={t('Sign out everywhere?')}
+          submitLabel={t('Sign out')}
           danger
           onSubmit={signOut}
           onClose={() => setConfirming(false)}
         >
           <p>
-            All browsers and devices are signed out, including this one. Your password, files, shares and
-            links stay.
+            {t('All browsers and devices are signed out, including this one. Your password, files, shares and links stay.')}
           </p>
           <Notice tone="warning">
-            Your app passwords and S3 keys are deleted, also those of your IAM users. Backups and other
-            programs that use them stop until you give them new ones.
+            {t('Your app passwords and S3 keys are deleted, also those of your IAM users. Backups and other programs that use them stop until you give them new ones.')}
           </Notice>
         </FormDialog>
       )}

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState, type ReactNode } from 'react';
 import { api, queryClient, unwrap, type Schemas } from '../../api';
-import { formatCount } from '../../lib/format';
+import { t } from '../../lib/i18n';
 import { Button, ErrorNotice, FormDialog, Notice, TextField, toast } from '../../ui';
 import { AuthenticatorSetup } from './AuthenticatorSetup';
 import { CodeField } from './CodeField';
@@ -15,9 +15,11 @@ const queryKey = ['two-step'];
 const FEW_CODES = 2;
 
 function describe(state: Schemas['TwoStep'] | undefined): string {
-  if (!state?.enabled) return 'Ask for a code from your phone at each sign-in, as well as the password.';
-  const required = state.required ? ' Your administrator requires it.' : '';
-  return `It is on.${required} You have ${formatCount(state.recovery_codes_left, 'recovery code')} left.`;
+  if (!state?.enabled) return t('Ask for a code from your phone at each sign-in, as well as the password.');
+  const values = { count: state.recovery_codes_left };
+  return state.required
+    ? t('It is on. Your administrator requires it. You have {count, plural, one {# recovery code} other {# recovery codes}} left.', values)
+    : t('It is on. You have {count, plural, one {# recovery code} other {# recovery codes}} left.', values);
 }
 
 export function TwoStep({ user }: { user: string }) {
@@ -42,52 +44,51 @@ export function TwoStep({ user }: { user: string }) {
   async function turnOff(password: string) {
     await unwrap(api.POST('/api/v1/account/two-step/disable', { body: { password } }));
     await queryClient.invalidateQueries({ queryKey });
-    toast('Two-step verification is off.');
+    toast(t('Two-step verification is off.'));
   }
 
   const action = state && !(state.enabled && state.required) && (
     <Button onPress={() => setAsking(state.enabled ? 'off' : 'on')}>
-      {state.enabled ? 'Turn off' : 'Turn on'}
+      {state.enabled ? t('Turn off') : t('Turn on')}
     </Button>
   );
   const close = () => setAsking(undefined);
   return (
-    <Section title="Two-step verification" description={describe(state)} action={action}>
+    <Section title={t('Two-step verification')} description={describe(state)} action={action}>
       <ErrorNotice error={error} />
       {state?.enabled && state.recovery_codes_left <= FEW_CODES && (
         <Notice tone="warning">
           {state.required
-            ? 'To get new recovery codes, ask an administrator to reset your two-step verification.'
-            : 'To get new recovery codes, turn it off and on again.'}
+            ? t('To get new recovery codes, ask an administrator to reset your two-step verification.')
+            : t('To get new recovery codes, turn it off and on again.')}
         </Notice>
       )}
       {asking === 'on' && (
         <PasswordPrompt
-          title="Turn on two-step verification"
-          submitLabel="Continue"
+          title={t('Turn on two-step verification')}
+          submitLabel={t('Continue')}
           onSubmit={begin}
           onClose={close}
         >
-          You need an authenticator app. Your other browsers will be signed out. Paired devices and app
-          passwords keep working without a code.
+          {t('You need an authenticator app. Your other browsers will be signed out. Paired devices and app passwords keep working without a code.')}
         </PasswordPrompt>
       )}
       {asking === 'off' && (
         <PasswordPrompt
-          title="Turn off two-step verification?"
-          submitLabel="Turn off"
+          title={t('Turn off two-step verification?')}
+          submitLabel={t('Turn off')}
           danger
           onSubmit={turnOff}
           onClose={close}
         >
-          Your password alone will sign you in, and your recovery codes stop working.
+          {t('Your password alone will sign you in, and your recovery codes stop working.')}
         </PasswordPrompt>
       )}
       {secret && (
         <SetupDialog user={user} secret={secret} onSubmit={confirm} onClose={() => setSecret(undefined)} />
       )}
       {codes && (
-        <SecretDialog title="Save your recovery codes" onClose={() => setCodes(undefined)}>
+        <SecretDialog title={t('Save your recovery codes')} onClose={() => setCodes(undefined)}>
           <RecoveryCodes codes={codes} />
         </SecretDialog>
       )}
@@ -110,7 +111,7 @@ function PasswordPrompt({
     <FormDialog {...dialog} onSubmit={() => onSubmit(password)}>
       <p>{children}</p>
       <TextField
-        label="Current password"
+        label={t('Current password')}
         type="password"
         autoComplete="current-password"
         value={password}
@@ -126,8 +127,8 @@ function SetupDialog({ user, secret, onSubmit, onClose }: PromptProps & { user: 
   const [code, setCode] = useState('');
   return (
     <FormDialog
-      title="Add your account to the app"
-      submitLabel="Verify"
+      title={t('Add your account to the app')}
+      submitLabel={t('Verify')}
       onClose={onClose}
       onSubmit={() => onSubmit(code)}
     >

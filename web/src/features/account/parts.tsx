@@ -3,6 +3,7 @@ import type { UseQueryResult } from '@tanstack/react-query';
 import type { LucideIcon } from 'lucide-react';
 import { useId, useState, type ReactNode } from 'react';
 import { formatDateTime } from '../../lib/format';
+import { t } from '../../lib/i18n';
 import { Button, ConfirmDialog, Dialog, displayName, ErrorState, Name, Skeleton } from '../../ui';
 import './account.css';
 
@@ -73,14 +74,14 @@ export function RevocableRow({
       </div>
       {badge}
       {onRevoke && (
-        <Button aria-label={`Revoke ${displayName(name)}`} onPress={() => setConfirming(true)}>
-          Revoke
+        <Button aria-label={t('Revoke {name}', { name: displayName(name) })} onPress={() => setConfirming(true)}>
+          {t('Revoke')}
         </Button>
       )}
       {onRevoke && confirming && (
         <ConfirmDialog
-          title={`Revoke “${displayName(name)}”?`}
-          confirmLabel="Revoke"
+          title={t('Revoke “{name}”?', { name: displayName(name) })}
+          confirmLabel={t('Revoke')}
           danger
           onClose={() => setConfirming(false)}
           onConfirm={onRevoke}
@@ -109,7 +110,7 @@ export function SecretDialog({
       wide
       footer={
         <Button variant="primary" onPress={onClose}>
-          Done
+          {t('Done')}
         </Button>
       }
     >

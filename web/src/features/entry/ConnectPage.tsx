@@ -1,13 +1,14 @@
 import { useMutation, useQuery } from '@tanstack/react-query';
 import { Laptop } from 'lucide-react';
 import { accountQuery, api, unwrap, useUser } from '../../api';
+import { t } from '../../lib/i18n';
 import { routes, useLocation } from '../../lib/router';
 import { ErrorState, LinkButton, Name, Notice, Skeleton } from '../../ui';
 import { reachable } from '../account/addresses';
 import { EntryForm } from './EntryForm';
 import { EntryFrame } from './EntryFrame';
 
-const TITLE = 'Connect this computer?';
+const TITLE = t('Connect this computer?');
 
 /** Only digits: other text could change the host that receives the pairing code. */
 function parsePort(text: string | null): number | undefined {
@@ -24,8 +25,8 @@ export function ConnectPage() {
 
   if (!port || !state) {
     return (
-      <Refusal title="This link is not valid">
-        Run hf login again, and open the whole address that it prints.
+      <Refusal title={t('This link is not valid')}>
+        {t('Run hf login again, and open the whole address that it prints.')}
       </Refusal>
     );
   }
@@ -39,19 +40,19 @@ export function ConnectPage() {
   const { sync_address: address, sync_fingerprint: fingerprint } = account;
   if (!address || !fingerprint) {
     return (
-      <Refusal title="Syncing is off">
-        This server does not offer syncing with hf. Ask your administrator to turn it on.
+      <Refusal title={t('Syncing is off')}>
+        {t('This server does not offer syncing with hf. Ask your administrator to turn it on.')}
       </Refusal>
     );
   }
   const grant = { state, server: reachable(address), fingerprint, user: user.name };
-  return <Confirmation device={searchParams.get('device') ?? 'This computer'} port={port} grant={grant} />;
+  return <Confirmation device={searchParams.get('device') ?? t('This computer')} port={port} grant={grant} />;
 }
 
 function Refusal({ title, children }: { title: string; children: string }) {
   return (
     <EntryFrame title={title} description={children}>
-      <LinkButton href={routes.home}>Go to your files</LinkButton>
+      <LinkButton href={routes.home}>{t('Go to your files')}</LinkButton>
     </EntryFrame>
   );
 }
@@ -71,21 +72,21 @@ function Confirmation({ device, port, grant }: ConfirmationProps) {
   return (
     <EntryFrame
       title={TITLE}
-      description="It will be able to read and change all your files. You can revoke it on your account page."
+      description={t('It will be able to read and change all your files. You can revoke it on your account page.')}
     >
       <div className="card entry-device">
         <Laptop className="muted" size={24} aria-hidden />
         <div className="grow">
           <Name>{device}</Name>
-          <Name className="muted small">{`Signs in as ${grant.user}`}</Name>
+          <Name className="muted small">{t('Signs in as {user}', { user: grant.user })}</Name>
         </div>
       </div>
       <Notice tone="warning">
-        Connect only if you have just started to set up Holdfast on this computer.
+        {t('Connect only if you have just started to set up Holdfast on this computer.')}
       </Notice>
-      <EntryForm submitLabel="Connect" request={connect} onSubmit={connect.mutate} />
+      <EntryForm submitLabel={t('Connect')} request={connect} onSubmit={connect.mutate} />
       <LinkButton variant="ghost" href={routes.home}>
-        Cancel
+        {t('Cancel')}
       </LinkButton>
     </EntryFrame>
   );

@@ -1,6 +1,7 @@
 import { useMutation } from '@tanstack/react-query';
 import { useState } from 'react';
 import { api, unwrap } from '../../api';
+import { t } from '../../lib/i18n';
 import { routes } from '../../lib/router';
 import { Button, displayName, TextField } from '../../ui';
 import { NewPasswordFields } from '../account/NewPasswordFields';
@@ -16,8 +17,8 @@ export function InvitationPage() {
   if (user) return <ChoosePassword key={token} token={token} user={user} />;
   return (
     <EntryFrame
-      title="This link is incomplete"
-      description="Open the whole link that you were sent, or ask your administrator for a new one."
+      title={t('This link is incomplete')}
+      description={t('Open the whole link that you were sent, or ask your administrator for a new one.')}
     >
       <SignInButton />
     </EntryFrame>
@@ -28,7 +29,7 @@ export function InvitationPage() {
 function SignInButton() {
   return (
     <Button variant="primary" onPress={() => location.replace(routes.home)}>
-      Go to sign-in
+      {t('Go to sign-in')}
     </Button>
   );
 }
@@ -40,16 +41,16 @@ function ChoosePassword({ token, user }: { token: string; user: string }) {
   });
   if (accept.data) {
     return (
-      <EntryFrame title="Your password is set" description={`Sign in with it as ${accept.data.user}.`}>
+      <EntryFrame title={t('Your password is set')} description={t('Sign in with it as {user}.', { user: accept.data.user })}>
         <SignInButton />
       </EntryFrame>
     );
   }
   return (
-    <EntryFrame title="Choose a password" description="You will sign in to this server with it.">
-      <EntryForm submitLabel="Set password" request={accept} onSubmit={accept.mutate}>
+    <EntryFrame title={t('Choose a password')} description={t('You will sign in to this server with it. If you had a password before, this one replaces it.')}>
+      <EntryForm submitLabel={t('Set password')} request={accept} onSubmit={accept.mutate}>
         <TextField
-          label="User name"
+          label={t('User name')}
           name="username"
           autoComplete="username"
           isReadOnly

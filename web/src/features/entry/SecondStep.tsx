@@ -1,5 +1,6 @@
 // The steps of a sign-in that follow the password.
 import { lazy, Suspense, useState } from 'react';
+import { t } from '../../lib/i18n';
 import { Button, Skeleton, TextField } from '../../ui';
 import { CodeField } from '../account/CodeField';
 import { EntryForm } from './EntryForm';
@@ -23,18 +24,18 @@ export function CodeStep({ request, onSubmit, onBack }: StepProps) {
   }
   return (
     <EntryFrame
-      title="Two-step verification"
+      title={t('Two-step verification')}
       description={
         isRecovery
-          ? 'Enter one of the recovery codes that you saved.'
-          : 'Enter the code that your authenticator app shows.'
+          ? t('Enter one of the recovery codes that you saved.')
+          : t('Enter the code that your authenticator app shows.')
       }
     >
-      <EntryForm submitLabel="Verify" request={request} onSubmit={() => onSubmit(code)}>
+      <EntryForm submitLabel={t('Verify')} request={request} onSubmit={() => onSubmit(code)}>
         {isRecovery ? (
           <TextField
-            label="Recovery code"
-            hint="If you have none left, an administrator can reset two-step verification."
+            label={t('Recovery code')}
+            hint={t('If you have none left, an administrator can reset two-step verification.')}
             autoComplete="off"
             spellCheck="false"
             autoFocus
@@ -48,10 +49,10 @@ export function CodeStep({ request, onSubmit, onBack }: StepProps) {
       </EntryForm>
       <div className="entry-choices">
         <Button variant="ghost" onPress={onBack}>
-          Back
+          {t('Back')}
         </Button>
         <Button variant="ghost" onPress={toggle}>
-          {isRecovery ? 'Use the app' : 'Use a recovery code'}
+          {isRecovery ? t('Use the app') : t('Use a recovery code')}
         </Button>
       </div>
     </EntryFrame>
@@ -62,15 +63,15 @@ export function EnrollmentStep(props: StepProps & { user: string; secret: string
   const { user, secret, request, onSubmit, onBack } = props;
   const [code, setCode] = useState('');
   return (
-    <EntryFrame title="Set up two-step verification" description="Your administrator requires it.">
-      <EntryForm submitLabel="Turn on and sign in" request={request} onSubmit={() => onSubmit(code)}>
+    <EntryFrame title={t('Set up two-step verification')} description={t('Your administrator requires it.')}>
+      <EntryForm submitLabel={t('Turn on and sign in')} request={request} onSubmit={() => onSubmit(code)}>
         <Suspense fallback={<Skeleton />}>
           <AuthenticatorSetup user={user} secret={secret} />
         </Suspense>
         <CodeField value={code} onChange={setCode} />
       </EntryForm>
       <Button variant="ghost" onPress={onBack}>
-        Back
+        {t('Back')}
       </Button>
     </EntryFrame>
   );
@@ -78,12 +79,12 @@ export function EnrollmentStep(props: StepProps & { user: string; secret: string
 
 export function RecoveryCodesStep({ codes, onDone }: { codes: string[]; onDone: () => void }) {
   return (
-    <EntryFrame title="Save your recovery codes" description="Two-step verification is on.">
+    <EntryFrame title={t('Save your recovery codes')} description={t('Two-step verification is on.')}>
       <Suspense fallback={<Skeleton />}>
         <RecoveryCodes codes={codes} />
       </Suspense>
       <Button variant="primary" onPress={onDone}>
-        I have saved them
+        {t('I have saved them')}
       </Button>
     </EntryFrame>
   );

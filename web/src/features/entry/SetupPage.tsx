@@ -1,6 +1,7 @@
 import { useMutation } from '@tanstack/react-query';
 import { useState } from 'react';
 import { api, queryClient, sessionQuery, unwrap } from '../../api';
+import { t } from '../../lib/i18n';
 import { routes } from '../../lib/router';
 import { TextField } from '../../ui';
 import { EntryForm } from './EntryForm';
@@ -24,17 +25,17 @@ export function SetupPage() {
   // Users who were created on the command line can sign in before there is an administrator.
   if (!token) {
     return (
-      <SignInPage notice="This server has no administrator yet. To create one, open the setup link that it printed when it started." />
+      <SignInPage notice={t('This server has no administrator yet. To create one, open the setup link that it printed when it started.')} />
     );
   }
   return (
     <EntryFrame
-      title="Welcome to Holdfast"
-      description="Create the first administrator. You can add more people afterwards."
+      title={t('Welcome to Holdfast')}
+      description={t('Create the first administrator. You can add more people afterwards.')}
     >
-      <EntryForm submitLabel="Create administrator" request={setUp} onSubmit={setUp.mutate}>
+      <EntryForm submitLabel={t('Create administrator')} request={setUp} onSubmit={setUp.mutate}>
         <TextField
-          label="User name"
+          label={t('User name')}
           name="username"
           autoComplete="username"
           autoFocus
@@ -42,9 +43,9 @@ export function SetupPage() {
           value={user}
           onChange={setUser}
         />
-        <TextField label="Full name (optional)" autoComplete="name" value={name} onChange={setName} />
+        <TextField label={t('Full name (optional)')} autoComplete="name" value={name} onChange={setName} />
         <TextField
-          label="Password"
+          label={t('Password')}
           name="password"
           type="password"
           autoComplete="new-password"

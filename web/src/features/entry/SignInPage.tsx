@@ -2,7 +2,9 @@ import { useMutation, useQuery } from '@tanstack/react-query';
 import { LogIn } from 'lucide-react';
 import { useState } from 'react';
 import { api, queryClient, sessionQuery, unwrap, type Session } from '../../api';
-import { Button, Notice, TextField } from '../../ui';
+import { t } from '../../lib/i18n';
+import { routes } from '../../lib/router';
+import { Button, LinkButton, Notice, TextField } from '../../ui';
 import { EntryForm } from './EntryForm';
 import { EntryFrame } from './EntryFrame';
 import { CodeStep, EnrollmentStep, RecoveryCodesStep } from './SecondStep';
@@ -14,7 +16,8 @@ function enter(session: Session) {
 }
 
 export function SignInPage({ notice }: { notice?: string }) {
-  const ssoLabel = useQuery(sessionQuery).data?.sso_label;
+  const offered = useQuery(sessionQuery).data;
+  const ssoLabel = offered?.sso_label;
   const [user, setUser] = useState('');
   const [password, setPassword] = useState('');
   // The server's last reply, while it leads to another step.
@@ -50,25 +53,25 @@ export function SignInPage({ notice }: { notice?: string }) {
 
   const ssoError = signIn.isIdle && ssoErrorMessage();
   return (
-    <EntryFrame title="Sign in" description="Use your account on this server.">
+    <EntryFrame title={t('Sign in')} description={t('Use your account on this server.')}>
       {notice && <Notice tone="accent">{notice}</Notice>}
       {ssoError && <Notice tone="danger">{ssoError}</Notice>}
       {ssoLabel && (
         <>
           <Button variant="primary" icon={LogIn} onPress={startSso}>
-            <span className="truncate">Sign in with {ssoLabel}</span>
+            <span className="truncate">{t('Sign in with {provider}', { provider: ssoLabel })}</span>
           </Button>
-          <p className="entry-divider small muted">or with a password</p>
+          <p className="entry-divider small muted">{t('or with a password')}</p>
         </>
       )}
       <EntryForm
-        submitLabel="Sign in"
+        submitLabel={t('Sign in')}
         isSecondary={!!ssoLabel}
         request={signIn}
         onSubmit={() => signIn.mutate(undefined)}
       >
         <TextField
-          label="User name"
+          label={t('User name')}
           name="username"
           autoComplete="username"
           autoFocus={!ssoLabel}
@@ -77,7 +80,7 @@ export function SignInPage({ notice }: { notice?: string }) {
           onChange={setUser}
         />
         <TextField
-          label="Password"
+          label={t('Password')}
           name="password"
           type="password"
           autoComplete="current-password"
@@ -86,7 +89,13 @@ export function SignInPage({ notice }: { notice?: string }) {
           onChange={setPassword}
         />
       </EntryForm>
-      <p className="small muted">Forgot your password? Ask an administrator for a reset link.</p>
+      {offered?.password_reset ? (
+        <LinkButton variant="ghost" href={routes.forgotPassword}>
+          {t('Forgot your password?')}
+        </LinkButton>
+      ) : (
+        <p className="small muted">{t('Forgot your password? Ask an administrator for a reset link.')}</p>
+      )}
     </EntryFrame>
   );
 }

@@ -3,7 +3,8 @@ import { CloudOff, RotateCw, Trash2 } from 'lucide-react';
 import { useEffect, useState } from 'react';
 import { Button as AriaButton } from 'react-aria-components';
 import { useUser } from '../../api';
-import { formatBytes, formatCount } from '../../lib/format';
+import { formatBytes } from '../../lib/format';
+import { t } from '../../lib/i18n';
 import { joinPath, parentPath } from '../../lib/paths';
 import {
   Button,
@@ -34,17 +35,17 @@ export function OfflinePage() {
 
   if (!files?.length) {
     return (
-      <Page title="Offline files">
+      <Page title={t('Offline files')}>
         {error && <ErrorState error={error} onRetry={refetch} />}
         {!error && !files && <Skeleton />}
         {files && (
           <EmptyState
             icon={CloudOff}
-            title={offlineSupported ? 'No offline files' : 'Offline files need HTTPS'}
+            title={offlineSupported ? t('No offline files') : t('Offline files need HTTPS')}
           >
             {offlineSupported
-              ? 'Make a file available offline from its menu. It then opens here without a network.'
-              : 'Browsers keep files for offline use only on HTTPS addresses, and some not in private windows.'}
+              ? t('Make a file available offline from its menu. It then opens here without a network.')
+              : t('Browsers keep files for offline use only on HTTPS addresses, and some not in private windows.')}
           </EmptyState>
         )}
       </Page>
@@ -57,18 +58,18 @@ export function OfflinePage() {
   const bytes = files.reduce((sum, file) => sum + file.entry.bytes, 0);
   return (
     <Page
-      title="Offline files"
-      description={`${formatCount(files.length, 'file')} on this device, ${formatBytes(bytes)}. Signing out removes them.`}
+      title={t('Offline files')}
+      description={t('{count, plural, one {# file} other {# files}} on this device, {size}. Signing out removes them.', { count: files.length, size: formatBytes(bytes) })}
       actions={
         signedIn && (
           <Button icon={RotateCw} isPending={refresh.isFetching} onPress={() => void refresh.refetch()}>
-            Update
+            {t('Update')}
           </Button>
         )
       }
     >
       {signedIn && refresh.error && (
-        <Notice>The server cannot be reached. These copies may be out of date.</Notice>
+        <Notice>{t('The server cannot be reached. These copies may be out of date.')}</Notice>
       )}
       <ul className="list">
         {files.map((file) => {
@@ -80,11 +81,11 @@ export function OfflinePage() {
                 <span className="grow">
                   <Name>{file.entry.name}</Name>
                   <Name className="muted small">{`${formatBytes(file.entry.bytes)} · ${joinPath(file.spaceName, parentPath(file.path))}`}</Name>
-                  {problem && <span className="small offline-problem">Not updated. {problem}</span>}
+                  {problem && <span className="small offline-problem">{t('Not updated. {problem}', { problem })}</span>}
                 </span>
               </AriaButton>
               <IconButton
-                label={`Remove ${displayName(file.entry.name)} from this device`}
+                label={t('Remove {name} from this device', { name: displayName(file.entry.name) })}
                 icon={Trash2}
                 onPress={() => void removeOfflineFile(file).then(offlineFilesChanged, toastError)}
               />

@@ -1,5 +1,6 @@
 import { queryOptions } from '@tanstack/react-query';
 import { api, errorMessage, isApiError, queryClient, unwrap } from '../../api';
+import { t } from '../../lib/i18n';
 import { keyOf, listOfflineFiles, saveOfflineFile } from './store';
 
 export const offlineFilesQuery = queryOptions({ queryKey: ['offline-files'], queryFn: listOfflineFiles });
@@ -22,7 +23,7 @@ async function refresh(): Promise<Record<string, string>> {
     } catch (error) {
       if (isApiError(error, 'offline')) throw error;
       const gone = isApiError(error, 'not_found') || isApiError(error, 'denied');
-      problems[keyOf(file)] = gone ? 'It was moved, deleted or unshared.' : errorMessage(error);
+      problems[keyOf(file)] = gone ? t('It was moved, deleted or unshared.') : errorMessage(error);
     }
   }
   return problems;

@@ -1,5 +1,6 @@
 // Copies of files for use without a network. They are kept in Cache Storage, for one user at a time.
 import { apiFetch, contentUrl, type Entry } from '../../api';
+import { t } from '../../lib/i18n';
 
 const CACHE_PREFIX = 'holdfast-offline:';
 const OWNER_KEY = 'holdfast.offline-owner';
@@ -69,7 +70,7 @@ export async function listOfflineFiles(): Promise<OfflineFile[]> {
 /** The blob is backed by the disk. */
 export async function readOfflineFile(file: FileRef): Promise<Blob> {
   const response = await (await openCache())?.match(keyOf(file));
-  if (!response) throw new Error('This file is no longer saved on this device.');
+  if (!response) throw new Error(t('This file is no longer saved on this device.'));
   return response.blob();
 }
 
@@ -80,7 +81,7 @@ export async function removeOfflineFile(file: FileRef) {
 /** Streams the file to disk. An earlier copy is replaced only by a complete one. */
 export async function saveOfflineFile(file: Omit<OfflineFile, 'savedMs'>) {
   const cache = await openCache();
-  if (!cache) throw new Error('This browser does not allow offline files.');
+  if (!cache) throw new Error(t('This browser does not allow offline files.'));
   const record = encodeURIComponent(JSON.stringify({ ...file, savedMs: Date.now() }));
   const headers = { [RECORD_HEADER]: record, 'Content-Type': 'application/octet-stream' };
   try {
@@ -88,10 +89,10 @@ export async function saveOfflineFile(file: Omit<OfflineFile, 'savedMs'>) {
     await cache.put(keyOf(file), new Response(response.body, { headers }));
   } catch (error) {
     if (error instanceof DOMException && error.name === 'QuotaExceededError') {
-      throw new Error('This device has no room for the file.', { cause: error });
+      throw new Error(t('This device has no room for the file.'), { cause: error });
     }
     if (error instanceof TypeError || error instanceof DOMException) {
-      throw new Error('The download was interrupted. Try again.', { cause: error });
+      throw new Error(t('The download was interrupted. Try again.'), { cause: error });
     }
     throw error;
   }

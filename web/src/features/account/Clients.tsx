@@ -1,0 +1,66 @@
+// How to get and connect the clients. The server offers no downloads, so this names the files to ask for.
+import type { ReactNode } from 'react';
+import type { Schemas } from '../../api';
+import { rich, t } from '../../lib/i18n';
+import { routes } from '../../lib/router';
+import { CopyField, LinkButton, Notice } from '../../ui';
+import { appAddress, reachable, shellWord } from './addresses';
+import { Section } from './parts';
+
+const code = (text: ReactNode) => <code>{text}</code>;
+
+export function Clients({ account }: { account: Schemas['Account'] }) {
+  const version = account.server_version;
+  const manage = <LinkButton href={routes.account}>{t('Manage passwords and keys')}</LinkButton>;
+  return (
+    <>
+      <Section
+        title={t('Sync on your computer')}
+        description={t('The program hf keeps folders on your computer in sync with your spaces.')}
+      >
+        {account.sync_address ? (
+          <>
+            <p>
+              {t('There is no public download. Ask your administrator for the installer. This server has version {version}.', { version })}
+            </p>
+            <dl className="clients">
+              <dt>{t('Windows')}</dt>
+              <dd>
+                {rich('Run {file}. It needs no administrator rights. It is not signed, so Windows may show a warning.', {
+                  file: code(`hf-${version}-windows-x64-setup.exe`),
+                })}
+              </dd>
+              <dt>{t('Linux')}</dt>
+              <dd>
+                {rich('On Debian, run {command}. For other distributions there is a tarball.', {
+                  command: code('sudo apt install ./holdfast-hf_*.deb'),
+                })}
+              </dd>
+              <dt>{t('macOS')}</dt>
+              <dd>{t('There is no installer. hf must be built from source, and is untested there.')}</dd>
+            </dl>
+            <p>{t('Then start Holdfast from the applications menu and enter the server address, or run the command.')}</p>
+            <CopyField label={t('Server address')} value={appAddress()} />
+            <CopyField label={t('Command')} value={`hf setup ${shellWord(appAddress())}`} />
+          </>
+        ) : (
+          <Notice>{t('This server does not offer syncing with hf. Ask your administrator to turn it on.')}</Notice>
+        )}
+      </Section>
+      <Section
+        title={t('Phones and tablets')}
+        description={t('Open this address in the browser, and choose “Install app” or “Add to Home Screen” in its menu.')}
+      >
+        <CopyField label={t('Web app address')} value={`${appAddress()}/`} />
+      </Section>
+      <Section
+        title={t('Other programs')}
+        description={t('Finder, Explorer and file apps connect over WebDAV with an app password. Backup tools connect over S3 with a key.')}
+        action={manage}
+      >
+        <CopyField label={t('WebDAV address')} value={`${appAddress()}/dav/`} />
+        <CopyField label={t('S3 endpoint')} value={reachable(account.s3_url)} />
+      </Section>
+    </>
+  );
+}
