@@ -9,6 +9,7 @@ import { BucketsPage } from './buckets/BucketsPage';
 import { OutageBanner } from './health/OutageBanner';
 import { JobsPage } from './jobs/JobsPage';
 import { LimitsPage } from './limits/LimitsPage';
+import { MailPage } from './mail/MailPage';
 import { OverviewPage } from './overview/OverviewPage';
 import { GroupsPage, IamPage, KeysPage, LinksPage, SharesPage, UsersPage } from './people';
 import { SignOnPage } from './sign-on';
@@ -38,6 +39,7 @@ export function Console() {
         <Route path={routes.users} component={UsersPage} />
         <Route path={routes.groups} component={GroupsPage} />
         <Route path={routes.signOn} component={SignOnPage} />
+        <Route path={routes.mail} component={MailPage} />
         <Route path={routes.audit} component={AuditPage} />
         <Route path={routes.iam} component={IamPage} />
         <Route path={routes.keys} component={KeysPage} />

@@ -1,6 +1,7 @@
 import { useState } from 'react';
 import { ownerLabel, type AdminSchemas } from '../../../api';
 import { formatBytes, formatNumber } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { Checkbox } from '../../../ui';
 import {
   admin,
@@ -19,9 +20,9 @@ import {
 import type { DialogProps } from './parts';
 
 const COUNTS = [
-  ['buckets', 'Spaces and buckets'],
-  ['uploads', 'Unfinished uploads'],
-  ['objects', 'Versions and upload parts'],
+  ['buckets', t('Spaces and buckets')],
+  ['uploads', t('Unfinished uploads')],
+  ['objects', t('Versions and upload parts')],
 ] as const;
 
 /** `owner` is a user, or `group:NAME`. */
@@ -30,12 +31,12 @@ export function Caps({ owner }: { owner: string }) {
   const current = query.data;
   return (
     <Section
-      title="Caps"
-      description="They keep one owner from filling the cluster’s metadata. The defaults follow the quota."
+      title={t('Caps')}
+      description={t('They keep one owner from filling the cluster’s metadata. The defaults follow the quota.')}
       actions={
         current && (
           <DialogButton dialog={(onClose) => <CapsDialog owner={owner} caps={current} onClose={onClose} />}>
-            Change caps
+            {t('Change caps')}
           </DialogButton>
         )
       }
@@ -45,7 +46,7 @@ export function Caps({ owner }: { owner: string }) {
           <Facts
             facts={[
               ...COUNTS.map(([name, label]) => [label, allowanceText(caps[name], formatNumber)] as const),
-              ['WebDAV properties', allowanceText(caps.property_bytes, formatBytes)],
+              [t('WebDAV properties'), allowanceText(caps.property_bytes, formatBytes)],
             ]}
           />
         )}
@@ -67,17 +68,17 @@ function CapsDialog({
   const [properties, setProperties] = useState<Size>({ amount: '', unit: 'MB' });
   const [reset, setReset] = useState(false);
   const now = ({ limit }: AdminSchemas['Allowance'], format: (value: number) => string) =>
-    `Now: ${limit == null ? 'no limit' : format(limit)}`;
+    limit == null ? t('Now: no limit') : t('Now: {limit}', { limit: format(limit) });
   const body = { ...counts, property_bytes: fieldToBytes(properties), reset };
   return (
     <ChangeDialog
-      title={`Caps of ${ownerLabel(owner)}`}
-      submitLabel="Save"
+      title={t('Caps of {owner}', { owner: ownerLabel(owner) })}
+      submitLabel={t('Save')}
       onSubmit={() => admin.PATCH('/v1/caps/{owner}', { params: { path: { owner } }, body })}
-      done="The caps are saved."
+      done={t('The caps are saved.')}
       onClose={onClose}
     >
-      <p>Fill in the caps that you want to change. What exists above a cap stays readable.</p>
+      <p>{t('Fill in the caps that you want to change. What exists above a cap stays readable.')}</p>
       {COUNTS.map(([name, label]) => (
         <CountField
           key={name}
@@ -88,13 +89,13 @@ function CapsDialog({
         />
       ))}
       <SizeField
-        label="WebDAV properties"
+        label={t('WebDAV properties')}
         hint={now(caps.property_bytes, formatBytes)}
         value={properties}
         onChange={setProperties}
       />
       <Checkbox isSelected={reset} onChange={setReset}>
-        Return the empty ones to their defaults
+        {t('Return the empty ones to their defaults')}
       </Checkbox>
     </ChangeDialog>
   );

@@ -1,7 +1,7 @@
 import { UserPlus } from 'lucide-react';
 import { useState } from 'react';
 import { queryClient, spacesQuery, type AdminSchemas } from '../../../api';
-import { formatCount } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { Notice } from '../../../ui';
 import {
   admin,
@@ -29,13 +29,13 @@ function AddDialog({ group, onClose }: DialogProps & { group: string }) {
   const [user, setUser] = useState('');
   return (
     <ChangeDialog
-      title={`Add a member to ${group}`}
-      submitLabel="Add"
+      title={t('Add a member to {group}', { group })}
+      submitLabel={t('Add')}
       onSubmit={() => changeMembers(group, 'add-member', user.trim())}
       onClose={onClose}
     >
-      <p>A member gets the group’s team spaces and everything that is shared with it.</p>
-      <NameField kind="user" label="User name" value={user} onChange={setUser} isRequired />
+      <p>{t('A member gets the group’s team spaces and everything that is shared with it.')}</p>
+      <NameField kind="user" label={t('User name')} value={user} onChange={setUser} isRequired />
     </ChangeDialog>
   );
 }
@@ -43,53 +43,53 @@ function AddDialog({ group, onClose }: DialogProps & { group: string }) {
 function RemoveButton({ group, member: { name, mapped } }: { group: string; member: Member }) {
   const dialog = (onClose: () => void) => (
     <ConfirmChange
-      title={`Remove ${name} from ${group}?`}
-      confirmLabel="Remove"
+      title={t('Remove {name} from {group}?', { name, group })}
+      confirmLabel={t('Remove')}
       onConfirm={() => changeMembers(group, 'remove-member', name)}
       onClose={onClose}
     >
-      <p>They lose the group’s team spaces and shared folders at once.</p>
+      <p>{t('They lose the group’s team spaces and shared folders at once.')}</p>
       {mapped && (
         <Notice tone="warning">
-          Remove them from the group at the provider too. Otherwise their next sign-in adds them again.
+          {t('Remove them from the group at the provider too. Otherwise their next sign-in adds them again.')}
         </Notice>
       )}
     </ConfirmChange>
   );
   return (
-    <DialogButton aria-label={`Remove ${name}`} dialog={dialog}>
-      Remove
+    <DialogButton aria-label={t('Remove {name}', { name })} dialog={dialog}>
+      {t('Remove')}
     </DialogButton>
   );
 }
 
 export function GroupMembers({ group: { name, members } }: { group: Group }) {
   const columns: Column<Member>[] = [
-    { title: 'User', cell: (member) => <UserLink user={member} /> },
+    { title: t('User'), cell: (member) => <UserLink user={member} /> },
     {
-      title: 'Added by',
-      cell: ({ mapped }) => (mapped ? 'A sign-on mapping' : 'An administrator'),
+      title: t('Added by'),
+      cell: ({ mapped }) => (mapped ? t('A sign-on mapping') : t('An administrator')),
       desktopOnly: true,
     },
-    { title: 'Actions', kind: 'actions', cell: (member) => <RemoveButton group={name} member={member} /> },
+    { title: t('Actions'), kind: 'actions', cell: (member) => <RemoveButton group={name} member={member} /> },
   ];
   return (
     <Section
-      title="Members"
-      description={formatCount(members, 'member')}
+      title={t('Members')}
+      description={t('{count, plural, one {# member} other {# members}}', { count: members })}
       actions={
         <DialogButton icon={UserPlus} dialog={(onClose) => <AddDialog group={name} onClose={onClose} />}>
-          Add member
+          {t('Add member')}
         </DialogButton>
       }
     >
       <PagedTable
-        label="Members"
+        label={t('Members')}
         query={(query) => adminQuery('/v1/user-groups/{group}/members', { path: { group: name }, query })}
-        searchLabel="Search members"
+        searchLabel={t('Search members')}
         columns={columns}
         rowKey={(member) => member.name}
-        empty="No members yet. Add them here, or map a provider’s group on the Sign-on page."
+        empty={t('No members yet. Add them here, or map a provider’s group on the Sign-on page.')}
       />
     </Section>
   );

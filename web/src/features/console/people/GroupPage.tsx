@@ -1,6 +1,7 @@
 import { Plus } from 'lucide-react';
 import { useState } from 'react';
 import { groupSubject, queryClient, spacesQuery } from '../../../api';
+import { t } from '../../../lib/i18n';
 import { navigate, routes } from '../../../lib/router';
 import { displayName, Page, TextField } from '../../../ui';
 import { DisplayNameField } from '../buckets/DisplayName';
@@ -28,41 +29,41 @@ export function GroupPage({ name }: { name: string }) {
   return (
     <Page
       title={displayName(name)}
-      description="Group"
-      actions={<BackLink href={routes.groups}>All groups</BackLink>}
+      description={t('Group')}
+      actions={<BackLink href={routes.groups}>{t('All groups')}</BackLink>}
     >
       <Loaded query={query} rows={6}>
         {(group) => (
           <>
             <GroupMembers group={group} />
             <Storage
-              title="Team spaces"
+              title={t('Team spaces')}
               owner={groupSubject(name)}
               usage={group}
-              empty="No team spaces yet. They belong to the group, and stay when a member leaves."
+              empty={t('No team spaces yet. They belong to the group, and stay when a member leaves.')}
               onQuota={(quota) => setGroupQuota(name, quota)}
               actions={
                 <DialogButton
                   icon={Plus}
                   dialog={(onClose) => <TeamSpaceDialog group={name} onClose={onClose} />}
                 >
-                  New team space
+                  {t('New team space')}
                 </DialogButton>
               }
             />
             <Caps owner={groupSubject(name)} />
-            <Section title="Shared with this group">
-              <ReceivedShares guests={[groupSubject(name)]} empty="Nothing is shared with this group." />
+            <Section title={t('Shared with this group')}>
+              <ReceivedShares guests={[groupSubject(name)]} empty={t('Nothing is shared with this group.')} />
             </Section>
             <Section
-              title="Delete this group"
-              description="Hand over or delete its team spaces first."
+              title={t('Delete this group')}
+              description={t('Hand over or delete its team spaces first.')}
               actions={
                 <DialogButton
                   variant="danger"
                   dialog={(onClose) => <DeleteDialog group={name} onClose={onClose} />}
                 >
-                  Delete group
+                  {t('Delete group')}
                 </DialogButton>
               }
             />
@@ -82,11 +83,11 @@ function TeamSpaceDialog({ group, onClose }: Props) {
     void queryClient.invalidateQueries(spacesQuery);
   }
   return (
-    <ChangeDialog title="New team space" submitLabel="Create" onSubmit={create} onClose={onClose}>
-      <p>Every member of {group} can read, change and share its files.</p>
+    <ChangeDialog title={t('New team space')} submitLabel={t('Create')} onSubmit={create} onClose={onClose}>
+      <p>{t('Every member of {group} can read, change and share its files.', { group })}</p>
       <TextField
-        label="Name"
-        hint="3 to 63 lower-case letters, digits or hyphens. It must be unique on this server."
+        label={t('Name')}
+        hint={t('3 to 63 lower-case letters, digits or hyphens. It must be unique on this server.')}
         autoComplete="off"
         value={name}
         onChange={setName}
@@ -105,14 +106,13 @@ function DeleteDialog({ group, onClose }: Props) {
   }
   return (
     <ConfirmChange
-      title={`Delete the group ${group}?`}
-      confirmLabel="Delete"
+      title={t('Delete the group {group}?', { group })}
+      confirmLabel={t('Delete')}
       onConfirm={remove}
-      done={`Deleted the group ${group}.`}
+      done={t('Deleted the group {group}.', { group })}
       onClose={onClose}
     >
-      Its members lose everything that is shared with it, at once. Their accounts stay. This cannot be undone,
-      and the name cannot be used again.
+      {t('Its members lose everything that is shared with it, at once. Their accounts stay. This cannot be undone, and the name cannot be used again.')}
     </ConfirmChange>
   );
 }

@@ -2,6 +2,7 @@ import { Plus } from 'lucide-react';
 import { useState } from 'react';
 import { Link } from 'react-aria-components';
 import { unwrap } from '../../../api';
+import { t } from '../../../lib/i18n';
 import { navigate, useLocation } from '../../../lib/router';
 import { Name, Page, TextField } from '../../../ui';
 import { admin, adminQuery, ChangeDialog, DialogButton, PagedTable, type Column } from '../shared';
@@ -11,18 +12,18 @@ import type { DialogProps } from './parts';
 
 const COLUMNS: Column<Group>[] = [
   {
-    title: 'Group',
+    title: t('Group'),
     cell: ({ name }) => (
       <Link href={groupUrl(name)}>
         <Name>{name}</Name>
       </Link>
     ),
   },
-  { title: 'Members', kind: 'number', cell: ({ members }) => members.toLocaleString() },
+  { title: t('Members'), kind: 'number', cell: ({ members }) => members.toLocaleString() },
   {
-    title: 'Quota',
+    title: t('Quota'),
     kind: 'number',
-    cell: (group) => (group.quota == null ? <span className="muted">None</span> : usageText(group)),
+    cell: (group) => (group.quota == null ? <span className="muted">{t('None')}</span> : usageText(group)),
   },
 ];
 
@@ -31,25 +32,25 @@ export function GroupsPage() {
   if (name) return <GroupPage key={name} name={name} />;
   return (
     <Page
-      title="Groups"
-      description="Share folders with a group, or give it team spaces with their own quota."
+      title={t('Groups')}
+      description={t('Share folders with a group, or give it team spaces with their own quota.')}
       actions={
         <DialogButton
           variant="primary"
           icon={Plus}
           dialog={(onClose) => <NewGroupDialog onClose={onClose} />}
         >
-          New group
+          {t('New group')}
         </DialogButton>
       }
     >
       <PagedTable
-        label="Groups"
+        label={t('Groups')}
         query={(query) => adminQuery('/v1/user-groups', { query })}
-        searchLabel="Search groups"
+        searchLabel={t('Search groups')}
         columns={COLUMNS}
         rowKey={(group) => group.name}
-        empty="There are no groups yet."
+        empty={t('There are no groups yet.')}
       />
     </Page>
   );
@@ -62,10 +63,10 @@ function NewGroupDialog({ onClose }: DialogProps) {
     navigate(groupUrl(group.name));
   }
   return (
-    <ChangeDialog title="New group" submitLabel="Create" onSubmit={create} onClose={onClose}>
+    <ChangeDialog title={t('New group')} submitLabel={t('Create')} onSubmit={create} onClose={onClose}>
       <TextField
-        label="Group name"
-        hint="Every user can see it and share with it. It cannot be changed later."
+        label={t('Group name')}
+        hint={t('Users can share with it. It cannot be changed later.')}
         autoComplete="off"
         value={name}
         onChange={setName}

@@ -1,6 +1,7 @@
 import { SearchX } from 'lucide-react';
 import { Link } from 'react-aria-components';
 import { formatDate } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { displayName, EmptyState, Name, Notice, Page } from '../../../ui';
 import {
   admin,
@@ -27,16 +28,16 @@ export function IamEntryPage({ kind, id }: { kind: (typeof IAM_KINDS)[number]; i
     <Page
       title={displayName(name)}
       description={kind.singular}
-      actions={<BackLink href={iamUrl(kind.id)}>{`All IAM ${kind.id}`}</BackLink>}
+      actions={<BackLink href={iamUrl(kind.id)}>{kind.all}</BackLink>}
     >
       <Loaded query={query} rows={6}>
         {(entries) => {
           const entry = entries.find((candidate) => candidate.id === id);
-          if (!entry) return <EmptyState icon={SearchX} title={`There is no such ${kind.singular}`} />;
+          if (!entry) return <EmptyState icon={SearchX} title={kind.missing} />;
           return (
             <>
               {entry.disabled && (
-                <Notice tone="warning">This IAM user is disabled. Its keys do not work.</Notice>
+                <Notice tone="warning">{t('This IAM user is disabled. Its keys do not work.')}</Notice>
               )}
               <Details kind={kind.id} entry={entry} />
               {kind.id === 'users' && <Keys entry={entry} />}
@@ -52,7 +53,7 @@ export function IamEntryPage({ kind, id }: { kind: (typeof IAM_KINDS)[number]; i
 function Details({ kind, entry }: { kind: IamKind; entry: IamEntry }) {
   const links = (to: IamKind, names: string[]) =>
     names.length === 0
-      ? 'None'
+      ? t('None')
       : names.map((name, index) => (
           <span key={name}>
             {index > 0 && ', '}
@@ -60,14 +61,14 @@ function Details({ kind, entry }: { kind: IamKind; entry: IamEntry }) {
           </span>
         ));
   return (
-    <Section title="Details" actions={kind === 'users' && <UserActions entry={entry} />}>
+    <Section title={t('Details')} actions={kind === 'users' && <UserActions entry={entry} />}>
       <Facts
         facts={[
-          ['Account', <OwnerLink owner={entry.owner} />],
-          ['Groups', kind === 'users' && links('groups', entry.groups)],
-          ['Members', kind === 'groups' && links('users', entry.members)],
-          ['Created', formatDate(entry.created_ms)],
-          ['ARN', <code>{displayName(entry.arn)}</code>],
+          [t('Account'), <OwnerLink owner={entry.owner} />],
+          [t('Groups'), kind === 'users' && links('groups', entry.groups)],
+          [t('Members'), kind === 'groups' && links('users', entry.members)],
+          [t('Created'), formatDate(entry.created_ms)],
+          [t('ARN'), <code>{displayName(entry.arn)}</code>],
         ]}
       />
     </Section>
@@ -76,40 +77,39 @@ function Details({ kind, entry }: { kind: IamKind; entry: IamEntry }) {
 
 function UserActions({ entry: { id, name, disabled } }: { entry: IamEntry }) {
   const shown = displayName(name);
-  const enable = useAdminChange(() => changeUser(id, { disabled: false }), `Enabled ${shown}.`);
+  const enable = useAdminChange(() => changeUser(id, { disabled: false }), t('Enabled {name}.', { name: shown }));
   const disable = (onClose: () => void) => (
     <ConfirmChange
-      title={`Disable ${shown}?`}
-      confirmLabel="Disable"
+      title={t('Disable {name}?', { name: shown })}
+      confirmLabel={t('Disable')}
       onConfirm={() => changeUser(id, { disabled: true })}
-      done={`Disabled ${shown}.`}
+      done={t('Disabled {name}.', { name: shown })}
       onClose={onClose}
     >
-      Its keys stop working until you enable it again. Its temporary keys end for good.
+      {t('Its keys stop working until you enable it again. Its temporary keys end permanently.')}
     </ConfirmChange>
   );
   const signOut = (onClose: () => void) => (
     <ConfirmChange
-      title={`Sign ${shown} out everywhere?`}
-      confirmLabel="Sign out"
+      title={t('Sign {name} out everywhere?', { name: shown })}
+      confirmLabel={t('Sign out')}
       onConfirm={() => admin.POST('/v1/users/{user}/sign-out', { params: { path: { user: id } } })}
-      done={`Signed ${shown} out everywhere.`}
+      done={t('Signed {name} out everywhere.', { name: shown })}
       onClose={onClose}
     >
-      Its keys are deleted, and its temporary keys and presigned URLs stop working. The IAM user and its
-      policies stay. This cannot be undone.
+      {t('Its keys are deleted, and its temporary keys and presigned URLs stop working. The IAM user and its policies stay. This cannot be undone.')}
     </ConfirmChange>
   );
   return (
     <>
       {disabled ? (
         <ChangeButton isPending={enable.isPending} onPress={() => enable.mutate()}>
-          Enable user
+          {t('Enable user')}
         </ChangeButton>
       ) : (
-        <DialogButton dialog={disable}>Disable user</DialogButton>
+        <DialogButton dialog={disable}>{t('Disable user')}</DialogButton>
       )}
-      <DialogButton dialog={signOut}>Sign out everywhere</DialogButton>
+      <DialogButton dialog={signOut}>{t('Sign out everywhere')}</DialogButton>
     </>
   );
 }
@@ -117,9 +117,9 @@ function UserActions({ entry: { id, name, disabled } }: { entry: IamEntry }) {
 function Keys({ entry }: { entry: IamEntry }) {
   const query = useAdminQuery('/v1/keys', { query: { user: entry.id } });
   return (
-    <Section title="S3 keys">
+    <Section title={t('S3 keys')}>
       <Loaded query={query} rows={1}>
-        {(keys) => <KeyTable label="S3 keys" keys={keys} empty="This IAM user has no keys." />}
+        {(keys) => <KeyTable label={t('S3 keys')} keys={keys} empty={t('This IAM user has no keys.')} />}
       </Loaded>
     </Section>
   );
@@ -137,12 +137,12 @@ function Policies({ kind, entry: { policies, attached } }: { kind: IamKind; entr
   const documents = Object.entries(policies);
   return (
     <Section
-      title={kind === 'policies' ? 'Document' : 'Policies'}
-      description="Change policies with the IAM API."
+      title={kind === 'policies' ? t('Document') : t('Policies')}
+      description={t('Change policies with the IAM API.')}
     >
       {attached.length > 0 && (
         <div className="tight">
-          <h3>Attached</h3>
+          <h3>{t('Attached')}</h3>
           {attached.map((arn) => (
             <code key={arn}>
               <Name className="people-wrap">{arn}</Name>
@@ -160,7 +160,7 @@ function Policies({ kind, entry: { policies, attached } }: { kind: IamKind; entr
         />
       ))}
       {attached.length + documents.length === 0 && (
-        <p className="table-empty muted">It has no policies of its own.</p>
+        <p className="table-empty muted">{t('It has no policies of its own.')}</p>
       )}
     </Section>
   );

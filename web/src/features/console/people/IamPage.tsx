@@ -1,5 +1,6 @@
 import { Link } from 'react-aria-components';
 import { formatNumber } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { navigate, useLocation } from '../../../lib/router';
 import { Name, Page, Tabs } from '../../../ui';
 import { adminQuery, PagedTable, Status, type Column } from '../shared';
@@ -13,7 +14,7 @@ export function IamName({ kind, entry }: { kind: IamKind; entry: IamEntry }) {
       <Link href={iamUrl(kind, entry.id)}>
         <Name>{entry.name}</Name>
       </Link>
-      {entry.disabled && <Status tone="warning">Disabled</Status>}
+      {entry.disabled && <Status tone="warning">{t('Disabled')}</Status>}
     </div>
   );
 }
@@ -26,38 +27,38 @@ const count = (title: string, of: (entry: IamEntry) => number): Column<IamEntry>
 });
 
 const POLICIES = count(
-  'Policies',
+  t('Policies'),
   ({ policies, attached }) => Object.keys(policies).length + attached.length,
 );
 
 const COLUMNS: Record<IamKind, Column<IamEntry>[]> = {
   users: [
     {
-      title: 'Groups',
+      title: t('Groups'),
       cell: ({ groups }) => <Name className="people-groups">{groups.join(', ')}</Name>,
       desktopOnly: true,
     },
     POLICIES,
-    count('Keys', ({ access_keys }) => access_keys.length),
+    count(t('Keys'), ({ access_keys }) => access_keys.length),
   ],
-  groups: [count('Members', ({ members }) => members.length), POLICIES],
+  groups: [count(t('Members'), ({ members }) => members.length), POLICIES],
   roles: [POLICIES],
   policies: [],
 };
 
-function IamList({ kind }: { kind: IamKind }) {
+function IamList({ kind: { id: kind, plural, search, empty } }: { kind: (typeof IAM_KINDS)[number] }) {
   return (
     <PagedTable
-      label={`IAM ${kind}`}
+      label={plural}
       query={(query) => adminQuery('/v1/iam/{kind}', { path: { kind }, query })}
-      searchLabel={`Search IAM ${kind}`}
+      searchLabel={search}
       columns={[
-        { title: 'Name', cell: (entry) => <IamName kind={kind} entry={entry} /> },
-        { title: 'Account', cell: ({ owner }) => <OwnerLink owner={owner} /> },
+        { title: t('Name'), cell: (entry) => <IamName kind={kind} entry={entry} /> },
+        { title: t('Account'), cell: ({ owner }) => <OwnerLink owner={owner} /> },
         ...COLUMNS[kind],
       ]}
       rowKey={({ id }: IamEntry) => id}
-      empty={`There are no IAM ${kind}.`}
+      empty={empty}
     />
   );
 }
@@ -69,12 +70,12 @@ export function IamPage() {
   if (entry) return <IamEntryPage key={entry} kind={kind} id={entry} />;
   return (
     <Page
-      title="IAM"
-      description="Identities inside an account, created with the IAM API or imported from another S3 store. They can use only S3."
+      title={t('IAM')}
+      description={t('Identities inside an account, created with the IAM API or imported from another S3 store. They can use only S3.')}
     >
       <Tabs
-        label="Kinds of IAM entries"
-        tabs={IAM_KINDS.map(({ id, label }) => ({ id, label, content: <IamList key={id} kind={id} /> }))}
+        label={t('Kinds of IAM entries')}
+        tabs={IAM_KINDS.map((each) => ({ id: each.id, label: each.label, content: <IamList key={each.id} kind={each} /> }))}
         selected={kind.id}
         onChange={(id) => navigate(iamUrl(id), { replace: true })}
       />

@@ -1,4 +1,5 @@
 import { useState } from 'react';
+import { t } from '../../../lib/i18n';
 import { describeRules, fromDraft, LinkRulesFields, toDraft, type Rules } from '../../sharing/LinkRules';
 import { admin, ChangeDialog, DialogButton, Loaded, Section, useAdminQuery } from '../shared';
 import type { DialogProps } from './parts';
@@ -9,16 +10,16 @@ export function LinkPolicy({ bucket }: { bucket?: string }) {
   const rules = query.data?.configured;
   return (
     <Section
-      title="Link rules"
+      title={t('Link rules')}
       description={
         bucket
-          ? 'The cluster’s rules and the owner’s apply too. The strictest wins.'
-          : 'For all spaces and buckets. Each of them can have stricter rules.'
+          ? t('The cluster’s rules and the owner’s apply too. The strictest wins.')
+          : t('For all spaces and buckets. Each of them can have stricter rules.')
       }
       actions={
         rules && (
           <DialogButton dialog={(onClose) => <RulesDialog bucket={bucket} rules={rules} onClose={onClose} />}>
-            Change rules
+            {t('Change rules')}
           </DialogButton>
         )
       }
@@ -29,8 +30,8 @@ export function LinkPolicy({ bucket }: { bucket?: string }) {
             <p>{describeRules(effective)}</p>
           ) : (
             <div>
-              <p>In effect: {describeRules(effective)}</p>
-              <p className="muted">Set here: {describeRules(configured)}</p>
+              <p>{t('In effect: {rules}', { rules: describeRules(effective) })}</p>
+              <p className="muted">{t('Set here: {rules}', { rules: describeRules(configured) })}</p>
             </div>
           )
         }
@@ -43,12 +44,12 @@ function RulesDialog({ bucket, rules, onClose }: DialogProps & { bucket?: string
   const [draft, setDraft] = useState(toDraft(rules));
   return (
     <ChangeDialog
-      title={`Link rules of ${bucket ?? 'the cluster'}`}
-      submitLabel="Save"
+      title={bucket ? t('Link rules of {bucket}', { bucket }) : t('Link rules of the cluster')}
+      submitLabel={t('Save')}
       onSubmit={() =>
         admin.PATCH('/v1/link-policy', { params: { query: { bucket } }, body: fromDraft(draft) })
       }
-      done="The link rules are saved."
+      done={t('The link rules are saved.')}
       onClose={onClose}
     >
       <LinkRulesFields value={draft} onChange={setDraft} />

@@ -1,5 +1,6 @@
 import { useState, type ReactNode } from 'react';
 import type { AdminSchemas } from '../../../api';
+import { t } from '../../../lib/i18n';
 import { Button, displayName, TextField } from '../../../ui';
 import { ChangeDialog, PolicyEditor, useCanChange } from '../shared';
 import type { DialogProps } from './parts';
@@ -33,18 +34,18 @@ export function PolicyDialog({ policy, warning, onSave, onClose }: PolicyDialogP
   const [document, setDocument] = useState(policy?.document ?? EXAMPLE);
   return (
     <ChangeDialog
-      title={policy ? `Policy “${displayName(name)}”` : 'New policy'}
-      submitLabel="Save"
+      title={policy ? t('Policy “{name}”', { name: displayName(name) }) : t('New policy')}
+      submitLabel={t('Save')}
       wide
       onSubmit={() => onSave({ name: name.trim(), document })}
-      done="The policy is saved."
+      done={t('The policy is saved.')}
       onClose={onClose}
     >
       {warning}
       {!policy && (
         <TextField
-          label="Policy name"
-          hint="A policy that has this name already is replaced."
+          label={t('Policy name')}
+          hint={t('A policy that has this name already is replaced.')}
           autoComplete="off"
           value={name}
           onChange={setName}
@@ -60,11 +61,12 @@ export function PolicyDialog({ policy, warning, onSave, onClose }: PolicyDialogP
 /** Opens an existing policy. A read-only administrator can only look at it. */
 export function OpenPolicyButton({ policy, onSave }: Required<Pick<PolicyDialogProps, 'policy' | 'onSave'>>) {
   const [isOpen, setIsOpen] = useState(false);
-  const verb = useCanChange() ? 'Edit' : 'View';
+  const canChange = useCanChange();
+  const name = displayName(policy.name);
   return (
     <>
-      <Button aria-label={`${verb} ${displayName(policy.name)}`} onPress={() => setIsOpen(true)}>
-        {verb}
+      <Button aria-label={canChange ? t('Edit {name}', { name }) : t('View {name}', { name })} onPress={() => setIsOpen(true)}>
+        {canChange ? t('Edit') : t('View')}
       </Button>
       {isOpen && <PolicyDialog policy={policy} onSave={onSave} onClose={() => setIsOpen(false)} />}
     </>

@@ -1,4 +1,5 @@
 import { asSentence, formatDate } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { Notice } from '../../../ui';
 import { PROVIDER_STATES, type User } from './model';
 
@@ -8,13 +9,11 @@ export function ProviderNotice({ user: { provider_status: status } }: { user: Us
   return (
     <Notice tone="warning">
       <p>
-        {PROVIDER_STATES[status.state]}. {asSentence(status.reason)} Their devices, keys, shares and links do
-        not work.
+        {t('{state}. {reason} Their devices, keys, shares and links do not work.', { state: PROVIDER_STATES[status.state], reason: asSentence(status.reason) })}
       </p>
       {status.removal_ms && (
         <p>
-          Their devices and keys will be deleted on {formatDate(status.removal_ms)}, unless the provider
-          admits them again.
+          {t('Their devices and keys will be deleted on {date}, unless the provider admits them again.', { date: formatDate(status.removal_ms) })}
         </p>
       )}
     </Notice>

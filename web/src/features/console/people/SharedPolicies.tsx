@@ -1,4 +1,5 @@
 import { Plus, Trash2 } from 'lucide-react';
+import { t } from '../../../lib/i18n';
 import { displayName, Name } from '../../../ui';
 import { admin, adminQuery, ConfirmChange, DialogButton, PagedTable, type Column } from '../shared';
 import { OpenPolicyButton, PolicyDialog, type Policy } from './PolicyDialog';
@@ -9,12 +10,12 @@ function Actions({ policy }: { policy: Policy }) {
   const name = displayName(policy.name);
   const remove = (onClose: () => void) => (
     <ConfirmChange
-      title={`Delete the policy “${name}”?`}
-      confirmLabel="Delete"
+      title={t('Delete the policy “{name}”?', { name })}
+      confirmLabel={t('Delete')}
       onConfirm={() => admin.DELETE('/v1/policies/{policy}', { params: { path: { policy: policy.name } } })}
       onClose={onClose}
     >
-      Only a policy that is attached to nobody can be deleted. This cannot be undone.
+      {t('Only a policy that is attached to nobody can be deleted. This cannot be undone.')}
     </ConfirmChange>
   );
   return (
@@ -24,7 +25,7 @@ function Actions({ policy }: { policy: Policy }) {
         variant="ghost"
         className="button-icon"
         icon={Trash2}
-        aria-label={`Delete ${name}`}
+        aria-label={t('Delete {name}', { name })}
         dialog={remove}
       />
     </div>
@@ -32,8 +33,8 @@ function Actions({ policy }: { policy: Policy }) {
 }
 
 const COLUMNS: Column<Policy>[] = [
-  { title: 'Policy', cell: ({ name }) => <Name>{name}</Name> },
-  { title: 'Actions', kind: 'actions', cell: (policy) => <Actions policy={policy} /> },
+  { title: t('Policy'), cell: ({ name }) => <Name>{name}</Name> },
+  { title: t('Actions'), kind: 'actions', cell: (policy) => <Actions policy={policy} /> },
 ];
 
 export function SharedPolicies() {
@@ -41,19 +42,19 @@ export function SharedPolicies() {
     <>
       <div className="section-header">
         <p className="section-title muted">
-          Attach a shared policy on a user’s page. A change applies to everyone who has it.
+          {t('Attach a shared policy on a user’s page. A change applies to everyone who has it.')}
         </p>
         <DialogButton icon={Plus} dialog={(onClose) => <PolicyDialog onSave={save} onClose={onClose} />}>
-          New policy
+          {t('New policy')}
         </DialogButton>
       </div>
       <PagedTable
-        label="Shared policies"
+        label={t('Shared policies')}
         query={(query) => adminQuery('/v1/policies', { query })}
-        searchLabel="Search policies"
+        searchLabel={t('Search policies')}
         columns={COLUMNS}
         rowKey={({ name }) => name}
-        empty="There are no shared policies."
+        empty={t('There are no shared policies.')}
       />
     </>
   );

@@ -2,6 +2,7 @@ import { useState, type ReactNode } from 'react';
 import { Link } from 'react-aria-components';
 import { ownerLabel } from '../../../api';
 import { formatBytes } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { routes } from '../../../lib/router';
 import { Name, Notice, ProgressBar } from '../../../ui';
 import type { Bucket } from '../buckets/bucket';
@@ -22,7 +23,7 @@ import type { DialogProps } from './parts';
 
 const COLUMNS: Column<Bucket>[] = [
   {
-    title: 'Space or bucket',
+    title: t('Space or bucket'),
     cell: (bucket) => (
       <div className="row">
         <Link href={routes.bucket(bucket.name)}>
@@ -32,8 +33,8 @@ const COLUMNS: Column<Bucket>[] = [
       </div>
     ),
   },
-  { title: 'Versions', kind: 'number', cell: ({ objects }) => objects.toLocaleString(), desktopOnly: true },
-  { title: 'Size', kind: 'number', cell: ({ size }) => formatBytes(size) },
+  { title: t('Versions'), kind: 'number', cell: ({ objects }) => objects.toLocaleString(), desktopOnly: true },
+  { title: t('Size'), kind: 'number', cell: ({ size }) => formatBytes(size) },
 ];
 
 interface QuotaProps {
@@ -54,11 +55,11 @@ export function Storage({
   return (
     <Section
       title={title}
-      description={`${usageText(usage)} used${usage.quota == null ? ', with no quota' : ''}.`}
+      description={usage.quota == null ? t('{usage} used, with no quota.', { usage: usageText(usage) }) : t('{usage} used.', { usage: usageText(usage) })}
       actions={
         <>
           <DialogButton dialog={(onClose) => <QuotaDialog {...quota} onClose={onClose} />}>
-            Set quota
+            {t('Set quota')}
           </DialogButton>
           {actions}
         </>
@@ -66,13 +67,13 @@ export function Storage({
     >
       {usage.quota != null && (
         <ProgressBar
-          label="Quota used"
+          label={t('Quota used')}
           value={usage.used / usage.quota}
           danger={usage.used >= usage.quota * 0.9}
         />
       )}
       <PagedTable
-        label="Spaces"
+        label={t('Spaces')}
         query={(page) => adminQuery('/v1/buckets', { query: { ...page, owner } })}
         columns={COLUMNS}
         rowKey={({ name }) => name}
@@ -87,21 +88,21 @@ function QuotaDialog({ owner, usage, onQuota, onClose }: QuotaProps & DialogProp
   const bytes = fieldToBytes(size);
   return (
     <ChangeDialog
-      title={`Quota of ${ownerLabel(owner)}`}
-      submitLabel="Save"
+      title={t('Quota of {owner}', { owner: ownerLabel(owner) })}
+      submitLabel={t('Save')}
       onSubmit={() => onQuota(bytes)}
-      done="The quota is saved."
+      done={t('The quota is saved.')}
       onClose={onClose}
     >
       <SizeField
-        label="Quota"
-        hint="Old versions and the trash count too. Leave it empty for no limit."
+        label={t('Quota')}
+        hint={t('Old versions and the trash count too. Leave it empty for no limit.')}
         value={size}
         onChange={setSize}
       />
       {bytes !== null && bytes < usage.used && (
         <Notice tone="warning">
-          {formatBytes(usage.used)} is in use already. Nothing is deleted, but uploads will be refused.
+          {t('{size} is in use already. Nothing is deleted, but uploads will be refused.', { size: formatBytes(usage.used) })}
         </Notice>
       )}
     </ChangeDialog>

@@ -1,5 +1,6 @@
 import type { AdminSchemas } from '../../../api';
 import { formatWhen } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { displayName, Name } from '../../../ui';
 import {
   admin,
@@ -13,9 +14,9 @@ import {
 } from '../shared';
 
 const KINDS: Record<string, { label: string; effect: string }> = {
-  device: { label: 'Sync device', effect: 'It stops syncing at once. Its files stay on it.' },
-  browser: { label: 'Browser session', effect: 'That browser is signed out at once.' },
-  app_password: { label: 'App password', effect: 'Apps that use this password lose access at once.' },
+  device: { label: t('Sync device'), effect: t('It stops syncing at once. Its files stay on it.') },
+  browser: { label: t('Browser session'), effect: t('That browser is signed out at once.') },
+  app_password: { label: t('App password'), effect: t('Apps that use this password lose access at once.') },
 };
 
 type Credential = AdminSchemas['CredentialShown'];
@@ -24,11 +25,11 @@ export function UserCredentials({ name: user }: { name: string }) {
   const credentials = useAdminQuery('/v1/users/{user}/credentials', { path: { user } });
   const revokeButton = ({ id, kind, name }: Credential) => (
     <DialogButton
-      aria-label={`Revoke ${displayName(name)}`}
+      aria-label={t('Revoke {name}', { name: displayName(name) })}
       dialog={(onClose) => (
         <ConfirmChange
-          title={`Revoke “${displayName(name)}”?`}
-          confirmLabel="Revoke"
+          title={t('Revoke “{name}”?', { name: displayName(name) })}
+          confirmLabel={t('Revoke')}
           onConfirm={() =>
             admin.POST('/v1/users/{user}/revoke', { params: { path: { user } }, body: { id } })
           }
@@ -38,12 +39,12 @@ export function UserCredentials({ name: user }: { name: string }) {
         </ConfirmChange>
       )}
     >
-      Revoke
+      {t('Revoke')}
     </DialogButton>
   );
   const columns: Column<Credential>[] = [
     {
-      title: 'Name',
+      title: t('Name'),
       cell: ({ name, kind }) => (
         <>
           <Name>{name}</Name>
@@ -51,22 +52,22 @@ export function UserCredentials({ name: user }: { name: string }) {
         </>
       ),
     },
-    { title: 'Created', cell: ({ created_ms }) => formatWhen(created_ms), desktopOnly: true },
-    { title: 'Actions', kind: 'actions', cell: revokeButton },
+    { title: t('Created'), cell: ({ created_ms }) => formatWhen(created_ms), desktopOnly: true },
+    { title: t('Actions'), kind: 'actions', cell: revokeButton },
   ];
   return (
     <Section
-      title="Devices, sessions and app passwords"
-      description="Each of them works without the password or a one-time code."
+      title={t('Devices, sessions and app passwords')}
+      description={t('Each of them works without the password or a one-time code.')}
     >
       <Loaded query={credentials} rows={1}>
         {(rows) => (
           <Table
-            label="Devices"
+            label={t('Devices')}
             columns={columns}
             rows={rows}
             rowKey={({ id }) => id}
-            empty="This user is signed in nowhere."
+            empty={t('This user is signed in nowhere.')}
           />
         )}
       </Loaded>

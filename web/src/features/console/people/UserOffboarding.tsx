@@ -1,6 +1,6 @@
 import { useState } from 'react';
 import { groupSubject, ownerLabel, unwrap } from '../../../api';
-import { formatCount } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { queryString } from '../../../lib/query-string';
 import { navigate, routes } from '../../../lib/router';
 import { LinkButton, Notice, Select } from '../../../ui';
@@ -20,8 +20,8 @@ import { NameField } from './NameField';
 import type { DialogProps } from './parts';
 
 const RECEIVERS = [
-  { value: 'user', label: 'A user' },
-  { value: 'group', label: 'A group, as team spaces' },
+  { value: 'user', label: t('A user') },
+  { value: 'group', label: t('A group, as team spaces') },
 ] as const;
 
 type Props = DialogProps & { name: string };
@@ -34,36 +34,36 @@ export function UserOffboarding({ user: { name, disabled } }: { user: User }) {
   const onChanged: WarningProps['onChanged'] = (reply) => setWarnings(reply.warnings);
   const enable = useAdminChange(
     () => unwrap(changeUser(name, { disabled: false })).then(onChanged),
-    `Enabled ${name}.`,
+    t('Enabled {name}.', { name }),
   );
   return (
     <Section
-      title="When someone leaves, or loses a device"
-      description="For a leaver, disable the account, hand their spaces to someone else, then remove it. After a loss or theft, sign them out everywhere."
+      title={t('When someone leaves, or loses a device')}
+      description={t('For a leaver, disable the account, hand their spaces to someone else, then remove it. After a loss or theft, sign them out everywhere.')}
     >
       <div className="row wrap">
         {disabled ? (
           <ChangeButton isPending={enable.isPending} onPress={() => enable.mutate()}>
-            Enable user
+            {t('Enable user')}
           </ChangeButton>
         ) : (
           <DialogButton
             dialog={(onClose) => <DisableDialog name={name} onChanged={onChanged} onClose={onClose} />}
           >
-            Disable user
+            {t('Disable user')}
           </DialogButton>
         )}
         <DialogButton
           dialog={(onClose) => <SignOutDialog name={name} onChanged={onChanged} onClose={onClose} />}
         >
-          Sign out everywhere
+          {t('Sign out everywhere')}
         </DialogButton>
-        <LinkButton href={routes.fileLog + queryString({ user: name })}>Look up file access</LinkButton>
+        <LinkButton href={routes.fileLog + queryString({ user: name })}>{t('Look up file access')}</LinkButton>
         <DialogButton dialog={(onClose) => <HandOverDialog name={name} onClose={onClose} />}>
-          Hand over spaces
+          {t('Hand over spaces')}
         </DialogButton>
         <DialogButton variant="danger" dialog={(onClose) => <RemoveDialog name={name} onClose={onClose} />}>
-          Remove user
+          {t('Remove user')}
         </DialogButton>
       </div>
       {warnings?.map((warning) => (
@@ -80,20 +80,19 @@ export function UserOffboarding({ user: { name, disabled } }: { user: User }) {
 function SignOutDialog({ name, onChanged, onClose }: WarningProps) {
   return (
     <ConfirmChange
-      title={`Sign ${name} out everywhere?`}
-      confirmLabel="Sign out"
+      title={t('Sign {name} out everywhere?', { name })}
+      confirmLabel={t('Sign out')}
       onConfirm={() =>
         unwrap(admin.POST('/v1/users/{user}/sign-out', { params: { path: { user: name } } })).then(onChanged)
       }
-      done={`Signed ${name} out everywhere.`}
+      done={t('Signed {name} out everywhere.', { name })}
       onClose={onClose}
     >
       <p>
-        Their sessions, devices, temporary keys and unused invitations and codes end. Their shares and public
-        links stay. They can sign in again unless you disable them.
+        {t('Their sessions, devices, temporary keys and unused invitations and codes end. Their shares and public links stay. They can sign in again unless you disable them.')}
       </p>
       <Notice tone="warning">
-        Their app passwords and S3 keys are deleted, also those of their IAM users. This cannot be undone.
+        {t('Their app passwords and S3 keys are deleted, also those of their IAM users. This cannot be undone.')}
       </Notice>
     </ConfirmChange>
   );
@@ -102,14 +101,13 @@ function SignOutDialog({ name, onChanged, onClose }: WarningProps) {
 function DisableDialog({ name, onChanged, onClose }: WarningProps) {
   return (
     <ConfirmChange
-      title={`Disable ${name}?`}
-      confirmLabel="Disable"
+      title={t('Disable {name}?', { name })}
+      confirmLabel={t('Disable')}
       onConfirm={() => unwrap(changeUser(name, { disabled: true })).then(onChanged)}
-      done={`Disabled ${name}.`}
+      done={t('Disabled {name}.', { name })}
       onClose={onClose}
     >
-      They can no longer sign in, and their devices, keys, shares and links stop working. Their files are
-      kept, and you can enable them again.
+      {t('They can no longer sign in, and their devices, keys, shares and links stop working. Their files are kept, and you can enable them again.')}
     </ConfirmChange>
   );
 }
@@ -120,24 +118,22 @@ function HandOverDialog({ name, onClose }: Props) {
   const to = kind === 'group' ? groupSubject(receiver.trim()) : receiver.trim();
   return (
     <ChangeDialog
-      title={`Hand over the spaces of ${name}?`}
-      submitLabel="Hand over"
+      title={t('Hand over the spaces of {name}?', { name })}
+      submitLabel={t('Hand over')}
       danger
       onSubmit={() =>
         unwrap(admin.POST('/v1/users/{user}/hand-over', { params: { path: { user: name } }, body: { to } }))
       }
-      done={(spaces) => `Handed ${formatCount(spaces.length, 'space')} to ${ownerLabel(to)}.`}
+      done={(spaces) => t('Handed {count, plural, one {# space} other {# spaces}} to {owner}.', { count: spaces.length, owner: ownerLabel(to) })}
       onClose={onClose}
     >
       <p>
-        All spaces and buckets of {name} get a new owner, and count towards that owner’s quota. Bucket
-        policies stay. Shares stay too, but those of a disabled user are suspended until they are adopted.
-        ACLs stop working, and public links whose creator loses access are removed.
+        {t('All spaces and buckets of {name} get a new owner, and count towards that owner’s quota. Bucket policies stay. Shares stay too, but those of a disabled user are suspended until they are adopted. ACLs stop working, and public links whose creator loses access are removed.', { name })}
       </p>
-      <Select label="New owner" value={kind} options={RECEIVERS} onChange={setKind} />
+      <Select label={t('New owner')} value={kind} options={RECEIVERS} onChange={setKind} />
       <NameField
         kind={kind}
-        label={kind === 'user' ? 'User name' : 'Group name'}
+        label={kind === 'user' ? t('User name') : t('Group name')}
         value={receiver}
         onChange={setReceiver}
         isRequired
@@ -154,20 +150,18 @@ function RemoveDialog({ name, onClose }: Props) {
   }
   return (
     <ConfirmChange
-      title={`Remove ${name}?`}
-      confirmLabel="Remove"
+      title={t('Remove {name}?', { name })}
+      confirmLabel={t('Remove')}
       onConfirm={remove}
-      done={`Removed ${name}.`}
+      done={t('Removed {name}.', { name })}
       onClose={onClose}
     >
       <p>
-        The account is deleted with its keys, devices, sessions and group memberships. This cannot be undone,
-        and the name cannot be used again.
+        {t('The account is deleted with its keys, devices, sessions and group memberships. This cannot be undone, and the name cannot be used again.')}
       </p>
       {!!owned.data?.length && (
         <Notice tone="warning">
-          This user still owns spaces. They keep using storage until you hand them over or delete them, on the
-          Buckets page.
+          {t('This user still owns spaces. They keep using storage until you hand them over or delete them, on the Buckets page.')}
         </Notice>
       )}
     </ConfirmChange>

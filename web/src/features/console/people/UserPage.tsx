@@ -1,11 +1,13 @@
 import { Link } from 'react-aria-components';
 import { formatDate } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { routes } from '../../../lib/router';
 import { displayName, Notice, Page } from '../../../ui';
 import { BackLink, DialogButton, Facts, Loaded, Section, useAdminQuery } from '../shared';
 import { Caps } from './Caps';
 import type { Invitation } from './invitations';
 import { groupUrl, ROLE_LABELS, setUserQuota, type User } from './model';
+import { ProfileDialog } from './ProfileDialog';
 import { ProviderNotice } from './ProviderNotice';
 import { RoleDialog } from './RoleDialog';
 import { Storage } from './Storage';
@@ -23,14 +25,14 @@ export function UserPage({ name, onInvited }: { name: string; onInvited: (invita
     <Page
       title={displayName(name)}
       description={fullName && fullName !== name && displayName(fullName)}
-      actions={<BackLink href={routes.users}>All users</BackLink>}
+      actions={<BackLink href={routes.users}>{t('All users')}</BackLink>}
     >
       <Loaded query={query} rows={6}>
         {(user) => (
           <>
             {user.disabled && (
               <Notice tone="warning">
-                This user is disabled. Their sign-in, devices, keys, shares and links do not work.
+                {t('This user is disabled. Their sign-in, devices, keys, shares and links do not work.')}
               </Notice>
             )}
             <ProviderNotice user={user} />
@@ -39,10 +41,10 @@ export function UserPage({ name, onInvited }: { name: string; onInvited: (invita
               <UserSignIn user={user} onInvited={onInvited} />
             </div>
             <Storage
-              title="Storage"
+              title={t('Storage')}
               owner={name}
               usage={user}
-              empty="This user owns no spaces or buckets."
+              empty={t('This user owns no spaces or buckets.')}
               onQuota={(quota) => setUserQuota(name, quota)}
             />
             <Caps owner={name} />
@@ -68,20 +70,25 @@ function Account({ user }: { user: User }) {
   ));
   return (
     <Section
-      title="Account"
+      title={t('Account')}
       actions={
-        <DialogButton dialog={(onClose) => <RoleDialog user={user} onClose={onClose} />}>
-          Change role
-        </DialogButton>
+        <>
+          <DialogButton dialog={(onClose) => <ProfileDialog user={user} onClose={onClose} />}>
+            {t('Edit name and email')}
+          </DialogButton>
+          <DialogButton dialog={(onClose) => <RoleDialog user={user} onClose={onClose} />}>
+            {t('Change role')}
+          </DialogButton>
+        </>
       }
     >
       <Facts
         facts={[
-          ['Role', user.role ? ROLE_LABELS[user.role] : 'User'],
-          ['Email', user.email && displayName(user.email)],
-          ['Groups', groups.length > 0 ? groups : 'None'],
-          ['Created', formatDate(user.created_ms)],
-          ['ARN', <code>{user.arn}</code>],
+          [t('Role'), user.role ? ROLE_LABELS[user.role] : t('User')],
+          [t('Email'), user.email && displayName(user.email)],
+          [t('Groups'), groups.length > 0 ? groups : t('None')],
+          [t('Created'), formatDate(user.created_ms)],
+          [t('ARN'), <code>{user.arn}</code>],
         ]}
       />
     </Section>

@@ -1,5 +1,6 @@
 import { Plus } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
+import { t } from '../../../lib/i18n';
 import { displayName, ErrorNotice, Name, Notice } from '../../../ui';
 import {
   ChangeDialog,
@@ -29,27 +30,27 @@ function RemoveButton({
   row: Row;
   isLast: boolean;
 }) {
-  const verb = isShared ? 'Detach' : 'Delete';
+  const verb = isShared ? t('Detach') : t('Delete');
   const dialog = (onClose: () => void) => (
     <ConfirmChange
-      title={`${verb} the policy “${displayName(name)}”?`}
+      title={isShared ? t('Detach the policy “{name}”?', { name: displayName(name) }) : t('Delete the policy “{name}”?', { name: displayName(name) })}
       confirmLabel={verb}
       onConfirm={() => changeUser(user, isShared ? { detach: name } : { delete_policy: name })}
       onClose={onClose}
     >
       <p>
-        What it allows and what it denies stop applying to {user} at once.{' '}
-        {isShared ? 'Other users keep it.' : 'This cannot be undone.'}
+        {t('Its permissions and restrictions stop applying to {user} at once.', { user })}{' '}
+        {isShared ? t('Other users keep it.') : t('This cannot be undone.')}
       </p>
       {isLast && (
         <Notice tone="warning">
-          Without any policy, {user} has full access to their own spaces and buckets.
+          {t('Without any policy, {user} has full access to their own spaces and buckets.', { user })}
         </Notice>
       )}
     </ConfirmChange>
   );
   return (
-    <DialogButton aria-label={`${verb} ${displayName(name)}`} dialog={dialog}>
+    <DialogButton aria-label={isShared ? t('Detach {name}', { name: displayName(name) }) : t('Delete {name}', { name: displayName(name) })} dialog={dialog}>
       {verb}
     </DialogButton>
   );
@@ -59,13 +60,13 @@ function AttachDialog({ user, warning, onClose }: DialogProps & { user: string; 
   const [name, setName] = useState('');
   return (
     <ChangeDialog
-      title="Attach a shared policy"
-      submitLabel="Attach"
+      title={t('Attach a shared policy')}
+      submitLabel={t('Attach')}
       onSubmit={() => changeUser(user, { attach: name.trim() })}
       onClose={onClose}
     >
       {warning}
-      <NameField kind="policy" label="Policy name" value={name} onChange={setName} isRequired />
+      <NameField kind="policy" label={t('Policy name')} value={name} onChange={setName} isRequired />
     </ChangeDialog>
   );
 }
@@ -83,7 +84,7 @@ export function UserPolicies({ user }: { user: User }) {
   );
   const warning = rows.length === 0 && (
     <Notice tone="warning">
-      With a first policy, {user.name} loses all access that it does not allow, also to their own spaces.
+      {t('With a first policy, {name} loses all access that it does not allow, also to their own spaces.', { name: user.name })}
     </Notice>
   );
   function actions(row: Row) {
@@ -96,40 +97,40 @@ export function UserPolicies({ user }: { user: User }) {
     );
   }
   const columns: Column<Row>[] = [
-    { title: 'Policy', cell: ({ name }) => <Name>{name}</Name> },
+    { title: t('Policy'), cell: ({ name }) => <Name>{name}</Name> },
     {
-      title: 'Kind',
-      cell: ({ isShared }) => (isShared ? 'Shared' : 'Only for this user'),
+      title: t('Kind'),
+      cell: ({ isShared }) => (isShared ? t('Shared policy') : t('Only for this user')),
       desktopOnly: true,
     },
-    { title: 'Actions', kind: 'actions', cell: actions },
+    { title: t('Actions'), kind: 'actions', cell: actions },
   ];
   return (
     <Section
-      title="Policies"
-      description="A user with policies can do only what they allow, also in the web app."
+      title={t('Policies')}
+      description={t('A user with policies can do only what they allow, also in the web app.')}
       actions={
         <>
           <DialogButton
             dialog={(onClose) => <AttachDialog user={user.name} warning={warning} onClose={onClose} />}
           >
-            Attach policy
+            {t('Attach policy')}
           </DialogButton>
           <DialogButton
             icon={Plus}
             dialog={(onClose) => <PolicyDialog warning={warning} onSave={save} onClose={onClose} />}
           >
-            New policy
+            {t('New policy')}
           </DialogButton>
         </>
       }
     >
       <Table
-        label="Policies"
+        label={t('Policies')}
         columns={columns}
         rows={rows}
         rowKey={({ name, isShared }) => `${isShared ? 'shared' : 'own'}/${name}`}
-        empty="No policies. This user has full access to their own spaces and buckets."
+        empty={t('No policies. This user has full access to their own spaces and buckets.')}
       />
       <ErrorNotice error={own.error} />
     </Section>

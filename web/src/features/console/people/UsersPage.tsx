@@ -1,9 +1,11 @@
 import { UserPlus } from 'lucide-react';
 import { useState } from 'react';
 import { Link } from 'react-aria-components';
+import { rich, t } from '../../../lib/i18n';
 import { routes, useLocation } from '../../../lib/router';
 import { Name, Page, Tabs } from '../../../ui';
 import { adminQuery, DialogButton, PagedTable, Status, type Column } from '../shared';
+import { Discovery } from './Discovery';
 import { InvitationDialog, type Invitation } from './invitations';
 import { PROVIDER_STATES, ROLE_LABELS, signInMethod, usageText, type User } from './model';
 import { NewUserDialog } from './NewUserDialog';
@@ -12,25 +14,25 @@ import { SharedPolicies } from './SharedPolicies';
 import { UserPage } from './UserPage';
 
 const COLUMNS: Column<User>[] = [
-  { title: 'User', cell: (user) => <UserLink user={user} /> },
+  { title: t('User'), cell: (user) => <UserLink user={user} /> },
   {
-    title: 'Role',
+    title: t('Role'),
     cell: ({ disabled, role, provider_status }) => {
-      const state = disabled ? 'Disabled' : provider_status && PROVIDER_STATES[provider_status.state];
+      const state = disabled ? t('Disabled') : provider_status && PROVIDER_STATES[provider_status.state];
       if (state) return <Status tone="warning">{state}</Status>;
-      return role ? ROLE_LABELS[role] : 'User';
+      return role ? ROLE_LABELS[role] : t('User');
     },
   },
-  { title: 'Sign-in', cell: signInMethod, desktopOnly: true },
+  { title: t('Sign-in'), cell: signInMethod, desktopOnly: true },
   {
-    title: 'Groups',
+    title: t('Groups'),
     cell: ({ groups }) => <Name className="people-groups">{groups.join(', ')}</Name>,
     desktopOnly: true,
   },
   {
-    title: 'Quota',
+    title: t('Quota'),
     kind: 'number',
-    cell: (user) => (user.quota == null ? <span className="muted">None</span> : usageText(user)),
+    cell: (user) => (user.quota == null ? <span className="muted">{t('None')}</span> : usageText(user)),
     desktopOnly: true,
   },
 ];
@@ -54,22 +56,19 @@ export function UsersPage() {
 function UserList({ onInvited }: { onInvited: (invitation: Invitation) => void }) {
   const users = (
     <PagedTable
-      label="Users"
+      label={t('Users')}
       query={(query) => adminQuery('/v1/users', { query })}
-      searchLabel="Search users"
+      searchLabel={t('Search users')}
       columns={COLUMNS}
       rowKey={({ name }) => name}
-      empty="There are no users."
+      empty={t('There are no users.')}
     />
   );
   return (
     <Page
-      title="Users"
+      title={t('Users')}
       description={
-        <>
-          People and programs with an account on this server. Imported S3 users are among the{' '}
-          <Link href={routes.iam}>IAM users</Link>.
-        </>
+        rich('People and programs with an account on this server. Imported S3 users are among the <link>IAM users</link>.', { link: (text) => <Link href={routes.iam}>{text}</Link> })
       }
       actions={
         <DialogButton
@@ -77,15 +76,16 @@ function UserList({ onInvited }: { onInvited: (invitation: Invitation) => void }
           icon={UserPlus}
           dialog={(onClose) => <NewUserDialog onInvited={onInvited} onClose={onClose} />}
         >
-          New user
+          {t('New user')}
         </DialogButton>
       }
     >
       <Tabs
-        label="Users and policies"
+        label={t('Users and policies')}
         tabs={[
-          { id: 'users', label: 'Users', content: users },
-          { id: 'policies', label: 'Shared policies', content: <SharedPolicies /> },
+          { id: 'users', label: t('Users'), content: users },
+          { id: 'policies', label: t('Shared policies'), content: <SharedPolicies /> },
+          { id: 'visibility', label: t('Visibility'), content: <Discovery /> },
         ]}
       />
     </Page>

@@ -2,6 +2,7 @@
 import { Trash2 } from 'lucide-react';
 import type { AdminSchemas } from '../../../api';
 import { formatDateTime, formatWhen } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { displayName, Name, Page } from '../../../ui';
 import { ROOT_OWNER } from '../buckets/bucket';
 import {
@@ -23,26 +24,25 @@ type Key = AdminSchemas['KeyShown'];
 function Actions({ accessKey: { access_key, disabled } }: { accessKey: Key }) {
   const params = { path: { access_key } };
   const name = displayName(access_key);
-  const verb = disabled ? 'Enable' : 'Disable';
+  const verb = disabled ? t('Enable') : t('Disable');
   const toggle = useAdminChange(
     (disable: boolean) => admin.PATCH('/v1/keys/{access_key}', { params, body: { disabled: disable } }),
-    (_, disable) => `The key is ${disable ? 'disabled' : 'enabled'}.`,
+    (_, disable) => (disable ? t('The key is disabled.') : t('The key is enabled.')),
   );
   const revoke = (onClose: () => void) => (
     <ConfirmChange
-      title={`Revoke the key ${name}?`}
-      confirmLabel="Revoke"
+      title={t('Revoke the key {name}?', { name })}
+      confirmLabel={t('Revoke')}
       onConfirm={() => admin.DELETE('/v1/keys/{access_key}', { params })}
       onClose={onClose}
     >
-      Programs that use this key lose access. This cannot be undone. Temporary keys that were obtained with it
-      work until they expire or their user is signed out everywhere.
+      {t('Programs that use this key lose access. This cannot be undone. Temporary keys that were obtained with it work until they expire or their user is signed out everywhere.')}
     </ConfirmChange>
   );
   return (
     <div className="row">
       <ChangeButton
-        aria-label={`${verb} ${name}`}
+        aria-label={disabled ? t('Enable {name}', { name }) : t('Disable {name}', { name })}
         isPending={toggle.isPending}
         onPress={() => toggle.mutate(!disabled)}
       >
@@ -52,7 +52,7 @@ function Actions({ accessKey: { access_key, disabled } }: { accessKey: Key }) {
         variant="ghost"
         className="button-icon"
         icon={Trash2}
-        aria-label={`Revoke ${name}`}
+        aria-label={t('Revoke {name}', { name })}
         dialog={revoke}
       />
     </div>
@@ -67,34 +67,34 @@ function KeyName({ accessKey: { access_key, user, iam_user, disabled, root, expi
       </code>
       {!root && (
         <Name className="muted small people-key phone-only">
-          {user === ROOT_OWNER ? 'Root account' : user}
+          {user === ROOT_OWNER ? t('Root account') : user}
         </Name>
       )}
-      {iam_user && <Name className="muted small people-key">{`IAM user ${iam_user}`}</Name>}
+      {iam_user && <Name className="muted small people-key">{t('IAM user {iam_user}', { iam_user })}</Name>}
       {root && (
-        <p className="muted small">Root key{expires && `, until ${formatDateTime(Date.parse(expires))}`}</p>
+        <p className="muted small">{expires ? t('Root key, until {time}', { time: formatDateTime(Date.parse(expires)) }) : t('Root key')}</p>
       )}
-      {disabled && <Status tone="warning">Disabled</Status>}
+      {disabled && <Status tone="warning">{t('Disabled')}</Status>}
     </>
   );
 }
 
 const ACCOUNT: Column<Key> = {
-  title: 'Account',
+  title: t('Account'),
   cell: ({ user }) => <OwnerLink owner={user} />,
   desktopOnly: true,
 };
 
 const COLUMNS: Column<Key>[] = [
-  { title: 'Access key', cell: (key) => <KeyName accessKey={key} /> },
+  { title: t('Access key'), cell: (key) => <KeyName accessKey={key} /> },
   ACCOUNT,
-  { title: 'Created by', cell: ({ issuer }) => <Issuer issuer={issuer} />, desktopOnly: true },
-  { title: 'Created', cell: ({ created_ms }) => created_ms > 0 && formatWhen(created_ms), desktopOnly: true },
-  { title: 'Actions', kind: 'actions', cell: (key) => !key.root && <Actions accessKey={key} /> },
+  { title: t('Created by'), cell: ({ issuer }) => <Issuer issuer={issuer} />, desktopOnly: true },
+  { title: t('Created'), cell: ({ created_ms }) => created_ms > 0 && formatWhen(created_ms), desktopOnly: true },
+  { title: t('Actions'), kind: 'actions', cell: (key) => !key.root && <Actions accessKey={key} /> },
 ];
 
 const SEARCH = {
-  label: 'Search by key, user or creator',
+  label: t('Search by key, user or creator'),
   text: (key: Key) => [key.access_key, key.user, key.iam_user, key.issuer].join(' '),
 };
 
@@ -122,9 +122,9 @@ export function KeyTable({ keys, showAccount, searchable, ...table }: KeyTablePr
 export function KeysPage() {
   const query = useAdminQuery('/v1/keys', {});
   return (
-    <Page title="S3 keys" description="The keys of all users and IAM users. Create one on a user’s page.">
+    <Page title={t('S3 keys')} description={t('The keys of all users and IAM users. Create one on a user’s page.')}>
       <Loaded query={query}>
-        {(keys) => <KeyTable label="S3 keys" keys={keys} empty="There are no keys." showAccount searchable />}
+        {(keys) => <KeyTable label={t('S3 keys')} keys={keys} empty={t('There are no keys.')} showAccount searchable />}
       </Loaded>
     </Page>
   );

@@ -1,6 +1,7 @@
 // Users and groups as the admin API returns them, and their addresses.
 import type { AdminSchemas } from '../../../api';
 import { formatBytes } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { queryString } from '../../../lib/query-string';
 import { routes } from '../../../lib/router';
 import { admin } from '../shared';
@@ -12,27 +13,27 @@ export type IamEntry = AdminSchemas['IamEntry'];
 export type Usage = Pick<User | Group, 'quota' | 'used'>;
 
 export const ROLE_LABELS: Record<AdminRole, string> = {
-  administrator: 'Administrator',
-  read_only: 'Read-only administrator',
+  administrator: t('Administrator'),
+  read_only: t('Read-only administrator'),
 };
 
 export const PROVIDER_STATES: Record<AdminSchemas['ProviderState'], string> = {
-  suspended: 'Suspended',
-  removed: 'Removed',
-  lapsed: 'Lapsed',
+  suspended: t('Suspended'),
+  removed: t('Removed'),
+  lapsed: t('Lapsed'),
 };
 
 export const ROLE_OPTIONS = [
-  { value: '', label: 'User' },
+  { value: '', label: t('User') },
   { value: 'read_only', label: ROLE_LABELS.read_only },
   { value: 'administrator', label: ROLE_LABELS.administrator },
 ] as const;
 
 export const IAM_KINDS = [
-  { id: 'users', label: 'Users', singular: 'IAM user' },
-  { id: 'groups', label: 'Groups', singular: 'IAM group' },
-  { id: 'roles', label: 'Roles', singular: 'IAM role' },
-  { id: 'policies', label: 'Policies', singular: 'IAM policy' },
+  { id: 'users', label: t('Users'), singular: t('IAM user'), plural: t('IAM users'), all: t('All IAM users'), search: t('Search IAM users'), empty: t('There are no IAM users.'), missing: t('There is no such IAM user') },
+  { id: 'groups', label: t('Groups'), singular: t('IAM group'), plural: t('IAM groups'), all: t('All IAM groups'), search: t('Search IAM groups'), empty: t('There are no IAM groups.'), missing: t('There is no such IAM group') },
+  { id: 'roles', label: t('Roles'), singular: t('IAM role'), plural: t('IAM roles'), all: t('All IAM roles'), search: t('Search IAM roles'), empty: t('There are no IAM roles.'), missing: t('There is no such IAM role') },
+  { id: 'policies', label: t('Policies'), singular: t('IAM policy'), plural: t('IAM policies'), all: t('All IAM policies'), search: t('Search IAM policies'), empty: t('There are no IAM policies.'), missing: t('There is no such IAM policy') },
 ] as const;
 
 export type IamKind = (typeof IAM_KINDS)[number]['id'];
@@ -54,11 +55,11 @@ export const setGroupQuota = (group: string, quota: number | null) =>
   admin.PATCH('/v1/user-groups/{group}', { params: { path: { group } }, body: { quota } });
 
 export function signInMethod({ issuer, has_password, totp }: User): string {
-  if (issuer) return issuer === 'ldap' ? 'LDAP' : 'Single sign-on';
-  if (!has_password) return 'No password yet';
-  return totp ? 'Password and code' : 'Password';
+  if (issuer) return issuer === 'ldap' ? 'LDAP' : t('Single sign-on');
+  if (!has_password) return t('No password yet');
+  return totp ? t('Password and code') : t('Password');
 }
 
 export function usageText({ used, quota }: Usage): string {
-  return quota == null ? formatBytes(used) : `${formatBytes(used)} of ${formatBytes(quota)}`;
+  return quota == null ? formatBytes(used) : t('{used} of {quota}', { used: formatBytes(used), quota: formatBytes(quota) });
 }

@@ -1,6 +1,7 @@
 // The pieces that the pages of users and groups share.
 import { Link } from 'react-aria-components';
 import { groupOf, ownerLabel } from '../../../api';
+import { t } from '../../../lib/i18n';
 import { Name } from '../../../ui';
 import { ROOT_OWNER } from '../buckets/bucket';
 import { groupUrl, userUrl } from './model';
@@ -11,7 +12,7 @@ export interface DialogProps {
 
 /** `owner` is a user, `group:NAME` or the root account. */
 export function OwnerLink({ owner }: { owner: string }) {
-  if (owner === ROOT_OWNER) return <Name>Root account</Name>;
+  if (owner === ROOT_OWNER) return <Name>{t('Root account')}</Name>;
   const group = groupOf(owner);
   return (
     <Link href={group === undefined ? userUrl(owner) : groupUrl(group)}>
@@ -22,13 +23,13 @@ export function OwnerLink({ owner }: { owner: string }) {
 
 /** Who created a credential. `issuer` is named as in the audit log. */
 export function Issuer({ issuer }: { issuer: string | null | undefined }) {
-  if (!issuer) return <span className="muted">Not recorded</span>;
+  if (!issuer) return <span className="muted">{t('Not recorded')}</span>;
   const [kind, ...rest] = issuer.split(':');
   const name = rest.join(':');
   if (kind === 'user') return <OwnerLink owner={name} />;
-  if (kind === 'token') return <Name>{`Admin token ${name}`}</Name>;
-  if (kind === 'uid') return <Name>{`Command line (uid ${name})`}</Name>;
-  return <Name>{kind === 'iam' ? `IAM ${rest.at(-1) ?? ''}` : issuer}</Name>;
+  if (kind === 'token') return <Name>{t('Admin token {name}', { name })}</Name>;
+  if (kind === 'uid') return <Name>{t('Command line (uid {name})', { name })}</Name>;
+  return <Name>{kind === 'iam' ? t('IAM {name}', { name: rest.at(-1) ?? '' }) : issuer}</Name>;
 }
 
 export function UserLink({ user }: { user: { name: string; display_name: string } }) {

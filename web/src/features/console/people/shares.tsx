@@ -4,6 +4,7 @@ import { Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { ownerLabel, unwrap, type AdminSchemas } from '../../../api';
 import type { paths } from '../../../api/admin-schema';
+import { t } from '../../../lib/i18n';
 import { joinPath } from '../../../lib/paths';
 import { displayName, Name, Page } from '../../../ui';
 import {
@@ -34,22 +35,21 @@ function AdoptDialog({ share, onClose }: DialogProps & { share: Share }) {
   const [issuer, setIssuer] = useState('');
   return (
     <ChangeDialog
-      title="Adopt this share?"
-      submitLabel="Adopt"
+      title={t('Adopt this share?')}
+      submitLabel={t('Adopt')}
       onSubmit={() =>
         admin.POST('/v1/shares/adopt', { body: { ...nameOf(share), issuer: issuer.trim() || null } })
       }
-      done="The share is adopted."
+      done={t('The share is adopted.')}
       onClose={onClose}
     >
       <p>
-        {ownerLabel(share.issuer)} gave this share and can no longer share here. Adopting it gives{' '}
-        {ownerLabel(share.guest)} {share.role} access to “{displayName(target(share))}” again.
+        {t('{issuer} gave this share and can no longer share here. Adopting it gives {guest} {role, select, editor {editor} other {viewer}} access to “{name}” again.', { issuer: ownerLabel(share.issuer), guest: ownerLabel(share.guest), role: share.role, name: displayName(target(share)) })}
       </p>
       <NameField
         kind="user"
-        label="In the name of (optional)"
-        placeholder="The owner or team"
+        label={t('In the name of (optional)')}
+        placeholder={t('The owner or team')}
         value={issuer}
         onChange={setIssuer}
       />
@@ -61,30 +61,30 @@ function Actions({ share }: { share: Share }) {
   const [what, who] = [displayName(target(share)), ownerLabel(share.guest)];
   const remove = (onClose: () => void) => (
     <ConfirmChange
-      title="Remove this share?"
-      confirmLabel="Remove"
+      title={t('Remove this share?')}
+      confirmLabel={t('Remove')}
       onConfirm={() => admin.POST('/v1/shares/remove', { body: nameOf(share) })}
-      done="The share is removed."
+      done={t('The share is removed.')}
       onClose={onClose}
     >
-      “{what}” is no longer shared with {who}. The files stay.
+      {t('“{name}” is no longer shared with {guest}. The files stay.', { name: what, guest: who })}
     </ConfirmChange>
   );
   return (
     <div className="row">
       {share.suspended && (
         <DialogButton
-          aria-label={`Adopt the share of ${what} with ${who}`}
+          aria-label={t('Adopt the share of {name} with {guest}', { name: what, guest: who })}
           dialog={(onClose) => <AdoptDialog share={share} onClose={onClose} />}
         >
-          Adopt
+          {t('Adopt')}
         </DialogButton>
       )}
       <DialogButton
         variant="ghost"
         className="button-icon"
         icon={Trash2}
-        aria-label={`Remove the share of ${what} with ${who}`}
+        aria-label={t('Remove the share of {name} with {guest}', { name: what, guest: who })}
         dialog={remove}
       />
     </div>
@@ -93,27 +93,27 @@ function Actions({ share }: { share: Share }) {
 
 const COLUMNS: Column<Share>[] = [
   {
-    title: 'File or folder',
+    title: t('File or folder'),
     cell: (share) => (
       <>
         <Name className="people-path">{target(share)}</Name>
-        <Name className="people-path muted small phone-only">{`${ownerLabel(share.guest)}, ${share.role}`}</Name>
-        {share.suspended && <Status tone="warning">Suspended</Status>}
+        <Name className="people-path muted small phone-only">{t('{guest}, {role, select, editor {editor} other {viewer}}', { guest: ownerLabel(share.guest), role: share.role })}</Name>
+        {share.suspended && <Status tone="warning">{t('Suspended')}</Status>}
       </>
     ),
   },
   {
-    title: 'Shared with',
+    title: t('Shared with'),
     desktopOnly: true,
     cell: ({ guest, role }) => (
       <>
         <OwnerLink owner={guest} />
-        <span className="muted small">{role === 'editor' ? 'Editor' : 'Viewer'}</span>
+        <span className="muted small">{role === 'editor' ? t('Editor') : t('Viewer')}</span>
       </>
     ),
   },
-  { title: 'Shared by', cell: ({ issuer }) => <OwnerLink owner={issuer} />, desktopOnly: true },
-  { title: 'Actions', kind: 'actions', cell: (share) => <Actions share={share} /> },
+  { title: t('Shared by'), cell: ({ issuer }) => <OwnerLink owner={issuer} />, desktopOnly: true },
+  { title: t('Actions'), kind: 'actions', cell: (share) => <Actions share={share} /> },
 ];
 
 export function ShareTable({ filter, ...table }: { label: string; empty: string; filter?: Filter }) {
@@ -152,7 +152,7 @@ export function ReceivedShares({ guests, empty }: { guests: string[]; empty: str
     <Loaded query={query} rows={1}>
       {(rows) => (
         <ListTable
-          label="Received shares"
+          label={t('Received shares')}
           columns={COLUMNS}
           rows={rows}
           rowKey={({ position }) => position}
@@ -166,10 +166,10 @@ export function ReceivedShares({ guests, empty }: { guests: string[]; empty: str
 export function SharesPage() {
   return (
     <Page
-      title="Shares"
-      description="Files and folders that are shared with users and groups. A share is suspended while whoever gave it is disabled, deleted or no longer in the team."
+      title={t('Shares')}
+      description={t('Files and folders that are shared with users and groups. A share is suspended while the user who gave it is disabled, deleted or no longer in the team.')}
     >
-      <ShareTable label="Shares" empty="Nothing is shared." />
+      <ShareTable label={t('Shares')} empty={t('Nothing is shared.')} />
     </Page>
   );
 }

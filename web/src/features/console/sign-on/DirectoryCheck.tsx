@@ -1,7 +1,7 @@
 import { useMutation } from '@tanstack/react-query';
 import { useState } from 'react';
 import { unwrap, type AdminSchemas } from '../../../api';
-import { formatCount } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { displayName, ErrorNotice, Notice } from '../../../ui';
 import { admin, ChangeButton, ConfirmChange, refreshConsole, Section } from '../shared';
 
@@ -10,7 +10,7 @@ const NAMES_MAX = 30;
 
 function names(users: string[]): string {
   const shown = users.slice(0, NAMES_MAX).map(displayName).join(', ');
-  return users.length > NAMES_MAX ? `${shown} and ${formatCount(users.length - NAMES_MAX, 'other')}` : shown;
+  return users.length > NAMES_MAX ? t('{names} and {count, plural, one {# other} other {# others}}', { count: users.length - NAMES_MAX, names: shown }) : shown;
 }
 
 export function DirectoryCheck() {
@@ -27,11 +27,11 @@ export function DirectoryCheck() {
   const heldBack = result?.held_back ?? [];
   return (
     <Section
-      title="Directory check"
-      description="Users who are gone, disabled or no longer mapped lose their access. It uses the saved settings."
+      title={t('Directory check')}
+      description={t('Users who are gone, disabled or no longer mapped lose their access. It uses the saved settings.')}
       actions={
         <ChangeButton isPending={check.isPending} onPress={() => check.mutate()}>
-          Check now
+          {t('Check now')}
         </ChangeButton>
       }
     >
@@ -40,16 +40,15 @@ export function DirectoryCheck() {
         <div role="status">
           <Notice tone={heldBack.length > 0 ? 'warning' : 'accent'}>
             <p>
-              Checked {formatCount(result.checked, 'user')}.
+              {t('Checked {count, plural, one {# user} other {# users}}.', { count: result.checked })}{' '}
               {result.removed.length + result.updated.length + heldBack.length === 0 &&
-                ' Nothing has changed.'}
+                t('Nothing has changed.')}
             </p>
-            {result.removed.length > 0 && <p>Lost access: {names(result.removed)}.</p>}
-            {result.updated.length > 0 && <p>Changed groups or role: {names(result.updated)}.</p>}
+            {result.removed.length > 0 && <p>{t('Lost access: {names}.', { names: names(result.removed) })}</p>}
+            {result.updated.length > 0 && <p>{t('Changed groups or role: {names}.', { names: names(result.updated) })}</p>}
             {heldBack.length > 0 && (
               <p>
-                Held back: {names(heldBack)}. So many would lose their access or all their groups that the
-                settings may be wrong.
+                {t('Held back: {names}. So many would lose their access or all their groups that the settings may be wrong.', { names: names(heldBack) })}
               </p>
             )}
           </Notice>
@@ -57,21 +56,19 @@ export function DirectoryCheck() {
       )}
       {heldBack.length > 0 && (
         <div>
-          <ChangeButton onPress={() => setIsConfirming(true)}>Apply anyway</ChangeButton>
+          <ChangeButton onPress={() => setIsConfirming(true)}>{t('Apply anyway')}</ChangeButton>
         </div>
       )}
       {isConfirming && (
         <ConfirmChange
-          title={`Apply the check to ${formatCount(heldBack.length, 'user')}?`}
-          confirmLabel="Apply"
+          title={t('Apply the check to {count, plural, one {# user} other {# users}}?', { count: heldBack.length })}
+          confirmLabel={t('Apply')}
           onConfirm={() => run(true)}
           onClose={() => setIsConfirming(false)}
         >
-          <p>These users lose their access or all their groups: {names(heldBack)}.</p>
+          <p>{t('These users lose their access or all their groups: {names}.', { names: names(heldBack) })}</p>
           <p>
-            The devices, keys and app passwords of users without access are deleted after seven days, or at
-            once if their directory entry is disabled. Check the base DN, the user filter and the mappings
-            first.
+            {t('The devices, keys and app passwords of users without access are deleted after seven days, or at once if their directory entry is disabled. Check the base DN, the user filter and the mappings first.')}
           </p>
         </ConfirmChange>
       )}

@@ -1,4 +1,5 @@
 import { Plus, Trash2 } from 'lucide-react';
+import { t } from '../../../lib/i18n';
 import { Checkbox, Select, TextField } from '../../../ui';
 import { ROLE_OPTIONS } from '../people/model';
 import { NameField } from '../people/NameField';
@@ -14,11 +15,11 @@ export function Mappings({ settings: { mappings, require_mapping }, onChange }: 
   const add = () => onChange({ mappings: [...mappings, { external: '', group: null, role: null }] });
   return (
     <Section
-      title="Mappings"
-      description="Members of a provider’s group get a group or a role here, at each sign-in. Enter a value of the groups claim, or the DN of a directory group."
+      title={t('Mappings')}
+      description={t('Members of a provider’s group get a group or a role here, at each sign-in. Enter a value of the groups claim, or the DN of a directory group.')}
       actions={
         <ChangeButton icon={Plus} onPress={add}>
-          Add mapping
+          {t('Add mapping')}
         </ChangeButton>
       }
     >
@@ -26,9 +27,9 @@ export function Mappings({ settings: { mappings, require_mapping }, onChange }: 
         const change = (part: Partial<Mapping>) =>
           onChange({ mappings: mappings.with(index, { ...mapping, ...part }) });
         return (
-          <div key={index} className="sign-on-mapping" role="group" aria-label={`Mapping ${index + 1}`}>
+          <div key={index} className="sign-on-mapping" role="group" aria-label={t('Mapping {number}', { number: index + 1 })}>
             <TextField
-              label="Provider’s group"
+              label={t('Provider’s group')}
               autoComplete="off"
               value={mapping.external}
               onChange={(external) => change({ external })}
@@ -36,13 +37,13 @@ export function Mappings({ settings: { mappings, require_mapping }, onChange }: 
             />
             <NameField
               kind="group"
-              label="Group here"
-              placeholder="None"
+              label={t('Group here')}
+              placeholder={t('None')}
               value={mapping.group ?? ''}
               onChange={(group) => change({ group: group.trim() || null })}
             />
             <Select
-              label="Role"
+              label={t('Role')}
               value={mapping.role ?? ''}
               options={ROLE_OPTIONS}
               onChange={(role) => change({ role: role || null })}
@@ -51,14 +52,14 @@ export function Mappings({ settings: { mappings, require_mapping }, onChange }: 
               variant="ghost"
               className="button-icon"
               icon={Trash2}
-              aria-label={`Remove mapping ${index + 1}`}
+              aria-label={t('Remove mapping {number}', { number: index + 1 })}
               onPress={() => onChange({ mappings: mappings.toSpliced(index, 1) })}
             />
           </div>
         );
       })}
       <Checkbox isSelected={require_mapping} onChange={(on) => onChange({ require_mapping: on })}>
-        Let in only those who match a mapping
+        {t('Let in only those who match a mapping')}
       </Checkbox>
     </Section>
   );

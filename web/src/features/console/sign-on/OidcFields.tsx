@@ -1,6 +1,9 @@
+import { t } from '../../../lib/i18n';
 import { Checkbox, CopyField, TextField } from '../../../ui';
 import { CountField } from '../shared';
-import { CREDENTIAL_DAYS, fieldsOf, type Oidc } from './settings';
+import { callbackUrl, CREDENTIAL_DAYS, fieldsOf, type Oidc } from './settings';
+
+const EXAMPLES = { issuer: 'https://id.example.org/realms/main', domain: 'example.org' };
 
 interface OidcFieldsProps {
   value: Oidc;
@@ -15,25 +18,25 @@ export function OidcFields({ value, saved, onChange }: OidcFieldsProps) {
   return (
     <div className="sign-on-fields">
       <TextField
-        label="Issuer URL"
-        placeholder="https://id.example.org/realms/main"
+        label={t('Issuer URL')}
+        placeholder={EXAMPLES.issuer}
         inputMode="url"
         isRequired
         {...field('issuer')}
       />
       <TextField
-        label="Provider name"
-        placeholder="single sign-on"
-        hint="The button says “Sign in with” and this name."
+        label={t('Provider name')}
+        placeholder={t('single sign-on')}
+        hint={t('The button says “Sign in with” and this name.')}
         {...field('label')}
       />
-      <TextField label="Client ID" autoComplete="off" isRequired {...field('client_id')} />
+      <TextField label={t('Client ID')} autoComplete="off" isRequired {...field('client_id')} />
       <div>
         <TextField
-          label="Client secret"
+          label={t('Client secret')}
           type="password"
           autoComplete="new-password"
-          placeholder={keepsSecret && !isPublic ? 'Unchanged' : undefined}
+          placeholder={keepsSecret && !isPublic ? t('Unchanged') : undefined}
           isDisabled={isPublic}
           value={value.client_secret ?? ''}
           onChange={(secret) => onChange({ ...value, client_secret: secret || null })}
@@ -43,53 +46,53 @@ export function OidcFields({ value, saved, onChange }: OidcFieldsProps) {
             isSelected={isPublic}
             onChange={(on) => onChange({ ...value, client_secret: on ? '' : null })}
           >
-            Remove the stored secret
+            {t('Remove the stored secret')}
           </Checkbox>
         )}
       </div>
       <TextField
-        label="Address of this web app"
-        hint="As people open it in their browsers."
+        label={t('Address of this web app')}
+        hint={t('As people open it in their browsers.')}
         inputMode="url"
         isRequired
         {...field('web_url')}
       />
       <CopyField
-        label="Redirect URI"
-        value={`${URL.canParse(value.web_url) ? new URL(value.web_url).origin : ''}/api/v1/sso/callback`}
-        hint="Register it with the provider."
+        label={t('Redirect URI')}
+        value={callbackUrl(value.web_url)}
+        hint={t('Register it with the provider.')}
       />
       <TextField
-        label="User name claim"
-        hint="It names the account at the first sign-in."
+        label={t('User name claim')}
+        hint={t('It names the account at the first sign-in.')}
         {...field('username_claim')}
       />
       <TextField
-        label="Groups claim"
-        hint="Dots lead into nested claims, as in realm_access.roles."
+        label={t('Groups claim')}
+        hint={t('Dots lead into nested claims, as in realm_access.roles.')}
         {...field('groups_claim')}
       />
       <TextField
-        label="Scopes"
-        hint="Separated by spaces. Some providers need “groups” too."
+        label={t('Scopes')}
+        hint={t('Separated by spaces. Some providers need “groups” too.')}
         {...field('scopes')}
       />
       <TextField
-        label="Subject claim"
-        hint="It identifies a person for good. If empty: oid for Entra ID, otherwise sub."
+        label={t('Subject claim')}
+        hint={t('It identifies a person permanently. If empty: oid for Entra ID, otherwise sub.')}
         {...field('subject_claim')}
       />
       <TextField
-        label="Allowed domains"
-        placeholder="example.org"
-        hint="Separated by spaces. Only their accounts can sign in. Google needs this; * allows all."
+        label={t('Allowed domains')}
+        placeholder={EXAMPLES.domain}
+        hint={t('Separated by spaces. Only their accounts can sign in. Google needs this; * allows all.')}
         value={value.allowed_domains.join(' ')}
         onChange={(text) => onChange({ ...value, allowed_domains: text.split(/[\s,]/) })}
       />
       <CountField
-        label="Days until credentials lapse"
+        label={t('Days until credentials lapse')}
         placeholder={String(CREDENTIAL_DAYS)}
-        hint="Devices, keys and app passwords stop working this long after the last sign-in. 0 means never."
+        hint={t('Devices, keys and app passwords stop working this long after the last sign-in. 0 means never.')}
         value={value.credential_days}
         onChange={(credential_days) => onChange({ ...value, credential_days })}
       />

@@ -2,6 +2,7 @@ import { Plus } from 'lucide-react';
 import { useState } from 'react';
 import { unwrap, type AdminSchemas } from '../../../api';
 import { formatWhen } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { CopyField, displayName, Name, TextField } from '../../../ui';
 import { SecretDialog } from '../../account/parts';
 import { Issuer } from '../people/parts';
@@ -21,42 +22,44 @@ import {
 type Token = AdminSchemas['ScimToken'];
 type Created = AdminSchemas['CreatedScimToken'];
 
+const EXAMPLE_NAME = 'entra';
+
 function RevokeButton({ name }: { name: string }) {
   const dialog = (onClose: () => void) => (
     <ConfirmChange
-      title={`Revoke “${displayName(name)}”?`}
-      confirmLabel="Revoke"
+      title={t('Revoke “{name}”?', { name: displayName(name) })}
+      confirmLabel={t('Revoke')}
       onConfirm={() => admin.DELETE('/v1/scim-tokens/{name}', { params: { path: { name } } })}
       onClose={onClose}
     >
-      The provider can no longer create, change or remove users with it. This cannot be undone.
+      {t('The provider can no longer create, change or remove users with it. This cannot be undone.')}
     </ConfirmChange>
   );
   return (
-    <DialogButton aria-label={`Revoke ${displayName(name)}`} dialog={dialog}>
-      Revoke
+    <DialogButton aria-label={t('Revoke {name}', { name: displayName(name) })} dialog={dialog}>
+      {t('Revoke')}
     </DialogButton>
   );
 }
 
 const COLUMNS: Column<Token>[] = [
   {
-    title: 'Name',
+    title: t('Name'),
     cell: ({ name, valid }) => (
       <>
         <Name>{name}</Name>
         {!valid && (
           <>
-            <Status tone="warning">Not working</Status>
-            <p className="muted small">Its creator is no longer an enabled administrator.</p>
+            <Status tone="warning">{t('Not working')}</Status>
+            <p className="muted small">{t('Its creator is no longer an enabled administrator.')}</p>
           </>
         )}
       </>
     ),
   },
-  { title: 'Created by', cell: ({ issuer }) => <Issuer issuer={issuer} />, desktopOnly: true },
-  { title: 'Created', cell: ({ created_ms }) => formatWhen(created_ms), desktopOnly: true },
-  { title: 'Actions', kind: 'actions', cell: ({ name }) => <RevokeButton name={name} /> },
+  { title: t('Created by'), cell: ({ issuer }) => <Issuer issuer={issuer} />, desktopOnly: true },
+  { title: t('Created'), cell: ({ created_ms }) => formatWhen(created_ms), desktopOnly: true },
+  { title: t('Actions'), kind: 'actions', cell: ({ name }) => <RevokeButton name={name} /> },
 ];
 
 function NewTokenDialog({
@@ -73,11 +76,11 @@ function NewTokenDialog({
     onCreated(token);
   }
   return (
-    <ChangeDialog title="New SCIM token" submitLabel="Create" onSubmit={create} onClose={onClose}>
-      <p>The token works only while you are an enabled administrator.</p>
+    <ChangeDialog title={t('New SCIM token')} submitLabel={t('Create')} onSubmit={create} onClose={onClose}>
+      <p>{t('The token works only while you are an enabled administrator.')}</p>
       <TextField
-        label="Name"
-        placeholder="entra"
+        label={t('Name')}
+        placeholder={EXAMPLE_NAME}
         autoComplete="off"
         value={name}
         onChange={setName}
@@ -94,34 +97,34 @@ export function ScimTokens({ hasProvider }: { hasProvider: boolean }) {
   if (!hasProvider && !query.data?.length) return null;
   return (
     <Section
-      title="SCIM tokens"
-      description="With a token, the OpenID Connect provider creates users and groups here, and removes people who leave."
+      title={t('SCIM tokens')}
+      description={t('With a token, the OpenID Connect provider creates users and groups here, and removes people who leave.')}
       actions={
         <DialogButton
           icon={Plus}
           isDisabled={!hasProvider}
           dialog={(onClose) => <NewTokenDialog onCreated={setCreated} onClose={onClose} />}
         >
-          New SCIM token
+          {t('New SCIM token')}
         </DialogButton>
       }
     >
       <Loaded query={query} rows={1}>
         {(rows) => (
           <Table
-            label="SCIM tokens"
+            label={t('SCIM tokens')}
             columns={COLUMNS}
             rows={rows}
             rowKey={({ name }) => name}
-            empty="There are no SCIM tokens."
+            empty={t('There are no SCIM tokens.')}
           />
         )}
       </Loaded>
       {created && (
-        <SecretDialog title="Your SCIM token" onClose={() => setCreated(undefined)}>
-          <p>Enter both in the provisioning settings of your provider.</p>
-          <CopyField label="SCIM URL" value={created.url} />
-          <CopyField label="Token" value={created.token} hint="Copy it now. It cannot be shown again." />
+        <SecretDialog title={t('Your SCIM token')} onClose={() => setCreated(undefined)}>
+          <p>{t('Enter both in the provisioning settings of your provider.')}</p>
+          <CopyField label={t('SCIM URL')} value={created.url} />
+          <CopyField label={t('Token')} value={created.token} hint={t('Copy it now. It cannot be shown again.')} />
         </SecretDialog>
       )}
     </Section>

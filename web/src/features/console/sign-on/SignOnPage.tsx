@@ -3,6 +3,7 @@ import { useState } from 'react';
 import { Form } from 'react-aria-components';
 import { queryClient, sessionQuery, unwrap } from '../../../api';
 import { asSentence } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { Button, Checkbox, ErrorNotice, Notice, Page, toast } from '../../../ui';
 import {
   admin,
@@ -27,8 +28,8 @@ export function SignOnPage() {
   const query = useAdminQuery('/v1/sign-on', {});
   return (
     <Page
-      title="Sign-on"
-      description="Local accounts always keep their passwords, so a provider that is down cannot lock them out."
+      title={t('Sign-on')}
+      description={t('Local accounts always keep their passwords, so a provider that is down cannot lock them out.')}
     >
       <Loaded query={query} rows={6}>
         {(saved) => (
@@ -54,7 +55,7 @@ function SettingsForm({ saved }: { saved: Settings }) {
     const stored = await unwrap(admin.PUT('/v1/sign-on', { body }));
     queryClient.setQueryData(adminQuery('/v1/sign-on', {}).queryKey, stored);
     setDraft(undefined);
-    toast('The sign-on settings are saved.');
+    toast(t('The sign-on settings are saved.'));
     void queryClient.invalidateQueries({ queryKey: sessionQuery.queryKey });
   }
   const save = useMutation({ mutationFn: store });
@@ -83,38 +84,38 @@ function SettingsForm({ saved }: { saved: Settings }) {
             <Verdict
               name="OpenID Connect"
               error={test.data.oidc_error}
-              success="The provider answers. Only a sign-in tests the client secret."
+              success={t('The provider answers. Only a sign-in tests the client secret.')}
             />
           )}
           {test.data && settings.ldap && (
             <Verdict
               name="LDAP"
               error={test.data.ldap_error}
-              success="Connecting, binding and searching work."
+              success={t('Connecting, binding and searching work.')}
             />
           )}
           {test.data?.warnings.map((warning) => (
             <div key={warning} role="status">
               <Notice tone="warning">
-                <strong>If you save:</strong> <ServerMessage>{warning}</ServerMessage>
+                <strong>{t('If you save:')}</strong> <ServerMessage>{warning}</ServerMessage>
               </Notice>
             </div>
           ))}
           <ErrorNotice error={save.error ?? test.error} />
           <div className="row wrap">
             <ChangeButton type="submit" variant="primary" isDisabled={!draft} isPending={save.isPending}>
-              Save
+              {t('Save')}
             </ChangeButton>
             <ChangeButton
               isDisabled={!settings.oidc && !settings.ldap}
               isPending={test.isPending}
               onPress={() => test.mutate()}
             >
-              Test connection
+              {t('Test connection')}
             </ChangeButton>
             {draft && (
               <Button variant="ghost" onPress={() => edit(undefined)}>
-                Discard
+                {t('Discard')}
               </Button>
             )}
           </div>
@@ -122,8 +123,8 @@ function SettingsForm({ saved }: { saved: Settings }) {
       </Form>
       {isConfirming && (
         <ConfirmChange
-          title="Change how people sign in?"
-          confirmLabel="Save changes"
+          title={t('Change how people sign in?')}
+          confirmLabel={t('Save changes')}
           onConfirm={store}
           onClose={() => setIsConfirming(false)}
         >
@@ -157,34 +158,34 @@ function Fields({ saved, settings, onChange }: FieldsProps) {
   return (
     <fieldset className="sign-on-form stack" disabled={!useCanChange()}>
       <Section
-        title="Two-step verification"
-        description="App passwords and paired devices work without a code. Each user’s page lists them."
+        title={t('Two-step verification')}
+        description={t('App passwords and paired devices work without a code. Each user’s page lists them.')}
       >
         <Checkbox isSelected={settings.require_totp} onChange={(on) => onChange({ require_totp: on })}>
-          Require it for local accounts
+          {t('Require it for local accounts')}
         </Checkbox>
       </Section>
       <Section
-        title="OpenID Connect"
-        description="For Keycloak, Authentik, Entra ID and others. The first sign-in creates the user."
+        title={t('OpenID Connect')}
+        description={t('For Keycloak, Authentik, Entra ID and others. The first sign-in creates the user.')}
       >
         <Checkbox
           isSelected={!!oidc}
           onChange={(on) => onChange({ oidc: on ? (saved.oidc ?? NEW_OIDC) : null })}
         >
-          Use OpenID Connect
+          {t('Use OpenID Connect')}
         </Checkbox>
         {oidc && <OidcFields value={oidc} saved={saved.oidc} onChange={(next) => onChange({ oidc: next })} />}
       </Section>
       <Section
-        title="LDAP or Active Directory"
-        description="People enter their directory name and password on the sign-in page."
+        title={t('LDAP or Active Directory')}
+        description={t('People enter their directory name and password on the sign-in page.')}
       >
         <Checkbox
           isSelected={!!ldap}
           onChange={(on) => onChange({ ldap: on ? (saved.ldap ?? NEW_LDAP) : null })}
         >
-          Use a directory
+          {t('Use a directory')}
         </Checkbox>
         {ldap && <LdapFields value={ldap} saved={saved.ldap} onChange={(next) => onChange({ ldap: next })} />}
       </Section>

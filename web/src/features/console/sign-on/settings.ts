@@ -1,6 +1,7 @@
 // The sign-on settings as the admin API has them, and what a change to them does.
 import type { AdminSchemas } from '../../../api';
-import { formatCount } from '../../../lib/format';
+import { BASE } from '../../../lib/base';
+import { t } from '../../../lib/i18n';
 
 export type Oidc = AdminSchemas['Oidc'];
 export type Ldap = AdminSchemas['Ldap'];
@@ -12,7 +13,7 @@ export const NEW_OIDC: Oidc = {
   issuer: '',
   client_id: '',
   client_secret: null,
-  web_url: location.origin,
+  web_url: location.origin + BASE,
   scopes: 'openid profile email',
   username_claim: 'preferred_username',
   groups_claim: 'groups',
@@ -47,6 +48,13 @@ export function fieldsOf<T extends Oidc | Ldap>(settings: T, onChange: (settings
   });
 }
 
+/** The redirect URI that the server derives from the web app's address, which may have a path. */
+export function callbackUrl(webUrl: string): string {
+  const url = URL.canParse(webUrl) ? new URL(webUrl) : undefined;
+  const app = url ? url.origin + url.pathname.replace(/\/+$/, '') : '';
+  return `${app}/api/v1/sso/callback`;
+}
+
 export const CREDENTIAL_DAYS = 30;
 export const CHECK_MINUTES = 15;
 
@@ -63,14 +71,14 @@ const lapseDays = (oidc: Oidc) => (oidc.credential_days ?? CREDENTIAL_DAYS) || I
 function oidcEffects(saved: Oidc, next: Oidc) {
   return [
     saved.client_id !== next.client_id &&
-      'Some providers identify people differently for each client ID. Those people then get new, empty accounts.',
+      t('Some providers identify people differently for each client ID. Those people then get new, empty accounts.'),
     saved.subject_claim !== next.subject_claim &&
-      'Accounts are bound to the subject claim. People who are not recognized by the new one get new, empty accounts.',
+      t('Accounts are bound to the subject claim. People who are not recognized by the new one get new, empty accounts.'),
     domains(saved) !== domains(next) &&
       !['', '*'].includes(domains(next)) &&
-      'People outside the allowed domains can no longer sign in.',
+      t('People outside the allowed domains can no longer sign in.'),
     lapseDays(next) < lapseDays(saved) &&
-      `The devices, keys, app passwords, shares and links of people who have not signed in for ${formatCount(lapseDays(next), 'day')} stop working.`,
+      t('The devices, keys, app passwords, shares and links of people who have not signed in for {count, plural, one {# day} other {# days}} stop working.', { count: lapseDays(next) }),
   ];
 }
 
@@ -85,27 +93,27 @@ export function effectsOf(saved: Settings, next: Settings): string[] {
   const effects = [
     !saved.require_totp &&
       next.require_totp &&
-      'Local users without two-step verification are signed out, and must set it up at their next sign-in. This applies to you too.',
-    saved.require_totp && !next.require_totp && 'Local users can turn two-step verification off again.',
+      t('Local users without two-step verification are signed out, and must set it up at their next sign-in. This applies to you too.'),
+    saved.require_totp && !next.require_totp && t('Local users can turn two-step verification off again.'),
     saved.oidc &&
       !next.oidc &&
-      'Users of the OpenID Connect provider can no longer sign in. Their files stay.',
+      t('Users of the OpenID Connect provider can no longer sign in. Their files stay.'),
     saved.oidc &&
       next.oidc &&
       saved.oidc.issuer !== next.oidc.issuer &&
-      'Accounts are bound to the old issuer. People who sign in through the new one get new, empty accounts.',
+      t('Accounts are bound to the old issuer. People who sign in through the new one get new, empty accounts.'),
     ...(saved.oidc && saved.oidc.issuer === next.oidc?.issuer ? oidcEffects(saved.oidc, next.oidc) : []),
-    saved.ldap && !next.ldap && 'Users of the directory can no longer sign in. Their files stay.',
+    saved.ldap && !next.ldap && t('Users of the directory can no longer sign in. Their files stay.'),
     saved.ldap &&
       next.ldap &&
       saved.ldap.id_attribute !== next.ldap.id_attribute &&
-      'Accounts are bound to the old ID attribute. Users of the directory get new, empty accounts.',
+      t('Accounts are bound to the old ID attribute. Users of the directory get new, empty accounts.'),
     !saved.require_mapping &&
       next.require_mapping &&
-      'Users of a provider who match no mapping can no longer sign in.',
+      t('Users of a provider who match no mapping can no longer sign in.'),
     roleMappings(next) !== '' &&
       roleMappings(next) !== roleMappings(saved) &&
-      'At each sign-in, the mappings decide whether a provider’s user is an administrator. They replace a role that was set by hand.',
+      t('At each sign-in, the mappings decide whether a provider’s user is an administrator. They replace a role that was set by hand.'),
   ];
   return effects.filter((effect) => typeof effect === 'string');
 }
