@@ -1,83 +1,27 @@
-// Draws the pages of a PDF on canvases. Only pages near the viewport hold pixels.
-import { ZoomIn, ZoomOut } from 'lucide-react';
-import {
-  getDocument,
-  GlobalWorkerOptions,
-  version,
-  type PDFDocumentProxy,
-} from 'pdfjs-dist/legacy/build/pdf.mjs';
+import { ChevronDown, ChevronUp, Search, X } from 'lucide-react';
+import { getDocument, GlobalWorkerOptions, version } from 'pdfjs-dist/legacy/build/pdf.mjs';
 import workerUrl from 'pdfjs-dist/legacy/build/pdf.worker.min.mjs?url';
-import { useEffect, useRef, useState } from 'react';
-import { formatCount } from '../../lib/format';
+import { useCallback, useEffect, useRef, useState } from 'react';
+import { useDebounced } from '../../lib/hooks';
+import { t } from '../../lib/i18n';
 import { IconButton } from '../../ui';
+import { PdfPage } from './PdfPage';
 import type { Source } from './source';
-import { Loading, NoPreview } from './states';
+import { Loading, NoPreview, Region } from './states';
+import { useLoad } from './useLoad';
+import { usePdfSearch } from './usePdfSearch';
+import { isViewerKey, useZoom } from './useZoom';
+import { ZoomButtons } from './ZoomButtons';
 
-GlobalWorkerOptions.workerSrc = workerUrl;
+const WORKER_URL = new URL(workerUrl, import.meta.url);
+GlobalWorkerOptions.workerSrc = WORKER_URL.href;
 
 /** build/pdf-data.ts puts the files beside the worker. */
-const DATA_URL = new URL(`pdfjs-${version}`, new URL(workerUrl, location.href)).href;
+const DATA_URL = new URL(`pdfjs-${version}`, WORKER_URL).href;
+/** Each page has an element, and browsers limit the height of their container. */
 const MAX_PAGES = 2000;
-const MAX_CANVAS_PIXELS = 12_000_000;
-const MAX_ZOOM = 3;
 
-type State = { pdf: PDFDocumentProxy; ratio: number } | { error: unknown };
-
-export function PdfView({ source }: { source: Source }) {
-  const [state, setState] = useState<State>();
-  const [zoom, setZoom] = useState(1);
-  const { url, blob } = source;
-
-  useEffect(() => {
-    const controller = new AbortController();
-    const show = (next: State) => {
-      if (!controller.signal.aborted) setState(next);
-    };
-    open(blob ?? url, controller.signal).then(show, (error: unknown) => show({ error }));
-    return () => controller.abort();
-  }, [url, blob]);
-
-  if (!state) return <Loading />;
-  if ('error' in state) {
-    const locked = state.error instanceof Error && state.error.name === 'PasswordException';
-    return (
-      <NoPreview
-        source={source}
-        reason={locked ? 'This PDF has a password.' : 'The PDF could not be loaded, or it is damaged.'}
-      />
-    );
-  }
-  const { pdf, ratio } = state;
-  return (
-    <>
-      <div className="preview-pdf" style={{ width: `calc(min(100%, 880px) * ${zoom})` }}>
-        {Array.from({ length: Math.min(pdf.numPages, MAX_PAGES) }, (_, index) => (
-          <PdfPage key={index} pdf={pdf} number={index + 1} firstRatio={ratio} zoom={zoom} />
-        ))}
-      </div>
-      <div className="preview-zoom">
-        <IconButton
-          label="Zoom out"
-          icon={ZoomOut}
-          isDisabled={zoom <= 0.5}
-          onPress={() => setZoom(zoom - 0.5)}
-        />
-        <span className="small">
-          {pdf.numPages > MAX_PAGES && `First ${MAX_PAGES} of `}
-          {formatCount(pdf.numPages, 'page')}
-        </span>
-        <IconButton
-          label="Zoom in"
-          icon={ZoomIn}
-          isDisabled={zoom >= MAX_ZOOM}
-          onPress={() => setZoom(zoom + 0.5)}
-        />
-      </div>
-    </>
-  );
-}
-
-async function open(content: Blob | string, signal: AbortSignal): Promise<State> {
+async function open(content: Blob | string, signal: AbortSignal) {
   const from = typeof content === 'string' ? { url: content } : { data: await content.arrayBuffer() };
   signal.throwIfAborted();
   const task = getDocument({
@@ -97,81 +41,154 @@ async function open(content: Blob | string, signal: AbortSignal): Promise<State>
   return { pdf, ratio: width / height };
 }
 
-interface PageProps {
-  pdf: PDFDocumentProxy;
-  number: number;
-  /** Stands in for this page's proportions until it is loaded. */
-  firstRatio: number;
-  zoom: number;
+/** The page near the top of the region, or the last page at the end of the document. */
+function pageInView(region: HTMLElement): number {
+  const pages = region.getElementsByClassName('preview-page');
+  const left = region.scrollHeight - region.clientHeight - region.scrollTop;
+  if (region.scrollTop > 0 && left < 1) return pages.length;
+  const line = region.getBoundingClientRect().top + Math.min(region.clientHeight / 4, region.scrollTop + 1);
+  let [low, high] = [0, pages.length - 1];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((pages[middle]?.getBoundingClientRect().bottom ?? 0) < line) low = middle + 1;
+    else high = middle;
+  }
+  return low + 1;
 }
 
-function PdfPage({ pdf, number, firstRatio, zoom }: PageProps) {
-  const box = useRef<HTMLDivElement>(null);
-  const [isNear, setNear] = useState(false);
-  const [drawn, setDrawn] = useState<{ ratio: number; text: string }>();
-  const [failed, setFailed] = useState(false);
+function searchStatus(result: ReturnType<typeof usePdfSearch>['result']): string {
+  if (!result?.current) {
+    if (!result?.isDone) return t('Searching…');
+    return result.isPartial ? t('Some pages could not be searched') : t('No matches');
+  }
+  const values = { number: result.current.index + 1, count: result.hits.length };
+  return result.isDone && !result.isPartial
+    ? t('{number, number} of {count, number}', values)
+    : t('{number, number} of {count, number}+', values);
+}
+
+export function PdfView({ source }: { source: Source }) {
+  const { url, blob } = source;
+  const { data, error } = useLoad(useCallback((signal: AbortSignal) => open(blob ?? url, signal), [url, blob]));
+  const pages = Math.min(data?.pdf.numPages ?? 0, MAX_PAGES);
+  const region = useRef<HTMLDivElement>(null);
+  const findField = useRef<HTMLInputElement>(null);
+  const zoom = useZoom(region, { min: 0.4, max: 5, plainWheel: false });
+  const drawnZoom = useDebounced(zoom.value, 150);
+  const [page, setPage] = useState(1);
+  const [typedPage, setTypedPage] = useState<string>();
+  /** Undefined while the search field is closed. */
+  const [query, setQuery] = useState<string>();
+  const { pattern, result, step } = usePdfSearch(data?.pdf, pages, query ?? '', page);
 
   useEffect(() => {
-    if (!box.current) return;
-    const observer = new IntersectionObserver((entries) => setNear(entries.at(-1)?.isIntersecting ?? false), {
-      root: box.current.closest('.preview-body'),
-      rootMargin: '100%',
-    });
-    observer.observe(box.current);
-    return () => observer.disconnect();
-  }, []);
+    if (!data) return;
+    function onKeyDown(event: KeyboardEvent) {
+      if (!(event.ctrlKey || event.metaKey) || event.key.toLowerCase() !== 'f') return;
+      if (!isViewerKey(event, region.current)) return;
+      event.preventDefault();
+      setQuery((last) => last ?? '');
+      findField.current?.focus();
+      findField.current?.select();
+    }
+    addEventListener('keydown', onKeyDown, true);
+    return () => removeEventListener('keydown', onKeyDown, true);
+  }, [data]);
 
-  useEffect(() => {
-    if (!isNear || !box.current) return;
-    const controller = new AbortController();
-    const canvas = document.createElement('canvas');
-    box.current.append(canvas);
-    draw(pdf, number, canvas, controller.signal).then(
-      (page) => {
-        setDrawn(page);
-        setFailed(false);
-      },
-      () => setFailed(!controller.signal.aborted),
-    );
-    return () => {
-      controller.abort();
-      canvas.remove();
-      canvas.width = 0;
-    };
-  }, [pdf, number, isNear, zoom]);
+  function closeSearch() {
+    region.current?.focus();
+    setQuery(undefined);
+  }
 
+  function goToTypedPage() {
+    const number = Math.min(pages, Math.max(1, parseInt(typedPage ?? '', 10)));
+    setTypedPage(undefined);
+    if (Number.isNaN(number)) return;
+    region.current?.getElementsByClassName('preview-page')[number - 1]?.scrollIntoView();
+    setPage(number);
+  }
+
+  const reason =
+    error instanceof Error && error.name === 'PasswordException'
+      ? t('This PDF has a password.')
+      : t('The PDF could not be loaded, or it is damaged.');
   return (
-    <div
-      ref={box}
-      className="preview-page"
-      role="group"
-      aria-label={`Page ${number}`}
-      style={{ aspectRatio: drawn?.ratio ?? firstRatio }}
-    >
-      <p className={failed ? 'state' : 'visually-hidden'}>
-        {failed ? 'This page could not be shown.' : drawn?.text}
-      </p>
-    </div>
+    <>
+      {query !== undefined && (
+        <div
+          className="preview-bar preview-find"
+          role="search"
+          onKeyDown={(event) => {
+            if (event.key !== 'Escape') return;
+            event.stopPropagation();
+            closeSearch();
+          }}
+        >
+          <input
+            ref={findField}
+            className="input"
+            aria-label={t('Find in document')}
+            placeholder={t('Find in document')}
+            enterKeyHint="search"
+            autoFocus
+            value={query}
+            onChange={(event) => setQuery(event.target.value)}
+            onKeyDown={(event) => {
+              if (event.key === 'Enter' && !event.nativeEvent.isComposing) step(event.shiftKey ? -1 : 1);
+            }}
+          />
+          <span className="muted small" role="status">
+            {pattern && searchStatus(result)}
+          </span>
+          <IconButton label={t('Previous match')} icon={ChevronUp} onPress={() => step(-1)} />
+          <IconButton label={t('Next match')} icon={ChevronDown} onPress={() => step(1)} />
+          <IconButton label={t('Close search')} icon={X} onPress={closeSearch} />
+        </div>
+      )}
+      <Region ref={region} className="preview-zoomable" onScroll={(event) => setPage(pageInView(event.currentTarget))}>
+        {!data && (error ? <NoPreview source={source} reason={reason} /> : <Loading />)}
+        {data && (
+          <div className="preview-pdf" style={{ width: `calc(min(100%, 880px) * ${zoom.value})` }}>
+            {Array.from({ length: pages }, (_, index) => (
+              <PdfPage
+                key={index}
+                pdf={data.pdf}
+                number={index + 1}
+                firstRatio={data.ratio}
+                zoom={drawnZoom}
+                pattern={pattern}
+                hit={result?.current?.page === index + 1 ? result.current : undefined}
+              />
+            ))}
+          </div>
+        )}
+      </Region>
+      {data && (
+        <div className="preview-bar">
+          <div className="preview-group">
+            <input
+              className="input preview-page-number"
+              aria-label={t('Page number')}
+              inputMode="numeric"
+              enterKeyHint="go"
+              value={typedPage ?? page}
+              onFocus={(event) => event.target.select()}
+              onChange={(event) => setTypedPage(event.target.value)}
+              onBlur={goToTypedPage}
+              onKeyDown={(event) => {
+                if (event.key === 'Enter') goToTypedPage();
+              }}
+            />
+            <span className="small">
+              {data.pdf.numPages > pages
+                ? t('of the first {count, number} ({total, number} in all)', { count: pages, total: data.pdf.numPages })
+                : t('of {count, number}', { count: pages })}
+            </span>
+          </div>
+          <ZoomButtons zoom={zoom} />
+          <IconButton label={t('Find text')} icon={Search} onPress={() => setQuery(query === undefined ? '' : undefined)} />
+        </div>
+      )}
+    </>
   );
-}
-
-/** Also returns the page's text, for screen readers. */
-async function draw(pdf: PDFDocumentProxy, number: number, canvas: HTMLCanvasElement, signal: AbortSignal) {
-  const page = await pdf.getPage(number);
-  signal.throwIfAborted();
-  const { width, height } = page.getViewport({ scale: 1 });
-  const sharp = (canvas.clientWidth * devicePixelRatio) / width;
-  const viewport = page.getViewport({
-    scale: Math.min(sharp, Math.sqrt(MAX_CANVAS_PIXELS / (width * height))),
-  });
-  canvas.width = viewport.width;
-  canvas.height = viewport.height;
-  const task = page.render({ canvas, viewport });
-  signal.addEventListener('abort', () => {
-    task.cancel();
-    page.cleanup();
-  });
-  await task.promise;
-  const { items } = await page.getTextContent();
-  return { ratio: width / height, text: items.map((item) => ('str' in item ? item.str : '')).join(' ') };
 }

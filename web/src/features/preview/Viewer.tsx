@@ -1,18 +1,14 @@
-import { useQuery } from '@tanstack/react-query';
-import { FileText } from 'lucide-react';
-import { useId, useState } from 'react';
-import { formatBytes } from '../../lib/format';
-import { displayName, EmptyState, ErrorState, FileIcon, Notice } from '../../ui';
-import { decodeText } from './decode';
+import { useState } from 'react';
+import { t } from '../../lib/i18n';
+import { displayName, ErrorState, FileIcon } from '../../ui';
+import { ImageView } from './ImageView';
 import { previewKind } from './kind';
-import { readStart, type Source } from './source';
-import { Loading, NoPreview } from './states';
+import type { Source } from './source';
+import { Loading, NoPreview, Region } from './states';
+import { TextView } from './TextView';
+import { useLoad } from './useLoad';
 
-const TEXT_BYTES = 1_000_000;
-/** Rendering more than this would freeze the page for seconds, so it is shown as text. */
-const MARKDOWN_BYTES = 200_000;
-
-/** Shows one file. Give it a new `key` for another file. */
+/** Shows one file, and fills a flex column. Give it a new `key` for another file. */
 export function Viewer({ source }: { source: Source }) {
   const kind = previewKind(source.name);
   switch (kind) {
@@ -20,45 +16,31 @@ export function Viewer({ source }: { source: Source }) {
       return <ImageView source={source} />;
     case 'audio':
     case 'video':
-      return <MediaView source={source} kind={kind} />;
+      return (
+        <Region>
+          <MediaView source={source} kind={kind} />
+        </Region>
+      );
     case 'text':
     case 'markdown':
-      return <TextView source={source} markdown={kind === 'markdown' && source.bytes <= MARKDOWN_BYTES} />;
+    case 'table':
+      return <TextView source={source} kind={kind} />;
     case 'pdf':
       return <LazyPdf source={source} />;
     case 'none':
-      return <NoPreview source={source} />;
+      return (
+        <Region>
+          <NoPreview source={source} />
+        </Region>
+      );
   }
-}
-
-function ImageView({ source }: { source: Source }) {
-  const [failures, setFailures] = useState(0);
-  const [loaded, setLoaded] = useState(false);
-  const url = [source.thumbnailUrl, source.url].filter(Boolean)[failures];
-  if (!url)
-    return (
-      <NoPreview source={source} reason="The image could not be loaded, or this browser cannot show it." />
-    );
-  return (
-    <>
-      {!loaded && <Loading />}
-      <img
-        className="preview-media"
-        hidden={!loaded}
-        src={url}
-        alt={displayName(source.name)}
-        onLoad={() => setLoaded(true)}
-        onError={() => setFailures(failures + 1)}
-      />
-    </>
-  );
 }
 
 function MediaView({ source, kind }: { source: Source; kind: 'audio' | 'video' }) {
   const [failed, setFailed] = useState(false);
   if (failed)
     return (
-      <NoPreview source={source} reason="The file could not be loaded, or this browser cannot play it." />
+      <NoPreview source={source} reason={t('The file could not be loaded, or this browser cannot play it.')} />
     );
   const player = {
     src: source.url,
@@ -76,40 +58,18 @@ function MediaView({ source, kind }: { source: Source; kind: 'audio' | 'video' }
   );
 }
 
-function TextView({ source, markdown }: { source: Source; markdown: boolean }) {
-  const truncated = source.bytes > TEXT_BYTES;
-  const { data, error, refetch } = useQuery({
-    queryKey: ['preview-text', useId()],
-    queryFn: async ({ signal }) => {
-      const [bytes, module] = await Promise.all([
-        readStart(source, TEXT_BYTES, signal),
-        markdown ? import('./MarkdownView') : undefined,
-      ]);
-      return { text: decodeText(bytes, truncated), Markdown: module?.MarkdownView };
-    },
-    staleTime: Infinity,
-    gcTime: 0,
-  });
-  if (error) return <ErrorState error={error} onRetry={refetch} />;
-  if (!data) return <Loading />;
-  if (data.text === undefined) return <NoPreview source={source} />;
-  if (data.text === '') return <EmptyState icon={FileText} title="This file is empty" />;
-  return (
-    <div className="preview-sheet stack">
-      {truncated && (
-        <Notice>This is the first {formatBytes(TEXT_BYTES)}. Download the file to read all of it.</Notice>
-      )}
-      {data.Markdown ? <data.Markdown text={data.text} /> : <pre className="preview-text">{data.text}</pre>}
-    </div>
-  );
-}
+const loadPdfView = () => import('./PdfView');
 
 function LazyPdf({ source }: { source: Source }) {
-  const { data, error, refetch } = useQuery({
-    queryKey: ['preview-pdf-viewer'],
-    queryFn: async () => ({ View: (await import('./PdfView')).PdfView }),
-    staleTime: Infinity,
-  });
-  if (error) return <ErrorState error={new Error('The PDF viewer could not be loaded.')} onRetry={refetch} />;
-  return data ? <data.View source={source} /> : <Loading />;
+  const { data, error, retry } = useLoad(loadPdfView);
+  if (data) return <data.PdfView source={source} />;
+  return (
+    <Region>
+      {error ? (
+        <ErrorState error={new Error(t('The PDF viewer could not be loaded.'))} onRetry={retry} />
+      ) : (
+        <Loading />
+      )}
+    </Region>
+  );
 }

@@ -1,28 +1,54 @@
 import { Download, EyeOff } from 'lucide-react';
-import { startDownload } from '../../api';
+import { useEffect, useRef, type ComponentProps, type RefObject } from 'react';
+import { startDownload } from '../../api/urls';
+import { t } from '../../lib/i18n';
 import { Button, EmptyState, Spinner } from '../../ui';
 import type { Source } from './source';
+import './preview.css';
+
+type RegionProps = Omit<ComponentProps<'div'>, 'ref'> & { ref?: RefObject<HTMLDivElement | null> };
+
+/** The scrolling area that holds a file's content. Toolbars go beside it. */
+export function Region({ ref, className = '', ...props }: RegionProps) {
+  const own = useRef<HTMLDivElement>(null);
+  const box = ref ?? own;
+  useEffect(() => {
+    // The previous file's region had the focus, and the dialog needs it for its keys.
+    if (document.activeElement === document.body && box.current?.closest('.preview')) box.current.focus();
+  }, [box]);
+  return (
+    <div
+      {...props}
+      ref={box}
+      className={`preview-body ${className}`}
+      role="region"
+      aria-label={t('Preview')}
+      tabIndex={0}
+    />
+  );
+}
 
 export function Loading() {
   return (
-    <div className="preview-loading" role="status" aria-label="Loading">
+    <div className="preview-loading" role="status" aria-label={t('Loading')}>
       <Spinner size={28} />
     </div>
   );
 }
 
 export function NoPreview({ source, reason }: { source: Source; reason?: string }) {
+  const download = () => startDownload(source.downloadUrl ?? source.url, source.name);
   return (
     <EmptyState
       icon={EyeOff}
-      title="No preview"
+      title={t('No preview')}
       actions={
-        <Button variant="primary" icon={Download} onPress={() => startDownload(source.url, source.name)}>
-          Download file
+        <Button variant="primary" icon={Download} onPress={download}>
+          {t('Download file')}
         </Button>
       }
     >
-      {reason ?? 'This kind of file cannot be shown here. Download it to open it in another app.'}
+      {reason ?? t('This kind of file cannot be shown here. Download it to open it in another app.')}
     </EmptyState>
   );
 }

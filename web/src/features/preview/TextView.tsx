@@ -1,0 +1,80 @@
+import { FileText } from 'lucide-react';
+import { useCallback, useState } from 'react';
+import { formatBytes } from '../../lib/format';
+import { t } from '../../lib/i18n';
+import { Button, EmptyState, ErrorState, Notice } from '../../ui';
+import { decodeText, normalizeNewlines } from './decode';
+import { EncodingSelect } from './EncodingSelect';
+import { MARKDOWN_BYTES } from './kind';
+import { readStart, type Source } from './source';
+import { Loading, NoPreview, Region } from './states';
+import { useLoad } from './useLoad';
+
+const TEXT_BYTES = 1_000_000;
+
+export function TextView({ source, kind }: { source: Source; kind: 'text' | 'markdown' | 'table' }) {
+  const { url, blob, bytes } = source;
+  const truncated = bytes > TEXT_BYTES;
+  const [encoding, setEncoding] = useState<string>();
+  const [isPlain, setPlain] = useState(false);
+  const { data, error, retry } = useLoad(
+    useCallback(
+      async (signal: AbortSignal) => {
+        const [start, markdown, table] = await Promise.all([
+          readStart({ url, blob, bytes }, TEXT_BYTES, signal),
+          kind === 'markdown' && bytes <= MARKDOWN_BYTES ? import('./MarkdownView') : undefined,
+          kind === 'table' ? import('./TableView') : undefined,
+        ]);
+        const decoded = await decodeText(start, { truncated, encoding });
+        return {
+          text: normalizeNewlines(decoded?.text ?? ''),
+          encoding: decoded?.encoding,
+          Markdown: markdown?.MarkdownView,
+          Table: table?.TableView,
+        };
+      },
+      [url, blob, bytes, kind, truncated, encoding],
+    ),
+  );
+
+  if (!data) return <Region>{error ? <ErrorState error={error} onRetry={retry} /> : <Loading />}</Region>;
+  if (!data.encoding || !data.text) {
+    return (
+      <Region>
+        {data.encoding ? (
+          <EmptyState icon={FileText} title={t('This file is empty')} />
+        ) : (
+          <NoPreview source={source} />
+        )}
+      </Region>
+    );
+  }
+  const { text, Markdown, Table } = data;
+  const showFormatted = Table ? t('Show as table') : t('Show formatted');
+  return (
+    <>
+      <Region>
+        <div className={Table && !isPlain ? 'preview-wide stack' : 'preview-sheet stack'}>
+          {truncated && (
+            <Notice>
+              {t('This is the first {size}. Download the file to read all of it.', {
+                size: formatBytes(TEXT_BYTES),
+              })}
+            </Notice>
+          )}
+          {!isPlain && Markdown && <Markdown text={text} tree={source.tree} />}
+          {!isPlain && Table && <Table text={text} name={source.name} truncated={truncated} />}
+          {(isPlain || !(Markdown ?? Table)) && <pre className="preview-text">{text}</pre>}
+        </div>
+      </Region>
+      <div className="preview-bar">
+        {(Markdown ?? Table) && (
+          <Button variant="ghost" onPress={() => setPlain(!isPlain)}>
+            {isPlain ? showFormatted : t('Show as text')}
+          </Button>
+        )}
+        <EncodingSelect value={encoding ?? data.encoding} onChange={setEncoding} />
+      </div>
+    </>
+  );
+}

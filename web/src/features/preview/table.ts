@@ -1,0 +1,36 @@
+// Reads CSV and TSV as spreadsheets write them.
+import Papa from 'papaparse';
+
+/** Every cell is an element, and more than these make the page slow. */
+const MAX_ROWS = 2000;
+const MAX_COLUMNS = 100;
+const MAX_CELLS = 40_000;
+const SAMPLE_ROWS = 20;
+
+/** With `preview`, Papa Parse's fast mode would still split the whole text. */
+const parse = (text: string, delimiter: string, preview: number) =>
+  Papa.parse<string[]>(text, { delimiter, preview, newline: '\n', fastMode: false }).data;
+
+/** The separator that gives the most rows the same number of columns. Commas come last: they also occur in numbers. */
+function guessSeparator(text: string): string {
+  const scored = ['\t', ';', ','].map((separator) => {
+    const widths = parse(text, separator, SAMPLE_ROWS).map((row) => row.length);
+    const alike = widths.map((width) => (width > 1 ? widths.filter((other) => other === width).length : 0));
+    return { separator, score: Math.max(0, ...alike) };
+  });
+  return scored.sort((a, b) => b.score - a.score).find(({ score }) => score > 0)?.separator ?? ',';
+}
+
+/** `text` has "\n" as its line ending. If it is `truncated`, its last row is incomplete and is left out. */
+export function parseTable(text: string, isTsv: boolean, truncated: boolean) {
+  const declared = /^"?sep=(.)"?\n/i.exec(text);
+  const body = text.slice(declared?.[0].length ?? 0).replace(/\n$/, '');
+  const all = parse(body, declared?.[1] ?? (isTsv ? '\t' : guessSeparator(body)), MAX_ROWS + 1);
+  if (truncated && all.length > 1 && all.length <= MAX_ROWS) all.pop();
+  const width = Math.max(1, ...all.map((row) => row.length));
+  const columns = Math.min(width, MAX_COLUMNS);
+  const rows = all
+    .slice(0, Math.min(MAX_ROWS, Math.floor(MAX_CELLS / columns)))
+    .map((row) => Array.from({ length: columns }, (_, index) => row[index] ?? ''));
+  return { rows, columns, hasMoreRows: all.length > rows.length, hasMoreColumns: width > columns };
+}
