@@ -1,5 +1,6 @@
 import { Compass } from 'lucide-react';
 import { Route, Switch } from 'wouter';
+import { t } from '../../lib/i18n';
 import { routes } from '../../lib/router';
 import { EmptyState, LinkButton, Page } from '../../ui';
 import { AuditPage } from './audit/AuditPage';
@@ -17,10 +18,10 @@ import { TopologyPage } from './topology/TopologyPage';
 import './console.css';
 
 function UnknownPage() {
-  const back = <LinkButton href={routes.console}>Go to the overview</LinkButton>;
+  const back = <LinkButton href={routes.console}>{t('Go to the overview')}</LinkButton>;
   return (
-    <Page title="Page not found">
-      <EmptyState icon={Compass} title="The console has no page at this address" actions={back} />
+    <Page title={t('Page not found')}>
+      <EmptyState icon={Compass} title={t('The console has no page at this address')} actions={back} />
     </Page>
   );
 }

@@ -4,6 +4,7 @@ import { useState } from 'react';
 import type { AdminSchemas } from '../../../api';
 import { formatDuration } from '../../../lib/format';
 import { useDebounced } from '../../../lib/hooks';
+import { t } from '../../../lib/i18n';
 import { queryString } from '../../../lib/query-string';
 import { Button, displayName, Name, Page, TextField, toastError } from '../../../ui';
 import { Loaded, Pager, Status, Table, useAdminQuery, useCursors, type Column } from '../shared';
@@ -31,7 +32,7 @@ function Details({ entry }: { entry: Entry }) {
 const COLUMNS: Column<Entry>[] = [
   TIME_COLUMN,
   {
-    title: 'Actor',
+    title: t('Actor'),
     cell: (entry) => (
       <>
         <Name>{entry.actor}</Name>
@@ -40,18 +41,18 @@ const COLUMNS: Column<Entry>[] = [
     ),
   },
   {
-    title: 'Action',
+    title: t('Action'),
     cell: (entry) => (
       <code>
         <Name>{entry.action}</Name>
       </code>
     ),
   },
-  { title: 'Details', cell: (entry) => <Details entry={entry} /> },
+  { title: t('Details'), cell: (entry) => <Details entry={entry} /> },
   {
-    title: 'Result',
+    title: t('Result'),
     cell: ({ error }) =>
-      error == null ? <Status tone="accent">OK</Status> : <Status tone="danger">Failed</Status>,
+      error == null ? <Status tone="accent">{t('OK')}</Status> : <Status tone="danger">{t('Failed')}</Status>,
   },
 ];
 
@@ -75,36 +76,36 @@ export function AuditPage() {
   const download = useMutation({ mutationFn: exportCsv, onError: toastError });
   return (
     <Page
-      title="Audit log"
-      description={`Who changed what, newest first.${retention ? ` Entries are kept for up to ${formatDuration(retention.max_age_seconds)}.` : ''}`}
+      title={t('Audit log')}
+      description={retention ? t('Who changed what, newest first. Entries are kept for up to {duration}.', { duration: formatDuration(retention.max_age_seconds) }) : t('Who changed what, newest first.')}
       actions={
         <Button
           icon={Download}
           isPending={download.isPending}
           onPress={() => download.mutate(toFilter(fields))}
         >
-          Export CSV
+          {t('Export CSV')}
         </Button>
       }
     >
-      <div className="audit-filters" role="search" aria-label="Filters">
-        <TextField label="Actor" placeholder="alice" {...bind('actor')} />
-        <TextField label="Action" placeholder="bucket, or bucket.create" {...bind('action')} />
-        <TextField label="From" type="datetime-local" {...bind('since')} />
-        <TextField label="Before" type="datetime-local" {...bind('until')} />
+      <div className="audit-filters" role="search" aria-label={t('Filters')}>
+        <TextField label={t('Actor')} placeholder={t('alice')} {...bind('actor')} />
+        <TextField label={t('Action')} placeholder={t('bucket, or bucket.create')} {...bind('action')} />
+        <TextField label={t('From')} type="datetime-local" {...bind('since')} />
+        <TextField label={t('Before')} type="datetime-local" {...bind('until')} />
       </div>
       <Loaded query={page} rows={6}>
         {({ entries, next }) => (
           <div className="audit-log">
             <Table
-              label="Audit log"
+              label={t('Audit log')}
               columns={COLUMNS}
               rows={entries}
               rowKey={(entry) => String(entry.number)}
               empty={
                 next == null
-                  ? 'No entries match. A filter must be a whole name.'
-                  : 'No matches so far. The search continues on the next page.'
+                  ? t('No entries match. A filter must be a whole name.')
+                  : t('No matches so far. The search continues on the next page.')
               }
             />
           </div>

@@ -4,6 +4,7 @@ import { useId, useState } from 'react';
 import { Form } from 'react-aria-components';
 import { unwrap, type AdminSchemas } from '../../../api';
 import { formatBytes, formatDuration } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { joinPath } from '../../../lib/paths';
 import { useLocation } from '../../../lib/router';
 import { Button, ErrorNotice, Name, Notice, Page, TextField } from '../../../ui';
@@ -26,30 +27,30 @@ import './audit.css';
 type Entry = AdminSchemas['FileLogEntry'];
 type Filter = AdminSchemas['FileLogQuery'];
 
-const VIA: Record<string, string> = { web: 'Web app', webdav: 'WebDAV', sync: 'Sync', link: 'Public link' };
+const VIA: Record<string, string> = { web: t('Web app'), webdav: 'WebDAV', sync: t('Sync'), link: t('Public link') };
 const ACTIONS: Record<string, string> = {
-  read: 'Read',
-  copy: 'Copied',
-  write: 'Wrote',
-  move: 'Moved',
-  delete: 'Deleted',
-  restore: 'Restored',
-  purge: 'Purged',
+  read: t('Read'),
+  copy: t('Copied'),
+  write: t('Wrote'),
+  move: t('Moved'),
+  delete: t('Deleted'),
+  restore: t('Restored'),
+  purge: t('Purged'),
 };
 
 const COLUMNS: Column<Entry>[] = [
   TIME_COLUMN,
   {
-    title: 'Who',
+    title: t('Who'),
     cell: ({ user, via, source }) => (
       <>
-        <Name>{via === 'link' ? `Visitor of ${user}’s link` : user}</Name>
+        <Name>{via === 'link' ? t('Visitor of {user}’s link', { user }) : user}</Name>
         <Name className="muted small">{source}</Name>
       </>
     ),
   },
   {
-    title: 'Through',
+    title: t('Through'),
     cell: ({ via, credential, credential_name }) => (
       <div title={credential}>
         {VIA[via] ?? via}
@@ -58,20 +59,20 @@ const COLUMNS: Column<Entry>[] = [
     ),
   },
   {
-    title: 'File or folder',
+    title: t('File or folder'),
     cell: ({ bucket, path, to }) => (
       <>
         <Name className="people-path">{joinPath(bucket, path)}</Name>
-        {to != null && <Name className="people-path muted small">{`to ${joinPath(bucket, to)}`}</Name>}
+        {to != null && <Name className="people-path muted small">{t('to {path}', { path: joinPath(bucket, to) })}</Name>}
       </>
     ),
   },
   {
-    title: 'Action',
+    title: t('Action'),
     cell: ({ action, confirmed }) => (
       <div className="row wrap">
         {ACTIONS[action] ?? action}
-        {!confirmed && <Status tone="warning">Unconfirmed</Status>}
+        {!confirmed && <Status tone="warning">{t('Unconfirmed')}</Status>}
       </div>
     ),
   },
@@ -96,14 +97,14 @@ function Results({ filter }: { filter: Filter }) {
         {({ entries, next }) => (
           <div className="audit-log">
             <Table
-              label="File log"
+              label={t('File log')}
               columns={COLUMNS}
               rows={entries}
               rowKey={(_, index) => String(index)}
               empty={
                 next == null
-                  ? 'No entries match. A filter must be a whole name. New entries take a few seconds to appear.'
-                  : 'No matches so far. The search continues on the next page.'
+                  ? t('No entries match. A filter must be a whole name. New entries take a few seconds to appear.')
+                  : t('No matches so far. The search continues on the next page.')
               }
             />
           </div>
@@ -111,7 +112,7 @@ function Results({ filter }: { filter: Filter }) {
       </Loaded>
       {page.data?.entries.some(({ confirmed }) => !confirmed) && (
         <p className="muted small">
-          Unconfirmed: the request was interrupted, so the change may or may not have been made.
+          {t('Unconfirmed: the request was interrupted, so the change may or may not have been made.')}
         </p>
       )}
       <Pager paging={paging} next={page.data?.next?.toString()} isLoading={page.isPending} />
@@ -139,24 +140,24 @@ function Lookup() {
       <Form
         className="stack"
         role="search"
-        aria-label="Filters"
+        aria-label={t('Filters')}
         onSubmit={(event) => {
           event.preventDefault();
           setSearch({ number: (search?.number ?? 0) + 1, filter });
         }}
       >
         <div className="audit-filters audit-file-filters">
-          <TextField label="User" placeholder="Anyone" {...bind('user')} />
-          <TextField label="Space or bucket" placeholder="Any" {...bind('bucket')} />
-          <TextField label="File or folder" placeholder="reports/budget.xlsx" {...bind('path')} />
-          <TextField label="From" type="datetime-local" {...bind('since')} />
-          <TextField label="Before" type="datetime-local" {...bind('until')} />
+          <TextField label={t('User')} placeholder={t('Anyone')} {...bind('user')} />
+          <TextField label={t('Space or bucket')} placeholder={t('Any')} {...bind('bucket')} />
+          <TextField label={t('File or folder')} placeholder={t('reports/budget.xlsx')} {...bind('path')} />
+          <TextField label={t('From')} type="datetime-local" {...bind('since')} />
+          <TextField label={t('Before')} type="datetime-local" {...bind('until')} />
         </div>
         <div className="row wrap">
           <Button type="submit" variant="primary" icon={Search}>
-            Search
+            {t('Search')}
           </Button>
-          <span className="muted small">The audit log records each search.</span>
+          <span className="muted small">{t('The audit log records each search.')}</span>
         </div>
       </Form>
       {search && <Results key={search.number} filter={search.filter} />}
@@ -164,35 +165,37 @@ function Lookup() {
   );
 }
 
+function retentionText({ max_age_seconds: age, bytes, max_bytes }: AdminSchemas['FileLogSettings']): string {
+  const values = { duration: formatDuration(age), used: formatBytes(bytes), total: formatBytes(max_bytes) };
+  return age > 0
+    ? t('Entries are kept for up to {duration}, and use {used} of {total}.', values)
+    : t('Entries are kept at any age, and use {used} of {total}.', values);
+}
+
 export function FileLogPage() {
   const { data: settings, error } = useAdminQuery('/v1/file-log', {});
   const canSearch = useCanChange();
-  const age = settings?.max_age_seconds
-    ? `for up to ${formatDuration(settings.max_age_seconds)}`
-    : 'at any age';
-  const kept = settings
-    ? ` Entries are kept ${age}, and use ${formatBytes(settings.bytes)} of ${formatBytes(settings.max_bytes)}.`
-    : '';
+  const about = t('Who read or changed files through the web app, WebDAV, sync and links. S3 requests are not in it.');
   return (
     <Page
-      title="File log"
-      description={`Who read or changed files through the web app, WebDAV, sync and links. S3 requests are not in it.${kept}`}
+      title={t('File log')}
+      description={settings ? `${about} ${retentionText(settings)}` : about}
       actions={
         settings && (
           <DialogButton dialog={(onClose) => <RetentionDialog settings={settings} onClose={onClose} />}>
-            Change retention
+            {t('Change retention')}
           </DialogButton>
         )
       }
     >
       <ErrorNotice error={error} />
       {settings?.enabled === false && (
-        <Notice tone="warning">The file log is turned off. It has only earlier entries.</Notice>
+        <Notice tone="warning">{t('The file log is turned off. It has only earlier entries.')}</Notice>
       )}
       {canSearch ? (
         <Lookup />
       ) : (
-        <Notice>The entries name users’ files, so a read-only administrator cannot search them.</Notice>
+        <Notice>{t('The entries name users’ files, so a read-only administrator cannot search them.')}</Notice>
       )}
     </Page>
   );

@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import type { AdminSchemas } from '../../../api';
+import { t } from '../../../lib/i18n';
 import { Checkbox, Notice, TextField } from '../../../ui';
 import { admin, ChangeDialog, fieldToBytes, SizeField, sizeField, type Size } from '../shared';
 
@@ -29,36 +30,36 @@ export function RetentionDialog({
   const deletes = isShorter || (body.max_bytes ?? Infinity) < settings.bytes;
   return (
     <ChangeDialog
-      title="File log retention"
-      submitLabel="Save"
+      title={t('File log retention')}
+      submitLabel={t('Save')}
       danger={deletes}
       isSubmitDisabled={body.max_bytes === null}
       onSubmit={() => admin.PATCH('/v1/file-log', { body })}
-      done="The retention is saved."
+      done={t('The retention is saved.')}
       onClose={onClose}
     >
       <Checkbox isSelected={enabled} onChange={setEnabled}>
-        Record file access
+        {t('Record file access')}
       </Checkbox>
       <TextField
-        label="Days to keep entries"
-        hint="Leave it empty to keep entries of any age."
+        label={t('Days to keep entries')}
+        hint={t('Leave it empty to keep entries of any age.')}
         inputMode="decimal"
         value={days}
         validate={(text) =>
           text === '' || (/^\d+(\.\d+)?$/.test(text) && Number(text) >= 1)
             ? null
-            : 'Enter a number of at least 1.'
+            : t('Enter a number of at least 1.')
         }
         onChange={setDays}
       />
       <SizeField
-        label="Largest size"
-        hint="Above it, the user with the most entries loses their oldest."
+        label={t('Largest size')}
+        hint={t('Above it, the user with the most entries loses their oldest.')}
         value={size}
         onChange={setSize}
       />
-      {deletes && <Notice tone="warning">Entries beyond the new limits are deleted for good.</Notice>}
+      {deletes && <Notice tone="warning">{t('Entries beyond the new limits are deleted for good.')}</Notice>}
     </ChangeDialog>
   );
 }

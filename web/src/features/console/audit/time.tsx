@@ -1,10 +1,11 @@
 // Times in the audit log and the file log.
+import { t } from '../../../lib/i18n';
 import type { Column } from '../shared';
 
 const moment = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
 
 export const TIME_COLUMN: Column<{ time: string; time_ms: number }> = {
-  title: 'Time',
+  title: t('Time'),
   cell: (entry) => (
     <time className="audit-time" dateTime={entry.time}>
       {moment.format(entry.time_ms)}

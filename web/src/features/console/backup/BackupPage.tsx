@@ -1,7 +1,8 @@
 import { DatabaseBackup, Play, ScanSearch } from 'lucide-react';
 import { useState } from 'react';
 import type { AdminSchemas } from '../../../api';
-import { formatBytes, formatCount, formatDateTime, formatDuration, formatNumber } from '../../../lib/format';
+import { formatBytes, formatDateTime, formatDuration, formatNumber } from '../../../lib/format';
+import { rich, t } from '../../../lib/i18n';
 import { CopyField, displayName, EmptyState, Notice, Page, ProgressBar } from '../../../ui';
 import { LIVE } from '../cluster';
 import { DialogButton, Facts, Loaded, Section, ServerMessage, Status, useAdminQuery } from '../shared';
@@ -18,12 +19,12 @@ function NoBackup({ backup, onEnabled }: { backup: Backup; onEnabled: (answer: E
       variant="primary"
       dialog={(onClose) => <EnableDialog backup={backup} onEnabled={onEnabled} onClose={onClose} />}
     >
-      Turn on
+      {t('Turn on')}
     </DialogButton>
   );
   return (
-    <EmptyState icon={DatabaseBackup} tone="warning" title="No backup" actions={turnOn}>
-      {STATES.off.meaning} A backup keeps an encrypted copy in an S3 store or a directory at another site.
+    <EmptyState icon={DatabaseBackup} tone="warning" title={t('No backup')} actions={turnOn}>
+      {STATES.off.meaning} {t('A backup keeps an encrypted copy in an S3 store or a directory at another site.')}
     </EmptyState>
   );
 }
@@ -34,8 +35,7 @@ function Problems({ backup }: { backup: Backup }) {
     <>
       {backup.recovery_point_incomplete && (
         <Notice tone="danger">
-          The recovery point is incomplete until missing or damaged packs are uploaded again. A restore would
-          lack their files.
+          {t('The recovery point is incomplete until missing or damaged packs are uploaded again. A restore would lack their files.')}
         </Notice>
       )}
       {problem && (
@@ -45,14 +45,13 @@ function Problems({ backup }: { backup: Backup }) {
       )}
       {prune_problem && (
         <Notice tone="warning">
-          Expired objects cannot be deleted, so the target grows.{' '}
+          {t('Expired objects cannot be deleted, so the target grows.')}{' '}
           <ServerMessage>{prune_problem}</ServerMessage>
         </Notice>
       )}
       {lost_packs > 0 && (
         <Notice tone="warning">
-          The backup lacks {formatCount(lost_packs, 'pack')} that the disks cannot supply either. The Jobs
-          page lists the damaged objects.
+          {t('The backup lacks {count, plural, one {# pack} other {# packs}} that the disks cannot supply either. The Jobs page lists the damaged objects.', { count: lost_packs })}
         </Notice>
       )}
     </>
@@ -62,11 +61,11 @@ function Problems({ backup }: { backup: Backup }) {
 function PausedJobs() {
   return (
     <Section
-      title="Paused jobs"
-      description="Lifecycle rules, events and replication are paused since the restore."
+      title={t('Paused jobs')}
+      description={t('Lifecycle rules, events and replication are paused since the restore.')}
       actions={
         <DialogButton icon={Play} dialog={(onClose) => <ResumeDialog onClose={onClose} />}>
-          Resume jobs
+          {t('Resume jobs')}
         </DialogButton>
       }
     />
@@ -76,12 +75,12 @@ function PausedJobs() {
 function Refill({ refill: { groups, groups_left } }: { refill: AdminSchemas['RefillProgress'] }) {
   return (
     <Section
-      title="Refill"
-      description="The disks are being refilled after a restore. Keep the target reachable, because reads use it meanwhile."
+      title={t('Refill')}
+      description={t('The disks are being refilled after a restore. Keep the target reachable, because reads use it meanwhile.')}
     >
-      <ProgressBar label="Refill progress" value={1 - groups_left / Math.max(1, groups)} />
+      <ProgressBar label={t('Refill progress')} value={1 - groups_left / Math.max(1, groups)} />
       <Facts
-        facts={[['Left', `${formatNumber(groups_left)} of ${formatCount(groups, 'placement group')}`]]}
+        facts={[[t('Left'), t('{left, number} of {count, plural, one {# placement group} other {# placement groups}}', { left: groups_left, count: groups })]]}
       />
     </Section>
   );
@@ -91,29 +90,29 @@ function StateCard({ backup }: { backup: Backup }) {
   const { target, recovery_point_ms: point, earliest_ms: earliest, queued_packs: packs } = backup;
   return (
     <Section
-      title="State"
+      title={t('State')}
       description={STATES[backup.state].meaning}
       actions={<BackupState backup={backup} />}
     >
       <Facts
         facts={[
-          ['Target', target && displayName(target)],
-          ['Recovery point', point == null ? 'None yet' : when(backup, point)],
-          ['Earliest restorable time', earliest != null && formatDateTime(earliest)],
+          [t('Target'), target && displayName(target)],
+          [t('Recovery point'), point == null ? t('None yet') : when(backup, point)],
+          [t('Earliest restorable time'), earliest != null && formatDateTime(earliest)],
           [
-            'Waiting for upload',
-            packs > 0 ? `${formatBytes(backup.queued_bytes)} in ${formatCount(packs, 'pack')}` : 'No packs',
+            t('Waiting for upload'),
+            packs > 0 ? t('{size} in {count, plural, one {# pack} other {# packs}}', { size: formatBytes(backup.queued_bytes), count: packs }) : t('No packs'),
           ],
-          ['Retention', formatDuration(backup.retention_s)],
-          ['Bandwidth limit', backup.bytes_per_s > 0 ? `${formatBytes(backup.bytes_per_s)}/s` : 'None'],
+          [t('Retention'), formatDuration(backup.retention_s)],
+          [t('Bandwidth limit'), backup.bytes_per_s > 0 ? `${formatBytes(backup.bytes_per_s)}/s` : t('None')],
         ]}
       />
       <div className="row wrap card-actions">
         <DialogButton dialog={(onClose) => <LimitsDialog backup={backup} onClose={onClose} />}>
-          Change limits
+          {t('Change limits')}
         </DialogButton>
         <DialogButton dialog={(onClose) => <DisableDialog backup={backup} onClose={onClose} />}>
-          Turn off
+          {t('Turn off')}
         </DialogButton>
       </div>
     </Section>
@@ -126,11 +125,11 @@ function VerificationCard({ backup }: { backup: Backup }) {
   const faults = (count: number) => count > 0 && formatNumber(count);
   return (
     <Section
-      title="Last verification"
-      description="The cluster compares the target with its own data once a day."
+      title={t('Last verification')}
+      description={t('The cluster compares the target with its own data once a day.')}
       actions={
         <>
-          {backup.verifying && <Status tone="neutral">Running</Status>}
+          {backup.verifying && <Status tone="neutral">{t('Running')}</Status>}
           {result && <Status tone={result.tone}>{result.label}</Status>}
         </>
       }
@@ -138,18 +137,18 @@ function VerificationCard({ backup }: { backup: Backup }) {
       {last ? (
         <Facts
           facts={[
-            ['Ended', when(backup, last.ended_ms)],
-            ['Packs found', formatNumber(last.packs)],
-            ['Packs read', formatNumber(last.packs_read)],
-            ['Missing packs', faults(last.packs_missing)],
-            ['Damaged packs', faults(last.packs_damaged)],
-            ['Damaged metadata objects', faults(last.metadata_damaged)],
-            ['Damaged objects of earlier times', faults(last.history_damaged)],
-            ['First fault', last.first_fault],
+            [t('Ended'), when(backup, last.ended_ms)],
+            [t('Packs found'), formatNumber(last.packs)],
+            [t('Packs read'), formatNumber(last.packs_read)],
+            [t('Missing packs'), faults(last.packs_missing)],
+            [t('Damaged packs'), faults(last.packs_damaged)],
+            [t('Damaged metadata objects'), faults(last.metadata_damaged)],
+            [t('Damaged objects of earlier times'), faults(last.history_damaged)],
+            [t('First fault'), last.first_fault],
           ]}
         />
       ) : (
-        <p className="muted">The backup has not been verified yet.</p>
+        <p className="muted">{t('The backup has not been verified yet.')}</p>
       )}
       <div className="row card-actions">
         <DialogButton
@@ -157,7 +156,7 @@ function VerificationCard({ backup }: { backup: Backup }) {
           isDisabled={!ships(backup)}
           dialog={(onClose) => <VerifyDialog onClose={onClose} />}
         >
-          Verify now
+          {t('Verify now')}
         </DialogButton>
       </div>
     </Section>
@@ -167,17 +166,17 @@ function VerificationCard({ backup }: { backup: Backup }) {
 /** The server's advice for a new target. */
 function NextSteps({ enabled }: { enabled: Enabled }) {
   return (
-    <Section title="Prepare for a restore" description="Do this now. This page is lost with the cluster.">
+    <Section title={t('Prepare for a restore')} description={t('Do this now. This page is lost with the cluster.')}>
       <ul className="bullets">
         {enabled.notes.map((note) => (
           <li key={note}>{note}</li>
         ))}
       </ul>
       <CopyField
-        label="Restore command"
+        label={t('Restore command')}
         rows={2}
         value={enabled.recover_command}
-        hint="Keep it with the recovery key. FILE is the path of that key."
+        hint={t('Keep it with the recovery key. FILE is the path of that key.')}
       />
     </Section>
   );
@@ -187,7 +186,7 @@ export function BackupPage() {
   const query = useAdminQuery('/v1/backup', {}, LIVE);
   const [enabled, setEnabled] = useState<Enabled>();
   return (
-    <Page title="Backup">
+    <Page title={t('Backup')}>
       <Loaded query={query} rows={6}>
         {(backup) => (
           <>
@@ -206,9 +205,7 @@ export function BackupPage() {
                   <VerificationCard backup={backup} />
                 </div>
                 <p className="muted small">
-                  A restore with <code className="inline-code">holdfast recover --from-backup</code> brings
-                  back every change that was acknowledged before the recovery point. It needs the recovery key
-                  and access to the target, so keep both off site.
+                  {rich('A restore with <code>holdfast recover --from-backup</code> brings back every change that was acknowledged before the recovery point. It needs the recovery key and access to the target, so keep both off site.', { code: (text) => <code className="inline-code">{text}</code> })}
                 </p>
               </>
             )}

@@ -1,6 +1,7 @@
 // The backup's status in words, for its page and for the overview.
 import type { AdminSchemas } from '../../../api';
 import { formatDuration } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { Status, type Tone } from '../shared';
 
 export type Backup = AdminSchemas['BackupStatus'];
@@ -8,27 +9,27 @@ export type Verification = AdminSchemas['BackupVerification'];
 
 export const STATES: Record<Backup['state'], { label: string; tone: Tone; meaning: string }> = {
   off: {
-    label: 'Off',
+    label: t('Off'),
     tone: 'neutral',
     meaning:
-      'The cluster has no backup. A fire, a theft or ransomware that reaches all of its hosts destroys its files, users and settings.',
+      t('The cluster has no backup. A fire, a theft or ransomware that reaches all of its hosts destroys its files, users and settings.'),
   },
   seeding: {
-    label: 'Seeding',
+    label: t('Seeding'),
     tone: 'warning',
-    meaning: 'Existing data is being uploaded. The recovery point does not advance until that is done.',
+    meaning: t('Existing data is being uploaded. The recovery point does not advance until that is done.'),
   },
-  following: { label: 'On', tone: 'accent', meaning: 'Changes are uploaded as they are made.' },
+  following: { label: t('On'), tone: 'accent', meaning: t('Changes are uploaded as they are made.') },
   read_only: {
-    label: 'Read-only',
+    label: t('Read-only'),
     tone: 'warning',
-    meaning: 'This cluster is a restored copy that only reads the backup. Its changes are not backed up.',
+    meaning: t('This cluster is a restored copy that only reads the backup. Its changes are not backed up.'),
   },
   superseded: {
-    label: 'Superseded',
+    label: t('Superseded'),
     tone: 'danger',
     meaning:
-      'Another site was restored from this backup and has taken it over. This site is read-only: send clients to the other one.',
+      t('Another site was restored from this backup and has taken it over. This site is read-only: send clients to the other one.'),
   },
 };
 
@@ -37,17 +38,18 @@ export const ships = ({ state }: Backup) => state === 'seeding' || state === 'fo
 
 /** Measured by the server's clock, because the browser's may differ. */
 export const ago = ({ now_ms }: Backup, ms: number) =>
-  `${formatDuration(Math.max(0, now_ms - ms) / 1000)} ago`;
+  t('{duration} ago', { duration: formatDuration(Math.max(0, now_ms - ms) / 1000) });
 
-export function verdict({ ok, history_damaged }: Verification): { label: string; tone: Tone } {
-  if (!ok) return { label: 'Found damage', tone: 'danger' };
-  if (history_damaged > 0) return { label: 'Earlier times are damaged', tone: 'warning' };
-  return { label: 'Passed', tone: 'accent' };
+/** `phrase` is the label for use inside a sentence. */
+export function verdict({ ok, history_damaged }: Verification): { label: string; phrase: string; tone: Tone } {
+  if (!ok) return { label: t('Found damage'), phrase: t('found damage'), tone: 'danger' };
+  if (history_damaged > 0) return { label: t('Earlier times are damaged'), phrase: t('earlier times are damaged'), tone: 'warning' };
+  return { label: t('Passed'), phrase: t('passed'), tone: 'accent' };
 }
 
 export function BackupState({ backup }: { backup: Backup }) {
-  if (ships(backup) && backup.problem?.lasting) return <Status tone="danger">Failing</Status>;
-  if (backup.recovery_point_incomplete) return <Status tone="danger">Incomplete</Status>;
+  if (ships(backup) && backup.problem?.lasting) return <Status tone="danger">{t('Failing')}</Status>;
+  if (backup.recovery_point_incomplete) return <Status tone="danger">{t('Incomplete')}</Status>;
   const { tone, label } = STATES[backup.state];
   return <Status tone={tone}>{label}</Status>;
 }

@@ -1,6 +1,9 @@
 // The forms that change the backup.
 import { useState } from 'react';
+import { Link } from 'react-aria-components';
 import { unwrap, type AdminSchemas } from '../../../api';
+import { rich, t } from '../../../lib/i18n';
+import { routes } from '../../../lib/router';
 import { Checkbox, displayName, Notice, Select, TextField } from '../../../ui';
 import { admin, ChangeDialog, ConfirmChange, Loaded, useAdminQuery } from '../shared';
 import type { Backup } from './backup';
@@ -13,8 +16,8 @@ const DECIMAL = /^\d+(\.\d+)?$/;
 const DEFAULT_RETENTION_S = 14 * DAY;
 
 const KINDS = [
-  { value: 's3', label: 'A bucket in an S3 store' },
-  { value: 'directory', label: 'A directory, such as a NAS or a USB disk' },
+  { value: 's3', label: t('A bucket in an S3 store') },
+  { value: 'directory', label: t('A directory, such as a NAS or a USB disk') },
 ] as const;
 
 interface DialogProps {
@@ -35,19 +38,19 @@ function useLimits({ retention_s, bytes_per_s }: Backup) {
   const fields = (
     <>
       <TextField
-        label="Retention in days"
-        hint="A restore can go back this far."
+        label={t('Retention in days')}
+        hint={t('A restore can go back this far.')}
         inputMode="decimal"
         value={days ?? rounded((retention_s || DEFAULT_RETENTION_S) / DAY)}
-        validate={(text) => (DECIMAL.test(text) ? null : 'Enter a number, such as 14.')}
+        validate={(text) => (DECIMAL.test(text) ? null : t('Enter a number, such as 14.'))}
         onChange={setDays}
       />
       <TextField
-        label="Bandwidth limit in MB per second"
-        hint="For the whole cluster. Leave it empty for no limit."
+        label={t('Bandwidth limit in MB per second')}
+        hint={t('For the whole cluster. Leave it empty for no limit.')}
         inputMode="decimal"
         value={rate ?? (bytes_per_s > 0 ? rounded(bytes_per_s / MB) : '')}
-        validate={(text) => (text === '' || DECIMAL.test(text) ? null : 'Enter a number, such as 50.')}
+        validate={(text) => (text === '' || DECIMAL.test(text) ? null : t('Enter a number, such as 50.'))}
         onChange={setRate}
       />
     </>
@@ -75,19 +78,19 @@ export function EnableDialog({ backup, onEnabled, onClose }: EnableDialogProps) 
   const body = { ...target, ...limits, force: false };
   return (
     <ChangeDialog
-      title="Turn on the backup"
-      submitLabel="Turn on"
+      title={t('Turn on the backup')}
+      submitLabel={t('Turn on')}
       isSubmitDisabled={kind === 's3' && !remote}
-      done="Backup turned on"
+      done={t('Backup turned on')}
       onSubmit={async () => onEnabled(await unwrap(admin.POST('/v1/backup/enable', { body })))}
       onClose={onClose}
     >
-      <p>The cluster tests the target, uploads its data encrypted, and then uploads each change.</p>
-      <Select label="Target" value={kind} options={KINDS} onChange={setKind} />
+      <p>{t('The cluster tests the target, uploads its data encrypted, and then uploads each change.')}</p>
+      <Select label={t('Target')} value={kind} options={KINDS} onChange={setKind} />
       {kind === 'directory' ? (
         <TextField
-          label="Directory"
-          hint="An absolute path that every host has mounted, outside the data directories."
+          label={t('Directory')}
+          hint={t('An absolute path that every host has mounted, outside the data directories.')}
           isRequired
           value={dir}
           onChange={setDir}
@@ -97,13 +100,12 @@ export function EnableDialog({ backup, onEnabled, onClose }: EnableDialogProps) 
           {(all) =>
             all.length === 0 ? (
               <Notice>
-                No S3 store is registered. Register one with{' '}
-                <code className="inline-code">holdfast remote create</code> first.
+                {rich('No S3 store is registered. <link>Add a remote</link> first.', { link: (text) => <Link href={routes.integrations}>{text}</Link> })}
               </Notice>
             ) : (
               <>
                 <Select
-                  label="Remote"
+                  label={t('Remote')}
                   value={remote}
                   options={all.map(({ name, url }) => ({
                     value: name,
@@ -112,15 +114,15 @@ export function EnableDialog({ backup, onEnabled, onClose }: EnableDialogProps) 
                   onChange={setChosen}
                 />
                 <TextField
-                  label="Bucket"
-                  hint="It must exist. Against ransomware, use versioning and a key that cannot delete versions."
+                  label={t('Bucket')}
+                  hint={t('It must exist. Against ransomware, use versioning and a key that cannot delete versions.')}
                   isRequired
                   value={bucket}
                   onChange={setBucket}
                 />
                 <TextField
-                  label="Prefix"
-                  hint="Optional, such as office/"
+                  label={t('Prefix')}
+                  hint={t('Optional, such as office/')}
                   value={prefix}
                   onChange={setPrefix}
                 />
@@ -139,16 +141,16 @@ export function LimitsDialog({ backup, onClose }: DialogProps) {
   const isShorter = (limits.retention_s ?? Infinity) < backup.retention_s;
   return (
     <ChangeDialog
-      title="Limits of the backup"
-      submitLabel="Save"
+      title={t('Limits of the backup')}
+      submitLabel={t('Save')}
       danger={isShorter}
-      done="Limits saved"
+      done={t('Limits saved')}
       onSubmit={() => admin.PATCH('/v1/backup', { body: limits })}
       onClose={onClose}
     >
       {fields}
       {isShorter && (
-        <Notice tone="warning">Restore points older than the new retention are deleted permanently.</Notice>
+        <Notice tone="warning">{t('Restore points older than the new retention are deleted permanently.')}</Notice>
       )}
     </ChangeDialog>
   );
@@ -158,17 +160,17 @@ export function VerifyDialog({ onClose }: Pick<DialogProps, 'onClose'>) {
   const [all, setAll] = useState(false);
   return (
     <ChangeDialog
-      title="Verify the backup"
-      submitLabel="Verify"
-      done="Verification started"
+      title={t('Verify the backup')}
+      submitLabel={t('Verify')}
+      done={t('Verification started')}
       onSubmit={() => admin.POST('/v1/backup/verify', { body: { all } })}
       onClose={onClose}
     >
       <p>
-        A verification checks that the target has the metadata and every pack, and reads a sample of them.
+        {t('A verification checks that the target has the metadata and every pack, and reads a sample of them.')}
       </p>
       <Checkbox isSelected={all} onChange={setAll}>
-        Read every pack, which downloads the whole backup
+        {t('Read every pack, which downloads the whole backup')}
       </Checkbox>
     </ChangeDialog>
   );
@@ -177,9 +179,9 @@ export function VerifyDialog({ onClose }: Pick<DialogProps, 'onClose'>) {
 /** Why the server refuses to turn the backup off without `force`. */
 function risksOf({ refill, state }: Backup): string[] {
   return [
-    refill && 'The refill has not ended. The cluster loses access to the data that is only in the backup.',
+    refill && t('The refill has not ended. The cluster loses access to the data that is only in the backup.'),
     state === 'superseded' &&
-      'This site becomes writable again, and diverges from the other site. Stop the other site first.',
+      t('This site becomes writable again, and diverges from the other site. Stop the other site first.'),
   ].filter((risk) => typeof risk === 'string');
 }
 
@@ -188,14 +190,14 @@ export function DisableDialog({ backup, onClose }: DialogProps) {
   const risks = risksOf(backup);
   return (
     <ConfirmChange
-      title="Turn off the backup?"
-      confirmLabel="Turn off"
+      title={t('Turn off the backup?')}
+      confirmLabel={t('Turn off')}
       isSubmitDisabled={risks.length > 0 && !force}
-      done="Backup turned off"
+      done={t('Backup turned off')}
       onConfirm={() => admin.POST('/v1/backup/disable', { body: { force } })}
       onClose={onClose}
     >
-      <p>Later changes are not backed up. The target keeps its objects, and can still be restored.</p>
+      <p>{t('Later changes are not backed up. The target keeps its objects, and can still be restored.')}</p>
       {risks.map((risk) => (
         <Notice key={risk} tone="danger">
           {risk}
@@ -203,7 +205,7 @@ export function DisableDialog({ backup, onClose }: DialogProps) {
       ))}
       {risks.length > 0 && (
         <Checkbox isSelected={force} onChange={setForce}>
-          Turn it off anyway
+          {t('Turn it off anyway')}
         </Checkbox>
       )}
     </ConfirmChange>
@@ -213,16 +215,15 @@ export function DisableDialog({ backup, onClose }: DialogProps) {
 export function ResumeDialog({ onClose }: Pick<DialogProps, 'onClose'>) {
   return (
     <ConfirmChange
-      title="Resume the paused jobs?"
-      confirmLabel="Resume"
+      title={t('Resume the paused jobs?')}
+      confirmLabel={t('Resume')}
       danger={false}
-      done="Jobs resumed"
+      done={t('Jobs resumed')}
       onConfirm={() => admin.POST('/v1/backup/resume-jobs')}
       onClose={onClose}
     >
       <p>
-        Lifecycle rules delete expired objects again, and events and replicas go to the same targets as before
-        the restore. Leave them paused in a restore drill.
+        {t('Lifecycle rules delete expired objects again, and events and replicas go to the same targets as before the restore. Leave them paused in a restore drill.')}
       </p>
     </ConfirmChange>
   );

@@ -1,34 +1,40 @@
 import { CircleAlert, CircleCheck, TriangleAlert } from 'lucide-react';
 import { Link } from 'react-aria-components';
-import { formatCount } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { queryString } from '../../../lib/query-string';
 import { routes } from '../../../lib/router';
-import type { Health, Reason } from '../cluster';
-import { ServerMessage } from '../shared';
+import type { Device, Health, Reason } from '../cluster';
+import { diskName } from '../figures';
+import { ServerMessage, useAdminQuery } from '../shared';
 import { LEVELS } from './health';
 
 const ICONS = { ok: CircleCheck, warning: TriangleAlert, critical: CircleAlert };
 
 const SUMMARIES = {
-  ok: 'The cluster reports no problems.',
-  warning: 'Requests succeed, but the cluster needs attention.',
-  critical: 'Reads or writes fail.',
+  ok: t('The cluster reports no problems.'),
+  warning: t('Requests succeed, but the cluster needs attention.'),
+  critical: t('Reads or writes fail.'),
 };
 
-function linkOf({ code, host, device }: Reason): [label: string, href: string] | undefined {
-  if (device != null) return [`Show disk ${device}`, routes.topology + queryString({ disk: device })];
-  if (host != null) return [`Show ${host}`, routes.topology + queryString({ host })];
-  if (code.startsWith('backup_')) return ['Show backup', routes.backup];
-  if (/^(replication_|events_|delivery_)/.test(code)) return ['Show buckets', routes.buckets];
-  if (/^(data_lost$|groups_|packs_|job_|pool_changing$)/.test(code)) return ['Show jobs', routes.jobs];
-  return code.startsWith('layout_') ? ['Show topology', routes.topology] : undefined;
+function linkOf({ code, host, device }: Reason, disks: Device[]): [label: string, href: string] | undefined {
+  if (device != null) {
+    const disk = diskName(disks.find((other) => other.device === device) ?? { device });
+    return [t('Show disk {disk}', { disk }), routes.topology + queryString({ disk: device })];
+  }
+  if (host != null) return [t('Show {host}', { host }), routes.topology + queryString({ host })];
+  if (code.startsWith('backup_')) return [t('Show backup'), routes.backup];
+  if (/^(replication_|events_|delivery_)/.test(code)) return [t('Show buckets'), routes.buckets];
+  if (/^(data_lost$|groups_|packs_|job_|pool_changing$)/.test(code)) return [t('Show jobs'), routes.jobs];
+  return code.startsWith('layout_') ? [t('Show topology'), routes.topology] : undefined;
 }
 
 function Reasons({ label, reasons, hasLinks }: { label: string; reasons: Reason[]; hasLinks: boolean }) {
+  const enabled = hasLinks && reasons.some(({ device }) => device != null);
+  const disks = useAdminQuery('/v1/status', {}, { enabled }).data?.devices ?? [];
   return (
     <ul className="list" aria-label={label}>
       {reasons.map((reason, index) => {
-        const link = hasLinks && linkOf(reason);
+        const link = hasLinks && linkOf(reason, disks);
         const hue = reason.advisory ? 'blue' : reason.level === 'critical' ? 'red' : 'amber';
         return (
           <li key={index} className={`reason hue-${hue}`}>
@@ -37,7 +43,7 @@ function Reasons({ label, reasons, hasLinks }: { label: string; reasons: Reason[
                 <ServerMessage>{reason.message}</ServerMessage>
               </p>
               <p className="muted small">
-                <strong>Next step:</strong> <ServerMessage>{reason.action}</ServerMessage>
+                <strong>{t('Next step:')}</strong> <ServerMessage>{reason.action}</ServerMessage>
               </p>
             </div>
             {link && (
@@ -58,21 +64,21 @@ export function HealthCard({ health, isOutage }: { health: Health; isOutage: boo
   const problems = health.reasons.filter((reason) => !reason.advisory);
   const advice = health.reasons.filter((reason) => reason.advisory);
   return (
-    <section className="card health" aria-label="Health">
+    <section className="card health" aria-label={t('Health')}>
       <div className="health-summary" role="status">
         <span className={`health-icon tone-${LEVELS[level].tone}`}>
           <Icon size={24} aria-hidden />
         </span>
         <div>
-          <h2>{isOutage ? 'The metadata service is down' : LEVELS[level].label}</h2>
+          <h2>{isOutage ? t('The metadata service is down') : LEVELS[level].label}</h2>
           <p className="muted">{SUMMARIES[level]}</p>
         </div>
       </div>
-      {problems.length > 0 && <Reasons label="Problems" reasons={problems} hasLinks={!isOutage} />}
+      {problems.length > 0 && <Reasons label={t('Problems')} reasons={problems} hasLinks={!isOutage} />}
       {advice.length > 0 && (
         <details className="disclosure">
-          <summary>{formatCount(advice.length, 'suggestion')} for the layout</summary>
-          <Reasons label="Suggestions" reasons={advice} hasLinks={!isOutage} />
+          <summary>{t('{count, plural, one {# suggestion} other {# suggestions}} for the layout', { count: advice.length })}</summary>
+          <Reasons label={t('Suggestions')} reasons={advice} hasLinks={!isOutage} />
         </details>
       )}
     </section>

@@ -3,6 +3,7 @@ import { useEffect } from 'react';
 import { Link } from 'react-aria-components';
 import { errorMessage, sessionQuery } from '../../../api';
 import { formatTime } from '../../../lib/format';
+import { rich, t } from '../../../lib/i18n';
 import { routes, useLocation } from '../../../lib/router';
 import { Notice } from '../../../ui';
 import { LIVE } from '../cluster';
@@ -24,7 +25,7 @@ export function OutageBanner() {
     return (
       <div className="console-banner">
         <Notice tone="danger">
-          {errorMessage(health.error)} This page shows the state at {formatTime(health.dataUpdatedAt)}.
+          {errorMessage(health.error)} {t('This page shows the state at {time}.', { time: formatTime(health.dataUpdatedAt) })}
         </Notice>
       </div>
     );
@@ -33,8 +34,7 @@ export function OutageBanner() {
   return (
     <div className="console-banner">
       <Notice tone="danger">
-        The metadata service is down. This page may be out of date, and changes fail.{' '}
-        <Link href={routes.console}>See the reason and the next step</Link>
+        {rich('The metadata service is down. This page may be out of date, and changes fail. <link>See the reason and the next step</link>', { link: (text) => <Link href={routes.console}>{text}</Link> })}
       </Notice>
     </div>
   );

@@ -1,12 +1,13 @@
 import { useQuery } from '@tanstack/react-query';
 import { sessionQuery } from '../../../api';
+import { t } from '../../../lib/i18n';
 import { LIVE } from '../cluster';
 import { useAdminQuery } from '../shared';
 
 export const LEVELS = {
-  ok: { label: 'Healthy', tone: 'accent' },
-  warning: { label: 'Needs attention', tone: 'warning' },
-  critical: { label: 'Critical', tone: 'danger' },
+  ok: { label: t('Healthy'), tone: 'accent' },
+  warning: { label: t('Needs attention'), tone: 'warning' },
+  critical: { label: t('Critical'), tone: 'danger' },
 } as const;
 
 const OUTAGE_CODES = ['no_quorum', 'metadata_unavailable'];

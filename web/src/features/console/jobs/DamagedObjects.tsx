@@ -1,6 +1,7 @@
 import { Link } from 'react-aria-components';
 import type { AdminSchemas } from '../../../api';
 import { formatBytes } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { routes } from '../../../lib/router';
 import { Name } from '../../../ui';
 import { Loaded, Pager, Section, Status, Table, useAdminQuery, useCursors, type Column } from '../shared';
@@ -8,9 +9,9 @@ import { Loaded, Pager, Section, Status, Table, useAdminQuery, useCursors, type 
 type Damaged = AdminSchemas['DamagedObject'];
 
 const COLUMNS: Column<Damaged>[] = [
-  { title: 'Object', cell: (object) => <Name>{object.key}</Name> },
+  { title: t('Object'), cell: (object) => <Name>{object.key}</Name> },
   {
-    title: 'Bucket',
+    title: t('Bucket'),
     cell: ({ bucket }) => (
       <Link href={routes.bucket(bucket)}>
         <Name>{bucket}</Name>
@@ -18,20 +19,20 @@ const COLUMNS: Column<Damaged>[] = [
     ),
   },
   {
-    title: 'Version',
+    title: t('Version'),
     desktopOnly: true,
-    cell: (object) => (object.latest ? 'Latest' : <code>{object.version_id}</code>),
+    cell: (object) => (object.latest ? t('Latest') : <code>{object.version_id}</code>),
   },
   {
-    title: 'State',
+    title: t('State'),
     cell: ({ state }) =>
-      state === 'lost' ? <Status tone="danger">Lost</Status> : <Status tone="warning">Unavailable</Status>,
+      state === 'lost' ? <Status tone="danger">{t('Lost')}</Status> : <Status tone="warning">{t('Unavailable')}</Status>,
   },
   {
-    title: 'Unreadable',
+    title: t('Unreadable'),
     kind: 'number',
     desktopOnly: true,
-    cell: (object) => `${formatBytes(object.unreadable_bytes)} of ${formatBytes(object.size)}`,
+    cell: (object) => t('{part} of {total}', { part: formatBytes(object.unreadable_bytes), total: formatBytes(object.size) }),
   },
 ];
 
@@ -44,22 +45,22 @@ export function DamagedObjects() {
   );
   return (
     <Section
-      title="Damaged objects"
-      description="An unavailable object returns with its disks. A lost one must be restored from a backup."
+      title={t('Damaged objects')}
+      description={t('An unavailable object returns with its disks. A lost one must be restored from a backup.')}
     >
       <Loaded query={page} rows={1}>
         {({ objects, next }) => (
           <Table
-            label="Damaged objects"
+            label={t('Damaged objects')}
             columns={COLUMNS}
             rows={objects}
             rowKey={(object) => `${object.bucket}/${object.key}/${object.version_id}`}
             empty={
               next
-                ? 'None found so far. The search continues on the next page.'
+                ? t('None found so far. The search continues on the next page.')
                 : paging.cursor
-                  ? 'No more damaged objects.'
-                  : 'No object is damaged.'
+                  ? t('No more damaged objects.')
+                  : t('No object is damaged.')
             }
           />
         )}

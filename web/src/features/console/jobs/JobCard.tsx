@@ -1,6 +1,7 @@
 import { Pause, Play } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
 import { formatBytes, formatDuration } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { ProgressBar } from '../../../ui';
 import type { Job } from '../cluster';
 import { admin, ChangeButton, ConfirmChange, Facts, Section, Status, useAdminChange } from '../shared';
@@ -13,24 +14,24 @@ interface JobTexts {
 
 const TEXTS: Record<string, JobTexts> = {
   rebuild: {
-    title: 'Rebuild',
-    work: 'Recreates missing and damaged shards.',
-    whilePaused: 'Missing shards are not recreated, so each further failure brings data closer to loss.',
+    title: t('Rebuild'),
+    work: t('Recreates missing and damaged shards.'),
+    whilePaused: t('Missing shards are not recreated, so each further failure brings data closer to loss.'),
   },
   rebalance: {
-    title: 'Rebalance',
-    work: 'Moves data after disks are added or drained.',
-    whilePaused: 'New disks stay empty, and draining disks keep their data.',
+    title: t('Rebalance'),
+    work: t('Moves data after disks are added or drained.'),
+    whilePaused: t('New disks stay empty, and draining disks keep their data.'),
   },
   scrub: {
-    title: 'Scrub',
-    work: 'Reads and verifies every shard.',
-    whilePaused: 'Damaged shards go unnoticed until they are read.',
+    title: t('Scrub'),
+    work: t('Reads and verifies every shard.'),
+    whilePaused: t('Damaged shards go unnoticed until they are read.'),
   },
   compaction: {
-    title: 'Compaction',
-    work: 'Frees the space of deleted data.',
-    whilePaused: 'Deleted data keeps its space, and pool migrations wait.',
+    title: t('Compaction'),
+    work: t('Frees the space of deleted data.'),
+    whilePaused: t('Deleted data keeps its space, and pool migrations wait.'),
   },
 };
 
@@ -38,36 +39,36 @@ const TEXTS: Record<string, JobTexts> = {
 const textsOf = (job: string): JobTexts => TEXTS[job] ?? { title: job, work: '', whilePaused: '' };
 
 const STATES: Record<string, ReactNode> = {
-  idle: <Status tone="neutral">Idle</Status>,
-  running: <Status tone="accent">Running</Status>,
-  paused: <Status tone="warning">Paused</Status>,
+  idle: <Status tone="neutral">{t('Idle')}</Status>,
+  running: <Status tone="accent">{t('Running')}</Status>,
+  paused: <Status tone="warning">{t('Paused')}</Status>,
 };
 
 export function PauseButton({ job: { job, state } }: { job: Job }) {
   const [asking, setAsking] = useState(false);
   const { title, whilePaused } = textsOf(job);
   const params = { path: { job } };
-  const resume = useAdminChange(() => admin.POST('/v1/jobs/{job}/resume', { params }), `${title} resumed`);
+  const resume = useAdminChange(() => admin.POST('/v1/jobs/{job}/resume', { params }), t('{job} resumed', { job: title }));
   return (
     <>
       {state === 'paused' ? (
         <ChangeButton icon={Play} isPending={resume.isPending} onPress={() => resume.mutate()}>
-          Resume
+          {t('Resume')}
         </ChangeButton>
       ) : (
         <ChangeButton icon={Pause} onPress={() => setAsking(true)}>
-          Pause
+          {t('Pause')}
         </ChangeButton>
       )}
       {asking && (
         <ConfirmChange
-          title={`Pause the ${job}?`}
-          confirmLabel="Pause"
-          done={`${title} paused`}
+          title={t('Pause the {job}?', { job })}
+          confirmLabel={t('Pause')}
+          done={t('{job} paused', { job: title })}
           onConfirm={() => admin.POST('/v1/jobs/{job}/pause', { params })}
           onClose={() => setAsking(false)}
         >
-          <p>{whilePaused} The job stays paused across restarts, until you resume it.</p>
+          <p>{whilePaused} {t('The job stays paused across restarts, until you resume it.')}</p>
         </ConfirmChange>
       )}
     </>
@@ -97,22 +98,22 @@ export function JobCard({ job, progress, actions }: JobCardProps) {
     <Section
       title={title}
       description={work}
-      actions={isFinished ? <Status tone="accent">Finished</Status> : STATES[job.state]}
+      actions={isFinished ? <Status tone="accent">{t('Finished')}</Status> : STATES[job.state]}
     >
       {peak > 0 && (
-        <ProgressBar label={`${title} progress`} value={left === 0 ? 1 : (progress ?? 1 - left / peak)} />
+        <ProgressBar label={t('{job} progress', { job: title })} value={left === 0 ? 1 : (progress ?? 1 - left / peak)} />
       )}
       <Facts
         facts={[
           [
-            'Left',
-            left === 0 ? 'Nothing' : job.left + (job.left_bytes ? `, ${formatBytes(job.left_bytes)}` : ''),
+            t('Left'),
+            left === 0 ? t('Nothing') : job.left + (job.left_bytes ? `, ${formatBytes(job.left_bytes)}` : ''),
           ],
-          ['Rate', job.state === 'running' && `${formatBytes(job.bytes_per_s)}/s`],
+          [t('Rate'), job.state === 'running' && `${formatBytes(job.bytes_per_s)}/s`],
           [
-            'Time left',
+            t('Time left'),
             job.state === 'running' &&
-              (job.estimate_s == null ? 'Not known yet' : `About ${formatDuration(job.estimate_s)}`),
+              (job.estimate_s == null ? t('Not known yet') : t('About {duration}', { duration: formatDuration(job.estimate_s) })),
           ],
         ]}
       />

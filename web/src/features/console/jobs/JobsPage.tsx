@@ -1,6 +1,8 @@
 import { ScanSearch } from 'lucide-react';
+import { t } from '../../../lib/i18n';
 import { Page } from '../../../ui';
 import { usePools, useStatus, type ClusterStatus, type Device } from '../cluster';
+import { diskName } from '../figures';
 import { GroupsBar } from '../GroupsBar';
 import { admin, ChangeButton, Loaded, Section, useAdminChange } from '../shared';
 import { DamagedObjects } from './DamagedObjects';
@@ -15,22 +17,27 @@ function scrubProgress(devices: Device[]): number {
 
 function Jobs({ status: { jobs, devices, groups } }: { status: ClusterStatus }) {
   const pools = usePools().data ?? [];
-  const scrub = useAdminChange(() => admin.POST('/v1/scrub'), 'Scrub started');
+  const scrub = useAdminChange(() => admin.POST('/v1/scrub'), t('Scrub started'));
   const compaction = jobs.find(({ job }) => job === 'compaction');
+  const down = devices.filter(({ up, duty }) => !up && duty === 'serving');
   const scrubNow = (
     <ChangeButton icon={ScanSearch} isPending={scrub.isPending} onPress={() => scrub.mutate()}>
-      Scrub now
+      {t('Scrub now')}
     </ChangeButton>
   );
   return (
     <>
-      <Section title="Placement groups">
+      <Section title={t('Placement groups')}>
         <GroupsBar groups={groups} />
-        {devices.some(({ up, duty }) => !up && duty === 'serving') && (
-          <p className="muted small">
-            The shards of a disk that is down are rebuilt when it is replaced, removed, or down for long
-            enough to be marked out.
-          </p>
+        {down.length > 0 && (
+          <div className="effect muted small">
+            <p>{t('The shards of a disk that is down are rebuilt when it is replaced, removed, or down for long enough to be marked out.')}</p>
+            <ul className="bullets">
+              {down.map((disk) => (
+                <li key={disk.device}>{t('Disk {disk} is down', { disk: diskName(disk) })}</li>
+              ))}
+            </ul>
+          </div>
         )}
       </Section>
       {compaction &&
@@ -57,7 +64,7 @@ function Jobs({ status: { jobs, devices, groups } }: { status: ClusterStatus }) 
 export function JobsPage() {
   const status = useStatus();
   return (
-    <Page title="Jobs" actions={<RateLimit />}>
+    <Page title={t('Jobs')} actions={<RateLimit />}>
       <Loaded query={status} rows={6}>
         {(data) => <Jobs status={data} />}
       </Loaded>

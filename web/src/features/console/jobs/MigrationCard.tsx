@@ -1,4 +1,5 @@
-import { formatBytes, formatCount, formatDuration } from '../../../lib/format';
+import { formatBytes, formatDuration } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { ProgressBar } from '../../../ui';
 import type { Job, Pool, PoolChange } from '../cluster';
 import { Facts, Section, Status } from '../shared';
@@ -13,22 +14,23 @@ interface MigrationCardProps {
 
 export function MigrationCard({ pool, change, compaction }: MigrationCardProps) {
   const rate = change.waits_for == null ? compaction.bytes_per_s : 0;
-  const atLeast = change.truncated ? 'More than ' : '';
+  const left = { count: change.packs_left, size: formatBytes(change.bytes_left) };
+  const time = { duration: formatDuration(rate > 0 ? change.bytes_left / rate : 0) };
   return (
     <Section
-      title={pool.pool === 0 ? 'Pool migration' : `Migration of ${pool.class}`}
-      description={`Rewrites data from ${change.from.join(' and ')} to ${pool.profile} over ${pool.domain}s, as part of compaction.`}
+      title={pool.pool === 0 ? t('Pool migration') : t('Migration of {name}', { name: pool.class })}
+      description={t('Rewrites data from {from} to {to} over {domain, select, device {disks} node {hosts} rack {racks} other {zones}}, as part of compaction.', { from: change.from.join(', '), to: pool.profile, domain: pool.domain })}
       actions={
-        change.waits_for ? <Status tone="warning">Waiting</Status> : <Status tone="accent">Running</Status>
+        change.waits_for ? <Status tone="warning">{t('Waiting')}</Status> : <Status tone="accent">{t('Running')}</Status>
       }
     >
-      <ProgressBar label="Migration progress" value={1 - change.groups_left / Math.max(1, change.groups)} />
+      <ProgressBar label={t('Migration progress')} value={1 - change.groups_left / Math.max(1, change.groups)} />
       <Facts
         facts={[
-          ['Left', `${atLeast}${formatCount(change.packs_left, 'pack')}, ${formatBytes(change.bytes_left)}`],
-          ['Waits for', change.waits_for],
-          ['Rate', rate > 0 && `${formatBytes(rate)}/s`],
-          ['Time left', rate > 0 && `${atLeast || 'About '}${formatDuration(change.bytes_left / rate)}`],
+          [t('Left'), change.truncated ? t('More than {count, plural, one {# pack} other {# packs}}, {size}', left) : t('{count, plural, one {# pack} other {# packs}}, {size}', left)],
+          [t('Waits for'), change.waits_for],
+          [t('Rate'), rate > 0 && `${formatBytes(rate)}/s`],
+          [t('Time left'), rate > 0 && (change.truncated ? t('More than {duration}', time) : t('About {duration}', time))],
         ]}
       />
       <div className="row card-actions">

@@ -1,6 +1,7 @@
 import { Gauge } from 'lucide-react';
 import { useState } from 'react';
 import { formatBytes } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { TextField } from '../../../ui';
 import { admin, ChangeButton, ChangeDialog, useAdminQuery } from '../shared';
 
@@ -10,22 +11,22 @@ function LimitDialog({ current, onClose }: { current: number; onClose: () => voi
   const [limit, setLimit] = useState(current > 0 ? String(current / MB) : '');
   return (
     <ChangeDialog
-      title="Rate limit of jobs"
-      submitLabel="Save"
-      done="Rate limit saved"
+      title={t('Rate limit of jobs')}
+      submitLabel={t('Save')}
+      done={t('Rate limit saved')}
       onSubmit={() => admin.PUT('/v1/job-limit', { body: { bytes_per_s: Math.ceil(Number(limit) * MB) } })}
       onClose={onClose}
     >
       <p>
-        A lower limit leaves more of the disks and the network to clients, and makes rebuilds take longer.
+        {t('A lower limit leaves more of the disks and the network to clients, and makes rebuilds take longer.')}
       </p>
       <TextField
-        label="MB per second on each host"
+        label={t('MB per second on each host')}
         inputMode="decimal"
-        hint="Leave it empty for the default rate."
+        hint={t('Leave it empty for the default rate.')}
         autoFocus
         value={limit}
-        validate={(text) => (/^(\d+(\.\d+)?)?$/.test(text) ? null : 'Enter a number, such as 50.')}
+        validate={(text) => (/^(\d+(\.\d+)?)?$/.test(text) ? null : t('Enter a number, such as 50.'))}
         onChange={setLimit}
       />
     </ChangeDialog>
@@ -39,7 +40,7 @@ export function RateLimit() {
   return (
     <>
       <ChangeButton icon={Gauge} onPress={() => setOpen(true)}>
-        Rate limit: {current > 0 ? `${formatBytes(current)}/s` : 'default'}
+        {current > 0 ? t('Rate limit: {size}/s', { size: formatBytes(current) }) : t('Rate limit: default')}
       </ChangeButton>
       {isOpen && <LimitDialog current={current} onClose={() => setOpen(false)} />}
     </>

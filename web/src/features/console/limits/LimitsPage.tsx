@@ -1,7 +1,8 @@
 import { Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import type { AdminSchemas } from '../../../api';
-import { formatBytes, formatNumber } from '../../../lib/format';
+import { formatBytes } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { Name, Notice, Page, Select, TextField } from '../../../ui';
 import { NameField } from '../people/NameField';
 import {
@@ -24,10 +25,10 @@ const MB = 1e6;
 const MB_PER_SECOND_MIN = 0.1;
 
 const KINDS = {
-  user: { label: 'A user', names: 'user', field: 'User name' },
-  members: { label: 'Each member of a group', names: 'group', field: 'Group name' },
-  group: { label: 'A group, all members together', names: 'group', field: 'Group name' },
-  bucket: { label: 'A bucket', names: 'bucket', field: 'Bucket name' },
+  user: { label: t('A user'), names: 'user', field: t('User name') },
+  members: { label: t('Each member of a group'), names: 'group', field: t('Group name') },
+  group: { label: t('A group, all members together'), names: 'group', field: t('Group name') },
+  bucket: { label: t('A bucket'), names: 'bucket', field: t('Bucket name') },
 } as const;
 
 const KIND_OPTIONS = (Object.keys(KINDS) as Kind[]).map((value) => ({ value, label: KINDS[value].label }));
@@ -35,15 +36,15 @@ const KIND_OPTIONS = (Object.keys(KINDS) as Kind[]).map((value) => ({ value, lab
 function subject({ kind, name }: Limit): string {
   return {
     user: name,
-    members: `each member of ${name}`,
-    group: `the group ${name}`,
-    bucket: `the bucket ${name}`,
+    members: t('each member of {name}', { name }),
+    group: t('the group {name}', { name }),
+    bucket: t('the bucket {name}', { name }),
   }[kind];
 }
 
 function checkBandwidth(text: string): string | null {
   if (text === '' || (/^\d+(\.\d+)?$/.test(text) && Number(text) >= MB_PER_SECOND_MIN)) return null;
-  return `Enter a number of at least ${MB_PER_SECOND_MIN}.`;
+  return t('Enter a number of at least {min}.', { min: MB_PER_SECOND_MIN });
 }
 
 function LimitDialog({ limit, onClose }: { limit?: Limit; onClose: () => void }) {
@@ -63,16 +64,16 @@ function LimitDialog({ limit, onClose }: { limit?: Limit; onClose: () => void })
   );
   return (
     <ChangeDialog
-      title={limit ? `Limit of ${subject(limit)}` : 'New limit'}
-      submitLabel="Save"
+      title={limit ? t('Limit of {subject}', { subject: subject(limit) }) : t('New limit')}
+      submitLabel={t('Save')}
       isSubmitDisabled={requests == null && !bandwidth}
       onSubmit={() => admin.PUT('/v1/limits/{kind}/{name}', { params: { path }, body })}
-      done="The limit is saved."
+      done={t('The limit is saved.')}
       onClose={onClose}
     >
       {!limit && (
         <>
-          <Select label="Applies to" value={kind} options={KIND_OPTIONS} onChange={setKind} />
+          <Select label={t('Applies to')} value={kind} options={KIND_OPTIONS} onChange={setKind} />
           <NameField
             kind={KINDS[kind].names}
             label={KINDS[kind].field}
@@ -80,19 +81,19 @@ function LimitDialog({ limit, onClose }: { limit?: Limit; onClose: () => void })
             onChange={setName}
             isRequired
           />
-          {exists && <Notice tone="warning">This replaces an existing limit.</Notice>}
+          {exists && <Notice tone="warning">{t('This replaces an existing limit.')}</Notice>}
         </>
       )}
       <CountField
-        label="Requests per second"
-        hint="Further requests are told to try again. Leave it empty for no limit."
+        label={t('Requests per second')}
+        hint={t('Further requests are told to try again. Leave it empty for no limit.')}
         min={1}
         value={requests}
         onChange={setRequests}
       />
       <TextField
-        label="MB per second"
-        hint="Uploads and downloads together are slowed to it. Leave it empty for no limit."
+        label={t('MB per second')}
+        hint={t('Uploads and downloads together are slowed to it. Leave it empty for no limit.')}
         inputMode="decimal"
         value={bandwidth}
         validate={checkBandwidth}
@@ -106,28 +107,28 @@ function Actions({ limit }: { limit: Limit }) {
   const path = { kind: limit.kind, name: limit.name };
   const remove = (onClose: () => void) => (
     <ConfirmChange
-      title={`Remove the limit of ${subject(limit)}?`}
-      confirmLabel="Remove"
+      title={t('Remove the limit of {subject}?', { subject: subject(limit) })}
+      confirmLabel={t('Remove')}
       onConfirm={() => admin.DELETE('/v1/limits/{kind}/{name}', { params: { path } })}
-      done="The limit is removed."
+      done={t('The limit is removed.')}
       onClose={onClose}
     >
-      Other limits still apply.
+      {t('Other limits still apply.')}
     </ConfirmChange>
   );
   return (
     <div className="row">
       <DialogButton
-        aria-label={`Edit the limit of ${subject(limit)}`}
+        aria-label={t('Edit the limit of {subject}', { subject: subject(limit) })}
         dialog={(onClose) => <LimitDialog limit={limit} onClose={onClose} />}
       >
-        Edit
+        {t('Edit')}
       </DialogButton>
       <DialogButton
         variant="ghost"
         className="button-icon"
         icon={Trash2}
-        aria-label={`Remove the limit of ${subject(limit)}`}
+        aria-label={t('Remove the limit of {subject}', { subject: subject(limit) })}
         dialog={remove}
       />
     </div>
@@ -136,7 +137,7 @@ function Actions({ limit }: { limit: Limit }) {
 
 const COLUMNS: Column<Limit>[] = [
   {
-    title: 'Applies to',
+    title: t('Applies to'),
     cell: ({ kind, name }) => (
       <>
         <Name className="people-path">{name}</Name>
@@ -145,41 +146,41 @@ const COLUMNS: Column<Limit>[] = [
     ),
   },
   {
-    title: 'Limit',
+    title: t('Limit'),
     cell: ({ requests_per_second: requests, bytes_per_second: bytes }) => (
       <>
         {requests != null && (
           <p>
-            {formatNumber(requests)} {requests === 1 ? 'request' : 'requests'}/s
+            {t('{count, plural, one {# request} other {# requests}}/s', { count: requests })}
           </p>
         )}
-        {bytes != null && <p>{formatBytes(bytes)}/s</p>}
+        {bytes != null && <p>{`${formatBytes(bytes)}/s`}</p>}
       </>
     ),
   },
-  { title: 'Actions', kind: 'actions', cell: (limit) => <Actions limit={limit} /> },
+  { title: t('Actions'), kind: 'actions', cell: (limit) => <Actions limit={limit} /> },
 ];
 
 export function LimitsPage() {
   const query = useAdminQuery('/v1/limits', {});
   return (
     <Page
-      title="Limits"
-      description="Requests and bandwidth of users, groups and buckets. Each gateway counts by itself, and all limits that apply must allow a request."
+      title={t('Limits')}
+      description={t('Requests and bandwidth of users, groups and buckets. Each gateway counts by itself, and all limits that apply must allow a request.')}
       actions={
         <DialogButton variant="primary" icon={Plus} dialog={(onClose) => <LimitDialog onClose={onClose} />}>
-          New limit
+          {t('New limit')}
         </DialogButton>
       }
     >
       <Loaded query={query}>
         {(rows) => (
           <ListTable
-            label="Limits"
+            label={t('Limits')}
             columns={COLUMNS}
             rows={rows}
             rowKey={({ kind, name }) => `${kind}/${name}`}
-            empty="There are no limits."
+            empty={t('There are no limits.')}
           />
         )}
       </Loaded>

@@ -1,7 +1,10 @@
 import type { AdminSchemas } from '../../../api';
 import { formatBytes, formatDuration } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { ProgressBar } from '../../../ui';
-import { Facts, Loaded, Section, useAdminQuery } from '../shared';
+import { clusterFill, useCapacity } from '../cluster';
+import { percent } from '../figures';
+import { Facts, Loaded, Section } from '../shared';
 import { Figure } from './Figure';
 
 type Outlook = AdminSchemas['CapacityOutlook'];
@@ -10,25 +13,24 @@ type Outlook = AdminSchemas['CapacityOutlook'];
 const SAVINGS_FROM_BYTES = 1e6;
 
 function forecast({ growth_per_day: growth, days_until_full: days }: Outlook): string {
-  if (growth == null) return 'Needs six hours of history';
-  if (days == null) return 'Not growing';
-  if (days > 3650) return 'Lasts over 10 years';
-  return days < 1 ? 'Full within a day' : `Full in about ${formatDuration(days * 86_400)}`;
+  if (growth == null) return t('Needs six hours of history');
+  if (days == null) return t('Not growing');
+  if (days > 3650) return t('Lasts over 10 years');
+  return days < 1 ? t('Full within a day') : t('Full in about {duration}', { duration: formatDuration(days * 86_400) });
 }
 
 function Capacity({ outlook }: { outlook: Outlook }) {
   const { usable_total: total, usable_free: free, growth_per_day: growth } = outlook;
-  const used = total > 0 ? 1 - free / total : 0;
+  const used = clusterFill(outlook);
   return (
     <div className="tight">
-      <Figure value={formatBytes(free)}>{`free of ${formatBytes(total)}`}</Figure>
-      <ProgressBar label="Usable capacity in use" value={used} danger={used >= 0.9} />
+      <Figure value={formatBytes(free)}>{t('free of {total}', { total: formatBytes(total) })}</Figure>
+      <ProgressBar label={t('Usable capacity in use')} value={used} danger={used >= 0.9} />
       <Facts
         facts={[
-          growth == null
-            ? ['In use', `${Math.round(used * 100)}%`]
-            : ['Growth', `${growth < 0 ? '−' : ''}${formatBytes(Math.abs(growth))} a day`],
-          ['Forecast', forecast(outlook)],
+          [t('Fill'), percent(used)],
+          [t('Growth'), growth != null && t('{size} a day', { size: (growth < 0 ? '−' : '') + formatBytes(Math.abs(growth)) })],
+          [t('Forecast'), forecast(outlook)],
         ]}
       />
     </div>
@@ -40,12 +42,12 @@ function Savings({ outlook: { logical, stored } }: { outlook: Outlook }) {
   const share = logical > 0 ? saved / logical : 0;
   return (
     <div className="tight">
-      <Figure value={`${Math.floor(share * 100)}%`}>{`${formatBytes(saved)} saved`}</Figure>
-      <ProgressBar label="Share saved" value={share} />
+      <Figure value={`${Math.floor(share * 100)}%`}>{t('{size} saved', { size: formatBytes(saved) })}</Figure>
+      <ProgressBar label={t('Share saved')} value={share} />
       <Facts
         facts={[
-          ['Objects and versions', formatBytes(logical)],
-          ['Stored, before parity', formatBytes(stored)],
+          [t('Objects and versions'), formatBytes(logical)],
+          [t('Stored, before parity'), formatBytes(stored)],
         ]}
       />
     </div>
@@ -53,15 +55,15 @@ function Savings({ outlook: { logical, stored } }: { outlook: Outlook }) {
 }
 
 export function CapacityCards() {
-  const query = useAdminQuery('/v1/capacity', {}, { refreshMs: 15_000 });
+  const query = useCapacity();
   return (
     <>
-      <Section title="Usable capacity">
+      <Section title={t('Usable capacity')}>
         <Loaded query={query} rows={2}>
           {(outlook) => <Capacity outlook={outlook} />}
         </Loaded>
       </Section>
-      <Section title="Dedup and compression">
+      <Section title={t('Dedup and compression')}>
         <Loaded query={query} rows={2}>
           {(outlook) => <Savings outlook={outlook} />}
         </Loaded>

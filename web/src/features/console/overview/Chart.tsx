@@ -1,5 +1,6 @@
 import { useState, type KeyboardEvent, type PointerEvent } from 'react';
 import { formatTime } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 
 export interface Series {
   label: string;
@@ -68,7 +69,7 @@ export function Chart({ title, times, series, format, floor }: ChartProps) {
     choose((chosen ?? last) + by);
   }
 
-  const moment = chosen === undefined ? 'Peak' : timeAt(chosen);
+  const moment = chosen === undefined ? t('Peak') : timeAt(chosen);
   return (
     <section className="card chart" aria-label={title}>
       <div className="row">
@@ -86,7 +87,7 @@ export function Chart({ title, times, series, format, floor }: ChartProps) {
         className="chart-plot"
         role="slider"
         tabIndex={0}
-        aria-label={`Time in the ${title.toLowerCase()} chart`}
+        aria-label={t('Time in the {title} chart', { title })}
         aria-valuemin={0}
         aria-valuemax={last}
         aria-valuenow={chosen ?? last}
@@ -117,7 +118,7 @@ export function Chart({ title, times, series, format, floor }: ChartProps) {
       <div className="chart-times" aria-hidden>
         <span>{timeAt(0)}</span>
         <span>{timeAt(Math.round(last / 2))}</span>
-        <span>Now</span>
+        <span>{t('Now')}</span>
       </div>
     </section>
   );

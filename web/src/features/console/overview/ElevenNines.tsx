@@ -2,6 +2,7 @@ import { useState } from 'react';
 import { Button as AriaButton } from 'react-aria-components';
 import type { AdminSchemas } from '../../../api';
 import { formatBytes, formatNumber } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { Dialog } from '../../../ui';
 import { Facts, ServerMessage } from '../shared';
 import { nines } from './nines';
@@ -9,10 +10,10 @@ import { nines } from './nines';
 type Step = AdminSchemas['DurabilityStep'];
 
 const KINDS: Record<Step['kind'], string> = {
-  faster_repair: 'Repair faster',
-  redundancy: 'Add redundancy',
-  hardware: 'Add hardware',
-  backup: 'Use a backup',
+  faster_repair: t('Repair faster'),
+  redundancy: t('Add redundancy'),
+  hardware: t('Add hardware'),
+  backup: t('Use a backup'),
 };
 
 function StepDetails({ step, isCheapest }: { step: Step; isCheapest: boolean }) {
@@ -20,8 +21,7 @@ function StepDetails({ step, isCheapest }: { step: Step; isCheapest: boolean }) 
   return (
     <div className="tight">
       <h3>
-        {KINDS[step.kind]}
-        {isCheapest && ' (cheapest)'}
+        {isCheapest ? t('{step} (cheapest)', { step: KINDS[step.kind] }) : KINDS[step.kind]}
       </h3>
       <ol className="bullets effect">
         {step.actions.map(({ text, command }, index) => (
@@ -32,10 +32,10 @@ function StepDetails({ step, isCheapest }: { step: Step; isCheapest: boolean }) 
       </ol>
       <Facts
         facts={[
-          ['Result', nines(step.nines)],
-          ['New hosts', step.new_hosts > 0 && formatNumber(step.new_hosts)],
-          ['New disks', step.new_disks > 0 && formatNumber(step.new_disks)],
-          ['Raw capacity', bytes !== 0 && `${bytes < 0 ? '−' : '+'}${formatBytes(Math.abs(bytes))}`],
+          [t('Result'), nines(step.nines)],
+          [t('New hosts'), step.new_hosts > 0 && formatNumber(step.new_hosts)],
+          [t('New disks'), step.new_disks > 0 && formatNumber(step.new_disks)],
+          [t('Raw capacity'), bytes !== 0 && `${bytes < 0 ? '−' : '+'}${formatBytes(Math.abs(bytes))}`],
         ]}
       />
     </div>
@@ -51,17 +51,17 @@ interface ElevenNinesProps {
 export function ElevenNines({ search: { reached, steps }, isDamaged }: ElevenNinesProps) {
   const [isOpen, setOpen] = useState(false);
   const [cheapest] = steps;
-  if (reached) return isDamaged ? 'Reached after repairs' : 'Reached';
-  if (!cheapest) return 'No step found';
+  if (reached) return isDamaged ? t('Reached after repairs') : t('Reached');
+  if (!cheapest) return t('No step found');
   return (
     <>
       <AriaButton className="text-button" onPress={() => setOpen(true)}>
         {KINDS[cheapest.kind]}
       </AriaButton>
       {isOpen && (
-        <Dialog title="Steps to eleven nines" wide onClose={() => setOpen(false)}>
+        <Dialog title={t('Steps to eleven nines')} wide onClose={() => setOpen(false)}>
           <p className="muted">
-            Each step is enough by itself, at today's usage and with all damage repaired.
+            {t("Each step is enough by itself, at today's usage and with all damage repaired.")}
           </p>
           {steps.map((step) => (
             <StepDetails key={step.what_if} step={step} isCheapest={step === cheapest} />

@@ -1,3 +1,4 @@
+import { t } from '../../../lib/i18n';
 import { Page } from '../../../ui';
 import { useHealth, useOutage } from '../health/health';
 import { HealthCard } from '../health/HealthCard';
@@ -10,13 +11,13 @@ import './overview.css';
 
 function OutageGuide() {
   return (
-    <Section title="What this means">
+    <Section title={t('What this means')}>
       <ul className="bullets">
-        <li>The metadata service needs a majority of its members, called a quorum.</li>
-        <li>Without it, S3, sync, the web app and signing in do not work. The outage deletes no data.</li>
-        <li>Stay signed in: you cannot sign in again until the quorum is back.</li>
-        <li>Start the members that are down. This page continues by itself when they answer.</li>
-        <li>If they are lost for good, follow "Recovery" in the operations manual.</li>
+        <li>{t('The metadata service needs a majority of its members, called a quorum.')}</li>
+        <li>{t('Without it, S3, sync, the web app and signing in do not work. The outage deletes no data.')}</li>
+        <li>{t('Stay signed in: you cannot sign in again until the quorum is back.')}</li>
+        <li>{t('Start the members that are down. This page continues by itself when they answer.')}</li>
+        <li>{t('If they are lost for good, follow "Recovery" in the operations manual.')}</li>
       </ul>
     </Section>
   );
@@ -26,7 +27,7 @@ export function OverviewPage() {
   const health = useHealth();
   const isOutage = useOutage();
   return (
-    <Page title="Overview">
+    <Page title={t('Overview')}>
       <Loaded query={health} rows={2}>
         {(data) => <HealthCard health={data} isOutage={isOutage} />}
       </Loaded>

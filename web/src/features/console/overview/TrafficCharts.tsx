@@ -1,7 +1,9 @@
 import { useState } from 'react';
 import type { AdminSchemas } from '../../../api';
-import { formatBytes, formatCount, formatNumber } from '../../../lib/format';
+import { formatBytes } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { Select } from '../../../ui';
+import { formatLatency, twoDigits } from '../figures';
 import { Loaded, useAdminQuery } from '../shared';
 import { Chart } from './Chart';
 
@@ -9,13 +11,13 @@ type Point = AdminSchemas['TrafficPoint'];
 type History = AdminSchemas['TrafficHistory'];
 
 const PERIODS = [
-  { value: '24', label: 'Last 24 hours' },
-  { value: '6', label: 'Last 6 hours' },
-  { value: '1', label: 'Last hour' },
+  { value: '24', label: t('Last 24 hours') },
+  { value: '6', label: t('Last 6 hours') },
+  { value: '1', label: t('Last hour') },
 ];
 
-const twoDigits = (value: number) => formatNumber(Number(value.toPrecision(2)));
-const latency = (ms: number) => (ms >= 1000 ? `${twoDigits(ms / 1000)} s` : `${twoDigits(ms)} ms`);
+/** One message, because t('Out') alone is the state of a disk. */
+const direction = (way: 'in' | 'out') => t('{way, select, in {In} other {Out}}', { way });
 
 function Charts({ history: { step_seconds: seconds, points } }: { history: History }) {
   const times = points.map((point) => point.time_ms);
@@ -24,33 +26,33 @@ function Charts({ history: { step_seconds: seconds, points } }: { history: Histo
   return (
     <div className="card-grid">
       <Chart
-        title="Throughput"
+        title={t('Throughput')}
         times={times}
         floor={1000}
         format={(value) => `${formatBytes(value)}/s`}
         series={[
-          { label: 'In', hue: 'accent', values: values('bytes_in', seconds) },
-          { label: 'Out', hue: 'blue', values: values('bytes_out', seconds) },
+          { label: direction('in'), hue: 'accent', values: values('bytes_in', seconds) },
+          { label: direction('out'), hue: 'blue', values: values('bytes_out', seconds) },
         ]}
       />
       <Chart
-        title="Latency to first byte"
+        title={t('Latency to first byte')}
         times={times}
         floor={10}
-        format={latency}
+        format={formatLatency}
         series={[
-          { label: 'Median', hue: 'accent', values: values('median_ms') },
+          { label: t('Median'), hue: 'accent', values: values('median_ms') },
           { label: 'p99', hue: 'blue', values: values('p99_ms') },
         ]}
       />
       <Chart
-        title="Errors"
+        title={t('Errors')}
         times={times}
         floor={1}
         format={(value) => `${twoDigits(value)}/min`}
         series={[
-          { label: 'Server', hue: 'red', values: values('server_errors', seconds / 60) },
-          { label: 'Client', hue: 'amber', values: values('client_errors', seconds / 60) },
+          { label: t('Server'), hue: 'red', values: values('server_errors', seconds / 60) },
+          { label: t('Client'), hue: 'amber', values: values('client_errors', seconds / 60) },
         ]}
       />
     </div>
@@ -65,10 +67,10 @@ export function TrafficCharts() {
     <>
       <div className="row">
         <div className="row wrap grow traffic-title">
-          <h2>S3 traffic</h2>
-          {requests !== undefined && <span className="muted">{formatCount(requests, 'request')}</span>}
+          <h2>{t('S3 traffic')}</h2>
+          {requests !== undefined && <span className="muted">{t('{count, plural, one {# request} other {# requests}}', { count: requests })}</span>}
         </div>
-        <Select label="Period" hideLabel value={hours} options={PERIODS} onChange={setHours} />
+        <Select label={t('Period')} hideLabel value={hours} options={PERIODS} onChange={setHours} />
       </div>
       <Loaded query={query} rows={4}>
         {(history) => <Charts history={history} />}

@@ -1,3 +1,4 @@
+import { t } from '../../../lib/i18n';
 import { TextField } from '../../../ui';
 
 interface CountFieldProps {
@@ -18,7 +19,7 @@ export function CountField({ value, onChange, min = 0, ...props }: CountFieldPro
       inputMode="numeric"
       autoComplete="off"
       value={value?.toString() ?? ''}
-      validate={(text) => (text !== '' && Number(text) < min ? `Enter at least ${min}.` : null)}
+      validate={(text) => (text !== '' && Number(text) < min ? t('Enter at least {min}.', { min }) : null)}
       onChange={(text) => {
         // Longer numbers would be rounded.
         if (/^\d{0,15}$/.test(text)) onChange(text === '' ? null : Number(text));

@@ -1,4 +1,5 @@
 import { useState } from 'react';
+import { t } from '../../../lib/i18n';
 import { PAGE_ROWS, SearchField } from './PagedTable';
 import { Pager, useCursors } from './Pager';
 import { Table, type TableProps } from './Table';
@@ -21,7 +22,7 @@ export function ListTable<T>({ rows, search, empty, ...table }: ListTableProps<T
       <Table
         {...table}
         rows={found.slice(start, end)}
-        empty={wanted ? 'Nothing matches this search.' : empty}
+        empty={wanted ? t('Nothing matches this search.') : empty}
       />
       <Pager paging={paging} next={end < found.length ? String(end) : undefined} isLoading={false} />
     </div>

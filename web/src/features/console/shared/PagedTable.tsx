@@ -2,6 +2,7 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Search } from 'lucide-react';
 import { useState } from 'react';
 import { useDebounced } from '../../../lib/hooks';
+import { t } from '../../../lib/i18n';
 import type { AdminQuery } from './api';
 import { Loaded } from './layout';
 import { Pager, useCursors } from './Pager';
@@ -60,7 +61,7 @@ export function PagedTable<T>({ query, searchLabel, empty, ...table }: PagedTabl
           <Table
             {...table}
             rows={rows.slice(0, PAGE_ROWS)}
-            empty={search ? 'Nothing matches this search.' : empty}
+            empty={search ? t('Nothing matches this search.') : empty}
           />
         )}
       </Loaded>

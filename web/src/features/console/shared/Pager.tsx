@@ -1,5 +1,6 @@
 import { ChevronLeft, ChevronRight } from 'lucide-react';
 import { useState } from 'react';
+import { t } from '../../../lib/i18n';
 import { Button } from '../../../ui';
 
 /** The cursors of the pages up to the current one. A new `filter` returns to the first page. */
@@ -20,20 +21,20 @@ export function Pager({ paging: { cursors, setCursors }, next, isLoading }: Page
   if (cursors.length === 0 && !next) return null;
   return (
     <div className="row pager">
-      <span className="grow muted small">Page {cursors.length + 1}</span>
+      <span className="grow muted small">{t('Page {number}', { number: cursors.length + 1 })}</span>
       <Button
         icon={ChevronLeft}
         isDisabled={cursors.length === 0}
         onPress={() => setCursors(cursors.slice(0, -1))}
       >
-        Previous
+        {t('Previous')}
       </Button>
       <Button
         icon={ChevronRight}
         isDisabled={!next}
         onPress={() => next && !isLoading && setCursors([...cursors, next])}
       >
-        Next
+        {t('Next')}
       </Button>
     </div>
   );

@@ -2,6 +2,7 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { unwrap, type AdminSchemas } from '../../../api';
 import { asSentence } from '../../../lib/format';
 import { useDebounced } from '../../../lib/hooks';
+import { rich, t } from '../../../lib/i18n';
 import { ErrorNotice, Notice } from '../../../ui';
 import { admin, useCanChange } from './api';
 import { CodeField } from './CodeField';
@@ -11,10 +12,10 @@ type Verdict = AdminSchemas['PolicyVerdict'];
 
 function VerdictNote({ verdict }: { verdict: Verdict }) {
   if (verdict.error != null) return <span className="field-error">{asSentence(verdict.error)}</span>;
-  if (!verdict.public) return <Status tone="accent">Valid policy</Status>;
+  if (!verdict.public) return <Status tone="accent">{t('Valid policy')}</Status>;
   return (
     <Notice tone="warning">
-      <strong>Public access.</strong> The policy is valid, and lets in anybody without a key.
+      {rich('<strong>Public access.</strong> The policy is valid, and lets in anybody without a key.', { strong: (text) => <strong>{text}</strong> })}
     </Notice>
   );
 }
@@ -28,7 +29,7 @@ interface PolicyEditorProps {
 }
 
 /** A policy's JSON, which the server checks as it is typed. */
-export function PolicyEditor({ label = 'Policy', value, onChange, bucket }: PolicyEditorProps) {
+export function PolicyEditor({ label = t('Policy'), value, onChange, bucket }: PolicyEditorProps) {
   const document = useDebounced(value);
   const isEmpty = document.trim() === '';
   const check = useQuery({
@@ -47,7 +48,7 @@ export function PolicyEditor({ label = 'Policy', value, onChange, bucket }: Poli
       isReadOnly={!useCanChange()}
       isInvalid={Boolean(verdict?.error)}
     >
-      {verdict ? <VerdictNote verdict={verdict} /> : 'An IAM policy in JSON. It is checked as you type.'}
+      {verdict ? <VerdictNote verdict={verdict} /> : t('An IAM policy in JSON. It is checked as you type.')}
       <ErrorNotice error={check.error} />
     </CodeField>
   );

@@ -1,3 +1,4 @@
+import { t } from '../../../lib/i18n';
 import { Select, TextField } from '../../../ui';
 
 const UNITS = { MB: 1e6, GB: 1e9, TB: 1e12 };
@@ -34,11 +35,11 @@ export function SizeField({ label, hint, value, onChange }: SizeFieldProps) {
         hint={hint}
         inputMode="decimal"
         value={value.amount}
-        validate={(text) => (/^\s*(\d+(\.\d+)?)?\s*$/.test(text) ? null : 'Enter a number, such as 2.5.')}
+        validate={(text) => (/^\s*(\d+(\.\d+)?)?\s*$/.test(text) ? null : t('Enter a number, such as 2.5.'))}
         onChange={(amount) => onChange({ ...value, amount })}
       />
       <Select
-        label="Unit"
+        label={t('Unit')}
         value={value.unit}
         options={OPTIONS}
         onChange={(unit) => onChange({ ...value, unit })}

@@ -1,4 +1,5 @@
 import type { ReactNode } from 'react';
+import { t } from '../../../lib/i18n';
 
 export interface Column<T> {
   title: string;
@@ -24,7 +25,7 @@ function classes<T>({ kind, desktopOnly }: Column<T>): string {
 export function Table<T>({ label, columns, rows, rowKey, empty }: TableProps<T>) {
   if (rows.length === 0) return <p className="table-empty muted">{empty}</p>;
   return (
-    <div className="table-scroll" role="group" aria-label={`${label} table`} tabIndex={0}>
+    <div className="table-scroll" role="group" aria-label={t('{label} table', { label })} tabIndex={0}>
       <table className="table" aria-label={label}>
         <thead>
           <tr>

@@ -2,6 +2,7 @@ import { useMutation } from '@tanstack/react-query';
 import { useState } from 'react';
 import { unwrap, type AdminSchemas } from '../../../api';
 import { formatDuration } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { Button, Checkbox, CopyField, Dialog, ErrorNotice } from '../../../ui';
 import { shellWord } from '../../account/addresses';
 import { admin, CodeField } from '../shared';
@@ -9,9 +10,9 @@ import { admin, CodeField } from '../shared';
 type JoinToken = AdminSchemas['JoinToken'];
 
 const ROLES = {
-  storage: 'Storage: holds shards on its disks',
-  gateway: 'Gateway: serves S3, sync and the web app',
-  meta: 'Metadata: a member of the quorum',
+  storage: t('Storage: holds shards on its disks'),
+  gateway: t('Gateway: serves S3, sync and the web app'),
+  meta: t('Metadata: a member of the quorum'),
 };
 
 function exampleConfig(roles: string[]): string {
@@ -31,18 +32,18 @@ function Instructions({ roles, join }: { roles: string[]; join: JoinToken }) {
   return (
     <>
       <CodeField
-        label="1. Save this as holdfast.toml on the new host"
+        label={t('1. Save this as holdfast.toml on the new host')}
         rows={8}
         value={config}
         onChange={setConfig}
       >
-        Replace the words in capitals, and check the paths.
+        {t('Replace the words in capitals, and check the paths.')}
       </CodeField>
       <CopyField
-        label="2. Run this command there"
+        label={t('2. Run this command there')}
         rows={4}
         value={`HOLDFAST_JOIN_TOKEN=${shellWord(join.token)} holdfast server --config holdfast.toml --join ${shellWord(join.address)}`}
-        hint={`The token admits one host within ${formatDuration(join.seconds)}. It is shown only now.`}
+        hint={t('The token admits one host within {duration}. It is shown only now.', { duration: formatDuration(join.seconds) })}
       />
     </>
   );
@@ -55,28 +56,28 @@ export function AddHostDialog({ onClose }: { onClose: () => void }) {
   });
   const footer = create.data ? (
     <Button variant="primary" onPress={onClose}>
-      Done
+      {t('Done')}
     </Button>
   ) : (
     <>
-      <Button onPress={onClose}>Cancel</Button>
+      <Button onPress={onClose}>{t('Cancel')}</Button>
       <Button
         variant="primary"
         isDisabled={roles.length === 0}
         isPending={create.isPending}
         onPress={() => create.mutate()}
       >
-        Show the command
+        {t('Show the command')}
       </Button>
     </>
   );
   return (
-    <Dialog title="Add a host" wide footer={footer} onClose={onClose}>
+    <Dialog title={t('Add a host')} wide footer={footer} onClose={onClose}>
       {create.data ? (
         <Instructions roles={roles} join={create.data} />
       ) : (
-        <div role="group" aria-label="Roles">
-          <p className="muted">Choose the roles that the new host may have.</p>
+        <div role="group" aria-label={t('Roles')}>
+          <p className="muted">{t('Choose the roles that the new host may have.')}</p>
           {Object.entries(ROLES).map(([role, label]) => (
             <Checkbox
               key={role}

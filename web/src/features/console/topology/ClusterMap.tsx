@@ -1,13 +1,16 @@
 import { Globe, Rows3, Server } from 'lucide-react';
 import type { ReactNode } from 'react';
+import { t } from '../../../lib/i18n';
 import { displayName, Name } from '../../../ui';
 import type { Device } from '../cluster';
+import { diskName, formatLatency, percent } from '../figures';
 import { Status } from '../shared';
+import { DiskPath } from './DiskPath';
+import { hostStrain, worstLatency } from './load';
 import {
   diskState,
   fillOf,
   hostState,
-  percent,
   placeState,
   type HostNode,
   type Place,
@@ -17,6 +20,8 @@ import {
 } from './layout';
 
 interface Choice {
+  /** The labels of slow or busy disks, by number. */
+  strains: Map<number, string>;
   selected?: Selection;
   onSelect: (selection: Selection) => void;
 }
@@ -50,16 +55,23 @@ function Trouble({ state }: { state: State }) {
 function DiskTile({ disk, choice }: { disk: Device; choice: Choice }) {
   const state = diskState(disk);
   const fill = fillOf([disk]);
+  const strain = choice.strains.get(disk.device);
+  const latency = worstLatency(disk);
+  const summary = t('Disk {number}: {state}, {fill} full', { number: disk.device, state: state.label, fill: percent(fill) });
   return (
     <Part
       kind="disk"
       id={String(disk.device)}
       choice={choice}
-      label={`Disk ${disk.device}: ${state.label}, ${percent(fill)} full`}
-      className={`map-disk tone-${state.tone}`}
+      label={[summary, disk.path && diskName(disk), strain].filter(Boolean).join(', ')}
+      className={`map-disk tone-${strain && state.tone === 'accent' ? 'warning' : state.tone}`}
     >
-      <strong>{disk.device}</strong>
+      <DiskPath disk={disk} />
       <span>{state.tone === 'accent' ? percent(fill) : state.label}</span>
+      <span>
+        {strain && <strong>{strain} </strong>}
+        {latency !== undefined && formatLatency(latency)}
+      </span>
       <span className="map-fill">
         <span style={{ width: `${fill * 100}%` }} />
       </span>
@@ -69,23 +81,23 @@ function DiskTile({ disk, choice }: { disk: Device; choice: Choice }) {
 
 function HostBox({ host, choice }: { host: HostNode; choice: Choice }) {
   const state = hostState(host);
+  const roles = host.roles.replaceAll(',', ', ');
+  const strain = hostStrain(host);
   return (
     <div className="map-host" data-tone={state.tone}>
       <Part
         kind="host"
         id={host.name}
         choice={choice}
-        label={`Host ${host.name}: ${state.label}`}
+        label={t('Host {name}: {state}', { name: host.name, state: state.label })}
         className="map-title"
       >
         <Server size={16} aria-hidden />
         <span className="map-name">
           <Name>{host.name}</Name>
           <span className="map-roles">
-            <span>
-              {host.roles.replaceAll(',', ', ')}
-              {host.leads && ', leader'}
-            </span>
+            <span>{host.leads ? t('{roles}, leader', { roles }) : roles}</span>
+            {strain && <Status tone="warning">{strain}</Status>}
             <Trouble state={state} />
           </span>
         </span>
@@ -103,13 +115,14 @@ function HostBox({ host, choice }: { host: HostNode; choice: Choice }) {
 
 function PlaceTitle({ kind, place, choice }: { kind: 'zone' | 'rack'; place: Place; choice: Choice }) {
   const state = placeState(place);
-  const [noun, Icon] = kind === 'zone' ? (['Zone', Globe] as const) : (['Rack', Rows3] as const);
+  const Icon = kind === 'zone' ? Globe : Rows3;
+  const values = { name: place.name, state: state.label };
   return (
     <Part
       kind={kind}
       id={place.path}
       choice={choice}
-      label={`${noun} ${place.name}: ${state.label}`}
+      label={kind === 'zone' ? t('Zone {name}: {state}', values) : t('Rack {name}: {state}', values)}
       className="map-title"
     >
       <Icon size={16} aria-hidden />
@@ -121,7 +134,7 @@ function PlaceTitle({ kind, place, choice }: { kind: 'zone' | 'rack'; place: Pla
 
 export function ClusterMap({ zones, ...choice }: Choice & { zones: Zone[] }) {
   return (
-    <section className="stack" aria-label="Zones, racks, hosts and disks">
+    <section className="stack" aria-label={t('Zones, racks, hosts and disks')}>
       {zones.map((zone) => (
         <div key={zone.path} className="map-zone">
           <PlaceTitle kind="zone" place={zone} choice={choice} />
@@ -140,9 +153,9 @@ export function ClusterMap({ zones, ...choice }: Choice & { zones: Zone[] }) {
         </div>
       ))}
       <ul className="legend muted">
-        <li className="hue-accent">Serving, with its fill</li>
-        <li className="hue-amber">Draining, nearly full or in maintenance</li>
-        <li className="hue-red">Down or out</li>
+        <li className="hue-accent">{t('Serving, with its fill')}</li>
+        <li className="hue-amber">{t('Draining, nearly full, slow, busy or in maintenance')}</li>
+        <li className="hue-red">{t('Down or out')}</li>
       </ul>
     </section>
   );

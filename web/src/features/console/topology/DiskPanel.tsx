@@ -1,10 +1,13 @@
 import { useState } from 'react';
 import type { AdminSchemas } from '../../../api';
 import { formatBytes, formatNumber } from '../../../lib/format';
+import { rich, t } from '../../../lib/i18n';
 import { Checkbox, displayName, Notice } from '../../../ui';
 import type { Device } from '../cluster';
 import { admin, ChangeButton, ConfirmChange, Facts, Section, Status, useAdminChange } from '../shared';
-import { diskState, fillOf, percent } from './layout';
+import { diskName, percent } from '../figures';
+import { diskState } from './layout';
+import { DiskLoad } from './LoadFigures';
 import { LossImpact } from './LossImpact';
 
 interface DialogProps {
@@ -18,19 +21,17 @@ const order = ({ device }: Device, body: AdminSchemas['DeviceOrder']) =>
 function DrainDialog({ disk, onClose }: DialogProps) {
   return (
     <ConfirmChange
-      title={`Drain disk ${disk.device}?`}
-      confirmLabel="Drain"
-      done={`Disk ${disk.device} is draining`}
+      title={t('Drain disk {disk}?', { disk: diskName(disk) })}
+      confirmLabel={t('Drain')}
+      done={t('Disk {disk} is draining', { disk: diskName(disk) })}
       onConfirm={() => order(disk, { duty: 'draining' })}
       onClose={onClose}
     >
       <p>
-        Its shards ({formatBytes(disk.live ?? 0)}) move to other disks. It serves reads until it is empty, and
-        can then be unplugged.
+        {t('Its shards ({size}) move to other disks. It serves reads until it is empty, and can then be unplugged.', { size: formatBytes(disk.live ?? 0) })}
       </p>
       <p>
-        The move waits if the other disks cannot take the shards. You can put the disk back in service at any
-        time.
+        {t('The move waits if the other disks cannot take the shards. You can put the disk back in service at any time.')}
       </p>
     </ConfirmChange>
   );
@@ -39,27 +40,22 @@ function DrainDialog({ disk, onClose }: DialogProps) {
 function ReplaceDialog({ disk, onClose }: DialogProps) {
   return (
     <ConfirmChange
-      title={`Replace disk ${disk.device}?`}
-      confirmLabel="Replace"
-      done={`An empty disk may now replace disk ${disk.device}`}
+      title={t('Replace disk {disk}?', { disk: diskName(disk) })}
+      confirmLabel={t('Replace')}
+      done={t('An empty disk may now replace disk {disk}', { disk: diskName(disk) })}
       onConfirm={() => order(disk, { replaceable: true })}
       onClose={onClose}
     >
       <p>
-        Mount the new, empty disk on {displayName(disk.host ?? 'its host')} at{' '}
-        {disk.path ? (
-          <code className="inline-code">{displayName(disk.path)}</code>
-        ) : (
-          'the path of the old one'
-        )}
-        .
+        {disk.host && disk.path
+          ? rich('Mount the new, empty disk on {host} at {path}.', { host: displayName(disk.host), path: <code className="inline-code">{displayName(disk.path)}</code> })
+          : t('Mount the new, empty disk on the same host, at the path of the old one.')}
       </p>
       <p>
-        The cluster accepts it in place of the old disk, gives up the old disk's shards, and rebuilds them
-        from the other disks.
+        {t("The cluster accepts it in place of the old disk, gives up the old disk's shards, and rebuilds them from the other disks.")}
       </p>
       {disk.up && (
-        <Notice tone="warning">This disk still works. Drain it instead, to keep full redundancy.</Notice>
+        <Notice tone="warning">{t('This disk still works. Drain it instead, to keep full redundancy.')}</Notice>
       )}
     </ConfirmChange>
   );
@@ -69,21 +65,21 @@ function RemoveDialog({ disk, onClose }: DialogProps) {
   const [force, setForce] = useState(false);
   return (
     <ConfirmChange
-      title={`Remove disk ${disk.device}?`}
-      confirmLabel="Remove"
-      done={`Disk ${disk.device} is removed`}
+      title={t('Remove disk {disk}?', { disk: diskName(disk) })}
+      confirmLabel={t('Remove')}
+      done={t('Disk {disk} is removed', { disk: diskName(disk) })}
       onConfirm={() => order(disk, { duty: 'removed', force })}
       onClose={onClose}
     >
-      <p>The disk leaves the cluster for good. This is refused while it holds shards: drain it first.</p>
+      <p>{t('The disk leaves the cluster for good. This is refused while it holds shards: drain it first.')}</p>
       {!disk.up && !disk.empty && (
         <Checkbox isSelected={force} onChange={setForce}>
-          The disk is dead: give up its shards
+          {t('The disk is dead: give up its shards')}
         </Checkbox>
       )}
       {force && (
         <Notice tone="warning">
-          Its shards are rebuilt from the other disks. Data with too few other shards is lost.
+          {t('Its shards are rebuilt from the other disks. Data with too few other shards is lost.')}
         </Notice>
       )}
     </ConfirmChange>
@@ -94,36 +90,38 @@ export function DiskPanel({ disk }: { disk: Device }) {
   const [dialog, setDialog] = useState<'drain' | 'replace' | 'remove'>();
   const resume = useAdminChange(
     () => order(disk, { duty: 'serving' }),
-    `Disk ${disk.device} is back in service`,
+    t('Disk {disk} is back in service', { disk: diskName(disk) }),
   );
   const state = diskState(disk);
   const props = { disk, onClose: () => setDialog(undefined) };
   return (
-    <Section title={`Disk ${disk.device}`} actions={<Status tone={state.tone}>{state.label}</Status>}>
+    <Section title={t('Disk {disk}', { disk: diskName(disk) })} actions={<Status tone={state.tone}>{state.label}</Status>}>
       <Facts
         facts={[
-          ['Host', disk.host && displayName(disk.host)],
-          ['Path', disk.path && displayName(disk.path)],
-          ['Shards', disk.live != null && `${formatBytes(disk.live)} (${percent(fillOf([disk]))})`],
-          ['Free', disk.free != null && formatBytes(disk.free)],
+          [t('Host'), disk.host && displayName(disk.host)],
+          [t('Path'), disk.path && displayName(disk.path)],
+          [t('Number in commands'), <code key="number">{disk.device}</code>],
+          [t('Fill'), disk.fill != null && percent(disk.fill)],
+          [t('Shards'), disk.live != null && formatBytes(disk.live)],
+          [t('Free'), disk.free != null && formatBytes(disk.free)],
           [
-            'Placement groups',
-            formatNumber(disk.groups) +
-              (disk.leaving > 0 ? `, and ${formatNumber(disk.leaving)} leaving` : ''),
+            t('Placement groups'),
+            disk.leaving > 0 ? t('{groups, number}, and {leaving, number} leaving', { groups: disk.groups, leaving: disk.leaving }) : formatNumber(disk.groups),
           ],
         ]}
       />
       <div className="row wrap">
         {disk.duty === 'draining' ? (
           <ChangeButton isPending={resume.isPending} onPress={() => resume.mutate()}>
-            Put in service
+            {t('Put in service')}
           </ChangeButton>
         ) : (
-          <ChangeButton onPress={() => setDialog('drain')}>Drain</ChangeButton>
+          <ChangeButton onPress={() => setDialog('drain')}>{t('Drain')}</ChangeButton>
         )}
-        <ChangeButton onPress={() => setDialog('replace')}>Replace</ChangeButton>
-        <ChangeButton onPress={() => setDialog('remove')}>Remove</ChangeButton>
+        <ChangeButton onPress={() => setDialog('replace')}>{t('Replace')}</ChangeButton>
+        <ChangeButton onPress={() => setDialog('remove')}>{t('Remove')}</ChangeButton>
       </div>
+      <DiskLoad disk={disk} />
       <LossImpact lose={[String(disk.device)]} />
       {dialog === 'drain' && <DrainDialog {...props} />}
       {dialog === 'replace' && <ReplaceDialog {...props} />}

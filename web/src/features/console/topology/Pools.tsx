@@ -1,29 +1,30 @@
 import { useState } from 'react';
 import { unwrap, type AdminSchemas } from '../../../api';
 import { asSentence, formatNumber } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { Notice, Select, TextField } from '../../../ui';
 import { usePools, type Pool } from '../cluster';
 import { admin, ChangeButton, ChangeDialog, Loaded, Section, Status, Table } from '../shared';
 
 const DOMAINS = [
-  { value: 'device', label: 'Disk' },
-  { value: 'node', label: 'Host' },
-  { value: 'rack', label: 'Rack' },
-  { value: 'zone', label: 'Zone' },
+  { value: 'device', label: t('Disk') },
+  { value: 'node', label: t('Host') },
+  { value: 'rack', label: t('Rack') },
+  { value: 'zone', label: t('Zone') },
 ];
 
 const PROFILE = /^(\d+)\+(\d+)$/;
 
 function profileHint(profile: string): string {
   const [data = 0, parity = 0] = PROFILE.exec(profile)?.slice(1).map(Number) ?? [];
-  if (data === 0) return 'Data shards + parity shards, such as 4+2.';
-  return `Survives the loss of ${parity} of ${data + parity} shards, and takes ${(1 + parity / data).toFixed(2)} times the data's size.`;
+  if (data === 0) return t('Data shards + parity shards, such as 4+2.');
+  return t("Survives the loss of {parity} of {shards} shards, and takes {factor} times the data's size.", { parity, shards: data + parity, factor: formatNumber(Number((1 + parity / data).toFixed(2))) });
 }
 
 /** The first line of the reply confirms the change. Any further line is a warning. */
 function outcome({ message }: AdminSchemas['Said']): string {
   const warnings = message.split('\n').slice(1).map(asSentence);
-  return `Pool changed. ${warnings.join(' ') || 'The Jobs page shows any migration.'}`;
+  return t('Pool changed. {details}', { details: warnings.join(' ') || t('The Jobs page shows any migration.') });
 }
 
 function PoolDialog({ pool, onClose }: { pool: Pool; onClose: () => void }) {
@@ -39,8 +40,8 @@ function PoolDialog({ pool, onClose }: { pool: Pool; onClose: () => void }) {
   };
   return (
     <ChangeDialog
-      title="Change the pool"
-      submitLabel="Change the pool"
+      title={t('Change the pool')}
+      submitLabel={t('Change the pool')}
       danger
       isSubmitDisabled={isSame}
       done={outcome}
@@ -48,24 +49,23 @@ function PoolDialog({ pool, onClose }: { pool: Pool; onClose: () => void }) {
       onClose={onClose}
     >
       <TextField
-        label="Erasure profile"
+        label={t('Erasure profile')}
         hint={profileHint(profile)}
         value={profile}
-        validate={(text) => (PROFILE.test(text) ? null : 'Enter a profile such as 4+2.')}
+        validate={(text) => (PROFILE.test(text) ? null : t('Enter a profile such as 4+2.'))}
         onChange={setProfile}
       />
-      <Select label="Failure domain" value={domain} options={DOMAINS} onChange={setDomain} />
+      <Select label={t('Failure domain')} value={domain} options={DOMAINS} onChange={setDomain} />
       <TextField
-        label="Placement groups"
+        label={t('Placement groups')}
         type="number"
         min={1}
-        hint={`Now ${formatNumber(pool.groups)}. Leave it empty to let the cluster choose.`}
+        hint={t('Now {count, number}. Leave it empty to let the cluster choose.', { count: pool.groups })}
         value={groups}
         onChange={setGroups}
       />
       <Notice tone="warning">
-        A new profile or failure domain rewrites all of the pool's data in the background. The data stays
-        readable. A layout that the disks cannot hold is refused.
+        {t("A new profile or failure domain rewrites all of the pool's data in the background. The data stays readable. A layout that the disks cannot hold is refused.")}
       </Notice>
     </ChangeDialog>
   );
@@ -75,46 +75,46 @@ export function Pools() {
   const pools = usePools();
   const [changing, setChanging] = useState<Pool>();
   return (
-    <Section title="Pools">
+    <Section title={t('Pools')}>
       <Loaded query={pools} rows={1}>
         {(rows) => (
           <Table
-            label="Pools"
+            label={t('Pools')}
             rows={rows}
             rowKey={(pool) => String(pool.pool)}
-            empty='There is no pool yet. Run "holdfast pool create" when the storage hosts have joined.'
+            empty={t('There is no pool yet. Run "holdfast pool create" when the storage hosts have joined.')}
             columns={[
               {
-                title: 'Storage class',
+                title: t('Storage class'),
                 cell: (pool) => (
                   <div className="row wrap">
-                    {pool.pool === 0 ? 'Default' : pool.class}
-                    {pool.change && <Status tone="warning">Migrating</Status>}
+                    {pool.pool === 0 ? t('Default') : pool.class}
+                    {pool.change && <Status tone="warning">{t('Migrating')}</Status>}
                   </div>
                 ),
               },
-              { title: 'Profile', cell: (pool) => pool.profile },
+              { title: t('Profile'), cell: (pool) => pool.profile },
               {
-                title: 'Failure domain',
+                title: t('Failure domain'),
                 desktopOnly: true,
                 cell: (pool) => DOMAINS.find(({ value }) => value === pool.domain)?.label,
               },
               {
-                title: 'Disks',
+                title: t('Disks'),
                 kind: 'number',
                 desktopOnly: true,
                 cell: (pool) => formatNumber(pool.devices),
               },
               {
-                title: 'Groups',
+                title: t('Groups'),
                 kind: 'number',
                 desktopOnly: true,
                 cell: (pool) => formatNumber(pool.groups),
               },
               {
-                title: 'Actions',
+                title: t('Actions'),
                 kind: 'actions',
-                cell: (pool) => <ChangeButton onPress={() => setChanging(pool)}>Change</ChangeButton>,
+                cell: (pool) => <ChangeButton onPress={() => setChanging(pool)}>{t('Change')}</ChangeButton>,
               },
             ]}
           />

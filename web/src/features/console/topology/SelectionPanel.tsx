@@ -1,45 +1,48 @@
 import { formatNumber } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { displayName } from '../../../ui';
+import { clusterFill, useCapacity } from '../cluster';
+import { percent } from '../figures';
 import { Facts, Section, Status } from '../shared';
 import { DiskPanel } from './DiskPanel';
 import { HostPanel } from './HostPanel';
-import { fillOf, percent, placeState, type Place, type Selection, type Zone } from './layout';
+import { fillOf, placeState, type Place, type Selection, type Zone } from './layout';
 import { LossImpact } from './LossImpact';
 
-function Totals({ hosts }: Pick<Place, 'hosts'>) {
+function Totals({ hosts, fill }: { hosts: Place['hosts']; fill: number | undefined }) {
   const disks = hosts.flatMap((host) => host.disks);
-  const upOf = (up: unknown[], all: unknown[]) => `${formatNumber(up.length)} of ${formatNumber(all.length)}`;
+  const upOf = (up: unknown[], all: unknown[]) => t('{part} of {total}', { part: formatNumber(up.length), total: formatNumber(all.length) });
   return (
     <Facts
       facts={[
         [
-          'Hosts up',
+          t('Hosts up'),
           upOf(
             hosts.filter((host) => host.state === 'up'),
             hosts,
           ),
         ],
         [
-          'Disks up',
+          t('Disks up'),
           upOf(
             disks.filter((disk) => disk.up),
             disks,
           ),
         ],
-        ['Fill', percent(fillOf(disks))],
+        [t('Fill'), fill !== undefined && percent(fill)],
       ]}
     />
   );
 }
 
-function PlacePanel({ noun, place }: { noun: string; place: Place }) {
+function PlacePanel({ title, place, fill }: { title: string; place: Place; fill: number | undefined }) {
   const state = placeState(place);
   return (
     <Section
-      title={`${noun} ${displayName(place.name)}`}
+      title={title}
       actions={<Status tone={state.tone}>{state.label}</Status>}
     >
-      <Totals hosts={place.hosts} />
+      <Totals hosts={place.hosts} fill={fill} />
       {/* By host, because a zone can have the name of a host or a rack. */}
       <LossImpact lose={place.hosts.map((host) => host.name)} />
     </Section>
@@ -48,6 +51,11 @@ function PlacePanel({ noun, place }: { noun: string; place: Place }) {
 
 export function SelectionPanel({ zones, selected }: { zones: Zone[]; selected?: Selection }) {
   const hosts = zones.flatMap((zone) => zone.hosts);
+  const capacity = useCapacity().data;
+  const whole = capacity && clusterFill(capacity);
+  // A place with all hosts is the cluster, and shows the same figure as the overview.
+  const fillAt = (place: Place) =>
+    place.hosts.length === hosts.length ? whole : fillOf(place.hosts.flatMap((host) => host.disks));
   const is = (kind: Selection['kind'], id: string | number) =>
     selected?.kind === kind && selected.id === String(id);
 
@@ -56,15 +64,15 @@ export function SelectionPanel({ zones, selected }: { zones: Zone[]; selected?: 
   const host = hosts.find(({ name }) => is('host', name));
   if (host) return <HostPanel key={host.name} host={host} />;
   const rack = zones.flatMap((zone) => zone.racks).find(({ path }) => is('rack', path));
-  if (rack) return <PlacePanel noun="Rack" place={rack} />;
+  if (rack) return <PlacePanel title={t('Rack {name}', { name: displayName(rack.name) })} place={rack} fill={fillAt(rack)} />;
   const zone = zones.find(({ path }) => is('zone', path));
-  if (zone) return <PlacePanel noun="Zone" place={zone} />;
+  if (zone) return <PlacePanel title={t('Zone {name}', { name: displayName(zone.name) })} place={zone} fill={fillAt(zone)} />;
   return (
     <Section
-      title="Cluster"
-      description="Select a zone, rack, host or disk to manage it, and to see what its loss would do."
+      title={t('Cluster')}
+      description={t('Select a zone, rack, host or disk to manage it, and to see what its loss would do.')}
     >
-      <Totals hosts={hosts} />
+      <Totals hosts={hosts} fill={whole} />
     </Section>
   );
 }

@@ -1,5 +1,6 @@
 import { Plus } from 'lucide-react';
 import { useEffect, useRef, useState } from 'react';
+import { t } from '../../../lib/i18n';
 import { queryString } from '../../../lib/query-string';
 import { navigate, routes, useLocation } from '../../../lib/router';
 import { Page } from '../../../ui';
@@ -8,6 +9,8 @@ import { ChangeButton, Loaded, useAdminQuery } from '../shared';
 import { AddHostDialog } from './AddHostDialog';
 import { ClusterMap } from './ClusterMap';
 import { hostNodes, zonesOf, type Selection, type Zone } from './layout';
+import { diskStrains } from './load';
+import { LoadTables } from './LoadTables';
 import { Pools } from './Pools';
 import { SelectionPanel } from './SelectionPanel';
 import './topology.css';
@@ -19,6 +22,9 @@ function Explorer({ zones }: { zones: Zone[] }) {
   const select = (part: Selection) =>
     navigate(routes.topology + queryString({ [part.kind]: part.id }), { replace: true });
 
+  const hosts = zones.flatMap((zone) => zone.hosts);
+  const strains = diskStrains(hosts.flatMap((host) => host.disks));
+
   // In a narrow window the panel is below the map.
   const panel = useRef<HTMLDivElement>(null);
   useEffect(() => {
@@ -27,11 +33,14 @@ function Explorer({ zones }: { zones: Zone[] }) {
 
   return (
     <div className="topology">
-      <ClusterMap zones={zones} selected={selected} onSelect={select} />
+      <ClusterMap zones={zones} strains={strains} selected={selected} onSelect={select} />
       <div ref={panel} className="topology-panel">
         <SelectionPanel zones={zones} selected={selected} />
       </div>
-      <Pools />
+      <div className="stack">
+        <LoadTables hosts={hosts} strains={strains} />
+        <Pools />
+      </div>
     </div>
   );
 }
@@ -43,10 +52,10 @@ export function TopologyPage() {
   const [adding, setAdding] = useState(false);
   return (
     <Page
-      title="Topology"
+      title={t('Topology')}
       actions={
         <ChangeButton variant="primary" icon={Plus} onPress={() => setAdding(true)}>
-          Add a host
+          {t('Add a host')}
         </ChangeButton>
       }
     >

@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { Device, Host } from '../cluster';
-import { diskState, fillOf, hostNodes, hostState, percent, placeState, zonesOf } from './layout';
+import { diskName, percent } from '../figures';
+import { diskStrains } from './load';
+import { diskState, fillOf, hostNodes, hostState, placeState, zonesOf } from './layout';
 
 function host(name: string, fields: Partial<Host> = {}): Host {
   const place = `east/rack1/${name}`;
@@ -81,9 +83,28 @@ describe('zones and racks', () => {
 
 describe('disks', () => {
   test('fill is weighted by size, and ignores disks that report nothing', () => {
-    const silent = disk({ live: null, free: null });
-    expect(fillOf([disk({ live: 100, free: 0 }), disk({ live: 0, free: 300 }), silent])).toBe(0.25);
+    const silent = disk({ fill: null, usable_total: null });
+    expect(fillOf([disk({ fill: 1, usable_total: 100 }), disk({ fill: 0, usable_total: 300 }), silent])).toBe(0.25);
     expect(fillOf([silent])).toBe(0);
+  });
+
+  test('a disk is named by host and path, or else by its number', () => {
+    expect([disk({ path: '/mnt/d1' }), disk({ path: null })].map(diskName)).toEqual(['a:/mnt/d1', '1']);
+  });
+
+  test.each<[string, (number | null)[], number[]]>([
+    ['an outlier', [10, 12, 150, null], [2]],
+    ['one of two', [150, 10], [0]],
+    ['equally slow disks', [150, 160, 170], []],
+    ['a fast outlier', [1, 1, 50], []],
+    ['a single disk', [150], []],
+    ['stalled disks', [2000, 2000], [0, 1]],
+  ])('slow disks among %s', (_, latencies, slow) => {
+    const rates = { reads_per_s: 0, writes_per_s: 1, read_bytes_per_s: 0, write_bytes_per_s: 1 };
+    const disks = latencies.map((ms, device) =>
+      disk({ device, load: { ...rates, read_latency_ms: null, write_latency_ms: ms, queue_depth: 0 } }),
+    );
+    expect([...diskStrains(disks)]).toEqual(slow.map((device) => [device, 'Slow']));
   });
 
   test('a small share is not shown as zero', () => {
@@ -91,8 +112,8 @@ describe('disks', () => {
   });
 
   test.each<[string, Partial<Device>]>([
-    ['Serving', { live: 84, free: 16 }],
-    ['Nearly full', { live: 85, free: 15 }],
+    ['Serving', { fill: 0.84 }],
+    ['Nearly full', { fill: 0.85 }],
     ['Down', { up: false }],
     ['Out', { duty: 'out', up: false }],
     ['Draining', { duty: 'draining' }],

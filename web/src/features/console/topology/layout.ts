@@ -1,5 +1,6 @@
 // Arranges hosts and disks into zones and racks.
 import type { AdminSchemas } from '../../../api';
+import { t } from '../../../lib/i18n';
 import type { Device, Host } from '../cluster';
 import type { Tone } from '../shared';
 
@@ -70,33 +71,31 @@ export function zonesOf(hosts: HostNode[]): Zone[] {
   return places(hosts, 1).map((zone) => ({ ...zone, racks: places(zone.hosts, 2) }));
 }
 
-/** The share of the disks' room that shards take, from 0 to 1. */
+/** The mean of the disks' fills, weighted by size, from 0 to 1. */
 export function fillOf(disks: Device[]): number {
-  const live = disks.reduce((sum, disk) => sum + (disk.live ?? 0), 0);
-  const room = disks.reduce((sum, disk) => sum + (disk.free ?? 0), live);
-  return room > 0 ? live / room : 0;
+  const used = disks.reduce((sum, disk) => sum + (disk.fill ?? 0) * (disk.usable_total ?? 0), 0);
+  const total = disks.reduce((sum, disk) => sum + (disk.usable_total ?? 0), 0);
+  return total > 0 ? used / total : 0;
 }
 
-export const percent = (share: number) => (share > 0 && share < 0.01 ? '<1%' : `${Math.round(share * 100)}%`);
-
 export function diskState(disk: Device): State {
-  if (disk.duty === 'out') return { label: 'Out', tone: 'danger' };
-  if (disk.duty === 'draining' && disk.empty) return { label: 'Drained', tone: 'neutral' };
-  if (!disk.up) return { label: 'Down', tone: 'danger' };
-  if (disk.duty === 'draining') return { label: 'Draining', tone: 'warning' };
-  if (fillOf([disk]) >= FILL_WARNING) return { label: 'Nearly full', tone: 'warning' };
-  return { label: 'Serving', tone: 'accent' };
+  if (disk.duty === 'out') return { label: t('Out'), tone: 'danger' };
+  if (disk.duty === 'draining' && disk.empty) return { label: t('Drained'), tone: 'neutral' };
+  if (!disk.up) return { label: t('Down'), tone: 'danger' };
+  if (disk.duty === 'draining') return { label: t('Draining'), tone: 'warning' };
+  if ((disk.fill ?? 0) >= FILL_WARNING) return { label: t('Nearly full'), tone: 'warning' };
+  return { label: t('Serving'), tone: 'accent' };
 }
 
 export function hostState(host: HostNode): State {
   if (host.maintenance)
-    return { label: host.state === 'up' ? 'Maintenance' : 'Maintenance, down', tone: 'warning' };
-  return host.state === 'up' ? { label: 'Up', tone: 'accent' } : { label: 'Down', tone: 'danger' };
+    return { label: host.state === 'up' ? t('Maintenance') : t('Maintenance, down'), tone: 'warning' };
+  return host.state === 'up' ? { label: t('Up'), tone: 'accent' } : { label: t('Down'), tone: 'danger' };
 }
 
 export function placeState({ hosts }: Place): State {
   const down = hosts.filter((host) => host.state !== 'up').length;
-  if (down === hosts.length) return { label: 'Down', tone: 'danger' };
-  if (down > 0) return { label: `${down} down`, tone: 'warning' };
-  return { label: 'Up', tone: 'accent' };
+  if (down === hosts.length) return { label: t('Down'), tone: 'danger' };
+  if (down > 0) return { label: t('{count, number} down', { count: down }), tone: 'warning' };
+  return { label: t('Up'), tone: 'accent' };
 }
