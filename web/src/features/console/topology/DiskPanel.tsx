@@ -18,6 +18,11 @@ interface DialogProps {
 const order = ({ device }: Device, body: AdminSchemas['DeviceOrder']) =>
   admin.PATCH('/v1/devices/{device}', { params: { path: { device } }, body });
 
+/** A dialog's title can cut off the end of a long path. */
+function FullPath({ disk }: { disk: Device }) {
+  return disk.path ? <Facts facts={[[t('Path'), displayName(disk.path)]]} /> : null;
+}
+
 function DrainDialog({ disk, onClose }: DialogProps) {
   return (
     <ConfirmChange
@@ -27,6 +32,7 @@ function DrainDialog({ disk, onClose }: DialogProps) {
       onConfirm={() => order(disk, { duty: 'draining' })}
       onClose={onClose}
     >
+      <FullPath disk={disk} />
       <p>
         {t('Its shards ({size}) move to other disks. It serves reads until it is empty, and can then be unplugged.', { size: formatBytes(disk.live ?? 0) })}
       </p>
@@ -71,6 +77,7 @@ function RemoveDialog({ disk, onClose }: DialogProps) {
       onConfirm={() => order(disk, { duty: 'removed', force })}
       onClose={onClose}
     >
+      <FullPath disk={disk} />
       <p>{t('The disk leaves the cluster for good. This is refused while it holds shards: drain it first.')}</p>
       {!disk.up && !disk.empty && (
         <Checkbox isSelected={force} onChange={setForce}>
