@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from 'react-aria-components';
-import { ownerLabel, spaceName, spacesQuery, thumbnailUrl, type Schemas, type Space } from '../../api';
+import { apiFetch, ownerLabel, spaceName, spacesQuery, thumbnailUrl, type Schemas, type Space } from '../../api';
 import { hasThumbnail } from '../../lib/file-types';
 import { formatWhen } from '../../lib/format';
 import { t } from '../../lib/i18n';
@@ -36,7 +36,7 @@ export function ItemLink({ item, isTile }: { item: HomeItem; isTile: boolean }) 
       className={`grow home-item ${isTile ? 'home-tile' : ''}`}
       href={isRoot ? routes.files(place) : routes.entry(place, path, entry)}
     >
-      <span className="home-picture">{url ? <Thumbnail key={url} url={url} fallback={icon} /> : icon}</span>
+      <span className="home-picture">{url ? <Thumbnail key={url} url={url} fallback={icon} refetch={apiFetch} /> : icon}</span>
       <span className="grow">
         <Name className="home-name">{isRoot && space ? spaceName(space) : entry.name}</Name>
         <Name className="small muted">{isTile ? where : [where, when].filter(Boolean).join(' · ')}</Name>

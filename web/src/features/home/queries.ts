@@ -1,5 +1,5 @@
 // Favourites and recent files. The file list imports this module, so it must stay small.
-import { queryOptions, useQuery } from '@tanstack/react-query';
+import { queryOptions } from '@tanstack/react-query';
 import { api, queryClient, unwrap, type Entry } from '../../api';
 import { t } from '../../lib/i18n';
 import { displayName, toast, toastError } from '../../ui';
@@ -43,13 +43,6 @@ export async function setFavourite(entry: Pick<Entry, 'id' | 'name'>, isFavourit
   } catch (error) {
     toastError(error);
   }
-}
-
-/** Loads all favourites. A list that has the folder's marks should call `setFavourite` instead. */
-export function useFavourite(entry: Pick<Entry, 'id' | 'name'>) {
-  const { data } = useQuery(favouritesQuery);
-  const isFavourite = data?.items.some((item) => item.entry.id === entry.id) ?? false;
-  return { isFavourite, toggle: () => void setFavourite(entry, !isFavourite) };
 }
 
 /** Adds a file to the recent files. A failure is ignored, because the file opens anyway. */
