@@ -74,7 +74,9 @@ test('an upload link with a password takes files until it is removed @phone', as
   await visitor.getByLabel('Password').fill(PASSWORD);
   await checkScreen(visitor, 'link-password');
   await visitor.keyboard.press('Enter');
-  await visitor.locator('input[type=file]').setInputFiles(textFile('offer.txt', 'offer'));
+  await expect(visitor.getByRole('button', { name: 'Choose files' })).toBeVisible();
+  await visitor.locator('input[type=file]').first().setInputFiles(textFile('offer.txt', 'offer'));
+  await visitor.getByLabel('Your name').fill('A supplier');
   await checkScreen(visitor, 'link-upload');
   await expect(visitor.getByText('secret.txt')).toBeHidden();
   await visitor.getByRole('button', { name: /^Upload/ }).click();

@@ -1,6 +1,7 @@
 import '../styles/index.css';
 import { QueryClientProvider } from '@tanstack/react-query';
 import { StrictMode } from 'react';
+import { flushSync } from 'react-dom';
 import { createRoot } from 'react-dom/client';
 import { queryClient } from '../api';
 import { applyTheme } from '../lib/theme';
@@ -15,11 +16,15 @@ export function start(element: HTMLElement, model: Model, draft: Draft, onFailur
   document.head.append(Object.assign(document.createElement('meta'), { id: 'react-aria-pressable-style' }));
   applyTheme();
   queryClient.setQueryData(pageQuery(currentAddress()).queryKey, model);
-  createRoot(element, { onUncaughtError: onFailure }).render(
-    <StrictMode>
-      <QueryClientProvider client={queryClient}>
-        <LinkApp link={model.link} draft={draft} />
-      </QueryClientProvider>
-    </StrictMode>,
-  );
+  const root = createRoot(element, { onUncaughtError: onFailure });
+  // At once, so that there is no moment in which a drop leaves the page.
+  flushSync(() => {
+    root.render(
+      <StrictMode>
+        <QueryClientProvider client={queryClient}>
+          <LinkApp link={model.link} draft={draft} />
+        </QueryClientProvider>
+      </StrictMode>,
+    );
+  });
 }
