@@ -13,6 +13,7 @@ import { useState } from 'react';
 import { Link } from 'react-aria-components';
 import { api, spaceName, unwrap, type Space } from '../../api';
 import { formatDate, formatTime } from '../../lib/format';
+import { t } from '../../lib/i18n';
 import { baseName, parentPath } from '../../lib/paths';
 import { routes } from '../../lib/router';
 import { Button, EmptyState, ErrorState, Name, Page, Skeleton } from '../../ui';
@@ -35,7 +36,7 @@ function byDay(changes: Change[]) {
   const days: { title: string; changes: Change[] }[] = [];
   for (const change of changes) {
     const last = days.at(-1);
-    const title = change.at_ms === undefined ? (last?.title ?? 'Latest') : formatDate(change.at_ms);
+    const title = change.at_ms === undefined ? (last?.title ?? t('Latest')) : formatDate(change.at_ms);
     if (last?.title === title) last.changes.push(change);
     else days.push({ title, changes: [change] });
   }
@@ -43,11 +44,20 @@ function byDay(changes: Change[]) {
 }
 
 export function ActivityPage({ space }: { space: Space }) {
+  return (
+    <Page title={t('Activity')} description={t('Changes in {name}, newest first.', { name: spaceName(space) })}>
+      <ActivityList space={space} />
+    </Page>
+  );
+}
+
+/** The changes of the file or folder at `path`, or of the whole space. */
+export function ActivityList({ space, path }: { space: Space; path?: string }) {
   const activity = useInfiniteQuery({
-    queryKey: ['activity', space.id],
+    queryKey: ['activity', space.id, path ?? ''],
     initialPageParam: undefined as string | undefined,
     queryFn: ({ pageParam: before }) =>
-      unwrap(api.GET('/api/v1/activity', { params: { query: { space: space.id, before } } })),
+      unwrap(api.GET('/api/v1/activity', { params: { query: { space: space.id, path, before } } })),
     getNextPageParam: (page) => page.next,
   });
   const [limit, setLimit] = useState(ROWS_PER_PAGE);
@@ -56,7 +66,7 @@ export function ActivityPage({ space }: { space: Space }) {
   const loading = activity.isPending || (activity.hasNextPage && changes.length < limit);
 
   return (
-    <Page title="Activity" description={`Changes in ${spaceName(space)}, newest first.`}>
+    <>
       {byDay(changes.slice(0, limit)).map((day) => (
         <section key={day.changes[0]?.id}>
           <h2 className="history-day">{day.title}</h2>
@@ -73,14 +83,14 @@ export function ActivityPage({ space }: { space: Space }) {
         loading && <Skeleton />
       )}
       {!loading && (activity.hasNextPage || changes.length > limit) && (
-        <Button onPress={() => setLimit(limit + ROWS_PER_PAGE)}>Show more</Button>
+        <Button onPress={() => setLimit(limit + ROWS_PER_PAGE)}>{t('Show more')}</Button>
       )}
       {activity.isSuccess && !loading && changes.length === 0 && (
-        <EmptyState icon={Activity} title="No activity yet">
-          Files that are saved, moved, deleted or restored appear here.
+        <EmptyState icon={Activity} title={t('No activity yet')}>
+          {t('Files that are saved, moved, deleted or restored appear here.')}
         </EmptyState>
       )}
-    </Page>
+    </>
   );
 }
 

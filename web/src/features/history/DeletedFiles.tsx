@@ -2,7 +2,8 @@ import { useInfiniteQuery, useMutation } from '@tanstack/react-query';
 import { ArrowLeft } from 'lucide-react';
 import { useState } from 'react';
 import { api, queryClient, spaceChanged, unwrap, type Schemas, type Space } from '../../api';
-import { formatCount, formatWhen } from '../../lib/format';
+import { formatWhen } from '../../lib/format';
+import { t } from '../../lib/i18n';
 import { joinPath, parentPath } from '../../lib/paths';
 import { IconButton, Name, toast, toastError } from '../../ui';
 import { TrashList, TrashRow, useTrashPaging } from './TrashList';
@@ -64,7 +65,7 @@ export function DeletedFiles({ space, root, onLeave }: DeletedFilesProps) {
     <>
       {folder && (
         <div className="row">
-          <IconButton label="Back" icon={ArrowLeft} onPress={leave} />
+          <IconButton label={t('Back')} icon={ArrowLeft} onPress={leave} />
           <Name>{folder}</Name>
         </div>
       )}
@@ -84,7 +85,7 @@ export function DeletedFiles({ space, root, onLeave }: DeletedFilesProps) {
             />
           );
         }}
-        empty={<p className="muted">There are no deleted files here.</p>}
+        empty={<p className="muted">{t('There are no deleted files here.')}</p>}
       />
     </>
   );
@@ -96,7 +97,7 @@ function FileRow({ space, path, row, onOpen }: { space: Space; path: string; row
       unwrap(api.POST('/api/v1/files/undelete', { body: { space: space.id, paths: [path] } })),
     onSuccess: async ({ files }) => {
       await reloadTrash(space);
-      toast(`Restored ${formatCount(files, 'file')}.`);
+      toast(t('Restored {count, plural, one {# file} other {# files}}.', { count: files }));
     },
     onError: toastError,
   });
@@ -107,7 +108,7 @@ function FileRow({ space, path, row, onOpen }: { space: Space; path: string; row
       kind={row.isFolder ? 'folder' : 'file'}
       details={
         <span className="muted small">
-          {row.isFolder && `${formatCount(row.files, 'file')} · `}
+          {row.isFolder && `${t('{count, plural, one {# file} other {# files}}', { count: row.files })} · `}
           {formatWhen(row.deletedMs)}
         </span>
       }

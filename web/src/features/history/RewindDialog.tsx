@@ -1,15 +1,16 @@
 import { useRef, useState } from 'react';
 import { api, spaceChanged, spaceName, unwrap, type Schemas, type Space } from '../../api';
-import { formatCount, formatDateTime } from '../../lib/format';
+import { formatDateTime } from '../../lib/format';
+import { t } from '../../lib/i18n';
 import { baseName } from '../../lib/paths';
 import { Button, Dialog, displayName, FormDialog, Name, Notice, TextField } from '../../ui';
 
 const HOUR_MS = 3_600_000;
 const SKIPPED_SHOWN = 20;
 const SHORTCUTS = [
-  ['1 hour ago', 1],
-  ['1 day ago', 24],
-  ['1 week ago', 7 * 24],
+  [t('1 hour ago'), 1],
+  [t('1 day ago'), 24],
+  [t('1 week ago'), 7 * 24],
 ] as const;
 
 /** A local time in the format of a datetime-local input. */
@@ -39,21 +40,21 @@ export function RewindDialog({ space, path, onClose }: { space: Space; path: str
   if (result) return <Report result={result} atMs={atMs} onClose={onClose} />;
   return (
     <FormDialog
-      title={`Restore “${name}” to an earlier time`}
-      submitLabel="Restore"
+      title={t('Restore “{name}” to an earlier time', { name })}
+      submitLabel={t('Restore')}
       onClose={() => {
         if (!succeeded.current) onClose();
       }}
       onSubmit={rewind}
     >
       <TextField
-        label="Date and time"
+        label={t('Date and time')}
         type="datetime-local"
         step={1}
         value={time}
         onChange={setTime}
         isRequired
-        validate={(value) => (new Date(value).getTime() > Date.now() ? 'Choose a time in the past.' : null)}
+        validate={(value) => (new Date(value).getTime() > Date.now() ? t('Choose a time in the past.') : null)}
       />
       <div className="row wrap">
         {SHORTCUTS.map(([label, hours]) => (
@@ -63,8 +64,7 @@ export function RewindDialog({ space, path, onClose }: { space: Space; path: str
         ))}
       </div>
       <p className="muted">
-        Changed, renamed and deleted files go back to how they were then. Files created since then go to the
-        trash. The current content stays in the version history.
+        {t('Changed, renamed and deleted files go back to how they were then. Files created since then go to the trash. The current content stays in the version history.')}
       </p>
     </FormDialog>
   );
@@ -81,38 +81,36 @@ function Report({
 }) {
   const { files, removed, names, unavailable, skipped, renames_incomplete } = result;
   const changes = [
-    files > removed && `${formatCount(files - removed, 'file')} restored`,
-    removed > 0 && `${formatCount(removed, 'newer file')} moved to the trash`,
-    names > 0 && `${formatCount(names, 'change')} to names and folders undone`,
+    files > removed && t('{count, plural, one {# file} other {# files}} restored.', { count: files - removed }),
+    removed > 0 && t('{count, plural, one {# newer file} other {# newer files}} moved to the trash.', { count: removed }),
+    names > 0 && t('{count, plural, one {# change} other {# changes}} to names and folders undone.', { count: names }),
   ].filter((line) => line !== false);
   return (
     <Dialog
-      title={`Restored to ${formatDateTime(atMs)}`}
+      title={t('Restored to {time}', { time: formatDateTime(atMs) })}
       onClose={onClose}
       footer={
         <Button variant="primary" onPress={onClose}>
-          Done
+          {t('Done')}
         </Button>
       }
     >
       <div>
-        {changes.length > 0 ? changes.map((line) => <p key={line}>{line}.</p>) : 'No file was changed.'}
+        {changes.length > 0 ? changes.map((line) => <p key={line}>{line}</p>) : t('No file was changed.')}
       </div>
       {unavailable > 0 && (
         <Notice tone="warning">
-          For {formatCount(unavailable, 'file')}, the version from that time is no longer kept. Each got an
-          earlier version or stayed as it was.
+          {t('For {count, plural, one {# file} other {# files}}, the version from that time is no longer kept. Each got an earlier version or stayed as it was.', { count: unavailable })}
         </Notice>
       )}
       {renames_incomplete && (
         <Notice tone="warning">
-          The history of renames may not reach back to that time. Some files and folders may still have their
-          later names.
+          {t('The history of renames may not reach back to that time. Some files and folders may still have their later names.')}
         </Notice>
       )}
       {skipped.length > 0 && (
         <Notice tone="warning">
-          {formatCount(skipped.length, 'item')} could not be restored:
+          {t('{count, plural, one {# item} other {# items}} could not be restored:', { count: skipped.length })}
           {skipped.slice(0, SKIPPED_SHOWN).map((item) => (
             <Name key={item}>{item}</Name>
           ))}

@@ -1,7 +1,7 @@
 import { useState, type ReactNode } from 'react';
 import { Button as AriaButton } from 'react-aria-components';
 import { canWrite, type Space } from '../../api';
-import { formatCount } from '../../lib/format';
+import { t } from '../../lib/i18n';
 import { Button, displayName, ErrorState, FileIcon, Name, Notice, Skeleton } from '../../ui';
 import { useMorePages, type Pages } from './paging';
 
@@ -44,17 +44,17 @@ export function TrashList<Row>({ paging, noun, rows, renderRow, empty }: TrashLi
   return (
     <>
       {rows.length > 0 && (
-        <ul className="list" aria-label="Deleted files">
+        <ul className="list" aria-label={t('Deleted files')}>
           {rows.slice(0, rowLimit).map(renderRow)}
         </ul>
       )}
-      {rows.length > rowLimit && <Button onPress={showMore}>Show more</Button>}
+      {rows.length > rowLimit && <Button onPress={showMore}>{t('Show more')}</Button>}
       {query.error && <ErrorState error={query.error} onRetry={query.refetch} />}
       {!query.error && (query.isPending || (query.hasNextPage && wantsMore)) && <Skeleton />}
       {query.hasNextPage && !wantsMore && (
         <>
-          <Notice>This list covers the first {formatCount(loaded, noun)} in the trash.</Notice>
-          <Button onPress={loadMore}>{`Load more ${noun}s`}</Button>
+          <Notice>{noun === 'file' ? t('This list covers the first {count, plural, one {# file} other {# files}} in the trash.', { count: loaded }) : t('This list covers the first {count, plural, one {# item} other {# items}} in the trash.', { count: loaded })}</Notice>
+          <Button onPress={loadMore}>{noun === 'file' ? t('Load more files') : t('Load more items')}</Button>
         </>
       )}
       {query.isSuccess && !query.hasNextPage && rows.length === 0 && empty}
@@ -95,11 +95,11 @@ export function TrashRow({ space, name, kind, details, restore, onOpen, children
       )}
       {canWrite(space) && (
         <Button
-          aria-label={`Restore ${displayName(name)}`}
+          aria-label={t('Restore {name}', { name: displayName(name) })}
           isPending={restore.isPending}
           onPress={() => restore.mutate()}
         >
-          Restore
+          {t('Restore')}
         </Button>
       )}
       {children}

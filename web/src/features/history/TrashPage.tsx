@@ -2,7 +2,8 @@ import { useInfiniteQuery, useMutation } from '@tanstack/react-query';
 import { Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { api, ApiError, isTeamSpace, spaceName, unwrap, type Schemas, type Space } from '../../api';
-import { formatBytes, formatCount, formatWhen } from '../../lib/format';
+import { formatBytes, formatWhen } from '../../lib/format';
+import { t } from '../../lib/i18n';
 import { baseName, parentPath } from '../../lib/paths';
 import {
   Button,
@@ -22,7 +23,7 @@ import './history.css';
 
 type Item = Schemas['DeletedItem'];
 
-const quoted = (path: string) => `“${displayName(baseName(path))}”`;
+const nameOf = (path: string) => displayName(baseName(path));
 
 export function TrashPage({ space }: { space: Space }) {
   const trash = useInfiniteQuery({
@@ -55,7 +56,7 @@ export function TrashPage({ space }: { space: Space }) {
     return (
       <>
         {first?.purge_reserved && !mayPurge && (
-          <Notice>Only administrators can delete permanently in this space.</Notice>
+          <Notice>{t('Only administrators can delete permanently in this space.')}</Notice>
         )}
         <TrashList
           paging={paging}
@@ -71,8 +72,8 @@ export function TrashPage({ space }: { space: Space }) {
             />
           )}
           empty={
-            <EmptyState icon={Trash2} title="The trash is empty">
-              Deleted files and folders appear here, and you can restore them.
+            <EmptyState icon={Trash2} title={t('The trash is empty')}>
+              {t('Deleted files and folders appear here, and you can restore them.')}
             </EmptyState>
           }
         />
@@ -82,12 +83,12 @@ export function TrashPage({ space }: { space: Space }) {
 
   return (
     <Page
-      title="Trash"
-      description={`Deleted files and folders in ${displayName(spaceName(space))}. They use storage until they are deleted permanently.`}
+      title={t('Trash')}
+      description={t('Deleted files and folders in {name}. They use storage until they are deleted permanently.', { name: displayName(spaceName(space)) })}
       actions={
         mayEmpty && (
           <Button icon={Trash2} onPress={() => setPurging('all')}>
-            Empty trash
+            {t('Empty trash')}
           </Button>
         )
       }
@@ -113,24 +114,25 @@ function PurgeDialog({ space, item, onClose }: { space: Space; item?: Item; onCl
         : api.POST('/api/v1/trash/empty', { body: { space: space.id } }),
     );
     await reloadTrash(space);
-    if (kept > 0) toast(`${formatCount(kept, 'version')} could not be removed.`, { isError: true });
-    else toast(item ? `Deleted ${quoted(item.path)} permanently` : 'The trash is empty.');
+    if (kept > 0) toast(t('{count, plural, one {# version} other {# versions}} could not be removed.', { count: kept }), { isError: true });
+    else toast(item ? t('Deleted “{name}” permanently', { name: nameOf(item.path) }) : t('The trash is empty.'));
   }
   return (
     <ConfirmDialog
-      title={item ? `Delete ${quoted(item.path)} permanently?` : 'Empty the trash?'}
-      confirmLabel="Delete permanently"
+      title={item ? t('Delete “{name}” permanently?', { name: nameOf(item.path) }) : t('Empty the trash?')}
+      confirmLabel={t('Delete permanently')}
       danger
       onClose={onClose}
       onConfirm={purge}
     >
-      This removes {item ? 'it' : `everything in the trash of ${displayName(spaceName(space))}`}, with all
-      versions, shares and links.{' '}
+      {item
+        ? t('This removes it, with all versions, shares and links.')
+        : t('This removes everything in the trash of {name}, with all versions, shares and links.', { name: displayName(spaceName(space)) })}{' '}
       {isTeamSpace(space) &&
         (item
-          ? 'This is a team space, so your colleagues lose it too. '
-          : 'This is a team space, so what your colleagues deleted is removed too. ')}
-      It cannot be undone.
+          ? t('This is a team space, so your colleagues lose it too.')
+          : t('This is a team space, so what your colleagues deleted is removed too.'))}{' '}
+      {t('It cannot be undone.')}
     </ConfirmDialog>
   );
 }
@@ -148,16 +150,17 @@ function ItemRow({ space, item, onOpen, onPurge }: ItemRowProps) {
     mutationFn: () => unwrap(api.POST('/api/v1/trash/restore', { body: { space: space.id, id, location } })),
     onSuccess: async (restored) => {
       await reloadTrash(space);
-      toast(`Restored ${quoted(path)}${restored.path === path ? '' : ` as ${quoted(restored.path)}`}`);
+      const names = { name: nameOf(path), newName: nameOf(restored.path) };
+      toast(restored.path === path ? t('Restored “{name}”', names) : t('Restored “{name}” as “{newName}”', names));
     },
     onError: toastError,
   });
   const [name, folder, author] = [baseName(path), parentPath(path), describeAuthor(item)];
   const details = [
-    kind === 'folder' && formatCount(files, 'file'),
+    kind === 'folder' && t('{count, plural, one {# file} other {# files}}', { count: files }),
     formatBytes(item.bytes),
-    folder && `In ${displayName(folder)}`,
-    author && `Deleted by ${author}`,
+    folder && t('In {folder}', { folder: displayName(folder) }),
+    author && t('Deleted by {author}', { author }),
     formatWhen(item.deleted_ms),
   ];
   return (
@@ -170,7 +173,7 @@ function ItemRow({ space, item, onOpen, onPurge }: ItemRowProps) {
       onOpen={kind === 'folder' && files > 0 ? onOpen : undefined}
     >
       {onPurge && (
-        <IconButton label={`Delete ${displayName(name)} permanently`} icon={Trash2} onPress={onPurge} />
+        <IconButton label={t('Delete {name} permanently', { name: displayName(name) })} icon={Trash2} onPress={onPurge} />
       )}
     </TrashRow>
   );

@@ -13,6 +13,7 @@ import {
   type Space,
 } from '../../api';
 import { formatBytes, formatDateTime } from '../../lib/format';
+import { t } from '../../lib/i18n';
 import { baseName } from '../../lib/paths';
 import {
   Badge,
@@ -47,6 +48,14 @@ interface Props {
 const reload = (space: Space) => queryClient.invalidateQueries({ queryKey: ['versions', space.id] });
 
 export function VersionsDialog({ space, path, onClose }: Props) {
+  return (
+    <Dialog title={t('Versions of “{name}”', { name: displayName(baseName(path)) })} onClose={onClose} wide>
+      <VersionList space={space} path={path} />
+    </Dialog>
+  );
+}
+
+export function VersionList({ space, path }: Omit<Props, 'onClose'>) {
   const name = baseName(path);
   const { data, error, refetch } = useQuery({
     queryKey: ['versions', space.id, path],
@@ -61,18 +70,18 @@ export function VersionsDialog({ space, path, onClose }: Props) {
     onSuccess: async (_, version) => {
       spaceChanged(space);
       await reload(space);
-      toast(`Restored the version of ${formatDateTime(version.modified_ms)}.`);
+      toast(t('Restored the version of {time}.', { time: formatDateTime(version.modified_ms) }));
     },
   });
 
   return (
-    <Dialog title={`Versions of “${displayName(name)}”`} onClose={onClose} wide>
+    <>
       {error && <ErrorState error={error} onRetry={refetch} />}
       {!error && !data && <Skeleton rows={3} />}
-      {data?.length === 0 && <EmptyState icon={History} title="No versions are kept for this file" />}
+      {data?.length === 0 && <EmptyState icon={History} title={t('No versions are kept for this file')} />}
       <ErrorNotice error={restore.error} />
       {!!data?.length && (
-        <ul className="list" aria-label="Versions">
+        <ul className="list" aria-label={t('Versions')}>
           {data.slice(0, limit).map((version) => (
             <li key={version.id} className="list-row">
               <div className="grow">
@@ -89,38 +98,38 @@ export function VersionsDialog({ space, path, onClose }: Props) {
                 </p>
               </div>
               {version.deleted ? (
-                <Badge>Deleted</Badge>
+                <Badge>{t('Deleted')}</Badge>
               ) : (
                 <>
-                  {version.latest && <Badge tone="accent">Current</Badge>}
+                  {version.latest && <Badge tone="accent">{t('Current')}</Badge>}
                   {!version.latest && canWrite(space) && (
                     <Button
                       isPending={restore.isPending && restore.variables.id === version.id}
                       onPress={() => restore.mutate(version)}
                     >
-                      Restore
+                      {t('Restore')}
                     </Button>
                   )}
                   <Menu
                     trigger={
                       <IconButton
-                        label={`Actions for the version of ${formatDateTime(version.modified_ms)}`}
+                        label={t('Actions for the version of {time}', { time: formatDateTime(version.modified_ms) })}
                         icon={Ellipsis}
                       />
                     }
                   >
                     <MenuItem icon={Eye} onAction={() => setOpened(version)}>
-                      Open
+                      {t('Open')}
                     </MenuItem>
                     <MenuItem
                       icon={Download}
                       onAction={() => startDownload(contentUrl(space, path, version.id), name)}
                     >
-                      Download
+                      {t('Download')}
                     </MenuItem>
                     {canWrite(space) && (
                       <MenuItem icon={Tag} onAction={() => setNaming(version)}>
-                        Name this version
+                        {t('Name this version')}
                       </MenuItem>
                     )}
                   </Menu>
@@ -131,10 +140,10 @@ export function VersionsDialog({ space, path, onClose }: Props) {
         </ul>
       )}
       {data && data.length > limit && (
-        <Button onPress={() => setLimit(limit + VERSIONS_PER_PAGE)}>Show more</Button>
+        <Button onPress={() => setLimit(limit + VERSIONS_PER_PAGE)}>{t('Show more')}</Button>
       )}
       {data && canWrite(space) && (
-        <p className="muted small">Restoring adds a copy as the newest version, so no version is lost.</p>
+        <p className="muted small">{t('Restoring adds a copy as the newest version, so no version is lost.')}</p>
       )}
       {opened && (
         <PreviewDialog
@@ -148,7 +157,7 @@ export function VersionsDialog({ space, path, onClose }: Props) {
       {naming && (
         <NameDialog space={space} path={path} version={naming} onClose={() => setNaming(undefined)} />
       )}
-    </Dialog>
+    </>
   );
 }
 
@@ -160,10 +169,10 @@ function NameDialog({ space, path, version, onClose }: Props & { version: Versio
     await reload(space);
   }
   return (
-    <FormDialog title="Name this version" submitLabel="Save" onClose={onClose} onSubmit={save}>
+    <FormDialog title={t('Name this version')} submitLabel={t('Save')} onClose={onClose} onSubmit={save}>
       <TextField
-        label="Name"
-        hint="A named version is never pruned. Leave this empty to remove the name."
+        label={t('Name')}
+        hint={t('A named version is never pruned. Leave this empty to remove the name.')}
         value={name}
         onChange={setName}
         autoFocus

@@ -1,5 +1,5 @@
 // The rules for public links, as owners and administrators see and change them.
-import { formatCount } from '../../lib/format';
+import { t } from '../../lib/i18n';
 import { Checkbox, Notice, Select, TextField } from '../../ui';
 import './sharing.css';
 
@@ -11,8 +11,8 @@ export interface Rules {
 
 const UNITS = { hours: 3600, days: 86_400 };
 const UNIT_OPTIONS = [
-  { value: 'hours', label: 'Hours' },
-  { value: 'days', label: 'Days' },
+  { value: 'hours', label: t('Hours') },
+  { value: 'days', label: t('Days') },
 ] as const;
 
 export interface RulesDraft extends Omit<Rules, 'max_lifetime_seconds'> {
@@ -32,13 +32,12 @@ export function fromDraft({ enabled, require_password, amount, unit }: RulesDraf
 
 /** "30 days", "36 hours". Unlike `formatDuration`, it does not round. */
 export function formatLifetime(seconds: number): string {
-  const units = [
-    ['day', UNITS.days],
-    ['hour', UNITS.hours],
-    ['minute', 60],
-  ] as const;
-  const [noun, length] = units.find(([, length]) => seconds % length === 0) ?? ['second', 1];
-  return formatCount(seconds / length, noun);
+  if (seconds % UNITS.days === 0)
+    return t('{length, plural, one {# day} other {# days}}', { length: seconds / UNITS.days });
+  if (seconds % UNITS.hours === 0)
+    return t('{length, plural, one {# hour} other {# hours}}', { length: seconds / UNITS.hours });
+  if (seconds % 60 === 0) return t('{length, plural, one {# minute} other {# minutes}}', { length: seconds / 60 });
+  return t('{length, plural, one {# second} other {# seconds}}', { length: seconds });
 }
 
 export function isRestricted(rules: Rules): boolean {
@@ -46,14 +45,16 @@ export function isRestricted(rules: Rules): boolean {
 }
 
 export function describeRules({ enabled, require_password, max_lifetime_seconds: seconds }: Rules): string {
-  if (!enabled) return 'Public links are turned off.';
-  const terms = [
-    require_password && 'need a password',
-    seconds != null && `last at most ${formatLifetime(seconds)}`,
-  ].filter(Boolean);
-  return terms.length > 0
-    ? `Links ${terms.join(' and ')}.`
-    : 'Links are allowed, with no required password or expiry.';
+  if (!enabled) return t('Public links are turned off.');
+  if (seconds == null) {
+    return require_password
+      ? t('Links need a password.')
+      : t('Links are allowed, with no required password or expiry.');
+  }
+  const lifetime = formatLifetime(seconds);
+  return require_password
+    ? t('Links need a password and last at most {lifetime}.', { lifetime })
+    : t('Links last at most {lifetime}.', { lifetime });
 }
 
 export function LinkRulesFields({
@@ -67,32 +68,32 @@ export function LinkRulesFields({
     <>
       <div>
         <Checkbox isSelected={value.enabled} onChange={(enabled) => onChange({ ...value, enabled })}>
-          Allow public links
+          {t('Allow public links')}
         </Checkbox>
         <Checkbox
           isSelected={value.require_password}
           isDisabled={!value.enabled}
           onChange={(require_password) => onChange({ ...value, require_password })}
         >
-          Require a password
+          {t('Require a password')}
         </Checkbox>
       </div>
       <div className="sharing-lifetime">
         <TextField
-          label="Longest lifetime"
-          hint="Leave it empty for no limit."
+          label={t('Longest lifetime')}
+          hint={t('Leave it empty for no limit.')}
           inputMode="decimal"
           isDisabled={!value.enabled}
           value={value.amount}
           validate={(text) =>
             text.trim() === '' || (/^\s*\d+(\.\d+)?\s*$/.test(text) && Number(text) >= 0.001)
               ? null
-              : 'Enter a number above 0, such as 30.'
+              : t('Enter a number above 0, such as 30.')
           }
           onChange={(amount) => onChange({ ...value, amount })}
         />
         <Select
-          label="Unit"
+          label={t('Unit')}
           isDisabled={!value.enabled}
           value={value.unit}
           options={UNIT_OPTIONS}
@@ -100,7 +101,7 @@ export function LinkRulesFields({
         />
       </div>
       <Notice tone="warning">
-        Existing links that break these rules end for good. Relaxing the rules does not bring them back.
+        {t('Existing links that break these rules end for good. Relaxing the rules does not bring them back.')}
       </Notice>
     </>
   );

@@ -1,41 +1,33 @@
-import { useMutation, useQuery } from '@tanstack/react-query';
+import { useQuery } from '@tanstack/react-query';
 import { Plus } from 'lucide-react';
 import { useState } from 'react';
-import { Form } from 'react-aria-components';
 import {
-  groupSubject,
   isTeamSpace,
   ownerLabel,
   spaceName,
   type EntryKind,
-  type Role,
   type Schemas,
   type Space,
 } from '../../api';
+import { t } from '../../lib/i18n';
 import { baseName, isWithin } from '../../lib/paths';
 import {
   Button,
   CopyField,
   Dialog,
   displayName,
-  ErrorNotice,
   ErrorState,
   Notice,
-  Select,
   Skeleton,
   Tabs,
-  TextField,
 } from '../../ui';
+import { AddPeopleForm } from './AddPeopleForm';
+import { CopyAddress } from './CopyAddress';
+import { LinkRow } from './LinkRow';
 import { NewLinkForm } from './NewLinkForm';
-import { findGroups, linkPolicyQuery, linksQuery, putShare, ROLES, sharesQuery } from './queries';
-import { LinkRow, ShareRow } from './rows';
-import { SuggestField } from './SuggestField';
+import { linkPolicyQuery, linksQuery, sharesQuery } from './queries';
+import { ShareRow } from './ShareRow';
 import './sharing.css';
-
-const RECEIVERS = [
-  { value: 'user', label: 'Person' },
-  { value: 'group', label: 'Group' },
-] as const;
 
 interface Target {
   space: Space;
@@ -45,24 +37,27 @@ interface Target {
 
 export function ShareDialog({ onClose, ...target }: Target & { onClose: () => void }) {
   const { space, path } = target;
-  // Kept here, so that a look at the other tab does not lose a URL that is shown only once.
+  // Kept here, so that a look at the other tab does not lose a URL that the server could not store.
   const [created, setCreated] = useState<Schemas['CreatedLink']>();
   return (
-    <Dialog title={`Share “${displayName(baseName(path) || spaceName(space))}”`} onClose={onClose} wide>
+    <Dialog title={t('Share “{name}”', { name: displayName(baseName(path) || spaceName(space)) })} onClose={onClose} wide>
       {space.role === 'owner' ? (
         <Tabs
-          label="Ways to share"
+          label={t('Ways to share')}
           tabs={[
-            { id: 'people', label: 'People', content: <People {...target} /> },
+            { id: 'people', label: t('People'), content: <People {...target} /> },
             {
               id: 'links',
-              label: 'Links',
+              label: t('Links'),
               content: <Links {...target} created={created} onCreated={setCreated} />,
             },
           ]}
         />
       ) : (
-        <Notice>Only the owner, {ownerLabel(space.owner)}, can share this.</Notice>
+        <>
+          <Notice>{t('Only the owner, {owner}, can share this.', { owner: ownerLabel(space.owner) })}</Notice>
+          <CopyAddress space={space} path={path} />
+        </>
       )}
     </Dialog>
   );
@@ -70,68 +65,37 @@ export function ShareDialog({ onClose, ...target }: Target & { onClose: () => vo
 
 function People({ space, path }: Target) {
   const { data, error, refetch } = useQuery(sharesQuery(space));
-  const [receiver, setReceiver] = useState<'user' | 'group'>('user');
-  const [name, setName] = useState('');
-  const [role, setRole] = useState<Role>('viewer');
-  const add = useMutation({
-    mutationFn: () =>
-      putShare(space, path, receiver === 'group' ? groupSubject(name.trim()) : name.trim(), role),
-    onSuccess: () => setName(''),
-  });
   const shares = data?.filter((share) => isWithin(path, share.path));
   return (
-    <>
-      <Form
-        className="sharing-add"
-        onSubmit={(event) => {
-          event.preventDefault();
-          add.mutate();
-        }}
-      >
-        <Select label="Share with" value={receiver} options={RECEIVERS} onChange={setReceiver} />
-        {receiver === 'group' ? (
-          <SuggestField
-            label="Group name"
-            value={name}
-            onChange={setName}
-            source="groups"
-            suggest={findGroups}
-            isRequired
-          />
-        ) : (
-          <TextField label="User name" value={name} onChange={setName} isRequired autoComplete="off" />
-        )}
-        <Select label="Role" value={role} options={ROLES} onChange={setRole} />
-        <Button type="submit" variant="primary" isPending={add.isPending}>
-          Share
-        </Button>
-      </Form>
-      <ErrorNotice error={add.error} />
+    <div className="stack sharing-access">
+      <AddPeopleForm space={space} path={path} />
       {isTeamSpace(space) && (
-        <Notice>This is a team space. Everyone in the {ownerLabel(space.owner)} has full access.</Notice>
+        <Notice>{t('This is a team space. Everyone in the {group} has full access.', { group: ownerLabel(space.owner) })}</Notice>
       )}
       {error && <ErrorState error={error} onRetry={refetch} />}
       {!error && !shares && <Skeleton rows={1} />}
       {shares?.length === 0 && (
         <p className="muted">
-          Not shared with anyone{isTeamSpace(space) && ' else'}. A viewer can read. An editor can also change
-          and delete.
+          {isTeamSpace(space)
+            ? t('Not shared with anyone else. A viewer can read. An editor can also change and delete.')
+            : t('Not shared with anyone. A viewer can read. An editor can also change and delete.')}
         </p>
       )}
       {!!shares?.length && (
-        <ul className="list" aria-label="People with access">
+        <ul className="list" aria-label={t('People with access')}>
           {shares.map((share) => (
             <ShareRow key={`${share.user}/${share.path}`} space={space} share={share}>
               {share.path !== path && (
                 <p className="muted small">
-                  Has access to all of “{displayName(baseName(share.path) || spaceName(space))}”
+                  {t('Has access to all of “{name}”', { name: displayName(baseName(share.path) || spaceName(space)) })}
                 </p>
               )}
             </ShareRow>
           ))}
         </ul>
       )}
-    </>
+      <CopyAddress space={space} path={path} />
+    </div>
   );
 }
 
@@ -148,18 +112,19 @@ function Links({ created, onCreated, ...target }: LinksProps) {
   if (!data && !created)
     return error ? <ErrorState error={error} onRetry={refetch} /> : <Skeleton rows={2} />;
   const links = data?.filter((link) => link.path === path) ?? [];
-  const showCreated = created && (error !== null || links.some(({ id }) => id === created.id));
+  const listed = links.find(({ id }) => id === created?.id);
+  const showCreated = created && (error !== null || listed !== undefined);
   return (
     <>
       {showCreated && (
         <CopyField
-          label="Link"
+          label={t('Link')}
           value={location.origin + created.url_path}
-          hint="Copy it now. It cannot be shown again."
+          hint={listed?.hidden && t('Copy it now. It cannot be shown again.')}
         />
       )}
       {links.length > 0 && (
-        <ul className="list" aria-label="Links">
+        <ul className="list" aria-label={t('Links')}>
           {links.map((link) => (
             <LinkRow key={link.id} space={space} link={link} />
           ))}
@@ -174,9 +139,9 @@ function Links({ created, onCreated, ...target }: LinksProps) {
       ) : !policy.data.effective.enabled ? (
         <Notice>
           {policy.data.administrators.enabled
-            ? 'Public links are turned off for this space. Its link rules are under “Shared by me”.'
-            : 'An administrator has turned public links off.'}{' '}
-          You can still share with people and groups.
+            ? t('Public links are turned off for this space. Its link rules are under “Shared by me”.')
+            : t('An administrator has turned public links off.')}{' '}
+          {t('You can still share with people and groups.')}
         </Notice>
       ) : adding || links.length === 0 ? (
         <NewLinkForm
@@ -190,7 +155,7 @@ function Links({ created, onCreated, ...target }: LinksProps) {
       ) : (
         <div>
           <Button icon={Plus} onPress={() => setAdding(true)}>
-            New link
+            {t('New link')}
           </Button>
         </div>
       )}

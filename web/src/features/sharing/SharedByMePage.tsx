@@ -1,15 +1,17 @@
 import { useQuery } from '@tanstack/react-query';
 import { Share2 } from 'lucide-react';
 import { spaceName, type Space } from '../../api';
+import { t } from '../../lib/i18n';
 import { joinPath } from '../../lib/paths';
 import { EmptyState, ErrorState, Name, Page, Skeleton } from '../../ui';
+import { LinkRow } from './LinkRow';
 import { linksQuery, sharesQuery } from './queries';
-import { LinkRow, ShareRow } from './rows';
+import { ShareRow } from './ShareRow';
 import { SpaceLinkRules } from './SpaceLinkRules';
 
 export function SharedByMePage({ space }: { space: Space }) {
   return (
-    <Page title="Shared by me" description={`People, groups and links with access to ${spaceName(space)}.`}>
+    <Page title={t('Shared by me')} description={t('People, groups and links with access to {name}.', { name: spaceName(space) })}>
       <SpaceLinkRules space={space} />
       <Lists space={space} />
     </Page>
@@ -25,8 +27,8 @@ function Lists({ space }: { space: Space }) {
   if (!shares.data || !links.data) return <Skeleton />;
   if (shares.data.length + links.data.length === 0) {
     return (
-      <EmptyState icon={Share2} title="Nothing is shared">
-        Choose Share in the menu of a file or folder to invite a person or a group, or to create a link.
+      <EmptyState icon={Share2} title={t('Nothing is shared')}>
+        {t('Choose Share in the menu of a file or folder to invite a person or a group, or to create a link.')}
       </EmptyState>
     );
   }
@@ -35,7 +37,7 @@ function Lists({ space }: { space: Space }) {
     <>
       {shares.data.length > 0 && (
         <section>
-          <h2>People and groups</h2>
+          <h2>{t('People and groups')}</h2>
           <ul className="list">
             {shares.data.map((share) => (
               <ShareRow key={`${share.user}/${share.path}`} space={space} share={share}>
@@ -47,7 +49,7 @@ function Lists({ space }: { space: Space }) {
       )}
       {links.data.length > 0 && (
         <section>
-          <h2>Links</h2>
+          <h2>{t('Links')}</h2>
           <ul className="list">
             {links.data.map((link) => (
               <LinkRow key={link.id} space={space} link={link}>

@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { isTeamSpace, spaceName, type Schemas, type Space } from '../../api';
+import { t } from '../../lib/i18n';
 import { Button, displayName, ErrorNotice, FormDialog, Notice, toast } from '../../ui';
 import { Section } from '../account/parts';
 import { describeRules, fromDraft, isRestricted, LinkRulesFields, toDraft } from './LinkRules';
@@ -12,12 +13,12 @@ export function SpaceLinkRules({ space }: { space: Space }) {
   if (!policy) return <ErrorNotice error={error} />;
   return (
     <Section
-      title="Link rules"
+      title={t('Link rules')}
       description={
         describeRules(policy.effective) +
-        (isTeamSpace(space) ? ' Administrators set the rules of a team space.' : '')
+        (isTeamSpace(space) ? ` ${t('Administrators set the rules of a team space.')}` : '')
       }
-      action={policy.may_change && <Button onPress={() => setChanging(true)}>Change rules</Button>}
+      action={policy.may_change && <Button onPress={() => setChanging(true)}>{t('Change rules')}</Button>}
     >
       {changing && <RulesDialog space={space} policy={policy} onClose={() => setChanging(false)} />}
     </Section>
@@ -36,17 +37,17 @@ function RulesDialog({
   const [draft, setDraft] = useState(toDraft(policy.owner));
   async function save() {
     await changeLinkRules(space, fromDraft(draft));
-    toast('The link rules are saved.');
+    toast(t('The link rules are saved.'));
   }
   return (
     <FormDialog
-      title={`Link rules of “${displayName(spaceName(space))}”`}
-      submitLabel="Save"
+      title={t('Link rules of “{name}”', { name: displayName(spaceName(space)) })}
+      submitLabel={t('Save')}
       onSubmit={save}
       onClose={onClose}
     >
       {isRestricted(policy.administrators) && (
-        <Notice>Your administrator’s rules apply too. {describeRules(policy.administrators)}</Notice>
+        <Notice>{t('Your administrator’s rules apply too.')} {describeRules(policy.administrators)}</Notice>
       )}
       <LinkRulesFields value={draft} onChange={setDraft} />
     </FormDialog>

@@ -1,5 +1,6 @@
 import { queryOptions } from '@tanstack/react-query';
 import { api, queryClient, unwrap, type Role, type Schemas, type Space } from '../../api';
+import { t } from '../../lib/i18n';
 
 export const sharesQuery = (space: Space) =>
   queryOptions({
@@ -23,35 +24,55 @@ export async function changeLinkRules(space: Space, rules: Omit<Schemas['LinkRul
   await unwrap(api.PUT('/api/v1/link-policy', { body: { space: space.id, ...rules } }));
   await Promise.all([
     queryClient.invalidateQueries(linkPolicyQuery(space)),
-    queryClient.invalidateQueries(linksQuery(space)),
+    reloadLinks(space),
   ]);
 }
 
-export const findGroups = (search: string) =>
-  unwrap(api.GET('/api/v1/groups', { params: { query: { search } } }));
+export const peopleQuery = (q: string) =>
+  queryOptions({
+    queryKey: ['people-suggestions', q],
+    queryFn: () => unwrap(api.GET('/api/v1/people', { params: { query: { q } } })),
+    staleTime: 10_000,
+    retry: false,
+  });
+
+/** The details panel and the marks in lists follow too. */
+function reload(list: 'shares' | 'links', space: Space) {
+  for (const name of ['access', 'marks']) void queryClient.invalidateQueries({ queryKey: [name, space.id] });
+  return queryClient.invalidateQueries({ queryKey: [list, space.id] });
+}
+
+const reloadShares = (space: Space) => reload('shares', space);
+export const reloadLinks = (space: Space) => reload('links', space);
 
 /** Adds a person or a group, or changes their role. */
 export async function putShare(space: Space, path: string, user: string, role: Role) {
   await unwrap(api.PUT('/api/v1/shares', { body: { space: space.id, path, user, role } }));
-  await queryClient.invalidateQueries(sharesQuery(space));
+  await reloadShares(space);
 }
 
 export async function adoptShare(space: Space, path: string, user: string) {
   await unwrap(api.POST('/api/v1/shares/adopt', { body: { space: space.id, path, user } }));
-  await queryClient.invalidateQueries(sharesQuery(space));
+  await reloadShares(space);
 }
 
 export async function removeShare(space: Space, path: string, user: string) {
   await unwrap(api.DELETE('/api/v1/shares', { params: { query: { space: space.id, path, user } } }));
-  await queryClient.invalidateQueries(sharesQuery(space));
+  await reloadShares(space);
+}
+
+export async function editLink(space: Space, id: string, change: Omit<Schemas['LinkChange'], 'space'>) {
+  const body = { space: space.id, ...change };
+  await unwrap(api.PATCH('/api/v1/links/{id}', { params: { path: { id } }, body }));
+  await reloadLinks(space);
 }
 
 export async function removeLink(space: Space, id: string) {
   await unwrap(api.DELETE('/api/v1/links/{id}', { params: { path: { id }, query: { space: space.id } } }));
-  await queryClient.invalidateQueries(linksQuery(space));
+  await reloadLinks(space);
 }
 
 export const ROLES: { value: Role; label: string }[] = [
-  { value: 'viewer', label: 'Viewer' },
-  { value: 'editor', label: 'Editor' },
+  { value: 'viewer', label: t('Viewer') },
+  { value: 'editor', label: t('Editor') },
 ];

@@ -1,0 +1,1 @@
+export { DetailsPanel, type DetailsTab } from './DetailsPanel';

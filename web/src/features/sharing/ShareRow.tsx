@@ -1,0 +1,84 @@
+import { useMutation } from '@tanstack/react-query';
+import { X } from 'lucide-react';
+import type { ReactNode } from 'react';
+import { useUser, type Role, type Schemas, type Space } from '../../api';
+import { t } from '../../lib/i18n';
+import { Badge, Button, IconButton, Name, Select, toast, toastError } from '../../ui';
+import { adoptShare, putShare, removeShare, ROLES } from './queries';
+import { loginOf, PersonIcon, personLabel } from './Suggestions';
+
+interface RowProps {
+  space: Space;
+  /** What is shared, where the list covers several items. */
+  children?: ReactNode;
+}
+
+export function ShareRow({ space, share, children }: RowProps & { share: Schemas['Share'] }) {
+  const { path, user, role, issuer, suspended, in_trash } = share;
+  const me = useUser()?.name;
+  const name = personLabel(share);
+  const login = loginOf(share);
+  const by = personLabel({ user: issuer, display_name: share.issuer_display_name });
+  const change = useMutation({
+    mutationFn: (next: Role) => putShare(space, path, user, next),
+    onError: toastError,
+  });
+  const undo = { label: t('Undo'), onAction: () => void putShare(space, path, user, role).catch(toastError) };
+  const remove = useMutation({
+    mutationFn: () => removeShare(space, path, user),
+    onSuccess: () => toast(t('Stopped sharing with {name}.', { name }), { action: suspended ? undefined : undo }),
+    onError: toastError,
+  });
+  const adopt = useMutation({
+    mutationFn: () => adoptShare(space, path, user),
+    onSuccess: () => toast(t('The share with {name} works again, in your name.', { name })),
+    onError: toastError,
+  });
+  return (
+    <li className="list-row">
+      <PersonIcon user={user} />
+      <div className="grow">
+        <div className="row wrap">
+          <Name>{name}</Name>
+          {login && <Name className="muted small">{login}</Name>}
+          {suspended && <Badge tone="warning">{in_trash ? t('In trash') : t('Suspended')}</Badge>}
+        </div>
+        {children}
+        {in_trash ? (
+          <p className="muted small">{t('It works again if the folder is restored.')}</p>
+        ) : suspended ? (
+          <p className="muted small">
+            {role === 'editor'
+              ? t('Shared by {by}, who can no longer share here. Adopt it to restore editor access.', { by })
+              : t('Shared by {by}, who can no longer share here. Adopt it to restore viewer access.', { by })}
+          </p>
+        ) : (
+          issuer !== me && <p className="muted small">{t('Shared by {name}', { name: by })}</p>
+        )}
+      </div>
+      {in_trash ? null : suspended ? (
+        <Button
+          aria-label={t('Adopt the share with {name}', { name })}
+          isPending={adopt.isPending}
+          onPress={() => adopt.mutate()}
+        >
+          {t('Adopt')}
+        </Button>
+      ) : (
+        <Select
+          label={t('Role of {name}', { name })}
+          hideLabel
+          value={change.isPending ? change.variables : role}
+          options={ROLES}
+          onChange={change.mutate}
+        />
+      )}
+      <IconButton
+        label={t('Remove {name}', { name })}
+        icon={X}
+        isPending={remove.isPending}
+        onPress={() => remove.mutate()}
+      />
+    </li>
+  );
+}
