@@ -27,8 +27,10 @@ test('an address opens the same file for a guest, after a rename and a restore @
   await expect(page).toHaveURL(/&id=\d+$/);
   await openRow(page, 'plan.txt');
   const address = page.url();
-  await button(page, 'Copy address').click();
-  const short = await field(page, 'Address').inputValue();
+  await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+  await button(page, 'Copy link').click();
+  await expect(page.getByText('Link copied.')).toBeVisible();
+  const short = await page.evaluate(() => navigator.clipboard.readText());
   expect(short).toMatch(/\/files\?id=\d+$/);
   await checkScreen(page, 'copy-address');
 

@@ -3,7 +3,6 @@ import { ConflictDialog, RewindDialog, ShareDialog, TransferDialog, VersionsDial
 import { t } from '../../lib/i18n';
 import { ConfirmDialog } from '../../ui';
 import { DeclineShareDialog, RemoveSpaceDialog, RenameSpaceDialog } from '../spaces/SpaceDialogs';
-import { AddressDialog, type Address } from './AddressDialog';
 import { LockDialog } from './LockDialog';
 import { NameDialog } from './NameDialog';
 import { createFolder, describe, remove, removePermanently, rename, type Place } from './operations';
@@ -14,7 +13,6 @@ export type OpenDialog =
   | { type: 'rename' | 'resolve' | 'lock'; entry: Entry }
   | { type: 'move' | 'copy'; entries: Entry[] }
   | { type: 'delete' | 'delete-shared'; entries: Entry[]; sharing: string }
-  | ({ type: 'address' } & Address)
   | { type: 'versions' | 'rewind'; path: string }
   | { type: 'share'; path: string; kind: EntryKind };
 
@@ -97,8 +95,6 @@ export function FileDialogs({
           {t('This suspends {sharing}, so other people lose access. Restoring from the trash gives it back.', { sharing: dialog.sharing })}
         </ConfirmDialog>
       );
-    case 'address':
-      return <AddressDialog space={space} id={dialog.id} url={dialog.url} onClose={onClose} />;
     case 'lock':
       return <LockDialog place={place} entry={dialog.entry} onClose={onClose} />;
     case 'rename-space':

@@ -29,8 +29,9 @@ import {
   toastError,
 } from '../../ui';
 import { setFavourite } from '../home/queries';
+import { copyAddress } from '../sharing/copy';
 import { UploadDropZone } from '../uploads';
-import { folderId, shownId, useAddress } from './address';
+import { shownId, useAddress } from './address';
 import { Breadcrumbs } from './Breadcrumbs';
 import { commandsFor, type CommandId } from './commands';
 import { useDetails } from './details';
@@ -85,7 +86,7 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
   }, [byName, hidesLitter, key, descending]);
   const hiddenCount = (byName?.length ?? 0) - entries.length;
   const selection = useSelection(entries);
-  const { marks, setVisibleFiles, refresh: refreshMarks } = useMarks(place);
+  const { marks, setVisibleFiles } = useMarks(place);
   const details = useDetails();
   const [editing, setEditing] = useState<{ path: string; entry?: Entry }>();
   const [dialog, setDialog] = useState<OpenDialog>();
@@ -126,9 +127,8 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
     else if (id === 'delete') {
       selection.clear();
       askOrDelete(targets).catch(toastError);
-    } else if (id === 'address') {
-      setDialog({ type: id, id: entry.id, url: routes.entry(space, joinPath(path, entry.name), entry) });
-    } else if (id === 'move' || id === 'copy') setDialog({ type: id, entries: targets });
+    } else if (id === 'address') void copyAddress(entry);
+    else if (id === 'move' || id === 'copy') setDialog({ type: id, entries: targets });
     else if (id === 'rename' || id === 'resolve' || id === 'lock') setDialog({ type: id, entry });
     else setDialog({ type: id, path: joinPath(path, entry.name), kind: entry.kind });
   }
@@ -136,11 +136,6 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
   function closeDetails() {
     details.close();
     if (isPhone) selection.clear();
-  }
-
-  function closeDialog() {
-    if (dialog?.type === 'share') refreshMarks();
-    setDialog(undefined);
   }
 
   function content() {
@@ -227,7 +222,7 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
         />
       ) : (
         !isGone && (
-          <FolderToolbar place={place} id={listing && folderId(space, listing)} onDialog={setDialog} {...toggle} />
+          <FolderToolbar place={place} id={listing?.folder} onDialog={setDialog} {...toggle} />
         )
       )}
       {!!problem && (
@@ -309,7 +304,7 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
             place={place}
             entries={byName ?? []}
             onNewFile={(name) => setEditing({ path: joinPath(path, name) })}
-            onClose={closeDialog}
+            onClose={() => setDialog(undefined)}
           />
         )}
       </Suspense>

@@ -25,8 +25,8 @@ import { canWrite, startDownload, zipUrl } from '../../api';
 import { useIsPhone } from '../../lib/hooks';
 import { t } from '../../lib/i18n';
 import { usePreference } from '../../lib/preference';
-import { routes } from '../../lib/router';
 import { Button, Checkbox, IconButton, Menu, MenuChoice, MenuItem, MenuSeparator } from '../../ui';
+import { copyAddress } from '../sharing/copy';
 import { UploadMenu } from '../uploads';
 import { commandsFor, type CommandId } from './commands';
 import type { OpenDialog } from './FileDialogs';
@@ -80,7 +80,7 @@ function DetailsToggle({ showsDetails, onToggleDetails }: DetailsProps) {
 
 interface FolderToolbarProps extends DetailsProps {
   place: Place;
-  /** The folder's id, if it has one. */
+  /** The folder's id, once it is known. */
   id?: string;
   onDialog: (dialog: OpenDialog) => void;
 }
@@ -146,13 +146,8 @@ export function FolderToolbar({ place, id, onDialog, ...details }: FolderToolbar
                 {t('Share')}
               </MenuItem>
             )}
-            {isFolder && (
-              <MenuItem
-                icon={Link2}
-                onAction={() =>
-                  onDialog({ type: 'address', id, url: routes.files(space, path, undefined, id) })
-                }
-              >
+            {isFolder && id !== undefined && (
+              <MenuItem icon={Link2} onAction={() => void copyAddress({ id }, space)}>
                 {t('Copy link')}
               </MenuItem>
             )}

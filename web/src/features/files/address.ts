@@ -9,7 +9,7 @@ import { hasPagesToLoad, type Listing } from './listing';
 const ROOT_ID = '0';
 
 /** The id of a listed folder, if an address can use it. */
-export function folderId(space: Space, listing: Listing): string | undefined {
+function folderId(space: Space, listing: Listing): string | undefined {
   return space.kind === 'folder' && listing.folder !== ROOT_ID ? listing.folder : undefined;
 }
 

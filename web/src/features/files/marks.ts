@@ -32,7 +32,7 @@ const NO_MARKS = indexMarks({ shared: [], linked: [], favourites: [], comments: 
 export function useMarks({ space, path }: Place) {
   const [visible, setVisibleFiles] = useState<string[]>();
   const names = visible?.slice(0, COUNTED_MAX);
-  const { data, refetch } = useQuery({
+  const { data } = useQuery({
     queryKey: ['marks', space.id, path, names],
     queryFn: ({ signal }) =>
       unwrap(api.POST('/api/v1/files/marks', { body: { space: space.id, path, names }, signal })),
@@ -42,5 +42,5 @@ export function useMarks({ space, path }: Place) {
     retry: false,
     gcTime: 0,
   });
-  return { marks: data ?? NO_MARKS, setVisibleFiles, refresh: () => void refetch() };
+  return { marks: data ?? NO_MARKS, setVisibleFiles };
 }
