@@ -183,7 +183,10 @@ test("the forms change a bucket's settings @long", DESKTOP, async ({ page, admin
   await button(page, 'Add rule').click();
   await field(dialog, 'Suffix').fill('.pdf');
   await confirm(page, 'Add rule');
-  await expect(page.getByRole('row').last()).toHaveText('indexer*.pdfObject created, Object deleted');
+  await expect(card(page, 'Event notifications').getByRole('row').last()).toHaveText(
+    'indexer*.pdfObject created, Object deleted',
+  );
+  await expect(card(page, 'Backlog')).toContainText('indexer');
 
   await openTab(page, 'Summary');
   await button(page, 'Delete bucket').click();

@@ -8,6 +8,7 @@ import { FileLogPage } from './audit/FileLogPage';
 import { BackupPage } from './backup/BackupPage';
 import { BucketsPage } from './buckets/BucketsPage';
 import { OutageBanner } from './health/OutageBanner';
+import { IntegrationsPage } from './integrations/IntegrationsPage';
 import { JobsPage } from './jobs/JobsPage';
 import { LimitsPage } from './limits/LimitsPage';
 import { MailPage } from './mail/MailPage';
@@ -36,6 +37,7 @@ export function Console() {
         <Route path={routes.jobs} component={JobsPage} />
         <Route path={routes.backup} component={BackupPage} />
         <Route path={routes.buckets} component={BucketsPage} />
+        <Route path={routes.integrations} component={IntegrationsPage} />
         <Route path={routes.links} component={LinksPage} />
         <Route path={routes.users} component={UsersPage} />
         <Route path={routes.groups} component={GroupsPage} />

@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import { unwrap } from '../../../api';
+import { t } from '../../../lib/i18n';
 import { Checkbox, Notice, toast } from '../../../ui';
 import {
   admin,
@@ -18,10 +19,10 @@ import { saveSetting, useSetting } from './settings';
 import { parseXml, textOf, toXml } from './xml';
 
 const BLOCKS = {
-  BlockPublicPolicy: 'Refuse new public policies',
-  RestrictPublicBuckets: 'Ignore a public policy',
-  BlockPublicAcls: 'Refuse new public ACLs',
-  IgnorePublicAcls: 'Ignore public ACLs',
+  BlockPublicPolicy: t('Refuse new public policies'),
+  RestrictPublicBuckets: t('Ignore a public policy'),
+  BlockPublicAcls: t('Refuse new public ACLs'),
+  IgnorePublicAcls: t('Ignore public ACLs'),
 };
 
 function publicReadPolicy(bucket: string): string {
@@ -45,7 +46,7 @@ function PolicyForm({ bucket, stored }: { bucket: Bucket; stored: string }) {
       admin.POST('/v1/policy-check', { body: { document: text, bucket: bucket.name } }),
     );
     if (verdict.public) setAsking('public');
-    else await store(text).then(() => toast('Policy saved'));
+    else await store(text).then(() => toast(t('Policy saved')));
   });
   const onClose = () => setAsking(undefined);
   return (
@@ -58,36 +59,36 @@ function PolicyForm({ bucket, stored }: { bucket: Bucket; stored: string }) {
           isPending={save.isPending}
           onPress={() => save.mutate()}
         >
-          Save policy
+          {t('Save policy')}
         </ChangeButton>
-        {stored && <ChangeButton onPress={() => setAsking('remove')}>Remove policy</ChangeButton>}
+        {stored && <ChangeButton onPress={() => setAsking('remove')}>{t('Remove policy')}</ChangeButton>}
         {!text && (
           <ChangeButton onPress={() => setDraft(publicReadPolicy(bucket.name))}>
-            Insert example: public read
+            {t('Insert example: public read')}
           </ChangeButton>
         )}
       </div>
       {asking === 'public' && (
         <ConfirmChange
-          title={`Make ${bucket.name} public?`}
-          confirmLabel="Make public"
-          done="Policy saved"
+          title={t('Make {name} public?', { name: bucket.name })}
+          confirmLabel={t('Make public')}
+          done={t('Policy saved')}
           onConfirm={() => store(text)}
           onClose={onClose}
         >
-          <p>Anybody who can reach this server can do what the policy allows, without a key or a password.</p>
+          <p>{t('Anybody who can reach this server can do what the policy allows, without a key or a password.')}</p>
         </ConfirmChange>
       )}
       {asking === 'remove' && (
         <ConfirmChange
-          title="Remove the policy?"
-          confirmLabel="Remove"
-          done="Policy removed"
+          title={t('Remove the policy?')}
+          confirmLabel={t('Remove')}
+          done={t('Policy removed')}
           onConfirm={() => store(null)}
           onClose={onClose}
         >
           <p>
-            Whoever has access only through this policy loses it. What the policy denies is no longer denied.
+            {t('Whoever has access only through this policy loses it. What the policy denies is no longer denied.')}
           </p>
         </ConfirmChange>
       )}
@@ -108,10 +109,10 @@ function BlockDialog({
   const lifts = Object.keys(BLOCKS).some((name) => current[name] && !blocks[name]);
   return (
     <ChangeDialog
-      title="Public access block"
-      submitLabel="Save"
+      title={t('Public access block')}
+      submitLabel={t('Save')}
       danger={lifts}
-      done="Public access block saved"
+      done={t('Public access block saved')}
       onSubmit={() =>
         saveSetting(bucket, 'publicAccessBlock', toXml({ PublicAccessBlockConfiguration: blocks }))
       }
@@ -130,7 +131,7 @@ function BlockDialog({
       </div>
       {lifts && (
         <Notice tone="warning">
-          A public policy or ACL can then let in anybody, at once if the bucket already has one.
+          {t('A public policy or ACL can then let in anybody, at once if the bucket already has one.')}
         </Notice>
       )}
     </ChangeDialog>
@@ -146,11 +147,11 @@ function PublicAccessBlock({ bucket }: { bucket: Bucket }) {
   );
   return (
     <Section
-      title="Public access block"
-      description="Overrides the policy and the ACLs. Public links have their own rules, on the Sharing tab."
+      title={t('Public access block')}
+      description={t('Overrides the policy and the ACLs. Public links have their own rules, on the Sharing tab.')}
       actions={
         <ChangeButton isDisabled={!query.data} onPress={() => setOpen(true)}>
-          Change
+          {t('Change')}
         </ChangeButton>
       }
     >
@@ -159,7 +160,7 @@ function PublicAccessBlock({ bucket }: { bucket: Bucket }) {
           <Facts
             facts={Object.entries(BLOCKS).map(([name, label]) => [
               label,
-              <Status tone={current[name] ? 'accent' : 'neutral'}>{current[name] ? 'On' : 'Off'}</Status>,
+              <Status tone={current[name] ? 'accent' : 'neutral'}>{current[name] ? t('On') : t('Off')}</Status>,
             ])}
           />
         )}
@@ -173,7 +174,7 @@ export function Access({ bucket }: { bucket: Bucket }) {
   const policy = useSetting(bucket, 'policy');
   return (
     <>
-      <Section title="Bucket policy" description="Grants or denies access to other users, or to the public.">
+      <Section title={t('Bucket policy')} description={t('Grants or denies access to other users, or to the public.')}>
         <Loaded query={policy}>
           {({ document }) => <PolicyForm bucket={bucket} stored={document ?? ''} />}
         </Loaded>

@@ -1,4 +1,5 @@
 import { ArrowLeft } from 'lucide-react';
+import { t } from '../../../lib/i18n';
 import { navigate, routes, useLocation } from '../../../lib/router';
 import { displayName, LinkButton, Page, Tabs } from '../../../ui';
 import { Loaded, useAdminQuery } from '../shared';
@@ -11,16 +12,17 @@ import { Protection } from './Protection';
 import { Replication } from './Replication';
 import { Sharing } from './Sharing';
 import { Summary } from './Summary';
+import './buckets.css';
 
 const TABS = [
-  ['summary', 'Summary', Summary],
-  ['objects', 'Objects', ObjectBrowser],
-  ['access', 'Access', Access],
-  ['sharing', 'Sharing', Sharing],
-  ['protection', 'Protection', Protection],
-  ['lifecycle', 'Lifecycle', Lifecycle],
-  ['replication', 'Replication', Replication],
-  ['events', 'Events', Events],
+  ['summary', t('Summary'), Summary],
+  ['objects', t('Objects'), ObjectBrowser],
+  ['access', t('Access'), Access],
+  ['sharing', t('Sharing'), Sharing],
+  ['protection', t('Protection'), Protection],
+  ['lifecycle', t('Lifecycle'), Lifecycle],
+  ['replication', t('Replication'), Replication],
+  ['events', t('Events'), Events],
 ] as const;
 
 export function BucketPage({ name }: { name: string }) {
@@ -41,14 +43,14 @@ export function BucketPage({ name }: { name: string }) {
       description={marks}
       actions={
         <LinkButton href={routes.buckets} icon={ArrowLeft}>
-          All buckets
+          {t('All buckets')}
         </LinkButton>
       }
     >
       <Loaded query={query} rows={6}>
         {(bucket) => (
           <Tabs
-            label="Bucket"
+            label={t('Bucket')}
             tabs={TABS.map(([id, label, Content]) => ({
               id,
               label,

@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import { formatBytes, formatNumber } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { ProgressBar } from '../../../ui';
 import {
   admin,
@@ -18,14 +19,14 @@ import {
 import type { Bucket } from './bucket';
 
 const AMOUNTS = [
-  ['bytes', 'Size, with unfinished uploads', formatBytes],
-  ['objects', 'Versions and delete markers', formatNumber],
+  ['bytes', t('Size, with unfinished uploads'), formatBytes],
+  ['objects', t('Versions and delete markers'), formatNumber],
 ] as const;
 
 export function BucketQuota({ bucket }: { bucket: Bucket }) {
   const query = useAdminQuery('/v1/bucket-quotas/{bucket}', { path: { bucket: bucket.name } });
   return (
-    <Section title="Bucket quota">
+    <Section title={t('Bucket quota')}>
       <Loaded query={query} rows={2}>
         {(quota) =>
           AMOUNTS.map(([name, label, format]) => {
@@ -43,7 +44,7 @@ export function BucketQuota({ bucket }: { bucket: Bucket }) {
       </Loaded>
       <div className="row card-actions">
         <DialogButton dialog={(onClose) => <QuotaDialog bucket={bucket} onClose={onClose} />}>
-          Set bucket quota
+          {t('Set bucket quota')}
         </DialogButton>
       </div>
     </Section>
@@ -57,19 +58,19 @@ function QuotaDialog({ bucket, onClose }: { bucket: Bucket; onClose: () => void 
   const body = { bytes, objects: objects ?? null, no_bytes: bytes === null, no_objects: objects == null };
   return (
     <ChangeDialog
-      title={`Quota of ${bucket.name}`}
-      submitLabel="Save"
-      done="Quota saved"
+      title={t('Quota of {name}', { name: bucket.name })}
+      submitLabel={t('Save')}
+      done={t('Quota saved')}
       onSubmit={() =>
         admin.PATCH('/v1/bucket-quotas/{bucket}', { params: { path: { bucket: bucket.name } }, body })
       }
       onClose={onClose}
     >
-      <p>Writes beyond the quota are refused, and nothing is deleted. The owner’s quota applies too.</p>
-      <SizeField label="Size" hint="Leave it empty for no limit." value={size} onChange={setSize} />
+      <p>{t('Writes beyond the quota are refused, and nothing is deleted. The owner’s quota applies too.')}</p>
+      <SizeField label={t('Size')} hint={t('Leave it empty for no limit.')} value={size} onChange={setSize} />
       <CountField
-        label="Objects"
-        hint="Old versions and the trash count too. Leave it empty for no limit."
+        label={t('Objects')}
+        hint={t('Old versions and the trash count too. Leave it empty for no limit.')}
         value={objects}
         onChange={setObjects}
       />

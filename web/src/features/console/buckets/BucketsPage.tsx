@@ -3,17 +3,18 @@ import { useState } from 'react';
 import { Link } from 'react-aria-components';
 import { unwrap } from '../../../api';
 import { formatBytes, formatNumber } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { navigate, routes, useLocation } from '../../../lib/router';
 import { Checkbox, Name, Page, TextField } from '../../../ui';
 import { admin, adminQuery, ChangeButton, ChangeDialog, PagedTable, type Column } from '../shared';
 import type { Bucket } from './bucket';
 import { BucketPage } from './BucketPage';
 import { DisplayNameField } from './DisplayName';
-import { Alias, Features, Owner, OWNER_HINT, PublicMark } from './parts';
+import { Alias, Features, Owner, PublicMark } from './parts';
 
 const COLUMNS: Column<Bucket>[] = [
   {
-    title: 'Name',
+    title: t('Name'),
     cell: (bucket) => (
       <div className="row">
         <Link href={routes.bucket(bucket.name)}>
@@ -24,9 +25,9 @@ const COLUMNS: Column<Bucket>[] = [
       </div>
     ),
   },
-  { title: 'Owner', desktopOnly: true, cell: (bucket) => <Owner bucket={bucket} /> },
+  { title: t('Owner'), desktopOnly: true, cell: (bucket) => <Owner bucket={bucket} /> },
   {
-    title: 'Features',
+    title: t('Features'),
     desktopOnly: true,
     cell: (bucket) => (
       <div className="row wrap">
@@ -34,8 +35,8 @@ const COLUMNS: Column<Bucket>[] = [
       </div>
     ),
   },
-  { title: 'Objects', kind: 'number', desktopOnly: true, cell: (bucket) => formatNumber(bucket.objects) },
-  { title: 'Size', kind: 'number', cell: (bucket) => formatBytes(bucket.size) },
+  { title: t('Objects'), kind: 'number', desktopOnly: true, cell: (bucket) => formatNumber(bucket.objects) },
+  { title: t('Size'), kind: 'number', cell: (bucket) => formatBytes(bucket.size) },
 ];
 
 function NewBucketDialog({ onClose }: { onClose: () => void }) {
@@ -57,15 +58,15 @@ function NewBucketDialog({ onClose }: { onClose: () => void }) {
   }
   return (
     <ChangeDialog
-      title="New bucket"
-      submitLabel="Create"
-      done="Bucket created"
+      title={t('New bucket')}
+      submitLabel={t('Create')}
+      done={t('Bucket created')}
       onSubmit={create}
       onClose={onClose}
     >
       <TextField
-        label="Name"
-        hint="3 to 63 lower-case letters, digits, hyphens and dots."
+        label={t('Name')}
+        hint={t('3 to 63 lower-case letters, digits, hyphens and dots.')}
         isRequired
         autoFocus
         value={name}
@@ -73,17 +74,17 @@ function NewBucketDialog({ onClose }: { onClose: () => void }) {
       />
       <DisplayNameField value={label} onChange={setLabel} />
       <TextField
-        label="Owner"
-        hint={`${OWNER_HINT} Leave it empty for the root key.`}
+        label={t('Owner')}
+        hint={t('A user name, or group:NAME for a team space. Leave it empty for the root key.')}
         value={owner}
         onChange={setOwner}
       />
       <div>
         <Checkbox isSelected={versioning || lock} isDisabled={lock} onChange={setVersioning}>
-          Keep versions
+          {t('Keep versions')}
         </Checkbox>
         <Checkbox isSelected={lock} onChange={setLock}>
-          Object Lock, which cannot be turned off
+          {t('Object Lock, which cannot be turned off')}
         </Checkbox>
       </div>
     </ChangeDialog>
@@ -94,21 +95,21 @@ function BucketList() {
   const [creating, setCreating] = useState(false);
   return (
     <Page
-      title="Buckets"
-      description="The buckets and spaces of all owners."
+      title={t('Buckets')}
+      description={t('The buckets and spaces of all owners.')}
       actions={
         <ChangeButton variant="primary" icon={Plus} onPress={() => setCreating(true)}>
-          New bucket
+          {t('New bucket')}
         </ChangeButton>
       }
     >
       <PagedTable
-        label="Buckets"
+        label={t('Buckets')}
         query={(query) => adminQuery('/v1/buckets', { query })}
-        searchLabel="Search buckets"
+        searchLabel={t('Search buckets')}
         columns={COLUMNS}
         rowKey={(bucket) => bucket.name}
-        empty="There are no buckets yet."
+        empty={t('There are no buckets yet.')}
       />
       {creating && <NewBucketDialog onClose={() => setCreating(false)} />}
     </Page>

@@ -1,13 +1,14 @@
 import type { AdminSchemas } from '../../../api';
-import { formatNumber } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { Name } from '../../../ui';
 import { admin, ConfirmChange, DialogButton, Loaded, Section, Table, useAdminQuery } from '../shared';
 import type { Bucket } from './bucket';
 
 function existingCopy({ existing, scanned, failed }: AdminSchemas['DestinationStatus']): string {
-  if (existing === 'none') return 'Not copied';
-  const counts = `${formatNumber(scanned)} examined${failed > 0 ? `, ${formatNumber(failed)} failed` : ''}`;
-  return `${existing === 'done' ? 'Done' : 'Copying'}: ${counts}`;
+  if (existing === 'none') return t('Not copied');
+  return existing === 'done'
+    ? t('Done: {scanned, number} examined{failed, plural, =0 {} other {, # failed}}', { scanned, failed })
+    : t('Copying: {scanned, number} examined{failed, plural, =0 {} other {, # failed}}', { scanned, failed });
 }
 
 /** The progress of a bucket's replication. */
@@ -19,36 +20,34 @@ export function Destinations({ bucket }: { bucket: Bucket }) {
       isDisabled={!query.data?.length}
       dialog={(onClose) => (
         <ConfirmChange
-          title="Copy existing objects?"
-          confirmLabel="Copy"
+          title={t('Copy existing objects?')}
+          confirmLabel={t('Copy')}
           danger={false}
-          done="Copy started"
+          done={t('Copy started')}
           onConfirm={() => admin.POST('/v1/buckets/{bucket}/copy-existing', { params })}
           onClose={onClose}
         >
           <p>
-            The current version of each object that a rule matches is copied, unless the destination has it.
-            Failed copies are retried.
+            {t('The current version of each object that a rule matches is copied, unless the destination has it. Failed copies are retried.')}
           </p>
         </ConfirmChange>
       )}
     >
-      Copy existing objects
+      {t('Copy existing objects')}
     </DialogButton>
   );
   return (
-    <Section title="Destinations" actions={copy}>
+    <Section title={t('Destinations')} actions={copy}>
       <Loaded query={query} rows={1}>
         {(rows) => (
           <Table
-            label="Destinations"
+            label={t('Destinations')}
             rows={rows}
             rowKey={(row) => row.destination}
-            empty="No rule is enabled."
+            empty={t('No rule is enabled.')}
             columns={[
-              { title: 'Destination', cell: (row) => <Name>{row.destination}</Name> },
-              { title: 'Existing objects', cell: existingCopy },
-              { title: 'Waiting changes', kind: 'number', cell: (row) => formatNumber(row.waiting) },
+              { title: t('Destination'), cell: (row) => <Name>{row.destination}</Name> },
+              { title: t('Existing objects'), cell: existingCopy },
             ]}
           />
         )}

@@ -1,5 +1,6 @@
 import { useState } from 'react';
 import { queryClient, spacesQuery } from '../../../api';
+import { t } from '../../../lib/i18n';
 import { Name, TextField } from '../../../ui';
 import { admin, ChangeDialog, DialogButton, Section } from '../shared';
 import type { Bucket } from './bucket';
@@ -11,8 +12,8 @@ export function DisplayNameField(props: {
 }) {
   return (
     <TextField
-      label="Display name"
-      hint="Up to 60 characters, such as Marketing Team. Leave it empty to show the bucket’s name."
+      label={t('Display name')}
+      hint={t('Up to 60 characters, such as Marketing Team. Leave it empty to show the bucket’s name.')}
       autoComplete="off"
       {...props}
     />
@@ -30,9 +31,9 @@ function RenameDialog({ bucket, onClose }: { bucket: Bucket; onClose: () => void
   }
   return (
     <ChangeDialog
-      title={`Rename ${bucket.name}`}
-      submitLabel="Save"
-      done="Display name saved"
+      title={t('Rename {name}', { name: bucket.name })}
+      submitLabel={t('Save')}
+      done={t('Display name saved')}
       onSubmit={save}
       onClose={onClose}
     >
@@ -44,13 +45,13 @@ function RenameDialog({ bucket, onClose }: { bucket: Bucket; onClose: () => void
 export function DisplayName({ bucket }: { bucket: Bucket }) {
   return (
     <Section
-      title="Name for people"
-      description="The web app and hf show it. The bucket’s name and its URLs stay the same."
+      title={t('Name for people')}
+      description={t('The web app and hf show it. The bucket’s name and its URLs stay the same.')}
     >
       <Name>{bucket.display_name}</Name>
       <div className="row card-actions">
         <DialogButton dialog={(onClose) => <RenameDialog bucket={bucket} onClose={onClose} />}>
-          Rename
+          {t('Rename')}
         </DialogButton>
       </div>
     </Section>

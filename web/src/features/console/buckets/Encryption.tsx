@@ -1,6 +1,8 @@
 import { useState } from 'react';
 import type { AdminSchemas } from '../../../api';
-import { displayName, ErrorNotice, Select } from '../../../ui';
+import { t } from '../../../lib/i18n';
+import { Button, displayName, ErrorNotice, Select } from '../../../ui';
+import { KeyDialog, WRAPPERS } from '../integrations/EncryptionKeys';
 import { ChangeButton, ChangeDialog, Facts, Section, Status, useAdminQuery } from '../shared';
 import type { Bucket } from './bucket';
 import { saveSetting, useSetting } from './settings';
@@ -12,12 +14,6 @@ const [NONE, MANAGED, KMS] = ['none', 'AES256', 'aws:kms '];
 /** The keys of SSE-S3, and of SSE-KMS without a key ID. */
 const [SYSTEM_KEY, DEFAULT_KEY] = ['holdfast/s3', 'aws/s3'];
 
-const WRAPPERS: Record<string, string> = {
-  local: 'The cluster',
-  vault: 'Vault',
-  mixed: 'Partly Vault, partly the cluster',
-};
-
 function choiceOf(document: string | null): string {
   const root = parseXml(document);
   const algorithm = textOf(root, 'SSEAlgorithm') ?? NONE;
@@ -25,10 +21,10 @@ function choiceOf(document: string | null): string {
 }
 
 function labelOf(choice: string): string {
-  if (choice === NONE) return 'None';
+  if (choice === NONE) return t('None');
   return choice === MANAGED
-    ? "The cluster's key (SSE-S3)"
-    : `${displayName(choice.slice(KMS.length)) || 'Default key'} (SSE-KMS)`;
+    ? t("The cluster's key (SSE-S3)")
+    : `${displayName(choice.slice(KMS.length)) || t('Default key')} (SSE-KMS)`;
 }
 
 /** Where the key of a choice is wrapped. Undefined if that key does not exist yet. */
@@ -60,23 +56,28 @@ function EncryptionDialog({
 }) {
   const keys = useAdminQuery('/v1/kms-keys', {});
   const [choice, setChoice] = useState(current);
+  const [isCreating, setCreating] = useState(false);
   const usable = (keys.data ?? []).filter((key) => key.enabled).map((key) => KMS + key.id);
-  const options = [...new Set([NONE, MANAGED, ...usable, current])].map((value) => ({
+  const options = [...new Set([NONE, MANAGED, ...usable, current, choice])].map((value) => ({
     value,
     label: labelOf(value),
   }));
+  if (isCreating) return <KeyDialog onCreated={(id) => setChoice(KMS + id)} onClose={() => setCreating(false)} />;
   return (
     <ChangeDialog
-      title="Default encryption"
-      submitLabel="Save"
+      title={t('Default encryption')}
+      submitLabel={t('Save')}
       isSubmitDisabled={choice === current}
-      done="Encryption saved"
+      done={t('Encryption saved')}
       onSubmit={() => saveSetting(bucket, 'encryption', documentOf(choice))}
       onClose={onClose}
     >
-      <p>The choice applies to new objects. Existing objects stay as they are.</p>
-      <Select label="Key" value={choice} options={options} onChange={setChoice} />
-      <Facts facts={[['Wrapped by', wrapperOf(choice, keys.data)]]} />
+      <p>{t('The choice applies to new objects. Existing objects stay as they are.')}</p>
+      <Select label={t('Key')} value={choice} options={options} onChange={setChoice} />
+      <Facts facts={[[t('Wrapped by'), wrapperOf(choice, keys.data)]]} />
+      <div className="row">
+        <Button onPress={() => setCreating(true)}>{t('New encryption key')}</Button>
+      </div>
       <ErrorNotice error={keys.error} />
     </ChangeDialog>
   );
@@ -89,24 +90,24 @@ export function Encryption({ bucket }: { bucket: Bucket }) {
   const current = query.data && (bucket.encrypted ? choiceOf(query.data.document ?? null) : NONE);
   return (
     <Section
-      title="Default encryption"
-      description="Encrypts new objects whose client names no key."
+      title={t('Default encryption')}
+      description={t('Encrypts new objects whose client names no key.')}
       actions={
-        <Status tone={bucket.encrypted ? 'accent' : 'neutral'}>{bucket.encrypted ? 'On' : 'Off'}</Status>
+        <Status tone={bucket.encrypted ? 'accent' : 'neutral'}>{bucket.encrypted ? t('On') : t('Off')}</Status>
       }
     >
       <ErrorNotice error={query.error} />
       {current && current !== NONE && (
         <Facts
           facts={[
-            ['Key', labelOf(current)],
-            ['Wrapped by', wrapperOf(current, keys.data)],
+            [t('Key'), labelOf(current)],
+            [t('Wrapped by'), wrapperOf(current, keys.data)],
           ]}
         />
       )}
       <div className="row card-actions">
         <ChangeButton isDisabled={!current} onPress={() => setOpen(true)}>
-          Change
+          {t('Change')}
         </ChangeButton>
       </div>
       {isOpen && current && (

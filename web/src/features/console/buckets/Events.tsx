@@ -1,5 +1,7 @@
 import { useState } from 'react';
-import { Checkbox, displayName, Name, Notice, Select, TextField } from '../../../ui';
+import { t } from '../../../lib/i18n';
+import { Button, Checkbox, displayName, Name, Notice, Select, TextField } from '../../../ui';
+import { WebhookDialog } from '../integrations/Webhooks';
 import { ChangeDialog, Loaded, useAdminQuery, useCanChange } from '../shared';
 import { Backlogs } from './Backlogs';
 import type { Bucket } from './bucket';
@@ -7,8 +9,8 @@ import { Rules, type RuleFormProps, type RuleKind } from './Rules';
 import { textOf, textsOf, toXml } from './xml';
 
 const EVENTS: Record<string, string> = {
-  's3:ObjectCreated:*': 'Object created',
-  's3:ObjectRemoved:*': 'Object deleted',
+  's3:ObjectCreated:*': t('Object created'),
+  's3:ObjectRemoved:*': t('Object deleted'),
 };
 
 function scopeOf(rule: Element): string {
@@ -20,36 +22,37 @@ function scopeOf(rule: Element): string {
       'Value',
     ) ?? '';
   const pattern = `${part('prefix')}*${part('suffix')}`;
-  return pattern === '*' ? 'All objects' : pattern;
+  return pattern === '*' ? t('All objects') : pattern;
 }
 
 const KIND: RuleKind = {
   setting: 'notification',
-  title: 'Event notifications',
-  description: 'Send changes to a webhook, NATS or Kafka.',
+  title: t('Event notifications'),
+  description: t('Send changes to a webhook, NATS or Kafka.'),
   root: 'NotificationConfiguration',
   columns: [
     {
-      title: 'Target',
+      title: t('Target'),
       cell: (rule) => (
         <Name>{textOf(rule, 'Queue, Topic, CloudFunction')?.split(':').at(-1) ?? rule.localName}</Name>
       ),
     },
-    { title: 'Applies to', cell: (rule) => <Name>{scopeOf(rule)}</Name> },
+    { title: t('Applies to'), cell: (rule) => <Name>{scopeOf(rule)}</Name> },
     {
-      title: 'Events',
+      title: t('Events'),
       cell: (rule) =>
         textsOf(rule, 'Event')
           .map((event) => EVENTS[event] ?? event)
           .join(', '),
     },
   ],
-  removal: 'The target gets no more of these events. Events that it has not received yet are dropped.',
+  removal: t('The target gets no more of these events. Events that it has not received yet are dropped.'),
 };
 
-function EventForm({ onAdd, onClose }: RuleFormProps) {
+function EventForm({ onSave, onClose }: RuleFormProps) {
   const targets = useAdminQuery('/v1/webhooks', {});
   const [chosen, setChosen] = useState<string>();
+  const [isCreating, setCreating] = useState(false);
   const [events, setEvents] = useState(Object.keys(EVENTS));
   const [prefix, setPrefix] = useState('');
   const [suffix, setSuffix] = useState('');
@@ -65,31 +68,31 @@ function EventForm({ onAdd, onClose }: RuleFormProps) {
       Filter: filters.length > 0 ? { S3Key: { FilterRule: filters } } : undefined,
     },
   });
+  if (isCreating) {
+    return <WebhookDialog onCreated={(created) => setChosen(created.arn)} onClose={() => setCreating(false)} />;
+  }
   return (
     <ChangeDialog
-      title="New event rule"
-      submitLabel="Add rule"
+      title={t('New event rule')}
+      submitLabel={t('Add rule')}
       isSubmitDisabled={!arn || events.length === 0}
-      done="Rule added"
-      onSubmit={() => onAdd(() => rule)}
+      done={t('Rule added')}
+      onSubmit={() => onSave(() => rule)}
       onClose={onClose}
     >
       <Loaded query={targets}>
         {(all) =>
           all.length === 0 ? (
-            <Notice>
-              No target is registered. Register one with{' '}
-              <code className="inline-code">holdfast webhook create</code> first.
-            </Notice>
+            <Notice>{t('There is no webhook or broker yet.')}</Notice>
           ) : (
             <>
               <Select
-                label="Target"
+                label={t('Target')}
                 value={arn}
                 options={all.map((target) => ({ value: target.arn, label: displayName(target.name) }))}
                 onChange={setChosen}
               />
-              <div role="group" aria-label="Events">
+              <div role="group" aria-label={t('Events')}>
                 {Object.entries(EVENTS).map(([event, label]) => (
                   <Checkbox
                     key={event}
@@ -103,27 +106,29 @@ function EventForm({ onAdd, onClose }: RuleFormProps) {
                 ))}
               </div>
               <TextField
-                label="Prefix"
-                hint="Optional, such as photos/"
+                label={t('Prefix')}
+                hint={t('Optional, such as photos/')}
                 value={prefix}
                 onChange={setPrefix}
               />
-              <TextField label="Suffix" hint="Optional, such as .jpg" value={suffix} onChange={setSuffix} />
+              <TextField label={t('Suffix')} hint={t('Optional, such as .jpg')} value={suffix} onChange={setSuffix} />
             </>
           )
         }
       </Loaded>
+      <div className="row">
+        <Button onPress={() => setCreating(true)}>{t('New webhook or broker')}</Button>
+      </div>
     </ChangeDialog>
   );
 }
 
 function EventRules({ bucket }: { bucket: Bucket }) {
   if (!useCanChange()) {
-    const state = bucket.events ? 'sends events' : 'sends no events';
     return (
       <Notice>
-        This bucket {state}. A read-only administrator cannot see the rules, because targets can hold
-        credentials.
+        {bucket.events ? t('This bucket sends events.') : t('This bucket sends no events.')}{' '}
+        {t('A read-only administrator cannot see the rules, because targets can hold credentials.')}
       </Notice>
     );
   }
@@ -133,8 +138,8 @@ function EventRules({ bucket }: { bucket: Bucket }) {
 export function Events({ bucket }: { bucket: Bucket }) {
   return (
     <>
-      <Backlogs bucket={bucket} kind="events" />
       <EventRules bucket={bucket} />
+      {bucket.events && <Backlogs bucket={bucket} kind="events" />}
     </>
   );
 }

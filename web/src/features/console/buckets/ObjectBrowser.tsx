@@ -1,17 +1,24 @@
 import { useQuery } from '@tanstack/react-query';
-import { Link2 } from 'lucide-react';
-import { Fragment, useState } from 'react';
+import { Download, Ellipsis, Eye, Info, Link2, Trash2 } from 'lucide-react';
+import { Fragment, lazy, Suspense, useState } from 'react';
 import { Link } from 'react-aria-components';
-import { unwrap, type AdminSchemas } from '../../../api';
+import { startDownload } from '../../../api';
 import { formatBytes, formatDateTime } from '../../../lib/format';
 import { useDebounced } from '../../../lib/hooks';
+import { t } from '../../../lib/i18n';
 import { routes, useLocation } from '../../../lib/router';
-import { Badge, Checkbox, FileIcon, IconButton, Name, Notice } from '../../../ui';
-import { admin, Loaded, Pager, SearchField, Table, useCanChange, useCursors, type Column } from '../shared';
+import { Badge, Button, Checkbox, displayName, FileIcon, IconButton, Menu, MenuItem, Name, Notice } from '../../../ui';
+import { Loaded, Pager, SearchField, Table, useCanChange, useCursors, type Column } from '../shared';
 import type { Bucket } from './bucket';
+import { DeleteObjects } from './DeleteObjects';
+import { ObjectDetails } from './ObjectDetails';
+import { downloadUrl, fileNameOf, idOf, listObjects, type StoredObject } from './objects';
+import { ObjectDropZone, ObjectUploads, UploadButton } from './ObjectUploads';
 import { PresignDialog } from './PresignDialog';
 
-type StoredObject = AdminSchemas['ObjectShown'];
+const ObjectPreview = lazy(async () => ({ default: (await import('./ObjectPreview')).ObjectPreview }));
+
+const hasContent = (object: StoredObject) => !object.folder && !object.delete_marker;
 
 interface FolderProps {
   bucket: Bucket;
@@ -25,7 +32,7 @@ const folderUrl = (bucket: Bucket, prefix: string) =>
 function FolderPath({ bucket, folder }: FolderProps) {
   const names = folder.split('/').slice(0, -1);
   return (
-    <nav className="object-path" aria-label="Folder">
+    <nav className="object-path" aria-label={t('Folder')}>
       <Link href={folderUrl(bucket, '')}>
         <Name>{bucket.name}</Name>
       </Link>
@@ -35,7 +42,7 @@ function FolderPath({ bucket, folder }: FolderProps) {
             /
           </span>
           <Link href={folderUrl(bucket, `${names.slice(0, index + 1).join('/')}/`)}>
-            <Name>{name || '(no name)'}</Name>
+            <Name>{name || t('(no name)')}</Name>
           </Link>
         </Fragment>
       ))}
@@ -43,21 +50,26 @@ function FolderPath({ bucket, folder }: FolderProps) {
   );
 }
 
-function ObjectName({ bucket, folder, object }: FolderProps & { object: StoredObject }) {
-  const name = object.key.slice(folder.length) || '(folder marker)';
+function ObjectName({
+  bucket,
+  folder,
+  object,
+  onPreview,
+}: FolderProps & { object: StoredObject; onPreview: () => void }) {
+  const name = object.key.slice(folder.length) || t('(folder marker)');
   return (
-    <div className="object-name">
+    <>
       <FileIcon name={name} kind={object.folder ? 'folder' : 'file'} size={20} />
-      {object.folder ? (
-        <Link href={folderUrl(bucket, object.key)}>
+      {object.delete_marker ? (
+        <Name>{name}</Name>
+      ) : (
+        <Link className="link" {...(object.folder ? { href: folderUrl(bucket, object.key) } : { onPress: onPreview })}>
           <Name>{name}</Name>
         </Link>
-      ) : (
-        <Name>{name}</Name>
       )}
-      {object.delete_marker && <Badge tone="warning">Delete marker</Badge>}
-      {object.version_id != null && object.latest && <Badge tone="accent">Latest</Badge>}
-    </div>
+      {object.delete_marker && <Badge tone="warning">{t('Delete marker')}</Badge>}
+      {object.version_id != null && object.latest && <Badge tone="accent">{t('Latest')}</Badge>}
+    </>
   );
 }
 
@@ -68,68 +80,130 @@ function Listing({
   onVersions,
 }: FolderProps & { versions: boolean; onVersions: (on: boolean) => void }) {
   const [typed, setTyped] = useState('');
-  const [sharing, setSharing] = useState<StoredObject>();
+  const [open, setOpen] = useState<{ dialog: 'preview' | 'details' | 'link'; object: StoredObject }>();
+  const [deleting, setDeleting] = useState<StoredObject[]>();
+  const [marked, setMarked] = useState<string[]>([]);
   const prefix = folder + useDebounced(typed, 400);
   const paging = useCursors(`${String(versions)} ${prefix}`);
   const request = { prefix, versions, after: paging.cursor };
   // Each listing is an audit entry, so it is not repeated in the background.
   const page = useQuery({
     queryKey: ['objects', bucket.name, request],
-    queryFn: () =>
-      unwrap(
-        admin.POST('/v1/buckets/{bucket}/list-objects', {
-          params: { path: { bucket: bucket.name } },
-          body: request,
-        }),
-      ),
+    queryFn: () => listObjects(bucket.name, request),
     refetchOnWindowFocus: false,
     refetchOnReconnect: false,
   });
-  const hasContent = (object: StoredObject) => !object.folder && !object.delete_marker;
+  // A folder has no version, so it is deleted only from the list of current objects.
+  const canDelete = (object: StoredObject) => !(versions && object.folder);
+  const deletable = page.data?.objects.filter(canDelete) ?? [];
+  const selected = deletable.filter((object) => marked.includes(idOf(object)));
+  const select = (objects: StoredObject[]) => setMarked(objects.map(idOf));
+  const onClose = () => setOpen(undefined);
   const version: Column<StoredObject> = {
-    title: 'Version',
+    title: t('Version'),
     desktopOnly: true,
     cell: (object) => <code>{object.version_id}</code>,
   };
   const columns: Column<StoredObject>[] = [
-    { title: 'Name', cell: (object) => <ObjectName bucket={bucket} folder={folder} object={object} /> },
+    {
+      title: t('Name'),
+      cell: (object) => (
+        <div className="object-name">
+          <Checkbox
+            aria-label={t('Select {name}', { name: displayName(object.key) })}
+            isDisabled={!canDelete(object)}
+            isSelected={selected.includes(object)}
+            onChange={(on) => select(on ? [...selected, object] : selected.filter((other) => other !== object))}
+          />
+          <ObjectName bucket={bucket} folder={folder} object={object} onPreview={() => setOpen({ dialog: 'preview', object })} />
+        </div>
+      ),
+    },
     ...(versions ? [version] : []),
     {
-      title: 'Modified',
+      title: t('Modified'),
       desktopOnly: true,
       cell: (object) => !object.folder && formatDateTime(object.modified_ms),
     },
-    { title: 'Size', kind: 'number', cell: (object) => hasContent(object) && formatBytes(object.size) },
+    { title: t('Size'), kind: 'number', cell: (object) => hasContent(object) && formatBytes(object.size) },
     {
-      title: 'Actions',
+      title: t('Actions'),
       kind: 'actions',
       cell: (object) =>
-        hasContent(object) && (
-          <IconButton label="Presigned link" icon={Link2} onPress={() => setSharing(object)} />
+        canDelete(object) && (
+          <div className="row">
+            {hasContent(object) && (
+              <IconButton label={t('Presigned link')} icon={Link2} onPress={() => setOpen({ dialog: 'link', object })} />
+            )}
+            <Menu trigger={<IconButton label={t('Actions for {name}', { name: displayName(object.key) })} icon={Ellipsis} />}>
+              {hasContent(object) && (
+                <>
+                  <MenuItem icon={Eye} onAction={() => setOpen({ dialog: 'preview', object })}>{t('Preview')}</MenuItem>
+                  <MenuItem icon={Download} onAction={() => startDownload(downloadUrl(bucket.name, object), fileNameOf(object))}>{t('Download')}</MenuItem>
+                  <MenuItem icon={Info} onAction={() => setOpen({ dialog: 'details', object })}>{t('Details')}</MenuItem>
+                </>
+              )}
+              <MenuItem icon={Trash2} danger onAction={() => setDeleting([object])}>{t('Delete')}</MenuItem>
+            </Menu>
+          </div>
         ),
     },
   ];
   return (
     <>
       <div className="section-header">
-        <SearchField label="Name starts with" value={typed} onChange={setTyped} />
+        <SearchField label={t('Name starts with')} value={typed} onChange={setTyped} />
         <Checkbox isSelected={versions} onChange={onVersions}>
-          Show versions
+          {t('Show versions')}
         </Checkbox>
+        <UploadButton bucket={bucket} folder={folder} />
       </div>
+      <ObjectUploads bucket={bucket} />
+      {deletable.length > 0 && (
+        <div className="row wrap">
+          <Checkbox
+            isSelected={selected.length === deletable.length}
+            isIndeterminate={selected.length > 0 && selected.length < deletable.length}
+            onChange={(on) => select(on ? deletable : [])}
+          >
+            {t('Select all on this page')}
+          </Checkbox>
+          {selected.length > 0 && (
+            <Button icon={Trash2} onPress={() => setDeleting(selected)}>
+              {t('Delete {count, number} selected', { count: selected.length })}
+            </Button>
+          )}
+        </div>
+      )}
       <Loaded query={page}>
         {({ objects }) => (
           <Table
-            label="Objects"
+            label={t('Objects')}
             columns={columns}
             rows={objects}
-            rowKey={(object) => `${object.version_id ?? ''} ${object.key}`}
-            empty={typed ? 'No name starts with this text.' : 'There are no objects here.'}
+            rowKey={idOf}
+            empty={typed ? t('No name starts with this text.') : t('There are no objects here.')}
           />
         )}
       </Loaded>
       <Pager paging={paging} next={page.data?.next} isLoading={page.isPending} />
-      {sharing && <PresignDialog bucket={bucket} object={sharing} onClose={() => setSharing(undefined)} />}
+      {open?.dialog === 'link' && <PresignDialog bucket={bucket} object={open.object} onClose={onClose} />}
+      {open?.dialog === 'details' && <ObjectDetails bucket={bucket} object={open.object} onClose={onClose} />}
+      {open?.dialog === 'preview' && (
+        <Suspense>
+          <ObjectPreview bucket={bucket} object={open.object} onClose={onClose} />
+        </Suspense>
+      )}
+      {deleting && (
+        <DeleteObjects
+          bucket={bucket}
+          objects={deleting}
+          onClose={() => {
+            setDeleting(undefined);
+            select([]);
+          }}
+        />
+      )}
     </>
   );
 }
@@ -137,12 +211,12 @@ function Listing({
 export function ObjectBrowser({ bucket }: { bucket: Bucket }) {
   const folder = useLocation().searchParams.get('prefix') ?? '';
   const [versions, setVersions] = useState(false);
-  if (!useCanChange()) return <Notice>A read-only administrator cannot browse objects.</Notice>;
+  if (!useCanChange()) return <Notice>{t('A read-only administrator cannot browse objects.')}</Notice>;
   return (
-    <>
+    <ObjectDropZone bucket={bucket} folder={folder}>
       <FolderPath bucket={bucket} folder={folder} />
       <Listing key={folder} bucket={bucket} folder={folder} versions={versions} onVersions={setVersions} />
-      <p className="muted small">The audit log records each listing and each link.</p>
-    </>
+      <p className="muted small">{t('Drop files here to upload them. The audit log records each listing, link, download and change.')}</p>
+    </ObjectDropZone>
   );
 }

@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { formatCount } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { ErrorNotice, Notice, Select, TextField } from '../../../ui';
 import { ChangeButton, ChangeDialog, Facts, Section, Status } from '../shared';
 import type { Bucket } from './bucket';
@@ -13,15 +13,15 @@ interface Retention {
 }
 
 const MODES = [
-  { value: '', label: 'None' },
-  { value: 'GOVERNANCE', label: 'Governance' },
-  { value: 'COMPLIANCE', label: 'Compliance' },
+  { value: '', label: t('None') },
+  { value: 'GOVERNANCE', label: t('Governance') },
+  { value: 'COMPLIANCE', label: t('Compliance') },
 ];
 
 const EFFECTS: Record<string, string> = {
-  '': 'New versions are locked only if the client asks for it. Existing locks stay.',
-  GOVERNANCE: 'During this time, only users who may bypass governance can delete a new version.',
-  COMPLIANCE: 'During this time nobody can delete a new version, not even an administrator.',
+  '': t('New versions are locked only if the client asks for it. Existing locks stay.'),
+  GOVERNANCE: t('During this time, only users who may bypass governance can delete a new version.'),
+  COMPLIANCE: t('During this time nobody can delete a new version, not even an administrator.'),
 };
 
 function retentionOf(document: string | null): Retention {
@@ -35,7 +35,11 @@ function retentionOf(document: string | null): Retention {
 
 function describe({ mode, amount, unit }: Retention): string {
   const label = MODES.find(({ value }) => value === mode)?.label ?? mode;
-  return mode ? `${label}, ${formatCount(Number(amount), unit === 'Days' ? 'day' : 'year')}` : label;
+  if (!mode) return label;
+  const count = Number(amount);
+  return unit === 'Days'
+    ? t('{label}, {count, plural, one {# day} other {# days}}', { label, count })
+    : t('{label}, {count, plural, one {# year} other {# years}}', { label, count });
 }
 
 function LockDialog({
@@ -53,20 +57,20 @@ function LockDialog({
   const document = toXml({ ObjectLockConfiguration: { ObjectLockEnabled: 'Enabled', Rule: rule } });
   return (
     <ChangeDialog
-      title="Object Lock"
-      submitLabel={bucket.object_lock ? 'Save' : 'Turn on for good'}
+      title={t('Object Lock')}
+      submitLabel={bucket.object_lock ? t('Save') : t('Turn on for good')}
       danger={!bucket.object_lock || mode === 'COMPLIANCE'}
-      done="Object Lock saved"
+      done={t('Object Lock saved')}
       onSubmit={() => saveSetting(bucket, 'object-lock', document)}
       onClose={onClose}
     >
       {!bucket.object_lock && (
-        <p>Object Lock cannot be turned off again, and versioning can then no longer be suspended.</p>
+        <p>{t('Object Lock cannot be turned off again, and versioning can then no longer be suspended.')}</p>
       )}
-      <Select label="Default retention" value={mode} options={MODES} onChange={setMode} />
+      <Select label={t('Default retention')} value={mode} options={MODES} onChange={setMode} />
       {mode && (
         <TextField
-          label={current.unit}
+          label={current.unit === 'Days' ? t('Days') : t('Years')}
           type="number"
           min={1}
           isRequired
@@ -86,19 +90,19 @@ export function ObjectLock({ bucket }: { bucket: Bucket }) {
   const isVersioned = bucket.versioning === 'enabled';
   return (
     <Section
-      title="Object Lock"
-      description="Prevents the deletion of versions for a set time."
+      title={t('Object Lock')}
+      description={t('Prevents the deletion of versions for a set time.')}
       actions={
-        <Status tone={bucket.object_lock ? 'accent' : 'neutral'}>{bucket.object_lock ? 'On' : 'Off'}</Status>
+        <Status tone={bucket.object_lock ? 'accent' : 'neutral'}>{bucket.object_lock ? t('On') : t('Off')}</Status>
       }
     >
       <ErrorNotice error={query.error} />
-      {current && bucket.object_lock && <Facts facts={[['Default retention', describe(current)]]} />}
+      {current && bucket.object_lock && <Facts facts={[[t('Default retention'), describe(current)]]} />}
       <div className="row wrap card-actions">
         <ChangeButton isDisabled={!current || !isVersioned} onPress={() => setOpen(true)}>
-          {bucket.object_lock ? 'Change' : 'Turn on'}
+          {bucket.object_lock ? t('Change') : t('Turn on')}
         </ChangeButton>
-        {!isVersioned && <span className="muted small">Turn on versioning first.</span>}
+        {!isVersioned && <span className="muted small">{t('Turn on versioning first.')}</span>}
       </div>
       {isOpen && current && <LockDialog bucket={bucket} current={current} onClose={() => setOpen(false)} />}
     </Section>

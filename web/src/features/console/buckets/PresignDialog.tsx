@@ -3,6 +3,7 @@ import { Download } from 'lucide-react';
 import { useState } from 'react';
 import { accountQuery, unwrap, type AdminSchemas } from '../../../api';
 import { formatDateTime } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import {
   Button,
   CopyField,
@@ -18,10 +19,10 @@ import { admin } from '../shared';
 import type { Bucket } from './bucket';
 
 const LIFETIMES = [
-  { value: '300', label: '5 minutes' },
-  { value: '3600', label: '1 hour' },
-  { value: '86400', label: '1 day' },
-  { value: '604800', label: '7 days' },
+  { value: '300', label: t('5 minutes') },
+  { value: '3600', label: t('1 hour') },
+  { value: '86400', label: t('1 day') },
+  { value: '604800', label: t('7 days') },
 ];
 
 interface PresignDialogProps {
@@ -47,47 +48,47 @@ export function PresignDialog({ bucket, object: { key, version_id }, onClose }: 
   const footer = sign.data ? (
     <>
       <LinkButton href={sign.data.url} target="_blank" icon={Download}>
-        Download
+        {t('Download')}
       </LinkButton>
       <Button variant="primary" onPress={onClose}>
-        Done
+        {t('Done')}
       </Button>
     </>
   ) : (
     <>
-      <Button onPress={onClose}>Cancel</Button>
+      <Button onPress={onClose}>{t('Cancel')}</Button>
       <Button
         variant="primary"
         isDisabled={!endpoint}
         isPending={sign.isPending}
         onPress={() => sign.mutate()}
       >
-        Create link
+        {t('Create link')}
       </Button>
     </>
   );
   return (
-    <Dialog title="Presigned link" footer={footer} onClose={onClose}>
+    <Dialog title={t('Presigned link')} footer={footer} onClose={onClose}>
       <strong>
         <Name>{key}</Name>
       </strong>
       {sign.data ? (
         <CopyField
-          label="Link"
+          label={t('Link')}
           value={sign.data.url}
-          hint={`It expires on ${formatDateTime(sign.data.expires_ms)}.`}
+          hint={t('It expires on {time}.', { time: formatDateTime(sign.data.expires_ms) })}
         />
       ) : (
         <>
-          <Select label="Expires after" value={seconds} options={LIFETIMES} onChange={setSeconds} />
+          <Select label={t('Expires after')} value={seconds} options={LIFETIMES} onChange={setSeconds} />
           <TextField
-            label="S3 address"
-            hint="As the recipient reaches it."
+            label={t('S3 address')}
+            hint={t('As the recipient reaches it.')}
             value={endpoint}
             onChange={setTyped}
           />
           <Notice tone="warning">
-            Anybody with the link can download the object. Only rotating the root key ends the link early.
+            {t('Anybody with the link can download the object. Only rotating the root key ends the link early.')}
           </Notice>
         </>
       )}

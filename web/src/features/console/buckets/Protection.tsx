@@ -1,4 +1,5 @@
 import { useState, type ReactNode } from 'react';
+import { t } from '../../../lib/i18n';
 import { ChangeButton, ConfirmChange, Section, Status } from '../shared';
 import type { Bucket } from './bucket';
 import { Encryption } from './Encryption';
@@ -8,9 +9,9 @@ import { saveSetting } from './settings';
 import { toXml } from './xml';
 
 const STATES: Record<string, ReactNode> = {
-  off: <Status tone="neutral">Off</Status>,
-  enabled: <Status tone="accent">On</Status>,
-  suspended: <Status tone="warning">Suspended</Status>,
+  off: <Status tone="neutral">{t('Off')}</Status>,
+  enabled: <Status tone="accent">{t('On')}</Status>,
+  suspended: <Status tone="warning">{t('Suspended')}</Status>,
 };
 
 function Versioning({ bucket }: { bucket: Bucket }) {
@@ -19,8 +20,8 @@ function Versioning({ bucket }: { bucket: Bucket }) {
   const suspends = wanted === 'Suspended';
   return (
     <Section
-      title="Versioning"
-      description="Keeps the earlier version when an object is replaced or deleted."
+      title={t('Versioning')}
+      description={t('Keeps the earlier version when an object is replaced or deleted.')}
       actions={STATES[bucket.versioning]}
     >
       <div className="row wrap card-actions">
@@ -28,16 +29,16 @@ function Versioning({ bucket }: { bucket: Bucket }) {
           isDisabled={bucket.object_lock}
           onPress={() => setWanted(isOn ? 'Suspended' : 'Enabled')}
         >
-          {isOn ? 'Suspend' : 'Turn on'}
+          {isOn ? t('Suspend') : t('Turn on')}
         </ChangeButton>
-        {bucket.object_lock && <span className="muted small">Object Lock needs versioning.</span>}
+        {bucket.object_lock && <span className="muted small">{t('Object Lock needs versioning.')}</span>}
       </div>
       {wanted && (
         <ConfirmChange
-          title={suspends ? 'Suspend versioning?' : 'Turn on versioning?'}
-          confirmLabel={suspends ? 'Suspend' : 'Turn on'}
+          title={suspends ? t('Suspend versioning?') : t('Turn on versioning?')}
+          confirmLabel={suspends ? t('Suspend') : t('Turn on')}
           danger={suspends}
-          done="Versioning saved"
+          done={t('Versioning saved')}
           onConfirm={() =>
             saveSetting(bucket, 'versioning', toXml({ VersioningConfiguration: { Status: wanted } }))
           }
@@ -45,8 +46,8 @@ function Versioning({ bucket }: { bucket: Bucket }) {
         >
           <p>
             {suspends
-              ? 'What is written from now on cannot be restored after it is replaced or deleted. Existing versions stay.'
-              : 'Old versions count against the quota until a lifecycle rule deletes them. Versioning can be suspended later, but not turned off.'}
+              ? t('What is written from now on cannot be restored after it is replaced or deleted. Existing versions stay.')
+              : t('Old versions count against the quota until a lifecycle rule deletes them. Versioning can be suspended later, but not turned off.')}
           </p>
         </ConfirmChange>
       )}

@@ -1,3 +1,4 @@
+import { t } from '../../../lib/i18n';
 import { Checkbox } from '../../../ui';
 import { admin, Loaded, Section, useAdminChange, useAdminQuery, useCanChange } from '../shared';
 import type { Bucket } from './bucket';
@@ -10,12 +11,12 @@ export function PurgePolicy({ bucket }: { bucket: Bucket }) {
     (administrators_only: boolean) =>
       admin.PUT('/v1/purge-policies/{bucket}', { params, body: { administrators_only } }),
     (_, isReserved) =>
-      isReserved ? 'Purging is reserved for administrators' : 'Purging is no longer reserved',
+      isReserved ? t('Purging is reserved for administrators') : t('Purging is no longer reserved'),
   );
   return (
     <Section
-      title="Permanent deletion"
-      description="When it is reserved, only administrators can purge the trash, and only the root key can delete versions through S3. Lifecycle rules still apply."
+      title={t('Permanent deletion')}
+      description={t('When it is reserved, only administrators can purge the trash, and only the root key can delete versions through S3. Lifecycle rules still apply.')}
     >
       <Loaded query={query} rows={1}>
         {(policy) => (
@@ -24,7 +25,7 @@ export function PurgePolicy({ bucket }: { bucket: Bucket }) {
             isDisabled={!canChange}
             onChange={(isReserved) => change.mutate(isReserved)}
           >
-            Reserve for administrators
+            {t('Reserve for administrators')}
           </Checkbox>
         )}
       </Loaded>

@@ -1,40 +1,46 @@
 import { useState } from 'react';
-import { Checkbox, displayName, Name, Notice, Select, TextField } from '../../../ui';
+import { t } from '../../../lib/i18n';
+import { Button, Checkbox, displayName, Name, Notice, Select, TextField } from '../../../ui';
+import { RemoteDialog } from '../integrations/Remotes';
 import { ChangeDialog, Loaded, useAdminQuery } from '../shared';
 import { Backlogs } from './Backlogs';
-import type { Bucket } from './bucket';
+import { ROOT_OWNER, type Bucket } from './bucket';
 import { Destinations } from './Destinations';
 import { RULE_COLUMNS, Rules, type RuleFormProps, type RuleKind } from './Rules';
 import { textOf, toXml } from './xml';
 
-const destinationOf = (rule: Element) =>
-  (textOf(rule, 'Destination > Bucket') ?? '').replace(/^arn:aws:s3:(.+)::(.+)$/, '$2 on $1');
+function destinationOf(rule: Element): string {
+  const arn = textOf(rule, 'Destination > Bucket') ?? '';
+  const [, remote, bucket] = /^arn:aws:s3:(.+)::(.+)$/.exec(arn) ?? [];
+  return remote && bucket ? t('{bucket} on {remote}', { bucket, remote }) : arn;
+}
 
 const KIND: RuleKind = {
   setting: 'replication',
-  title: 'Replication rules',
+  title: t('Replication rules'),
   description:
-    'Copy new versions to a bucket in another cluster or S3 store. This bucket needs versioning, and so does a destination in Holdfast.',
+    t('Copy new versions to a bucket in another cluster or S3 store. This bucket needs versioning, and so does a destination in Holdfast.'),
   root: 'ReplicationConfiguration',
   preamble: toXml({ Role: 'holdfast' }),
   columns: [
     ...RULE_COLUMNS,
-    { title: 'Destination', cell: (rule) => <Name>{destinationOf(rule)}</Name> },
+    { title: t('Destination'), cell: (rule) => <Name>{destinationOf(rule)}</Name> },
     {
-      title: 'Delete markers',
+      title: t('Delete markers'),
       desktopOnly: true,
       cell: (rule) =>
-        textOf(rule, 'DeleteMarkerReplication > Status') === 'Disabled' ? 'Not copied' : 'Copied',
+        textOf(rule, 'DeleteMarkerReplication > Status') === 'Disabled' ? t('Not copied') : t('Copied'),
     },
   ],
-  removal: 'New versions are no longer copied. The copies at the destination stay.',
+  removal: t('New versions are no longer copied. The copies at the destination stay.'),
 };
 
-function ReplicationForm({ bucket, onAdd, onClose }: RuleFormProps) {
+function ReplicationForm({ bucket, onSave, onClose }: RuleFormProps) {
   const remotes = useAdminQuery('/v1/remotes', {});
   const [id, setId] = useState('');
   const [prefix, setPrefix] = useState('');
   const [chosen, setChosen] = useState<string>();
+  const [isCreating, setCreating] = useState(false);
   const [target, setTarget] = useState(bucket.name);
   const [markers, setMarkers] = useState(false);
   const [existing, setExisting] = useState(false);
@@ -51,33 +57,34 @@ function ReplicationForm({ bucket, onAdd, onClose }: RuleFormProps) {
         Destination: { Bucket: `arn:aws:s3:${remote}::${target.trim()}` },
       },
     });
+  if (isCreating) {
+    const user = bucket.owner === ROOT_OWNER ? undefined : bucket.owner;
+    return <RemoteDialog user={user} onCreated={setChosen} onClose={() => setCreating(false)} />;
+  }
   return (
     <ChangeDialog
-      title="New replication rule"
-      submitLabel="Add rule"
+      title={t('New replication rule')}
+      submitLabel={t('Add rule')}
       isSubmitDisabled={!remote}
-      done="Rule added"
-      onSubmit={() => onAdd(write)}
+      done={t('Rule added')}
+      onSubmit={() => onSave(write)}
       onClose={onClose}
     >
       <Loaded query={remotes}>
         {(all) =>
           all.length === 0 ? (
-            <Notice>
-              No remote is registered. Register one with{' '}
-              <code className="inline-code">holdfast remote create</code> first.
-            </Notice>
+            <Notice>{t('There is no remote yet.')}</Notice>
           ) : (
             <>
-              <TextField label="Name" isRequired value={id} onChange={setId} />
+              <TextField label={t('Name')} isRequired value={id} onChange={setId} />
               <TextField
-                label="Prefix"
-                hint="Leave it empty for all objects."
+                label={t('Prefix')}
+                hint={t('Leave it empty for all objects.')}
                 value={prefix}
                 onChange={setPrefix}
               />
               <Select
-                label="Remote"
+                label={t('Remote')}
                 value={remote}
                 options={all.map(({ name, url }) => ({
                   value: name,
@@ -85,22 +92,25 @@ function ReplicationForm({ bucket, onAdd, onClose }: RuleFormProps) {
                 }))}
                 onChange={setChosen}
               />
-              <TextField label="Destination bucket" isRequired value={target} onChange={setTarget} />
+              <TextField label={t('Destination bucket')} isRequired value={target} onChange={setTarget} />
               <Checkbox isSelected={existing} onChange={setExisting}>
-                Also copy existing objects
+                {t('Also copy existing objects')}
               </Checkbox>
               <Checkbox isSelected={markers} onChange={setMarkers}>
-                Also copy delete markers
+                {t('Also copy delete markers')}
               </Checkbox>
               {markers && (
                 <Notice tone="warning">
-                  If the destination has no versioning, a copied deletion is permanent.
+                  {t('If the destination has no versioning, a copied deletion is permanent.')}
                 </Notice>
               )}
             </>
           )
         }
       </Loaded>
+      <div className="row">
+        <Button onPress={() => setCreating(true)}>{t('New remote')}</Button>
+      </div>
     </ChangeDialog>
   );
 }
@@ -108,8 +118,8 @@ function ReplicationForm({ bucket, onAdd, onClose }: RuleFormProps) {
 export function Replication({ bucket }: { bucket: Bucket }) {
   return (
     <>
-      <Backlogs bucket={bucket} kind="replication" />
       <Rules bucket={bucket} kind={KIND} form={ReplicationForm} />
+      {bucket.replication_rules > 0 && <Backlogs bucket={bucket} kind="replication" />}
       {bucket.replication_rules > 0 && <Destinations bucket={bucket} />}
     </>
   );

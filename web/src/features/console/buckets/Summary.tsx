@@ -1,6 +1,7 @@
 import { useState } from 'react';
 import { groupOf, ownerLabel } from '../../../api';
-import { formatBytes, formatCount, formatDateTime, formatNumber } from '../../../lib/format';
+import { formatBytes,  formatDateTime, formatNumber } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { navigate, routes } from '../../../lib/router';
 import { displayName, Notice, ProgressBar, TextField } from '../../../ui';
 import { setGroupQuota, setUserQuota } from '../people/model';
@@ -45,17 +46,16 @@ function QuotaDialog({ bucket: { owner, owner_quota }, onClose }: DialogProps) {
   const quota = fieldToBytes(size);
   return (
     <ChangeDialog
-      title={`Quota of ${displayName(ownerLabel(owner))}`}
-      submitLabel="Save"
-      done="Quota saved"
+      title={t('Quota of {name}', { name: displayName(ownerLabel(owner)) })}
+      submitLabel={t('Save')}
+      done={t('Quota saved')}
       onSubmit={() => setQuota(owner, quota)}
       onClose={onClose}
     >
       <p>
-        The quota covers all buckets of this owner, with their versions. Writes beyond it are refused, and
-        nothing is deleted.
+        {t('The quota covers all buckets of this owner, with their versions. Writes beyond it are refused, and nothing is deleted.')}
       </p>
-      <SizeField label="Quota" hint="Leave it empty for no limit." value={size} onChange={setSize} />
+      <SizeField label={t('Quota')} hint={t('Leave it empty for no limit.')} value={size} onChange={setSize} />
     </ChangeDialog>
   );
 }
@@ -64,9 +64,9 @@ function HandOverDialog({ bucket, onClose }: DialogProps) {
   const [to, setTo] = useState('');
   return (
     <ConfirmChange
-      title={`Hand over ${bucket.name}?`}
-      confirmLabel="Hand over"
-      done="Bucket handed over"
+      title={t('Hand over {name}?', { name: bucket.name })}
+      confirmLabel={t('Hand over')}
+      done={t('Bucket handed over')}
       onConfirm={() =>
         admin.POST('/v1/buckets/{bucket}/hand-over', {
           params: { path: { bucket: bucket.name } },
@@ -76,11 +76,9 @@ function HandOverDialog({ bucket, onClose }: DialogProps) {
       onClose={onClose}
     >
       <p>
-        The bucket and all its objects get a new owner, and count against that owner's quota. The current
-        owner loses access. ACLs stop working; the policy stays. So do the shares, but those of a disabled or
-        deleted owner are suspended until they are adopted.
+        {t("The bucket and all its objects get a new owner, and count against that owner's quota. The current owner loses access. ACLs stop working; the policy stays. So do the shares, but those of a disabled or deleted owner are suspended until they are adopted.")}
       </p>
-      <TextField label="New owner" hint={OWNER_HINT} isRequired autoFocus value={to} onChange={setTo} />
+      <TextField label={t('New owner')} hint={OWNER_HINT} isRequired autoFocus value={to} onChange={setTo} />
     </ConfirmChange>
   );
 }
@@ -92,17 +90,16 @@ function DeleteDialog({ bucket, onClose }: DialogProps) {
   }
   return (
     <ConfirmChange
-      title={`Delete ${bucket.name}?`}
-      confirmLabel="Delete"
-      done="Bucket deleted"
+      title={t('Delete {name}?', { name: bucket.name })}
+      confirmLabel={t('Delete')}
+      done={t('Bucket deleted')}
       onConfirm={remove}
       onClose={onClose}
     >
-      <p>The bucket and its settings are deleted for good, and anybody can then take its name.</p>
+      <p>{t('The bucket and its settings are deleted for good, and anybody can then take its name.')}</p>
       {bucket.objects > 0 && (
         <Notice tone="warning">
-          Only an empty bucket can be deleted. This one has{' '}
-          {formatCount(bucket.objects, 'object or version', 'objects or versions')}.
+          {t('Only an empty bucket can be deleted. This one has {count, plural, one {# object or version} other {# objects or versions}}.', { count: bucket.objects })}
         </Notice>
       )}
     </ConfirmChange>
@@ -117,32 +114,32 @@ export function Summary({ bucket }: { bucket: Bucket }) {
   const props = { bucket, onClose: () => setDialog(undefined) };
   return (
     <div className="card-pairs">
-      <Section title="Usage">
+      <Section title={t('Usage')}>
         <Facts
           facts={[
-            ['Size', formatBytes(bucket.size)],
-            ['Objects and versions', formatNumber(bucket.objects)],
-            ['Created', formatDateTime(bucket.created_ms)],
+            [t('Size'), formatBytes(bucket.size)],
+            [t('Objects and versions'), formatNumber(bucket.objects)],
+            [t('Created'), formatDateTime(bucket.created_ms)],
           ]}
         />
         <div className="row card-actions">
-          <ChangeButton onPress={() => setDialog('delete')}>Delete bucket</ChangeButton>
+          <ChangeButton onPress={() => setDialog('delete')}>{t('Delete bucket')}</ChangeButton>
         </div>
       </Section>
-      <Section title="Owner and quota">
+      <Section title={t('Owner and quota')}>
         <Facts
           facts={[
-            ['Owner', <Owner bucket={bucket} />],
-            ['Quota', quota == null ? 'No limit' : formatBytes(quota)],
-            ["Used by the owner's buckets", used !== undefined && formatBytes(used)],
+            [t('Owner'), <Owner bucket={bucket} />],
+            [t('Quota'), quota == null ? t('No limit') : formatBytes(quota)],
+            [t("Used by the owner's buckets"), used !== undefined && formatBytes(used)],
           ]}
         />
         {quota != null && used !== undefined && (
-          <ProgressBar label="Quota used" value={used / quota} danger={used >= quota * 0.9} />
+          <ProgressBar label={t('Quota used')} value={used / quota} danger={used >= quota * 0.9} />
         )}
         <div className="row wrap card-actions">
-          {hasAccount && <ChangeButton onPress={() => setDialog('quota')}>Set quota</ChangeButton>}
-          <ChangeButton onPress={() => setDialog('hand-over')}>Hand over</ChangeButton>
+          {hasAccount && <ChangeButton onPress={() => setDialog('quota')}>{t('Set quota')}</ChangeButton>}
+          <ChangeButton onPress={() => setDialog('hand-over')}>{t('Hand over')}</ChangeButton>
         </div>
       </Section>
       <BucketQuota bucket={bucket} />

@@ -1,13 +1,13 @@
 import { ownerLabel } from '../../../api';
-import { formatCount } from '../../../lib/format';
+import { t } from '../../../lib/i18n';
 import { Badge, Name } from '../../../ui';
 import { Status } from '../shared';
 import { ROOT_OWNER, type Bucket } from './bucket';
 
-export const OWNER_HINT = 'A user name, or group:NAME for a team space.';
+export const OWNER_HINT = t('A user name, or group:NAME for a team space.');
 
 export function Owner({ bucket }: { bucket: Bucket }) {
-  return <Name>{bucket.owner === ROOT_OWNER ? 'Root key' : ownerLabel(bucket.owner)}</Name>;
+  return <Name>{bucket.owner === ROOT_OWNER ? t('Root key') : ownerLabel(bucket.owner)}</Name>;
 }
 
 /** The display name, if the bucket has one. */
@@ -17,12 +17,12 @@ export function Alias({ bucket: { name, display_name } }: { bucket: Bucket }) {
 
 export function Features({ bucket }: { bucket: Bucket }) {
   const features = {
-    Versioned: bucket.versioning === 'enabled',
-    Locked: bucket.object_lock,
-    Encrypted: bucket.encrypted,
-    Lifecycle: bucket.lifecycle_rules > 0,
-    Replicated: bucket.replication_rules > 0,
-    Events: bucket.events,
+    [t('Versioned')]: bucket.versioning === 'enabled',
+    [t('Locked')]: bucket.object_lock,
+    [t('Encrypted')]: bucket.encrypted,
+    [t('Lifecycle')]: bucket.lifecycle_rules > 0,
+    [t('Replicated')]: bucket.replication_rules > 0,
+    [t('Events')]: bucket.events,
   };
   return Object.entries(features).map(([label, isOn]) => isOn && <Badge key={label}>{label}</Badge>);
 }
@@ -31,7 +31,7 @@ export function PublicMark({ bucket }: { bucket: Bucket }) {
   return (
     bucket.public && (
       <Status tone="warning">
-        {bucket.public_links > 0 ? `Public: ${formatCount(bucket.public_links, 'link')}` : 'Public'}
+        {bucket.public_links > 0 ? t('Public: {count, plural, one {# link} other {# links}}', { count: bucket.public_links }) : t('Public')}
       </Status>
     )
   );
