@@ -1,0 +1,39 @@
+// Keeps unsaved text when the editor is removed without the user's consent, such as when the session ends.
+// Session storage lasts through single sign-on, and ends with the tab.
+import type { Base } from './file';
+
+export interface Draft {
+  base: Base;
+  text: string;
+}
+
+export const draftKey = (user: string, space: string, path: string) =>
+  `holdfast.draft.${JSON.stringify([user, space, path])}`;
+
+/** For browsers that block storage or have no room in it. */
+const inMemory = new Map<string, Draft>();
+
+export function keepDraft(key: string, draft: Draft): void {
+  try {
+    sessionStorage.setItem(key, JSON.stringify(draft));
+  } catch {
+    inMemory.set(key, draft);
+  }
+}
+
+export function findDraft(key: string): Draft | undefined {
+  try {
+    return inMemory.get(key) ?? (JSON.parse(sessionStorage.getItem(key) ?? 'null') as Draft | null) ?? undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+export function dropDraft(key: string): void {
+  inMemory.delete(key);
+  try {
+    sessionStorage.removeItem(key);
+  } catch {
+    // The browser blocks storage, so it holds no draft.
+  }
+}
