@@ -129,13 +129,13 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
   });
   const onRemoved = useEffectEvent(() => {
     if (!isDirty || isClosing.current) return;
-    keepDraft(draftKey(user, space.id, base.path), { base, text });
+    keepDraft(draftKey(user, space.id, base), { base, text });
     toast(t('Your changes are not saved. Edit {name} again in this tab to get them back.', { name: displayName(name) }), {
       isError: true,
       action: { label: t('Download my text'), onAction: download },
     });
   });
-  const restoredKey = draft && draftKey(user, space.id, draft.base.path);
+  const restoredKey = draft && draftKey(user, space.id, draft.base);
   useEffect(() => {
     if (restoredKey) dropDraft(restoredKey);
     const controller = new AbortController();

@@ -24,7 +24,7 @@ interface Props {
 export function EditorDialog({ onClose, ...props }: Props) {
   const [{ space, path, entry }] = useState(props);
   const [user] = useState(useUser()?.name ?? '');
-  const [draft] = useState(() => findDraft(draftKey(user, space.id, path)));
+  const [draft] = useState(() => findDraft(draftKey(user, space.id, { path, id: entry?.id })));
   const { data, error, retry } = useLoad(
     useCallback(
       (signal: AbortSignal): Promise<Loaded> =>

@@ -7,8 +7,9 @@ export interface Draft {
   text: string;
 }
 
-export const draftKey = (user: string, space: string, path: string) =>
-  `holdfast.draft.${JSON.stringify([user, space, path])}`;
+/** The id finds the draft after a rename. */
+export const draftKey = (user: string, space: string, { id, path }: Base) =>
+  `holdfast.draft.${JSON.stringify([user, space, id ?? { path }])}`;
 
 /** For browsers that block storage or have no room in it. */
 const inMemory = new Map<string, Draft>();
