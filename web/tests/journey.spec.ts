@@ -83,7 +83,8 @@ test('from the setup link to sharing, versions and live changes', async ({ page,
 
   const link = await test.step('share with a user and by link', async () => {
     await rowAction(page, 'Trip', 'Share');
-    await field(page, 'User name').fill('bob');
+    await field(page, 'Add people or groups').fill('bo');
+    await page.getByRole('option', { name: 'bob' }).click();
     await button(page.getByRole('dialog'), 'Share').click();
     await expect(field(page, 'Role of bob')).toHaveValue('viewer');
     await checkScreen(page, 'share-people');

@@ -107,8 +107,8 @@ test('single sign-on maps a claim to a group, and an outage locks no administrat
       await user.api.put(user.space, 'sketches/logo.txt', 'logo');
       await page.goto(folderUrl(user.space));
       await rowAction(page, 'sketches', 'Share');
-      await field(page, 'Share with').selectOption('Group');
-      await field(page, 'Group name').fill('design');
+      await field(page, 'Add people or groups').fill('design');
+      await page.getByRole('option', { name: 'design group' }).click();
       await button(page.getByRole('dialog'), 'Share').click();
       await expect(field(page, 'Role of design group')).toHaveValue('viewer');
       await checkScreen(page, 'share-group');
