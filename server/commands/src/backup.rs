@@ -9,6 +9,7 @@ pub use show::line;
 use crate::units;
 use args::{EnableArgs, LimitArgs, RollbackArgs};
 use holdfast_gateway_backup::store::Location;
+use holdfast_gateway_common::clock::unix_ms;
 use holdfast_server_admin::{
     ErrorKind,
     backup::{BackupEnabled, BackupLimitsChange, BackupStatus, DisableBackup, NewBackup, VerifyBackup},
@@ -20,7 +21,7 @@ use hyper::Method;
 use serde_json::{Value, json};
 use std::{
     io::Write,
-    time::{Duration, Instant, UNIX_EPOCH},
+    time::{Duration, Instant},
 };
 
 const STATUS: &str = "/v1/backup";
@@ -179,7 +180,7 @@ async fn await_verification(
 
 async fn roll_back(json: bool, args: RollbackArgs) -> Result<(), SystemError> {
     let RollbackArgs { url, to, region, dry_run } = args;
-    if UNIX_EPOCH.elapsed().is_ok_and(|now| u128::from(to) > now.as_millis()) {
+    if to > unix_ms() {
         return refuse(format!("{} is in the future: give a time in UTC", units::time(to)));
     }
     let location = Location::parse(&url, region.as_deref()).or_else(|error| refuse(error.to_string()))?;

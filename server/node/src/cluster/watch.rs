@@ -21,7 +21,7 @@ use std::{
         Arc, Mutex, MutexGuard, OnceLock, PoisonError,
         atomic::{AtomicBool, Ordering},
     },
-    time::{Duration, UNIX_EPOCH},
+    time::Duration,
 };
 use tokio::{
     task::JoinHandle,
@@ -144,7 +144,7 @@ impl Watch {
             }),
             devices,
             version: CLUSTER_VERSION,
-            now_ms: UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis() as u64),
+            now_ms: holdfast_gateway_common::clock::unix_ms(),
             done: self.upkeep.get().map(done_by),
             stops: self.stopping.load(Ordering::Acquire),
             address: self.address.clone(),

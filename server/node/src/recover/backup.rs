@@ -11,10 +11,11 @@ mod take_over;
 use super::{Recovering, SKIPPED_HOSTS, recovery_key, restore_root_key, start};
 use crate::system::{SystemError, refuse, told_to_stop};
 use bytesize::ByteSize;
-use choice::{now_ms, show_time};
+use choice::show_time;
 use destination::Destination;
 use holdfast_core::ids::HostId;
 use holdfast_gateway_backup::{Catalog, PackCheck, Repository, store::Location};
+use holdfast_gateway_common::clock::unix_ms;
 use holdfast_meta_raft_archive::{RecoveryKey, backup::OpenedKeys};
 use holdfast_meta_raft_machine::{
     backup, query,
@@ -155,7 +156,7 @@ fn new_host_id(last: HostId, later_generations: u32, is_copy: bool) -> HostId {
 
 async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs) -> Result<(), SystemError> {
     if !args.force && !args.copy {
-        choice::check_stopped(&source.catalog, now_ms()).map_err(SystemError::Cluster)?;
+        choice::check_stopped(&source.catalog, unix_ms()).map_err(SystemError::Cluster)?;
     }
     if let Some(fault) = source.check_later_generations().await? {
         return refuse(fault);

@@ -11,10 +11,6 @@ const RUNNING_MS: u64 = 2 * 60 * 1000;
 /// The end of the year 9999, after which a time cannot be printed.
 const TIME_MAX_MS: u64 = 253_402_300_799_999;
 
-pub fn now_ms() -> u64 {
-    UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis() as u64)
-}
-
 /// A time as `--at` takes it. With milliseconds, so that it names the same checkpoint again.
 pub fn show_time(unix_ms: u64) -> String {
     humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(unix_ms.min(TIME_MAX_MS))).to_string()

@@ -1,9 +1,10 @@
 //! The contents of a restored state, and the hardware that it needs.
 
-use super::choice::{now_ms, show_duration, show_time};
+use super::choice::{show_duration, show_time};
 use bytesize::ByteSize;
 use holdfast_core::{kv::KvError, topology::FailureDomain};
 use holdfast_gateway_backup::PackCheck;
+use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::kms::{KmsKey, Wrapper};
 use holdfast_kv::Family;
 use holdfast_meta_raft_machine::{
@@ -42,7 +43,7 @@ impl Summary {
     }
 
     pub fn print(&self) {
-        let age = show_duration(now_ms().saturating_sub(self.time_ms));
+        let age = show_duration(unix_ms().saturating_sub(self.time_ms));
         println!("  Time:     {} ({age} ago)", show_time(self.time_ms));
         println!("  Users:    {}", self.users);
         println!("  Buckets:  {}", self.buckets);
