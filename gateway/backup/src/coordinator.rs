@@ -16,13 +16,16 @@ use holdfast_gateway_identity::targets::{Remote, is_same_store};
 use holdfast_gateway_pipeline::engine::Engine;
 use holdfast_meta_raft_archive::backup::{CheckpointName, Envelope, Name, OpenedKeys};
 use holdfast_meta_raft_machine::{
-    ask::{BackupNow, BackupStateNow, IdentitiesAfter, KeyringNow},
+    ask::{BackupNow, BackupStateNow, HeaderNow, IdentitiesAfter, KeyringNow},
     backup::{BackupState, PACKS_MAX},
     command::{BackupChange, BackupStep, Rejection, Request},
     records::{Backup, BackupPhase, BackupTarget, Checkpoint, Generation, RemoteAccess},
 };
 use holdfast_meta_raft_server::MetaHandle;
-use std::time::{Duration, Instant};
+use std::{
+    collections::BTreeSet,
+    time::{Duration, Instant},
+};
 use tokio::time::sleep;
 
 /// How often the target is checked while there is no checkpoint to write.
@@ -114,8 +117,7 @@ impl Steps {
     /// Restarts the backup if this generation has a checkpoint that is ahead of the log: the cluster's disks were reverted to a
     /// snapshot, and a restore would choose the abandoned history. `listed` was read before the call.
     pub async fn check_not_rolled_back(&self, listed: &[CheckpointName]) -> Result<(), BackupError> {
-        let state = self.meta.ask(BackupStateNow { queued_from: u64::MAX }).await?;
-        let applied = state.map_or(u64::MAX, |state| state.header.applied_index);
+        let applied = self.meta.ask(HeaderNow {}).await?.map_or(u64::MAX, |header| header.applied_index);
         if listed.iter().any(|name| name.generation == self.generation && name.index > applied) {
             return self.restart().await;
         }
@@ -177,27 +179,45 @@ impl Coordinator {
             return Ok(false);
         };
         let is_behind = backlog.observe(Instant::now(), header.applied_index, oldest_queued);
-        let last = progress.checkpoint.as_ref();
+        let leads = self.meta.status().leads;
+        self.hold_log(&backup, progress.checkpoint.as_ref(), leads);
+        if !leads || backup.phase == BackupPhase::Off || backup.phase == BackupPhase::Superseded {
+            return Ok(false);
+        }
+        let must_release = is_behind && totals.queued_packs > 0 && self.has_full_pool()?;
+        if let Some(step) = self.next_step(&backup, must_release).await? {
+            return submit(&self.meta, backup.run, step).await.map(|()| true);
+        }
+        if matches!(backup.phase, BackupPhase::Scanning { .. }) {
+            self.scan(&backup).await
+        } else {
+            Ok(false)
+        }
+    }
+
+    /// Keeps this member's log from being compacted beyond the last checkpoint.
+    fn hold_log(&self, backup: &Backup, last: Option<&Checkpoint>, leads: bool) {
         let continued = last.filter(|last| backup.continues(last));
         let is_following = matches!(backup.phase, BackupPhase::Following { .. });
-        let leads = self.meta.status().leads;
         // Before its first checkpoint, the leader says itself how much log it needs.
         if continued.is_some() || !is_following || !leads {
             self.meta.backed_up(continued.map_or(u64::MAX, |last| last.mark.index));
         }
-        if !leads || backup.phase == BackupPhase::Off || backup.phase == BackupPhase::Superseded {
-            return Ok(false);
-        }
+    }
+
+    fn has_full_pool(&self) -> Result<bool, BackupError> {
         let topology = self.meta.local_topology()?;
-        let needs_room = totals.queued_packs > 0
-            && topology
-                .pgs
-                .iter()
-                .map(|(id, _)| id.pool())
-                .collect::<std::collections::BTreeSet<_>>()
-                .into_iter()
-                .any(|pool| self.engine.shared.placement.is_full(pool));
-        let step = if let Some(access) = self.changed_access(&backup)? {
+        let pools: BTreeSet<_> = topology.pgs.iter().map(|(id, _)| id.pool()).collect();
+        Ok(pools.into_iter().any(|pool| self.engine.shared.placement.is_full(pool)))
+    }
+
+    /// The change of settings or phase that is due. With `must_release`, queued packs take up room that the cluster needs.
+    async fn next_step(
+        &self,
+        backup: &Backup,
+        must_release: bool,
+    ) -> Result<Option<BackupStep>, BackupError> {
+        let step = if let Some(access) = self.changed_access(backup)? {
             BackupStep::SetAccess(access)
         } else if backup.refilling && crate::is_refilled(self.engine.meta()).await? {
             tracing::info!("the restore is complete: no pack is only in the backup");
@@ -207,17 +227,17 @@ impl Coordinator {
                 self.meta.request(Request::idempotent(verify.into())).await?.accepted()?;
             }
             BackupStep::Refilled
-        } else if is_following && needs_room && is_behind {
+        } else if matches!(backup.phase, BackupPhase::Following { .. }) && must_release {
             tracing::warn!(
                 "disks are nearly full and the backup is behind; it no longer holds deleted packs back"
             );
             BackupStep::Release
-        } else if backup.phase == BackupPhase::Seeding && !(needs_room && is_behind) {
+        } else if backup.phase == BackupPhase::Seeding && !must_release {
             BackupStep::Follow
         } else {
-            return self.scan(&backup).await;
+            return Ok(None);
         };
-        submit(&self.meta, backup.run, step).await.map(|()| true)
+        Ok(Some(step))
     }
 
     /// Queues existing packs until enough are waiting. Returns whether it took a step.

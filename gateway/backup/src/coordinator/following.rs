@@ -25,8 +25,10 @@ const REQUESTED_CHECKPOINT_EVERY: Duration = Duration::from_secs(1);
 /// The log is shipped this often while checkpoints wait for packs, so that it is not compacted away first.
 const LOG_EVERY: Duration = Duration::from_secs(20);
 
-/// The time between verifications, and after one that found faults or is outdated.
+/// The time between verifications.
 const VERIFY_EVERY_MS: u64 = 24 * 60 * 60 * 1000;
+
+/// The time after a verification that found faults.
 const VERIFY_AGAIN_MS: u64 = 10 * 60 * 1000;
 
 /// The time after a verification whose packs have mostly been replaced.
