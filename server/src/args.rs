@@ -93,7 +93,7 @@ pub enum Command {
     Backup(BackupCommand),
     /// Restore a lost site from its backup, or lost metadata from the devices or one member
     ///
-    /// --from-devices rebuilds the metadata from its backup in the storage pool. Changes from about the last
+    /// --from-devices rebuilds the metadata from its archive in the storage pool. Changes from about the last
     /// second before the loss may be missing. --force-survivor makes one stopped metadata member continue
     /// alone. Changes that only the other members had are lost. --from-backup restores everything onto empty disks.
     #[command(after_help = examples::RECOVER)]

@@ -105,7 +105,7 @@ const LOCAL_SOURCES: [&str; 2] = ["from_devices", "force_survivor"];
 #[derive(Debug, ClapArgs)]
 #[command(group = clap::ArgGroup::new("from").required(true).args(["from_devices", "force_survivor", "from_backup"]))]
 pub struct RecoverArgs {
-    /// Rebuild the metadata from its backup on the devices; use when all members are lost
+    /// Rebuild the metadata from its archive on the devices; use when all members are lost
     #[arg(long)]
     pub from_devices: bool,
     /// Continue with this member alone; the other members must never be started again

@@ -80,7 +80,10 @@ pub struct EnableArgs {
     pub dir: Option<String>,
     #[command(flatten)]
     pub limits: LimitArgs,
-    /// Start again on a blank disk at the current path, or leave the target during a refill or on a superseded site
+    /// Skip the checks that protect the current target
+    ///
+    /// Use it to start again on a blank disk at the current path. It also allows a change of target during a refill, which
+    /// loses access to data. On a superseded site, it allows a new target and makes the site writable again.
     #[arg(long)]
     pub force: bool,
 }
