@@ -7,6 +7,7 @@ use crate::{
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, future::ready, stream::BoxStream};
 use holdfast_core::ids::PackId;
+use holdfast_gateway_common::priority::spawn_background;
 use holdfast_meta_raft_archive::{
     Piece, RecoveryKey,
     backup::{self as format, CheckpointName, Envelope, Name, OpenedKeys},
@@ -49,7 +50,7 @@ impl Packs {
     /// If the target fails.
     pub async fn put(&self, id: PackId, pack: Bytes) -> Result<(), BackupError> {
         let (key, name) = (self.key, Name::Pack(id));
-        let sealed = spawn_blocking(move || format::seal(&key, name, rand::random(), &pack)).await?;
+        let sealed = spawn_background(move || format::seal(&key, name, rand::random(), &pack)).await?;
         Ok(self.store.put(&name.to_string(), sealed.into()).await?)
     }
 

@@ -142,6 +142,16 @@ pub fn spawn_shared(task: impl Future<Output = ()> + Send + 'static) {
     TASK.try_with(|current| current.home.clone()).unwrap_or_else(|_| Handle::current()).spawn(task);
 }
 
+/// Runs CPU work that no request waits for on a thread of lower priority.
+pub fn spawn_background<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> tokio::task::JoinHandle<T> {
+    match LOW_PRIORITY.as_ref() {
+        Some(runtime) => runtime.spawn_blocking(work),
+        None => tokio::task::spawn_blocking(work),
+    }
+}
+
 /// Polls `work` until it ends, or until `must_move`. Returns whether it ended.
 async fn run_until(mut work: Pin<&mut impl Future<Output = ()>>, must_move: impl Fn() -> bool) -> bool {
     poll_fn(|context| {
@@ -196,6 +206,11 @@ mod tests {
 
     fn is_demoted() -> bool {
         std::thread::current().name() == Some("busy-callers")
+    }
+
+    #[tokio::test]
+    async fn background_work_is_demoted() {
+        assert!(spawn_background(is_demoted).await.expect("it ends"));
     }
 
     /// A running request that says, when asked, whether it and a shared task that it starts are demoted.

@@ -10,11 +10,11 @@ use futures::{
     StreamExt, TryStreamExt,
     stream::{self, BoxStream},
 };
+use holdfast_gateway_common::priority::spawn_background;
 use holdfast_gateway_md5::Md5;
 use holdfast_meta_raft_machine::records::RemoteAccess;
 use percent_encoding::percent_decode_str;
 use reqwest::{Method, header::HeaderMap};
-use tokio::task::spawn_blocking;
 use xmltree::Element;
 
 /// Hashing this much takes about 0.1 ms. Larger bodies are hashed off the async threads.
@@ -70,7 +70,7 @@ impl S3 {
             content_md5(&bytes)
         } else {
             let bytes = bytes.clone();
-            let hashed = spawn_blocking(move || content_md5(&bytes)).await;
+            let hashed = spawn_background(move || content_md5(&bytes)).await;
             hashed.map_err(|error| self.client.error(&format!("did not get {name}: {error}")))?
         };
         let request = self.request(Method::PUT, name).header("content-md5", &digest).body(bytes);
