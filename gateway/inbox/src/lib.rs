@@ -3,6 +3,7 @@
 //! This crate checks no permission. Callers name only recipients who may know about an event.
 
 mod event;
+mod language;
 mod list;
 pub mod mail;
 mod notify;
@@ -10,9 +11,10 @@ mod preferences;
 mod quota;
 
 pub use event::{Event, Target, display_name};
+pub use language::Language;
 pub use list::{Notification, mark_read, notifications, unread_count};
 pub use notify::notify;
-pub use preferences::{Channels, Language, Preferences, preferences, set_preferences};
+pub use preferences::{Channels, Preferences, preferences, set_preferences};
 
 use holdfast_gateway_identity::IdentityError;
 

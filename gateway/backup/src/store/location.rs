@@ -71,7 +71,7 @@ fn directory(path: &Path) -> Result<Location, StoreError> {
 }
 
 /// `variable` reads the environment.
-fn parse(
+pub(super) fn parse(
     url: &str,
     region: Option<&str>,
     variable: &dyn Fn(&str) -> Option<String>,
