@@ -2,6 +2,7 @@ import {
   button,
   checkScreen,
   choose,
+  choosePassword,
   confirm,
   expect,
   field,
@@ -92,11 +93,7 @@ test('an administrator disables a user and resets their password @desktop', asyn
   await expect(admin.getByText('This user is disabled')).toBeHidden();
   await button(admin, 'Password reset link').click();
   await page.goto(await field(admin, 'Link').inputValue());
-  await field(page, 'New password').fill(NEW_PASSWORD);
-  await field(page, 'Repeat the new password').fill(NEW_PASSWORD);
-  await button(page, 'Set password').click();
-  await button(page, 'Go to sign-in').click();
-  await signIn(page, user.name, NEW_PASSWORD);
+  await choosePassword(page, user.name, NEW_PASSWORD);
   await expect(page.getByRole('link', { name: user.space })).toBeVisible();
   await expect(page.getByRole('link', { name: /console/i })).toBeHidden();
 });

@@ -12,10 +12,6 @@ const openTab = (page: Page, name: string) => page.getByRole('tab', { name }).cl
 const policy = (statement: object) =>
   JSON.stringify({ Version: '2012-10-17', Statement: [statement] }, null, 2);
 
-async function s3Url(api: Api): Promise<string> {
-  return ((await (await api.call('GET', '/account')).json()) as { s3_url: string }).s3_url;
-}
-
 /** Returns a function that runs the real AWS CLI, without this machine's AWS settings. */
 function awsCli(endpoint: string, directory: string, accessKey: string, secretKey: string) {
   const env = {
@@ -53,7 +49,7 @@ test(
     await confirm(page, 'Save');
     await button(page, 'New S3 key').click();
     const aws = awsCli(
-      await s3Url(admin),
+      await admin.s3Url(),
       server.directory,
       await field(dialog, 'Access key').inputValue(),
       await field(dialog, 'Secret key').inputValue(),
@@ -104,7 +100,7 @@ test(
       await button(page, 'Save policy').click();
       await confirm(page, 'Make public');
       await expect(page.getByText('Public', { exact: true })).toBeVisible();
-      expect(await (await fetch(`${await s3Url(admin)}/nightly/db/%3Cb%3Edump.sql`)).text()).toBe('tuesday');
+      expect(await (await fetch(`${await admin.s3Url()}/nightly/db/%3Cb%3Edump.sql`)).text()).toBe('tuesday');
     });
 
     await test.step('a bucket with objects is not deleted, and the audit log has the attempt', async () => {

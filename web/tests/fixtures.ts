@@ -3,6 +3,7 @@ import {
   test as base,
   expect,
   type BrowserContext,
+  type BrowserContextOptions,
   type FileChooser,
   type Locator,
   type Page,
@@ -24,7 +25,7 @@ interface TestFixtures {
   /** A new user, signed in on `page`. The page has not been opened yet. */
   user: User;
   /** Opens a page in another browser profile, which is signed out. */
-  otherPage: () => Promise<Page>;
+  otherPage: (options?: BrowserContextOptions) => Promise<Page>;
   /** Page errors and CSP violations. Any of them fails the test. */
   problems: string[];
 }
@@ -81,8 +82,8 @@ export const test = base.extend<TestFixtures, WorkerFixtures>({
   },
   otherPage: async ({ browser, problems }, use) => {
     const contexts: BrowserContext[] = [];
-    await use(async () => {
-      const context = await browser.newContext();
+    await use(async (options) => {
+      const context = await browser.newContext(options);
       contexts.push(context);
       watch(context, problems);
       return context.newPage();
@@ -90,6 +91,21 @@ export const test = base.extend<TestFixtures, WorkerFixtures>({
     for (const context of contexts) await context.close();
   },
 });
+
+/** For tests that need a server of their own, `fresh`, which has no users yet. */
+export const freshTest = test.extend<{ webPath: string; fresh: Server }>({
+  webPath: ['', { option: true }],
+  fresh: async ({ webPath }, use) => {
+    const server = await startServer(webPath);
+    await use(server);
+    await server.stop();
+  },
+  baseURL: ({ fresh }, use) => use(fresh.url),
+});
+
+export function isPhone(page: Page): boolean {
+  return (page.viewportSize()?.width ?? 0) <= 760;
+}
 
 export function folderUrl(space: string, path = ''): string {
   return `/files?${new URLSearchParams({ space, path }).toString()}`;
@@ -148,6 +164,36 @@ export async function signIn(page: Page, user: string, password = PASSWORD) {
   await button(page, 'Sign in').click();
 }
 
+/** Sets a password on the page of an invitation or reset link, and signs in with it. */
+export async function choosePassword(page: Page, user: string, password = PASSWORD) {
+  await field(page, 'New password').fill(password);
+  await field(page, 'Repeat the new password').fill(password);
+  await button(page, 'Set password').click();
+  await button(page, 'Go to sign-in').click();
+  // The invitation page also has a field "User name".
+  await expect(button(page, 'Sign in')).toBeVisible();
+  await signIn(page, user, password);
+}
+
+/** The content of the file viewer, without its toolbars. */
+export function viewer(page: Page) {
+  return page.getByRole('region', { name: 'Preview', exact: true });
+}
+
+/** Waits until the browser has decoded an image. */
+export async function expectLoaded(image: Locator) {
+  await expect.poll(() => image.evaluate((one: HTMLImageElement) => one.naturalWidth)).toBeGreaterThan(0);
+}
+
+/** Drops files or folders from the disk on the middle of the window, as a file manager does. */
+export async function dropFromDisk(page: Page, files: string[]) {
+  const session = await page.context().newCDPSession(page);
+  const { width, height } = page.viewportSize() ?? { width: 0, height: 0 };
+  const drag = { x: width / 2, y: height / 2, data: { items: [], files, dragOperationsMask: 1 } };
+  for (const type of ['dragEnter', 'dragOver', 'drop'] as const)
+    await session.send('Input.dispatchDragEvent', { type, ...drag });
+}
+
 /** Follows a link in the sidebar. */
 export async function goTo(page: Page, name: string | RegExp) {
   await (await sidebar(page)).getByRole('link', { name }).click();
@@ -155,9 +201,16 @@ export async function goTo(page: Page, name: string | RegExp) {
 
 /** Returns the sidebar. On a phone, it opens the drawer first. */
 export async function sidebar(page: Page) {
-  if ((page.viewportSize()?.width ?? 0) <= 760)
-    await page.getByRole('button', { name: 'Open navigation' }).click();
+  if (isPhone(page)) await page.getByRole('button', { name: 'Open navigation' }).click();
   return page.getByRole('navigation', { name: 'Main' });
+}
+
+/** Runs in the page. Images outside the window may never load. */
+function imagesLoading(): number {
+  return [...document.images].filter((image) => {
+    const { top, bottom } = image.getBoundingClientRect();
+    return !image.complete && bottom > 0 && top < innerHeight;
+  }).length;
 }
 
 /**
@@ -166,11 +219,14 @@ export async function sidebar(page: Page) {
  */
 export async function checkScreen(page: Page, name: string) {
   await expect(page.getByRole('status', { name: 'Loading' })).toHaveCount(0);
+  const directory = process.env.HOLDFAST_SCREENSHOTS;
+  if (directory) await expect.poll(() => page.evaluate(imagesLoading), { timeout: 45_000 }).toBe(0);
   for (const colorScheme of ['dark', 'light'] as const) {
     await page.emulateMedia({ colorScheme });
-    const directory = process.env.HOLDFAST_SCREENSHOTS;
-    if (directory)
-      await page.screenshot({ path: `${directory}/${name}-${test.info().project.name}-${colorScheme}.png` });
+    if (directory) {
+      const path = `${directory}/${name}-${test.info().project.name}-${colorScheme}.png`;
+      await page.screenshot({ path, animations: 'disabled' });
+    }
     const axe = new AxeBuilder({ page }).setLegacyMode().options({ resultTypes: ['violations'] });
     // React Aria keeps a spoken announcement for some seconds after the button that it names has gone.
     axe.exclude('[data-live-announcer]');

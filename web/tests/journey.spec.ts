@@ -5,28 +5,16 @@ import {
   checkScreen,
   expect,
   field,
+  freshTest as test,
   goTo,
   openRow,
   PASSWORD,
   row,
   rowAction,
   signIn,
-  startServer,
-  test as base,
   upload,
 } from './fixtures.ts';
 import { image, textFile } from './support/samples.ts';
-import type { Server } from './support/server.ts';
-
-const test = base.extend<{ fresh: Server }>({
-  // eslint-disable-next-line no-empty-pattern -- Playwright reads a fixture's dependencies from this pattern
-  fresh: async ({}, use) => {
-    const server = await startServer();
-    await use(server);
-    await server.stop();
-  },
-  baseURL: ({ fresh }, use) => use(fresh.url),
-});
 
 test('from the setup link to sharing, versions and live changes', async ({ page, fresh, otherPage }) => {
   test.slow();
@@ -99,6 +87,7 @@ test('from the setup link to sharing, versions and live changes', async ({ page,
   await test.step('open the link signed out, and the share as the other user', async () => {
     const visitor = await otherPage();
     await visitor.goto(link);
+    await expect(button(visitor, 'Show as grid')).toBeVisible();
     await checkScreen(visitor, 'link-folder');
     const [download] = await Promise.all([
       visitor.waitForEvent('download'),

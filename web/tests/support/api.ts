@@ -60,6 +60,16 @@ export class Api {
     await this.call('PUT', '/content', { params, data: Buffer.from(content) });
   }
 
+  /** Returns the path of a new public link. It includes the base path. */
+  async createLink(space: string, path: string, kind: 'download' | 'upload' = 'download'): Promise<string> {
+    const response = await this.call('POST', '/links', { data: { space, path, kind } });
+    return ((await response.json()) as { url_path: string }).url_path;
+  }
+
+  async s3Url(): Promise<string> {
+    return ((await (await this.call('GET', '/account')).json()) as { s3_url: string }).s3_url;
+  }
+
   async read(space: string, path: string): Promise<string> {
     return (await this.call('GET', '/content', { params: { space, path } })).text();
   }

@@ -41,23 +41,29 @@ export function audio(): Buffer {
   return Buffer.concat([Buffer.from(header, 'hex'), Buffer.alloc(16_000)]);
 }
 
-/** A PDF of one page. */
-export function pdf(text: string): string {
-  const content = `BT /F1 24 Tf 72 760 Td (${text}) Tj ET`;
+/** A PDF with one line of text on each page. */
+export function pdf(...pages: string[]): string {
+  const kids = pages.map((_, index) => `${4 + 2 * index} 0 R`).join(' ');
   const objects = [
     '<</Type/Catalog/Pages 2 0 R>>',
-    '<</Type/Pages/Kids[3 0 R]/Count 1>>',
-    '<</Type/Page/Parent 2 0 R/MediaBox[0 0 595 842]/Contents 4 0 R/Resources<</Font<</F1 5 0 R>>>>>>',
-    `<</Length ${content.length}>>\nstream\n${content}\nendstream`,
+    `<</Type/Pages/Kids[${kids}]/Count ${pages.length}>>`,
     '<</Type/Font/Subtype/Type1/BaseFont/Helvetica>>',
+    ...pages.flatMap((text, index) => {
+      const content = `BT /F1 24 Tf 72 760 Td (${text}) Tj ET`;
+      return [
+        `<</Type/Page/Parent 2 0 R/MediaBox[0 0 595 842]/Contents ${5 + 2 * index} 0 R/Resources<</Font<</F1 3 0 R>>>>>>`,
+        `<</Length ${content.length}>>\nstream\n${content}\nendstream`,
+      ];
+    }),
   ];
+  const size = objects.length + 1;
   let file = '%PDF-1.4\n';
-  let index = 'xref\n0 6\n0000000000 65535 f \n';
+  let index = `xref\n0 ${size}\n0000000000 65535 f \n`;
   for (const [number, object] of objects.entries()) {
     index += `${String(file.length).padStart(10, '0')} 00000 n \n`;
     file += `${number + 1} 0 obj\n${object}\nendobj\n`;
   }
-  return `${file}${index}trailer\n<</Size 6/Root 1 0 R>>\nstartxref\n${file.length}\n%%EOF\n`;
+  return `${file}${index}trailer\n<</Size ${size}/Root 1 0 R>>\nstartxref\n${file.length}\n%%EOF\n`;
 }
 
 /** A text file for a file chooser. */
@@ -66,3 +72,12 @@ export const textFile = (name: string, text: string) => ({
   mimeType: 'text/plain',
   buffer: Buffer.from(text),
 });
+
+/** A Chinese text, and its bytes in GBK. */
+export const CHINESE = {
+  text: '这是一个中文的文本文件。我们的会议在明天上午开始，请大家准时参加，不要迟到。',
+  gbk: Buffer.from(
+    'd5e2cac7d2bbb8f6d6d0cec4b5c4cec4b1becec4bcfea1a3ced2c3c7b5c4bbe1d2e9d4dac3f7ccecc9cfcee7bfaacabca3acc7ebb4f3bcd2d7bccab1b2cebcd3a3acb2bbd2aab3d9b5bda1a3',
+    'hex',
+  ),
+};

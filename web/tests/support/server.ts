@@ -12,6 +12,7 @@ const ANY_PORT = '127.0.0.1:0';
 export const PASSWORD = 'correct horse battery';
 
 export interface Server {
+  /** Includes the base path, without a final slash. */
   url: string;
   /** The printed link that creates the first administrator. */
   setupLink: string;
@@ -52,13 +53,12 @@ async function browserLogin(home: string, webUrl: string, device: string) {
   return { url, exitCode, run: hfRunner(home), stop: () => child.kill() };
 }
 
-/** Starts `holdfast dev` on free ports, with an empty data directory. */
-export async function startServer(): Promise<Server> {
+/** Starts `holdfast dev` on free ports, with an empty data directory. `base` is a path such as /holdfast. */
+export async function startServer(base = ''): Promise<Server> {
   const directory = await mkdtemp(join(tmpdir(), 'holdfast-web-'));
   const ports = ['--s3', ANY_PORT, '--metrics', ANY_PORT, '--web', ANY_PORT];
-  const child = spawn(join(BIN_DIR, 'holdfast'), ['dev', '--data', join(directory, 'data'), ...ports], {
-    env: SERVER_ENV,
-  });
+  const args = ['dev', '--data', join(directory, 'data'), ...ports, ...(base ? ['--web-path', base] : [])];
+  const child = spawn(join(BIN_DIR, 'holdfast'), args, { env: SERVER_ENV });
   const kill = () => child.kill('SIGKILL');
   process.once('exit', kill);
 
@@ -81,7 +81,7 @@ export async function startServer(): Promise<Server> {
 
   const web = printed(/^ready .*\bweb=(\S+)/m);
   const sync = printed(/^ready .*\bsync=(\S+)/m);
-  const url = new URL(web).origin;
+  const url = new URL(web).origin + base;
   return {
     url,
     setupLink: printed(/(http\S+\/setup#\S+)/),
