@@ -11,7 +11,8 @@ async function openConsole(page: Page, admin: Api, path: string) {
   await page.goto(`/console/${path}`);
 }
 
-test('the console manages objects and lifecycle rules @desktop', async ({ page, admin, user }) => {
+test('the console manages objects and lifecycle rules @desktop', async ({ admin, user, otherPage }) => {
+  const page = await otherPage();
   const s3 = await signingClient(user.api, 's3');
   await s3('PUT', `/${user.space}/scan.txt`, { 'x-amz-meta-scanner': 'second floor' }, 'A scan');
   const dialog = page.getByRole('dialog');

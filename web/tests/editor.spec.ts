@@ -1,4 +1,4 @@
-import { button, checkScreen, expect, folderUrl, row, rowAction, test } from './fixtures.ts';
+import { button, checkScreen, expect, goTo, row, rowAction, test } from './fixtures.ts';
 
 test('the editor keeps the format of a file, and loses no text in a conflict @desktop', async ({ page, user }) => {
   const { api, space } = user;
@@ -9,7 +9,9 @@ test('the editor keeps the format of a file, and loses no text in a conflict @de
   const text = page.getByRole('textbox', { name: 'Text', exact: true });
   const saved = page.getByRole('status').filter({ hasText: /^Saved$/ });
   await api.put(space, 'notes.txt', '\ufeffone\r\ntwo\r\n');
-  await page.goto(folderUrl(space));
+  // Back must lead to another page of the app.
+  await page.goto('/home');
+  await goTo(page, space);
   await rowAction(page, 'notes.txt', 'Edit');
 
   await test.step('CRLF and the byte order mark are kept', async () => {

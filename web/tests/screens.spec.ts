@@ -115,7 +115,7 @@ test('lists, viewers, details, home and links show sample files @long', async ({
       await visitor.goto(`${link}/${encodeURIComponent(name)}?view`);
       await checkViewer(visitor, name, 'samples-link-viewer');
     }
-    await visitor.goto(await api.createLink(space, `${FOLDER}/${first}`).then((url) => `${url}?view`));
+    await visitor.goto(await api.createLink(space, `${FOLDER}/${first}`));
     await checkViewer(visitor, first, 'samples-link-file');
   });
 });

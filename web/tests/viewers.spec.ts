@@ -76,7 +76,7 @@ test('a link shows a PDF on the web port and on the S3 port @phone', async ({ us
   const link = await user.api.createLink(user.space, 'report.pdf');
   const visitor = await otherPage();
   for (const url of [link, new URL(link, await user.api.s3Url()).href]) {
-    await visitor.goto(`${url}?view`);
+    await visitor.goto(url);
     await expect(visitor.getByRole('group', { name: 'Page 1' })).toHaveText('Annual report');
   }
   await checkScreen(visitor, 'link-pdf');
