@@ -64,8 +64,9 @@ const KEEP_BOTH: Placement =
 impl LinkVisit {
     /// The same visit with the name that the sender gave. An empty name is none.
     #[must_use]
-    pub fn sent_by(self, name: &str) -> Self {
-        Self { sender: clean_sender(name), ..self }
+    pub fn sent_by(mut self, name: &str) -> Self {
+        self.sender = clean_sender(name);
+        self
     }
 
     /// Creates a folder under a free name, and returns the token with which files are added to it. With the token of a
