@@ -139,9 +139,10 @@ pub async fn run(
         show(&[], answer);
         return Ok(());
     }
-    match &answer["settings"] {
-        Value::Null => eprintln!("note: no mail server is set: run \"holdfast mail set\""),
-        settings => show(&SETTINGS_COLUMNS, settings.clone()),
+    if answer["settings"].is_null() {
+        eprintln!("note: no mail server is set: run \"holdfast mail set\"");
+    } else {
+        show(&SETTINGS_COLUMNS, answer["settings"].clone());
     }
     show(&QUEUE_COLUMNS, answer["queue"].clone());
     Ok(())
