@@ -31,7 +31,9 @@ export function extract(files: Map<string, string>): Extraction {
       ) {
         const [message] = node.arguments;
         if (!message || !ts.isStringLiteralLike(message)) {
-          found.notLiteral.push(`${name}:${file.getLineAndCharacterOfPosition(node.getStart(file)).line + 1}`);
+          found.notLiteral.push(
+            `${name}:${file.getLineAndCharacterOfPosition(node.getStart(file)).line + 1}`,
+          );
         } else if (found.messages.get(message.text) !== 'app') {
           found.messages.set(message.text, part);
         }

@@ -9,15 +9,14 @@ use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::{NodeId, VersionId};
 use holdfast_gateway_bucket::Result;
 use holdfast_gateway_identity::attached::{self, Attached, Edit, Expect, Holder};
-use holdfast_meta_raft_machine::{ask::LookedUp, records::Shares, trash::is_suspended};
+use holdfast_meta_raft_machine::{
+    ask::LookedUp, attached::REPLACED_AT, records::Shares, trash::is_suspended,
+};
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 
 /// Begins the name of a comment among a file's attached records.
 pub const COMMENT_PREFIX: &str = "comment/";
-
-/// The record that keeps [`Space::comments_since`] after the delete marker is pruned.
-const COMMENTS_SINCE: &str = "comments-since";
 
 /// Comments that one command carries to another space. The largest ones must fit.
 const CARRIED_AT_ONCE: u32 = 32;
@@ -80,15 +79,12 @@ impl Space {
     /// If the metadata service does not answer.
     #[boxed]
     pub async fn comments_since(&self, key: &[u8], node: NodeId) -> Result<u64> {
-        let records = Attached::new(self.meta(), self.holder_of(node));
-        let known = records.get::<u64>(COMMENTS_SINCE).await?.unwrap_or(0);
         let (versions, _) = self.history(key, Vec::new(), None).await?;
         let markers = versions.iter().filter(|shown| shown.key == key && shown.marker && !shown.latest);
         let since = markers.map(|shown| shown.id.0).max().unwrap_or(0);
-        if since > known {
-            records.put(COMMENTS_SINCE, &since).await?;
-        }
-        Ok(since.max(known))
+        // Read second, so that a marker that is pruned meanwhile is in one of the two.
+        let pruned = Attached::new(self.meta(), self.holder_of(node)).get::<u64>(REPLACED_AT).await?;
+        Ok(since.max(pruned.unwrap_or(0)))
     }
 
     /// Copies the comments of files that are being moved to `target`. Each has its old key, old node and new key.

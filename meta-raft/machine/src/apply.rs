@@ -114,7 +114,7 @@ pub fn apply<V: View + ?Sized>(view: &V, index: u64, entry: Option<LogEntry>) ->
     for request in entry.into_iter().flat_map(|entry| entry.requests) {
         outcomes.push(tx.request(request)?);
     }
-    tx.remove_orphaned_attached()?;
+    tx.follow_attached(view)?;
     tx.index_shares(view)?;
     tx.index_nodes(view, first_new_node)?;
     let Tx { mut kv, mut header, audit_entries, .. } = tx;

@@ -24,6 +24,13 @@ pub const BATCH_BYTES_MAX: usize = 1 << 20;
 /// Bytes of the records of all files and links in one bucket. They count towards no quota.
 pub const BUCKET_BYTES_MAX: u64 = 256 << 20;
 
+/// The part of that for files, so that comments leave room for links.
+pub const FILES_BYTES_MAX: u64 = BUCKET_BYTES_MAX / 4 * 3;
+
+/// A file that takes the name of a deleted one continues its node. When the delete marker between the two is pruned, the
+/// state machine keeps the marker's version id in this record, as a decimal number.
+pub const REPLACED_AT: &str = "replaced-at";
+
 /// What a record belongs to. Sent by position: append new variants.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Holder {
@@ -98,6 +105,10 @@ pub enum AttachedChange {
 }
 
 impl AttachedChange {
+    pub(crate) fn concerns_file(&self) -> bool {
+        matches!(self, Self::Edit { holder: Holder::File { .. }, .. })
+    }
+
     pub(crate) fn writes(&self) -> bool {
         matches!(self, Self::Edit { edits, .. } if edits.iter().any(|edit| edit.value.is_some()))
     }

@@ -24,29 +24,38 @@ import { routes } from '../lib/router';
 import { NavLink, SidebarTop } from './navigation';
 
 const SECTIONS = [
-  { heading: t('Cluster'), links: [
-    [t('Overview'), routes.console, Gauge],
-    [t('Topology'), routes.topology, Network],
-    [t('Jobs'), routes.jobs, ListChecks],
-    [t('Backup'), routes.backup, DatabaseBackup],
-    [t('Mail'), routes.mail, Mail],
-  ] },
-  { heading: t('Data'), links: [
-    [t('Buckets'), routes.buckets, Database],
-    [t('Shares'), routes.shares, Share2],
-    [t('Public links'), routes.links, Link2],
-    [t('Integrations'), routes.integrations, Plug],
-  ] },
-  { heading: t('Access'), links: [
-    [t('Users'), routes.users, UserRound],
-    [t('Groups'), routes.groups, UsersRound],
-    [t('IAM'), routes.iam, Bot],
-    [t('S3 keys'), routes.keys, KeyRound],
-    [t('Sign-on'), routes.signOn, LogIn],
-    [t('Limits'), routes.limits, SlidersHorizontal],
-    [t('Audit log'), routes.audit, ScrollText],
-    [t('File log'), routes.fileLog, FileSearch],
-  ] },
+  {
+    heading: t('Cluster'),
+    links: [
+      [t('Overview'), routes.console, Gauge],
+      [t('Topology'), routes.topology, Network],
+      [t('Jobs'), routes.jobs, ListChecks],
+      [t('Backup'), routes.backup, DatabaseBackup],
+      [t('Mail'), routes.mail, Mail],
+    ],
+  },
+  {
+    heading: t('Data'),
+    links: [
+      [t('Buckets'), routes.buckets, Database],
+      [t('Shares'), routes.shares, Share2],
+      [t('Public links'), routes.links, Link2],
+      [t('Integrations'), routes.integrations, Plug],
+    ],
+  },
+  {
+    heading: t('Access'),
+    links: [
+      [t('Users'), routes.users, UserRound],
+      [t('Groups'), routes.groups, UsersRound],
+      [t('IAM'), routes.iam, Bot],
+      [t('S3 keys'), routes.keys, KeyRound],
+      [t('Sign-on'), routes.signOn, LogIn],
+      [t('Limits'), routes.limits, SlidersHorizontal],
+      [t('Audit log'), routes.audit, ScrollText],
+      [t('File log'), routes.fileLog, FileSearch],
+    ],
+  },
 ] as const;
 
 export function ConsoleSidebar({ onClose }: { onClose?: () => void }) {

@@ -103,7 +103,11 @@ function UnknownSpace() {
 }
 
 function SpaceNotFound() {
-  return <NotFound title={t('Space not found')}>{t('It was removed, or it is no longer shared with you.')}</NotFound>;
+  return (
+    <NotFound title={t('Space not found')}>
+      {t('It was removed, or it is no longer shared with you.')}
+    </NotFound>
+  );
 }
 
 interface SpacePageProps {
@@ -163,7 +167,9 @@ export function Routes({ space }: { space?: Space }) {
         <Redirect to={routes.users} replace />
       </Route>
       <Route path={CONSOLE_PATHS}>
-        <NotFound title={t('For administrators only')}>{t('Ask an administrator if you need the console.')}</NotFound>
+        <NotFound title={t('For administrators only')}>
+          {t('Ask an administrator if you need the console.')}
+        </NotFound>
       </Route>
       <Route>
         <NotFound title={t('Page not found')}>{t('There is no page at this address.')}</NotFound>

@@ -56,5 +56,9 @@ export const TransferDialog = lazy(async () => ({
 export const ConflictDialog = lazy(async () => ({
   default: (await import('../features/files/ConflictDialog')).ConflictDialog,
 }));
-export const DetailsPanel = lazy(async () => ({ default: (await import('../features/details')).DetailsPanel }));
-export const EditorDialog = lazy(async () => ({ default: (await import('../features/editor')).EditorDialog }));
+export const DetailsPanel = lazy(async () => ({
+  default: (await import('../features/details')).DetailsPanel,
+}));
+export const EditorDialog = lazy(async () => ({
+  default: (await import('../features/editor')).EditorDialog,
+}));

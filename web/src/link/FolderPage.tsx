@@ -72,18 +72,28 @@ export function FolderPage({ model }: { model: FolderModel }) {
               thumbnail={entry.has_thumbnail ? `${entry.url}?thumbnail` : undefined}
               action={
                 entry.kind === 'file' && (
-                  <DownloadLink link={link} href={entry.url} label={t('Download {name}', { name: entry.name })} isIcon />
+                  <DownloadLink
+                    link={link}
+                    href={entry.url}
+                    label={t('Download {name}', { name: entry.name })}
+                    isIcon
+                  />
                 )
               }
               onClick={(event) => {
-                if (!(event.target as Element).closest('[data-part="download"]')) follow(event, pageOf(entry));
+                if (!(event.target as Element).closest('[data-part="download"]'))
+                  follow(event, pageOf(entry));
               }}
             />
           ))}
         </div>
       )}
       {nextUrl !== null && (
-        <a className="button button-secondary link-more" href={nextUrl} onClick={(event) => follow(event, nextUrl)}>
+        <a
+          className="button button-secondary link-more"
+          href={nextUrl}
+          onClick={(event) => follow(event, nextUrl)}
+        >
           {t('More files')}
         </a>
       )}

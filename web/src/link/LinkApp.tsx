@@ -28,7 +28,8 @@ export function LinkApp({ link, draft }: { link: LinkFacts; draft: Draft }) {
   // An upload's list and receipt stay on the screen when the link ends.
   if (model?.page === 'upload') return <UploadPage model={model} draft={draft} refusal={refusal} />;
   if (refusal) return <Refusal status={refusal} link={link} address={address} />;
-  if (!model) return <Frame>{error ? <ErrorState error={error} onRetry={query.refetch} /> : <Skeleton />}</Frame>;
+  if (!model)
+    return <Frame>{error ? <ErrorState error={error} onRetry={query.refetch} /> : <Skeleton />}</Frame>;
   return (
     <>
       {model.page === 'folder' ? <FolderPage key={model.url} model={model} /> : <FilePage model={model} />}

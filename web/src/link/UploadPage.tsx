@@ -1,5 +1,13 @@
 import { CloudUpload, FileUp, FolderUp, Upload, X } from 'lucide-react';
-import { useCallback, useEffect, useMemo, useRef, useState, useSyncExternalStore, type ChangeEvent } from 'react';
+import {
+  useCallback,
+  useEffect,
+  useMemo,
+  useRef,
+  useState,
+  useSyncExternalStore,
+  type ChangeEvent,
+} from 'react';
 import { Form } from 'react-aria-components';
 import { queryClient } from '../api';
 import type { Picked } from '../features/uploads/item';
@@ -97,12 +105,18 @@ function Chosen({ groups, onRemove }: { groups: Group[]; onRemove: (group: Group
           <FileIcon name={group.name} kind={group.kind} />
           <Name className="grow">{group.name}</Name>
           <span className="muted small">{formatBytes(totalBytes(group.items))}</span>
-          <IconButton label={t('Remove {name}', { name: displayName(group.name) })} icon={X} onPress={() => onRemove(group)} />
+          <IconButton
+            label={t('Remove {name}', { name: displayName(group.name) })}
+            icon={X}
+            onPress={() => onRemove(group)}
+          />
         </li>
       ))}
       {groups.length > GROUPS_SHOWN && (
         <li className="list-row muted">
-          {t('and {count, plural, one {# more item} other {# more items}}', { count: groups.length - GROUPS_SHOWN })}
+          {t('and {count, plural, one {# more item} other {# more items}}', {
+            count: groups.length - GROUPS_SHOWN,
+          })}
         </li>
       )}
     </ul>
@@ -144,7 +158,8 @@ export function UploadPage({ model, draft, refusal }: Props) {
   }, [hasEnded]);
 
   const { ready, groups, tooLarge, neededBytes } = useMemo(() => {
-    const fits = (item: Picked) => (item.file?.size ?? 0) <= (fileMax ?? Infinity) || uploader.hasStarted(item);
+    const fits = (item: Picked) =>
+      (item.file?.size ?? 0) <= (fileMax ?? Infinity) || uploader.hasStarted(item);
     const ready = chosen.filter(fits);
     return {
       ready,
@@ -189,7 +204,9 @@ export function UploadPage({ model, draft, refusal }: Props) {
             {t('Enter the password')}
           </LinkButton>
         )}
-        {snapshot.items.length > 0 && <UploadStatus queue={uploader.queue} snapshot={snapshot} owner={link.owner} />}
+        {snapshot.items.length > 0 && (
+          <UploadStatus queue={uploader.queue} snapshot={snapshot} owner={link.owner} />
+        )}
         <Form
           className="stack"
           onSubmit={(event) => {
@@ -197,7 +214,12 @@ export function UploadPage({ model, draft, refusal }: Props) {
             send();
           }}
         >
-          <div className="link-drop" role="group" aria-label={t('Files')} data-dragging={isDragging || undefined}>
+          <div
+            className="link-drop"
+            role="group"
+            aria-label={t('Files')}
+            data-dragging={isDragging || undefined}
+          >
             <CloudUpload size={36} aria-hidden />
             <p className="desktop-only">{t('Drop files or folders anywhere on this page')}</p>
             <div className="row wrap">
@@ -209,15 +231,21 @@ export function UploadPage({ model, draft, refusal }: Props) {
               </Button>
             </div>
             {fileMax !== null && (
-              <p className="muted small">{t('Each file can have up to {size}.', { size: formatBytes(fileMax) })}</p>
+              <p className="muted small">
+                {t('Each file can have up to {size}.', { size: formatBytes(fileMax) })}
+              </p>
             )}
             {bytesLeft !== null && (
-              <p className="muted small">{t('This link accepts {size} more.', { size: formatBytes(bytesLeft) })}</p>
+              <p className="muted small">
+                {t('This link accepts {size} more.', { size: formatBytes(bytesLeft) })}
+              </p>
             )}
             <input ref={fileInput} type="file" hidden multiple onChange={choose} />
             <input ref={folderInput} type="file" hidden {...FOLDER_PICKER} onChange={choose} />
           </div>
-          {leftOut.unreadable.length > 0 && <Notice tone="danger">{unreadableText(leftOut.unreadable)}</Notice>}
+          {leftOut.unreadable.length > 0 && (
+            <Notice tone="danger">{unreadableText(leftOut.unreadable)}</Notice>
+          )}
           {tooLarge[0] && (
             <Notice tone="danger">
               {t(
@@ -230,7 +258,9 @@ export function UploadPage({ model, draft, refusal }: Props) {
             {ready.length > 0 && <h2>{readyText(ready)}</h2>}
             {leftOut.litter > 0 && (
               <p className="muted small">
-                {t('{count, plural, one {# system file is} other {# system files are}} left out.', { count: leftOut.litter })}
+                {t('{count, plural, one {# system file is} other {# system files are}} left out.', {
+                  count: leftOut.litter,
+                })}
               </p>
             )}
           </div>
@@ -248,11 +278,18 @@ export function UploadPage({ model, draft, refusal }: Props) {
             autoComplete="name"
             maxLength={SENDER_CHARS}
             isRequired
-            validate={(name) => (name.trim() ? null : t('Enter your name, so that the recipient knows who sent this.'))}
+            validate={(name) =>
+              name.trim() ? null : t('Enter your name, so that the recipient knows who sent this.')
+            }
             value={sender}
             onChange={setSender}
           />
-          <Button type="submit" variant="primary" icon={Upload} isDisabled={ready.length === 0 || isOverTotal}>
+          <Button
+            type="submit"
+            variant="primary"
+            icon={Upload}
+            isDisabled={ready.length === 0 || isOverTotal}
+          >
             {t('Upload')}
           </Button>
         </Form>

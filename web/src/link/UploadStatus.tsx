@@ -14,10 +14,14 @@ interface Props {
 /** Screen readers announce this, so it has no running figures. */
 function headline({ items, counts, remaining, stop }: Snapshot): string {
   if (remaining > 0 && stop) return t('Uploads paused');
-  if (remaining > 0) return t('Uploading {count, plural, one {# item} other {# items}}', { count: items.length });
+  if (remaining > 0)
+    return t('Uploading {count, plural, one {# item} other {# items}}', { count: items.length });
   if (counts.done === 0) return t('Nothing was uploaded');
   const count = items.filter(({ state, file }) => state === 'done' && file).length;
-  return t('{count, plural, =0 {The folder was received.} one {# file was received.} other {# files were received.}}', { count });
+  return t(
+    '{count, plural, =0 {The folder was received.} one {# file was received.} other {# files were received.}}',
+    { count },
+  );
 }
 
 /** The progress of an upload, and then its receipt. */
@@ -36,9 +40,15 @@ export function UploadStatus({ queue, snapshot, owner }: Props) {
         {remaining > 0 && <Button onPress={() => queue.cancel(items)}>{t('Cancel')}</Button>}
       </div>
       {remaining > 0 && (
-        <ProgressBar label={t('All uploads')} value={snapshot.sentBytes / snapshot.totalBytes} danger={stop === 'quota'} />
+        <ProgressBar
+          label={t('All uploads')}
+          value={snapshot.sentBytes / snapshot.totalBytes}
+          danger={stop === 'quota'}
+        />
       )}
-      {remaining > 0 && !stop && <p className="muted">{t('Keep this page open until the upload has finished.')}</p>}
+      {remaining > 0 && !stop && (
+        <p className="muted">{t('Keep this page open until the upload has finished.')}</p>
+      )}
       {isComplete && <p>{t('{owner} can now see what you sent. You can close this page.', { owner })}</p>}
       {stop === 'quota' && (
         <Notice tone="danger">
@@ -54,7 +64,9 @@ export function UploadStatus({ queue, snapshot, owner }: Props) {
             {t('{count, plural, one {# upload} other {# uploads}} failed', { count: counts.failed })}
           </Notice>
           <Button icon={RotateCw} onPress={() => queue.retry(items)}>
-            {t('Retry {count, plural, one {# failed upload} other {# failed uploads}}', { count: counts.failed })}
+            {t('Retry {count, plural, one {# failed upload} other {# failed uploads}}', {
+              count: counts.failed,
+            })}
           </Button>
         </>
       )}

@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest';
 import { grouped, withPicked } from './selection';
 
-const picked = (path: string, content = 'x') => ({ path, file: new File([content], 'name', { lastModified: 1 }) });
+const picked = (path: string, content = 'x') => ({
+  path,
+  file: new File([content], 'name', { lastModified: 1 }),
+});
 
 test('litter and repeated files are left out, but another file of the same name is kept', () => {
   const litter = ['a/.DS_Store', 'THUMBS.DB', '__MACOSX/a.txt', 'a/._b', '~$plan.docx', '.~lock.a.odt#'];

@@ -18,7 +18,8 @@ export function withPicked(chosen: readonly Picked[], added: readonly Picked[]):
   return [...new Map(all.map((item) => [key(item), item])).values()];
 }
 
-export const totalBytes = (items: readonly Picked[]) => items.reduce((sum, { file }) => sum + (file?.size ?? 0), 0);
+export const totalBytes = (items: readonly Picked[]) =>
+  items.reduce((sum, { file }) => sum + (file?.size ?? 0), 0);
 
 export interface Group {
   name: string;

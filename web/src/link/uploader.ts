@@ -103,7 +103,9 @@ export class LinkUploader {
     const key = this.folderKey(name);
     const create = async () => {
       try {
-        const reply = await this.call<{ folder: string }>('POST', `${this.url}?folders`, { body: { path: name } });
+        const reply = await this.call<{ folder: string }>('POST', `${this.url}?folders`, {
+          body: { path: name },
+        });
         remember(key, { id: reply.folder, path: name, previousVersion: undefined, startedMs: Date.now() });
         return reply.folder;
       } catch (error) {

@@ -55,7 +55,9 @@ describe.each(translatedLanguages())('%s', (language) => {
     expect({
       missing: own.filter((message) => !catalogue.get(message)),
       unused: [...catalogue.keys()].filter((message) => messages.get(message) !== part),
-      otherPlaceholders: [...catalogue].filter(([message, text]) => placeholders(message) !== placeholders(text)),
+      otherPlaceholders: [...catalogue].filter(
+        ([message, text]) => placeholders(message) !== placeholders(text),
+      ),
     }).toEqual({ missing: [], unused: [], otherPlaceholders: [] });
   });
 });

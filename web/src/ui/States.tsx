@@ -35,7 +35,12 @@ interface ErrorStateProps {
 }
 
 /** Takes the place of content that failed to load. */
-export function ErrorState({ error, title = t('This could not be loaded'), onRetry, actions }: ErrorStateProps) {
+export function ErrorState({
+  error,
+  title = t('This could not be loaded'),
+  onRetry,
+  actions,
+}: ErrorStateProps) {
   const offline = isApiError(error, 'offline');
   return (
     <EmptyState

@@ -3,17 +3,22 @@
 use super::{Step, Tx};
 use crate::{
     attached::{
-        AttachedChange, BATCH_BYTES_MAX, BATCH_MAX, BUCKET_BYTES_MAX, Edit, Expect, Holder, NAME_BYTES_MAX,
-        VALUE_BYTES_MAX, bytes_key, counter,
+        AttachedChange, BATCH_BYTES_MAX, BATCH_MAX, BUCKET_BYTES_MAX, Edit, Expect, FILES_BYTES_MAX, Holder,
+        NAME_BYTES_MAX, REPLACED_AT, VALUE_BYTES_MAX, bytes_key, counter,
     },
     cluster_version,
     command::{Outcome, Rejection},
     keys::{self, LinkKey, Table},
+    query,
 };
 use holdfast_core::{
-    ids::NodeId,
+    ids::{NodeId, VersionId},
     kv::{KvError, View, scan_prefix},
 };
+use std::ops::ControlFlow;
+
+/// Delete markers under which newer content is looked for. S3 clients can delete a key again and again.
+const MARKERS_MAX: usize = 64;
 
 /// The file or the link that may have ended when `key` was deleted.
 fn holder_of(key: &[u8]) -> Option<Holder> {
@@ -64,9 +69,12 @@ impl<V: View + ?Sized> Tx<'_, V> {
                 self.kv.put(key, value.into_bytes());
             }
         }
-        let is_too_many = self.add_to_counter(holder.count_key(), records)? > holder.records_max();
+        let is_too_many =
+            self.add_to_counter(holder.count_key(), records)? > holder.records_max() && records > 0;
+        let bytes_max =
+            if matches!(holder, Holder::File { .. }) { FILES_BYTES_MAX } else { BUCKET_BYTES_MAX };
         let is_too_large = match holder.bucket() {
-            Some(bucket) => self.add_to_counter(bytes_key(bucket), bytes)? > BUCKET_BYTES_MAX,
+            Some(bucket) => self.add_to_counter(bytes_key(bucket), bytes)? > bytes_max && bytes > 0,
             None => false,
         };
         if is_too_many || is_too_large { Err(Rejection::TooLarge.into()) } else { Ok(()) }
@@ -108,18 +116,62 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     /// Follows the entry's writes, so that no command has to know about attached records. A deleted version costs one
     /// lookup, which a bloom filter usually answers.
-    pub(super) fn remove_orphaned_attached(&mut self) -> Result<(), KvError> {
+    pub(super) fn follow_attached(&mut self, before: &V) -> Result<(), KvError> {
         if self.header.cluster_version < cluster_version::ATTACHED_RECORDS {
             return Ok(());
         }
         let deleted = self.kv.writes().filter(|(_, value)| value.is_none());
-        let mut holders: Vec<Holder> = deleted.filter_map(|(key, _)| holder_of(key)).collect();
-        holders.dedup();
-        for holder in holders {
-            if counter(&self.kv, &holder.count_key())? > 0 && !self.holder_exists(&holder)? {
+        let deleted: Vec<_> = deleted.filter_map(|(key, _)| Some((holder_of(key)?, key.to_vec()))).collect();
+        for (holder, key) in deleted {
+            if counter(&self.kv, &holder.count_key())? == 0 {
+                continue;
+            }
+            if !self.holder_exists(&holder)? {
                 self.remove_attached(&holder)?;
+            } else if let Some(marker) = covered_marker(before, &holder, &key)? {
+                self.keep_replacement(&holder, marker)?;
             }
         }
         Ok(())
     }
+
+    /// Writes [`REPLACED_AT`], which no limit refuses.
+    fn keep_replacement(&mut self, file: &Holder, marker: VersionId) -> Result<(), KvError> {
+        let (key, value) = (file.record_key(REPLACED_AT), marker.0.to_string());
+        let old = self.kv.get(&key)?;
+        let known = old.as_ref().and_then(|old| str::from_utf8(old).ok()?.parse::<u64>().ok());
+        if known >= Some(marker.0) {
+            return Ok(());
+        }
+        let bytes =
+            (key.len() + value.len()) as i64 - old.as_ref().map_or(0, |old| key.len() + old.len()) as i64;
+        self.kv.put(key, value.into_bytes());
+        self.add_to_counter(file.count_key(), i64::from(old.is_none()))?;
+        file.bucket().map_or(Ok(()), |bucket| self.add_to_counter(bytes_key(bucket), bytes).map(drop))
+    }
+}
+
+/// The id of the version with this key, if it is a delete marker with newer content above it.
+fn covered_marker(
+    view: &(impl View + ?Sized),
+    file: &Holder,
+    key: &[u8],
+) -> Result<Option<VersionId>, KvError> {
+    let id_in = |key: &[u8]| keys::tail(key).map(|id| VersionId(!u64::from_be_bytes(id)));
+    let (Holder::File { bucket, node }, Some(id)) = (file, id_in(key)) else { return Ok(None) };
+    let is_marker = |id| query::extra(view, *bucket, *node, id).map(|extra| extra.marker);
+    if !is_marker(id)? {
+        return Ok(None);
+    }
+    let mut newer = Vec::new();
+    view.scan(&keys::versions_of(*bucket, *node), key, &mut |key, _| {
+        newer.extend(id_in(key));
+        if newer.len() < MARKERS_MAX { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    })?;
+    for version in newer {
+        if !is_marker(version)? {
+            return Ok(Some(id));
+        }
+    }
+    Ok(None)
 }

@@ -35,7 +35,8 @@ impl<V: View + ?Sized> Tx<'_, V> {
 
     /// Refuses changes of objects after another site has taken over: they would be in no backup, and nobody would see them.
     pub(super) fn check_not_superseded(&self, command: &Command) -> Step<()> {
-        if !command.changes_objects()
+        let changes_comments = matches!(command, Command::Attached(change) if change.concerns_file());
+        if !(command.changes_objects() || changes_comments)
             || self.backup()?.is_none_or(|backup| backup.phase != BackupPhase::Superseded)
         {
             return Ok(());

@@ -37,7 +37,9 @@ export function AccountPage() {
   const wanted = useLocation().searchParams.get('tab');
   if (!user || !account)
     return (
-      <Page title={t('Account')}>{error ? <ErrorState error={error} onRetry={refetch} /> : <Skeleton />}</Page>
+      <Page title={t('Account')}>
+        {error ? <ErrorState error={error} onRetry={refetch} /> : <Skeleton />}
+      </Page>
     );
 
   const who =
@@ -71,7 +73,9 @@ function General({ user, account }: { user: Profile; account: Schemas['Account']
       {user.external ? (
         <Section
           title={t('Sign-in')}
-          description={t('You sign in through your organization. Change your password and two-step verification there.')}
+          description={t(
+            'You sign in through your organization. Change your password and two-step verification there.',
+          )}
         />
       ) : (
         <>
@@ -85,7 +89,10 @@ function General({ user, account }: { user: Profile; account: Schemas['Account']
       )}
       {account.credentials_lapse_ms != null && (
         <Notice>
-          {t('Your devices, app passwords, S3 keys, shares and links stop working on {date}, unless you sign in here again before then.', { date: formatDate(account.credentials_lapse_ms) })}
+          {t(
+            'Your devices, app passwords, S3 keys, shares and links stop working on {date}, unless you sign in here again before then.',
+            { date: formatDate(account.credentials_lapse_ms) },
+          )}
         </Notice>
       )}
       <Devices user={user.name} account={account} />
@@ -100,9 +107,17 @@ function General({ user, account }: { user: Profile; account: Schemas['Account']
 
 function Storage({ account: { used_bytes: used, quota_bytes: quota } }: { account: Schemas['Account'] }) {
   if (quota === undefined)
-    return <Section title={t('Storage')} description={t('{used} used. You have no quota.', { used: formatBytes(used) })} />;
+    return (
+      <Section
+        title={t('Storage')}
+        description={t('{used} used. You have no quota.', { used: formatBytes(used) })}
+      />
+    );
   return (
-    <Section title={t('Storage')} description={t('{used} of {quota} used.', { used: formatBytes(used), quota: formatBytes(quota) })}>
+    <Section
+      title={t('Storage')}
+      description={t('{used} of {quota} used.', { used: formatBytes(used), quota: formatBytes(quota) })}
+    >
       <ProgressBar label={t('Storage used')} value={used / quota} danger={used >= quota * 0.9} />
     </Section>
   );
@@ -117,7 +132,12 @@ function PasswordDialog({ onClose }: { onClose: () => void }) {
     toast(t('Your password is changed.'));
   }
   return (
-    <FormDialog title={t('Change password')} submitLabel={t('Change password')} onClose={onClose} onSubmit={change}>
+    <FormDialog
+      title={t('Change password')}
+      submitLabel={t('Change password')}
+      onClose={onClose}
+      onSubmit={change}
+    >
       <TextField
         label={t('Current password')}
         type="password"

@@ -66,7 +66,11 @@ export function AppPasswords({ user }: { user: string }) {
         <SecretDialog title={t('Your app password')} onClose={() => setPassword(undefined)}>
           {address}
           <CopyField label={t('User name')} value={user} />
-          <CopyField label={t('App password')} value={password} hint={t('Copy it now. It cannot be shown again.')} />
+          <CopyField
+            label={t('App password')}
+            value={password}
+            hint={t('Copy it now. It cannot be shown again.')}
+          />
         </SecretDialog>
       )}
     </Section>

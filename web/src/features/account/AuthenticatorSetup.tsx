@@ -14,7 +14,12 @@ function QrCode({ text }: { text: string }) {
   }, [text]);
   // Black on white in both themes, because some apps cannot read an inverted code.
   return (
-    <svg className="qr-code" viewBox={`0 0 ${size} ${size}`} role="img" aria-label={t('QR code of the setup key')}>
+    <svg
+      className="qr-code"
+      viewBox={`0 0 ${size} ${size}`}
+      role="img"
+      aria-label={t('QR code of the setup key')}
+    >
       <rect width={size} height={size} fill="white" />
       <path d={path} fill="black" shapeRendering="crispEdges" />
     </svg>
@@ -28,7 +33,11 @@ export function AuthenticatorSetup({ user, secret }: { user: string; secret: str
       <p>{t('Scan this with an authenticator app, then enter the code that the app shows.')}</p>
       <QrCode text={`otpauth://totp/Holdfast:${account}?secret=${secret}&issuer=Holdfast`} />
       <div className="setup-key">
-        <CopyField label={t('Setup key')} value={secret} hint={t('Enter it in the app if you cannot scan.')} />
+        <CopyField
+          label={t('Setup key')}
+          value={secret}
+          hint={t('Enter it in the app if you cannot scan.')}
+        />
       </div>
     </>
   );

@@ -21,14 +21,20 @@ export function Clients({ account }: { account: Schemas['Account'] }) {
         {account.sync_address ? (
           <>
             <p>
-              {t('There is no public download. Ask your administrator for the installer. This server has version {version}.', { version })}
+              {t(
+                'There is no public download. Ask your administrator for the installer. This server has version {version}.',
+                { version },
+              )}
             </p>
             <dl className="clients">
               <dt>{t('Windows')}</dt>
               <dd>
-                {rich('Run {file}. It needs no administrator rights. It is not signed, so Windows may show a warning.', {
-                  file: code(`hf-${version}-windows-x64-setup.exe`),
-                })}
+                {rich(
+                  'Run {file}. It needs no administrator rights. It is not signed, so Windows may show a warning.',
+                  {
+                    file: code(`hf-${version}-windows-x64-setup.exe`),
+                  },
+                )}
               </dd>
               <dt>{t('Linux')}</dt>
               <dd>
@@ -39,23 +45,33 @@ export function Clients({ account }: { account: Schemas['Account'] }) {
               <dt>{t('macOS')}</dt>
               <dd>{t('There is no installer. hf must be built from source, and is untested there.')}</dd>
             </dl>
-            <p>{t('Then start Holdfast from the applications menu and enter the server address, or run the command.')}</p>
+            <p>
+              {t(
+                'Then start Holdfast from the applications menu and enter the server address, or run the command.',
+              )}
+            </p>
             <CopyField label={t('Server address')} value={appAddress()} />
             <CopyField label={t('Command')} value={`hf setup ${shellWord(appAddress())}`} />
           </>
         ) : (
-          <Notice>{t('This server does not offer syncing with hf. Ask your administrator to turn it on.')}</Notice>
+          <Notice>
+            {t('This server does not offer syncing with hf. Ask your administrator to turn it on.')}
+          </Notice>
         )}
       </Section>
       <Section
         title={t('Phones and tablets')}
-        description={t('Open this address in the browser, and choose “Install app” or “Add to Home Screen” in its menu.')}
+        description={t(
+          'Open this address in the browser, and choose “Install app” or “Add to Home Screen” in its menu.',
+        )}
       >
         <CopyField label={t('Web app address')} value={`${appAddress()}/`} />
       </Section>
       <Section
         title={t('Other programs')}
-        description={t('Finder, Explorer and file apps connect over WebDAV with an app password. Backup tools connect over S3 with a key.')}
+        description={t(
+          'Finder, Explorer and file apps connect over WebDAV with an app password. Backup tools connect over S3 with a key.',
+        )}
         action={manage}
       >
         <CopyField label={t('WebDAV address')} value={`${appAddress()}/dav/`} />

@@ -62,7 +62,10 @@ export function Devices({ user, account }: { user: string; account: Schemas['Acc
           }}
         >
           <p>
-            {t('Run this command on the computer that you want to sync. The code works once, for {minutes, plural, one {# minute} other {# minutes}}.', { minutes: Math.round(pair.data.seconds / 60) })}
+            {t(
+              'Run this command on the computer that you want to sync. The code works once, for {minutes, plural, one {# minute} other {# minutes}}.',
+              { minutes: Math.round(pair.data.seconds / 60) },
+            )}
           </p>
           <CopyField label={t('Command')} value={loginCommand(user, pair.data.code, address, fingerprint)} />
           <CopyField label={t('Pairing code')} value={pair.data.code} />

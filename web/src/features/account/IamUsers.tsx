@@ -23,8 +23,9 @@ async function setDisabled(name: string, disabled: boolean) {
 export function IamUsers() {
   const users = useIam('users');
   const roles = useIam('roles');
-  const description =
-    t('They were created with the IAM API, and can use your spaces as far as their policies allow.');
+  const description = t(
+    'They were created with the IAM API, and can use your spaces as far as their policies allow.',
+  );
   return (
     <>
       {(users.isError || !!users.data?.length) && (
@@ -37,7 +38,9 @@ export function IamUsers() {
       {!!roles.data?.length && (
         <Section
           title={t('IAM roles')}
-          description={t('Whoever a role trusts can get temporary keys for your account. Change roles with the IAM API.')}
+          description={t(
+            'Whoever a role trusts can get temporary keys for your account. Change roles with the IAM API.',
+          )}
         >
           <Rows query={roles} empty={t('You have no IAM roles.')}>
             {({ id, name }) => (
@@ -61,7 +64,9 @@ function UserRow({ user: { name, disabled, access_keys } }: { user: Schemas['Iam
       <Bot className="muted" size={20} aria-hidden />
       <div className="grow">
         <Name>{name}</Name>
-        <p className="muted small">{t('{count, plural, one {# key} other {# keys}}', { count: access_keys.length })}</p>
+        <p className="muted small">
+          {t('{count, plural, one {# key} other {# keys}}', { count: access_keys.length })}
+        </p>
       </div>
       {disabled && <Badge tone="warning">{t('Disabled')}</Badge>}
       <Button

@@ -37,13 +37,18 @@ export function LanguageChoice() {
       <ErrorNotice error={apply.error} />
       {mailError !== undefined && (
         <Notice tone="danger">
-          {t('This browser changes its language when you reload the page. The language of email was not saved. {reason}', {
-            reason: errorMessage(mailError),
-          })}
+          {t(
+            'This browser changes its language when you reload the page. The language of email was not saved. {reason}',
+            {
+              reason: errorMessage(mailError),
+            },
+          )}
         </Notice>
       )}
       {language !== 'en' && (
-        <p className="small muted">{t('This translation was made by a language model and may contain mistakes.')}</p>
+        <p className="small muted">
+          {t('This translation was made by a language model and may contain mistakes.')}
+        </p>
       )}
     </Section>
   );

@@ -28,15 +28,22 @@ export function NotificationSettings({ user }: { user: Profile }) {
       description={t('Choose which notifications you get, and where. Changes are saved at once.')}
     >
       {!data.mail_available && (
-        <Notice>{t('This server sends no email. Your choices for email apply once an administrator sets up a mail server.')}</Notice>
+        <Notice>
+          {t(
+            'This server sends no email. Your choices for email apply once an administrator sets up a mail server.',
+          )}
+        </Notice>
       )}
       {data.mail_available && !data.has_address && (
         <Notice tone="warning">
           {user.external
             ? t('You get no email, because your account has no address. Ask your administrator to add one.')
-            : rich('You get no email, because your account has no confirmed address. <link>Add an address</link>.', {
-                link: (text) => <Link href={routes.account}>{text}</Link>,
-              })}
+            : rich(
+                'You get no email, because your account has no confirmed address. <link>Add an address</link>.',
+                {
+                  link: (text) => <Link href={routes.account}>{text}</Link>,
+                },
+              )}
         </Notice>
       )}
       <table className="channels">
@@ -57,7 +64,15 @@ export function NotificationSettings({ user }: { user: Profile }) {
   );
 }
 
-function KindRow({ kind, label, stored }: { kind: (typeof KINDS)[number][0]; label: string; stored: Channels }) {
+function KindRow({
+  kind,
+  label,
+  stored,
+}: {
+  kind: (typeof KINDS)[number][0];
+  label: string;
+  stored: Channels;
+}) {
   // The choice that is being saved. The boxes show it at once.
   const [draft, setDraft] = useState<Channels>();
   const save = useMutation({

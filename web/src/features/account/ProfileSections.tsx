@@ -37,19 +37,31 @@ export function ProfileSections({ user, account }: { user: Profile; account: Acc
           )
         }
       >
-        {user.external && <p className="small muted">{t('Your organization manages your name and address.')}</p>}
+        {user.external && (
+          <p className="small muted">{t('Your organization manages your name and address.')}</p>
+        )}
         {pending && (
           <>
             <Notice tone="warning">
               {account.mail_available
-                ? t('{address} is not confirmed yet. Open the link that was sent to it. The link works for 24 hours.', { address: pending })
-                : rich('{address} is not confirmed, because this server sends no email. An administrator can set it with {command}.', {
-                    address: pending,
-                    command: <code>{`holdfast user edit ${shellWord(user.name)} --email ${shellWord(pending)}`}</code>,
-                  })}
+                ? t(
+                    '{address} is not confirmed yet. Open the link that was sent to it. The link works for 24 hours.',
+                    { address: pending },
+                  )
+                : rich(
+                    '{address} is not confirmed, because this server sends no email. An administrator can set it with {command}.',
+                    {
+                      address: pending,
+                      command: (
+                        <code>{`holdfast user edit ${shellWord(user.name)} --email ${shellWord(pending)}`}</code>
+                      ),
+                    },
+                  )}
             </Notice>
             <div className="row wrap">
-              {account.mail_available && <Button onPress={() => setAddress(pending)}>{t('Send the link again')}</Button>}
+              {account.mail_available && (
+                <Button onPress={() => setAddress(pending)}>{t('Send the link again')}</Button>
+              )}
               <Button isPending={cancel.isPending} onPress={() => cancel.mutate()}>
                 {t('Cancel the change')}
               </Button>
@@ -87,7 +99,15 @@ function NameDialog({ user, onClose }: { user: Profile; onClose: () => void }) {
   );
 }
 
-function AddressDialog({ account, initial, onClose }: { account: Account; initial: string; onClose: () => void }) {
+function AddressDialog({
+  account,
+  initial,
+  onClose,
+}: {
+  account: Account;
+  initial: string;
+  onClose: () => void;
+}) {
   const [typed, setTyped] = useState(initial);
   const [current, setCurrent] = useState('');
   const address = typed.trim();
@@ -110,7 +130,9 @@ function AddressDialog({ account, initial, onClose }: { account: Account; initia
       <p>
         {account.mail_available
           ? t('A new address takes effect when you open the link that is sent to it.')
-          : t('This server sends no email, so a new address takes effect only when an administrator sets it.')}
+          : t(
+              'This server sends no email, so a new address takes effect only when an administrator sets it.',
+            )}
       </p>
       <TextField
         label={t('Email address')}

@@ -12,7 +12,9 @@ export function RecoveryCodes({ codes }: { codes: string[] }) {
   return (
     <>
       <p>
-        {t('If you lose your phone, each of these codes signs you in once. Keep them in a safe place. They cannot be shown again.')}
+        {t(
+          'If you lose your phone, each of these codes signs you in once. Keep them in a safe place. They cannot be shown again.',
+        )}
       </p>
       <ul className="recovery-codes" aria-label={t('Recovery codes')}>
         {codes.map((code) => (

@@ -33,10 +33,14 @@ export function SignOutEverywhere() {
           onClose={() => setConfirming(false)}
         >
           <p>
-            {t('All browsers and devices are signed out, including this one. Your password, files, shares and links stay.')}
+            {t(
+              'All browsers and devices are signed out, including this one. Your password, files, shares and links stay.',
+            )}
           </p>
           <Notice tone="warning">
-            {t('Your app passwords and S3 keys are deleted, also those of your IAM users. Backups and other programs that use them stop until you give them new ones.')}
+            {t(
+              'Your app passwords and S3 keys are deleted, also those of your IAM users. Backups and other programs that use them stop until you give them new ones.',
+            )}
           </Notice>
         </FormDialog>
       )}

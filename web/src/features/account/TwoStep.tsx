@@ -18,7 +18,10 @@ function describe(state: Schemas['TwoStep'] | undefined): string {
   if (!state?.enabled) return t('Ask for a code from your phone at each sign-in, as well as the password.');
   const values = { count: state.recovery_codes_left };
   return state.required
-    ? t('It is on. Your administrator requires it. You have {count, plural, one {# recovery code} other {# recovery codes}} left.', values)
+    ? t(
+        'It is on. Your administrator requires it. You have {count, plural, one {# recovery code} other {# recovery codes}} left.',
+        values,
+      )
     : t('It is on. You have {count, plural, one {# recovery code} other {# recovery codes}} left.', values);
 }
 
@@ -70,7 +73,9 @@ export function TwoStep({ user }: { user: string }) {
           onSubmit={begin}
           onClose={close}
         >
-          {t('You need an authenticator app. Your other browsers will be signed out. Paired devices and app passwords keep working without a code.')}
+          {t(
+            'You need an authenticator app. Your other browsers will be signed out. Paired devices and app passwords keep working without a code.',
+          )}
         </PasswordPrompt>
       )}
       {asking === 'off' && (

@@ -74,7 +74,10 @@ export function RevocableRow({
       </div>
       {badge}
       {onRevoke && (
-        <Button aria-label={t('Revoke {name}', { name: displayName(name) })} onPress={() => setConfirming(true)}>
+        <Button
+          aria-label={t('Revoke {name}', { name: displayName(name) })}
+          onPress={() => setConfirming(true)}
+        >
           {t('Revoke')}
         </Button>
       )}

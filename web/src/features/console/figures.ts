@@ -12,4 +12,5 @@ export const percent = (share: number) => (share > 0 && share < 0.01 ? '<1%' : `
 
 export const twoDigits = (value: number) => formatNumber(Number(value.toPrecision(2)));
 
-export const formatLatency = (ms: number) => (ms >= 1000 ? `${twoDigits(ms / 1000)} s` : `${twoDigits(ms)} ms`);
+export const formatLatency = (ms: number) =>
+  ms >= 1000 ? `${twoDigits(ms / 1000)} s` : `${twoDigits(ms)} ms`;

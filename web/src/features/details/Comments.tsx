@@ -4,7 +4,18 @@ import { useEffect, useRef, useState, type ReactNode } from 'react';
 import { api, queryClient, unwrap, type Schemas, type Space } from '../../api';
 import { formatDateTime, formatWhen } from '../../lib/format';
 import { language, t } from '../../lib/i18n';
-import { ConfirmDialog, EmptyState, ErrorNotice, ErrorState, IconButton, Menu, MenuItem, Name, Notice, Skeleton } from '../../ui';
+import {
+  ConfirmDialog,
+  EmptyState,
+  ErrorNotice,
+  ErrorState,
+  IconButton,
+  Menu,
+  MenuItem,
+  Name,
+  Notice,
+  Skeleton,
+} from '../../ui';
 import { personLabel } from '../sharing/Suggestions';
 import { CommentForm } from './CommentForm';
 import { newCommentId, useDraft } from './drafts';
@@ -56,7 +67,8 @@ export function Comments({ space, path, fileId, commentId }: Props) {
     void queryClient.invalidateQueries({ queryKey: ['marks', space.id] });
   }
 
-  const put = (id: string, text: string) => unwrap(api.PUT('/api/v1/comments', { body: { ...at, id, text } }));
+  const put = (id: string, text: string) =>
+    unwrap(api.PUT('/api/v1/comments', { body: { ...at, id, text } }));
 
   async function add() {
     const [id, text] = [draft.id ?? newCommentId(), draft.text.trim()];
@@ -140,14 +152,19 @@ export function Comments({ space, path, fileId, commentId }: Props) {
         {current.length > 0 && <ul className="list">{current.map(renderComment)}</ul>}
       </div>
       {data && <ErrorNotice error={error} />}
-      {commentId && data && isFetchedAfterMount && !hasTarget && <Notice>{t('The linked comment was deleted.')}</Notice>}
+      {commentId && data && isFetchedAfterMount && !hasTarget && (
+        <Notice>{t('The linked comment was deleted.')}</Notice>
+      )}
       {missed.length > 0 && (
         <div role="alert">
           <Notice tone="warning">
-            {t('{names} {count, plural, one {has no access to this file and was} other {have no access to this file and were}} not notified.', {
-              names: new Intl.ListFormat(language).format(missed.map(personLabel)),
-              count: missed.length,
-            })}
+            {t(
+              '{names} {count, plural, one {has no access to this file and was} other {have no access to this file and were}} not notified.',
+              {
+                names: new Intl.ListFormat(language).format(missed.map(personLabel)),
+                count: missed.length,
+              },
+            )}
           </Notice>
         </div>
       )}
@@ -200,7 +217,9 @@ function CommentRow({ comment, isTarget, onEdit, onDelete, children }: RowProps)
           </p>
         </div>
         {(can_edit || can_delete) && (
-          <Menu trigger={<IconButton label={t('Actions for the comment by {name}', { name })} icon={Ellipsis} />}>
+          <Menu
+            trigger={<IconButton label={t('Actions for the comment by {name}', { name })} icon={Ellipsis} />}
+          >
             {can_edit && (
               <MenuItem icon={Pencil} onAction={onEdit}>
                 {t('Edit')}

@@ -77,7 +77,11 @@ export function DetailsPanel({ space, path, entry, tab, commentId, onClose }: Pr
     );
   }
   return (
-    <aside className="details" aria-label={t('Details of {name}', { name: displayName(name) })} onKeyDown={onKeyDown}>
+    <aside
+      className="details"
+      aria-label={t('Details of {name}', { name: displayName(name) })}
+      onKeyDown={onKeyDown}
+    >
       <div className="row details-header">
         <FileIcon name={name} kind={entry.kind} />
         <h2 className="grow">

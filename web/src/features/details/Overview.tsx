@@ -21,10 +21,13 @@ export function Overview({ space, path, entry }: { space: Space; path: string; e
     [
       t('Contents'),
       files !== undefined &&
-        t('{files, plural, one {# file} other {# files}}, {folders, plural, one {# folder} other {# folders}}', {
-          files,
-          folders: folders ?? 0,
-        }),
+        t(
+          '{files, plural, one {# file} other {# files}}, {folders, plural, one {# folder} other {# folders}}',
+          {
+            files,
+            folders: folders ?? 0,
+          },
+        ),
     ],
     [t('Modified'), modified_ms !== undefined && formatDateTime(modified_ms)],
     [t('Locked by'), lock !== undefined && lock.user],
@@ -123,7 +126,9 @@ function Access({ space, path }: { space: Space; path: string }) {
           </li>
         )}
       </ul>
-      {data.has_more && <p className="muted small">{t('More people have access than this list can show.')}</p>}
+      {data.has_more && (
+        <p className="muted small">{t('More people have access than this list can show.')}</p>
+      )}
       {data.has_other_rules && (
         <p className="muted small">{t('A bucket policy or an ACL may give or deny further access.')}</p>
       )}

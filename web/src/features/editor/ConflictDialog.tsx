@@ -18,7 +18,16 @@ interface Props {
   onClose: () => void;
 }
 
-export function ConflictDialog({ space, other, isNew, onCopy, onReplace, onLoad, onDownload, onClose }: Props) {
+export function ConflictDialog({
+  space,
+  other,
+  isNew,
+  onCopy,
+  onReplace,
+  onLoad,
+  onDownload,
+  onClose,
+}: Props) {
   const [isShown, setShown] = useState(false);
   const isFile = other?.entry.kind === 'file';
   const title = isNew ? t('This name is taken') : t('This file was changed meanwhile');

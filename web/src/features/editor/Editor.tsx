@@ -32,7 +32,9 @@ interface Props {
 export function Editor({ space, user, loaded, draft, onClose }: Props) {
   // A draft of an older version keeps that version as its base, so that saving it is a conflict.
   const isDraftOlder = draft !== undefined && draft.base.version !== loaded.base.version;
-  const [file, setFile] = useState<Loaded>(isDraftOlder ? { base: draft.base, decoded: loaded.decoded } : loaded);
+  const [file, setFile] = useState<Loaded>(
+    isDraftOlder ? { base: draft.base, decoded: loaded.decoded } : loaded,
+  );
   const [savedText, setSavedText] = useState(() => normalizeNewlines(loaded.decoded.text));
   const [text, setText] = useState(draft?.text ?? savedText);
   const [conflict, setConflict] = useState<{ other?: Found }>();
@@ -69,7 +71,8 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
       const encoding = isLegacy(decoded) ? 'utf-8' : decoded.encoding;
       setFile({ base: baseOf(outcome.file), bytes, decoded: { ...decoded, encoding } });
       setSavedText(text);
-      if (outcome.file.path !== base.path) toast(t('Saved as {name}', { name: displayName(outcome.file.path) }));
+      if (outcome.file.path !== base.path)
+        toast(t('Saved as {name}', { name: displayName(outcome.file.path) }));
       return true;
     },
   });
@@ -112,7 +115,9 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
   }
 
   function download() {
-    const url = URL.createObjectURL(new Blob([encodeText(text, decoded)], { type: 'application/octet-stream' }));
+    const url = URL.createObjectURL(
+      new Blob([encodeText(text, decoded)], { type: 'application/octet-stream' }),
+    );
     startDownload(url, name);
     setTimeout(() => URL.revokeObjectURL(url), 60_000);
   }
@@ -130,10 +135,15 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
   const onRemoved = useEffectEvent(() => {
     if (!isDirty || isClosing.current) return;
     keepDraft(draftKey(user, space.id, base), { base, text });
-    toast(t('Your changes are not saved. Edit {name} again in this tab to get them back.', { name: displayName(name) }), {
-      isError: true,
-      action: { label: t('Download my text'), onAction: download },
-    });
+    toast(
+      t('Your changes are not saved. Edit {name} again in this tab to get them back.', {
+        name: displayName(name),
+      }),
+      {
+        isError: true,
+        action: { label: t('Download my text'), onAction: download },
+      },
+    );
   });
   const restoredKey = draft && draftKey(user, space.id, draft.base);
   useEffect(() => {
@@ -186,11 +196,18 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
         <Notice tone="warning">
           <div className="row wrap">
             <p className="grow">
-              {t('This file seems to use {encoding}. Saving converts it to UTF-8. If the text looks wrong, choose another encoding first.', {
-                encoding: encodingName(decoded.encoding),
-              })}
+              {t(
+                'This file seems to use {encoding}. Saving converts it to UTF-8. If the text looks wrong, choose another encoding first.',
+                {
+                  encoding: encodingName(decoded.encoding),
+                },
+              )}
             </p>
-            <EncodingSelect value={decoded.encoding} isDisabled={isDirty} onChange={(next) => void reinterpret(next)} />
+            <EncodingSelect
+              value={decoded.encoding}
+              isDisabled={isDirty}
+              onChange={(next) => void reinterpret(next)}
+            />
           </div>
         </Notice>
       )}
@@ -198,7 +215,9 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
         <Notice tone="danger">
           <div className="row wrap">
             <p className="grow">{t('Saving failed. {reason}', { reason: errorMessage(saving.error) })}</p>
-            {isApiError(saving.error, 'locked') && <Button onPress={() => start('copy')}>{t('Save as a copy')}</Button>}
+            {isApiError(saving.error, 'locked') && (
+              <Button onPress={() => start('copy')}>{t('Save as a copy')}</Button>
+            )}
             <Button onPress={download}>{t('Download my text')}</Button>
           </div>
         </Notice>
@@ -244,10 +263,12 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
                 variant="primary"
                 isPending={saving.isPending}
                 onPress={() =>
-                  saving.mutate(base, { onSettled: (isSaved) => {
- setAsking(false);
- if (isSaved) close();
- } })
+                  saving.mutate(base, {
+                    onSettled: (isSaved) => {
+                      setAsking(false);
+                      if (isSaved) close();
+                    },
+                  })
                 }
               >
                 {isLegacy(decoded) ? t('Save as UTF-8') : t('Save and close')}

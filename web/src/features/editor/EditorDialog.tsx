@@ -28,14 +28,20 @@ export function EditorDialog({ onClose, ...props }: Props) {
   const { data, error, retry } = useLoad(
     useCallback(
       (signal: AbortSignal): Promise<Loaded> =>
-        entry ? load(space, { path, id: entry.id }, signal) : Promise.resolve({ base: { path }, decoded: NEW_FILE }),
+        entry
+          ? load(space, { path, id: entry.id }, signal)
+          : Promise.resolve({ base: { path }, decoded: NEW_FILE }),
       [space, path, entry],
     ),
   );
   if (data) return <Editor space={space} user={user} loaded={data} draft={draft} onClose={onClose} />;
   return (
     <EditorFrame name={entry?.name ?? baseName(path)} onClose={onClose}>
-      {error ? <ErrorState title={t('This file cannot be edited')} error={error} onRetry={retry} /> : <Loading />}
+      {error ? (
+        <ErrorState title={t('This file cannot be edited')} error={error} onRetry={retry} />
+      ) : (
+        <Loading />
+      )}
     </EditorFrame>
   );
 }

@@ -24,7 +24,9 @@ export function keepDraft(key: string, draft: Draft): void {
 
 export function findDraft(key: string): Draft | undefined {
   try {
-    return inMemory.get(key) ?? (JSON.parse(sessionStorage.getItem(key) ?? 'null') as Draft | null) ?? undefined;
+    return (
+      inMemory.get(key) ?? (JSON.parse(sessionStorage.getItem(key) ?? 'null') as Draft | null) ?? undefined
+    );
   } catch {
     return undefined;
   }

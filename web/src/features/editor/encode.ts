@@ -23,7 +23,8 @@ function restoreNewlines(text: string, original: string): string {
   return lines
     .map((line, index) => {
       if (index === lines.length - 1) return line;
-      const kept = index < head || shift === 0 ? endings[index] : index >= tail ? endings[index + shift] : usual;
+      const kept =
+        index < head || shift === 0 ? endings[index] : index >= tail ? endings[index + shift] : usual;
       return line + (kept ?? usual);
     })
     .join('');

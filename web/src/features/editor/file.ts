@@ -1,5 +1,16 @@
 // Loads a file, and saves it without overwriting a change that the user has not seen.
-import { api, ApiError, apiFetch, contentUrl, isApiError, offlineError, spaceChanged, unwrap, type Entry, type Space } from '../../api';
+import {
+  api,
+  ApiError,
+  apiFetch,
+  contentUrl,
+  isApiError,
+  offlineError,
+  spaceChanged,
+  unwrap,
+  type Entry,
+  type Space,
+} from '../../api';
 import { formatBytes } from '../../lib/format';
 import { t } from '../../lib/i18n';
 import { queryString } from '../../lib/query-string';
@@ -39,7 +50,9 @@ async function locate(space: Space, { path, id }: Base): Promise<Found | undefin
   const query = { space: space.id, path };
   const entry = await unwrap(api.GET('/api/v1/files/entry', { params: { query } })).catch(ifMissing);
   if (id !== undefined && entry?.id !== id) {
-    const moved = await unwrap(api.GET('/api/v1/files/by-id', { params: { query: { id } } })).catch(ifMissing);
+    const moved = await unwrap(api.GET('/api/v1/files/by-id', { params: { query: { id } } })).catch(
+      ifMissing,
+    );
     if (moved?.space === space.id) return moved;
   }
   return entry && { path, entry };
@@ -79,7 +92,12 @@ async function put(space: Space, path: string, body: Bytes, condition: Record<st
   const url = withBase(`/api/v1/content${queryString({ space: space.id, path, ...condition })}`);
   const headers = { 'Content-Type': 'application/octet-stream' };
   try {
-    const response = await apiFetch(url, { method: 'PUT', body, headers, signal: AbortSignal.timeout(SAVE_TIMEOUT_MS) });
+    const response = await apiFetch(url, {
+      method: 'PUT',
+      body,
+      headers,
+      signal: AbortSignal.timeout(SAVE_TIMEOUT_MS),
+    });
     return (await response.json()) as Found;
   } catch (error) {
     throw error instanceof ApiError ? error : offlineError();

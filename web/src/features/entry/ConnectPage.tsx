@@ -72,7 +72,9 @@ function Confirmation({ device, port, grant }: ConfirmationProps) {
   return (
     <EntryFrame
       title={TITLE}
-      description={t('It will be able to read and change all your files. You can revoke it on your account page.')}
+      description={t(
+        'It will be able to read and change all your files. You can revoke it on your account page.',
+      )}
     >
       <div className="card entry-device">
         <Laptop className="muted" size={24} aria-hidden />

@@ -25,7 +25,9 @@ export function ForgotPasswordPage() {
       {request.isSuccess ? (
         <div role="alert">
           <Notice tone="accent">
-            {t('If this account has a password and an email address, a link is on its way. It works for one hour.')}
+            {t(
+              'If this account has a password and an email address, a link is on its way. It works for one hour.',
+            )}
           </Notice>
         </div>
       ) : (

@@ -41,13 +41,21 @@ function ChoosePassword({ token, user }: { token: string; user: string }) {
   });
   if (accept.data) {
     return (
-      <EntryFrame title={t('Your password is set')} description={t('Sign in with it as {user}.', { user: accept.data.user })}>
+      <EntryFrame
+        title={t('Your password is set')}
+        description={t('Sign in with it as {user}.', { user: accept.data.user })}
+      >
         <SignInButton />
       </EntryFrame>
     );
   }
   return (
-    <EntryFrame title={t('Choose a password')} description={t('You will sign in to this server with it. If you had a password before, this one replaces it.')}>
+    <EntryFrame
+      title={t('Choose a password')}
+      description={t(
+        'You will sign in to this server with it. If you had a password before, this one replaces it.',
+      )}
+    >
       <EntryForm submitLabel={t('Set password')} request={accept} onSubmit={accept.mutate}>
         <TextField
           label={t('User name')}

@@ -25,7 +25,11 @@ export function SetupPage() {
   // Users who were created on the command line can sign in before there is an administrator.
   if (!token) {
     return (
-      <SignInPage notice={t('This server has no administrator yet. To create one, open the setup link that it printed when it started.')} />
+      <SignInPage
+        notice={t(
+          'This server has no administrator yet. To create one, open the setup link that it printed when it started.',
+        )}
+      />
     );
   }
   return (

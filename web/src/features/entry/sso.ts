@@ -5,12 +5,16 @@ import { routes } from '../../lib/router';
 
 const RETURN_KEY = 'holdfast.sso-return';
 
-const UNAVAILABLE =
-  t('The sign-in provider cannot be reached, or is not set up correctly. Try again later, or tell your administrator. Accounts with a password on this server still work.');
+const UNAVAILABLE = t(
+  'The sign-in provider cannot be reached, or is not set up correctly. Try again later, or tell your administrator. Accounts with a password on this server still work.',
+);
 
 const ERRORS = new Map([
   ['unavailable', UNAVAILABLE],
-  ['denied', t('The provider did not confirm your sign-in. Try again, or ask your administrator for access.')],
+  [
+    'denied',
+    t('The provider did not confirm your sign-in. Try again, or ask your administrator for access.'),
+  ],
   ['expired', t('The sign-in took too long, or was started in another browser. Start it again here.')],
   ['disabled', t('Your account on this server is disabled. Ask your administrator to enable it.')],
   ['unmapped', t('You are in no group that may use this server. Ask your administrator for access.')],
@@ -39,7 +43,8 @@ function takeReturnUrl(): string | null {
 export function resumeAfterSso(): void {
   const url = takeReturnUrl();
   const ssoError = new URLSearchParams(location.search).get('sso_error');
-  if (location.pathname === routes.home && (url ?? ssoError)) history.replaceState({ ssoError }, '', url ?? routes.home);
+  if (location.pathname === routes.home && (url ?? ssoError))
+    history.replaceState({ ssoError }, '', url ?? routes.home);
 }
 
 /** Why the sign-in that led to this page failed, if it did. */

@@ -17,7 +17,10 @@ export function Breadcrumbs({ place }: { place: Place }) {
       <ol>
         {hidden.length > 0 && (
           <li className="breadcrumbs-more">
-            <Menu placement="bottom start" trigger={<IconButton label={t('Parent folders')} icon={Ellipsis} />}>
+            <Menu
+              placement="bottom start"
+              trigger={<IconButton label={t('Parent folders')} icon={Ellipsis} />}
+            >
               {hidden.map((parent) => (
                 <MenuItem key={parent.path} icon={Folder} href={routes.files(parent.space, parent.path)}>
                   {placeName(parent)}

@@ -78,7 +78,9 @@ export function ConflictDialog({ place, copy, onClose }: { place: Place; copy: E
         </>
       ) : (
         <>
-          <Notice>{t('The original, “{name}”, is no longer in this folder.', { name: displayName(name) })}</Notice>
+          <Notice>
+            {t('The original, “{name}”, is no longer in this folder.', { name: displayName(name) })}
+          </Notice>
           {choice('both', t('Keep this copy'), t('It gets the name of the original.'))}
         </>
       )}

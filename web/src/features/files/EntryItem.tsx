@@ -88,7 +88,8 @@ export function EntryItem({
           )
         }
       >
-        {totals && t('{count, plural, one {# item} other {# items}}', { count: totals.files + totals.folders })}
+        {totals &&
+          t('{count, plural, one {# item} other {# items}}', { count: totals.files + totals.folders })}
       </div>
       <div role={cell} className="entry-size" data-empty={t('Folder')}>
         {bytes !== undefined && formatBytes(bytes)}

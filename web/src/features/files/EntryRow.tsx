@@ -81,7 +81,9 @@ export const EntryRow = memo(function EntryRow(props: EntryRowProps) {
       href={routes.entry(space, path, entry)}
       bytes={hasSize(entry) ? entry.bytes : undefined}
       modifiedMs={entry.modified_ms}
-      totals={isFolder && hasSize(entry) ? { files: entry.files ?? 0, folders: entry.folders ?? 0 } : undefined}
+      totals={
+        isFolder && hasSize(entry) ? { files: entry.files ?? 0, folders: entry.folders ?? 0 } : undefined
+      }
       thumbnail={!isFolder && hasThumbnail(entry.name) ? thumbnailUrl(space, path, entry.version) : undefined}
       refetchThumbnail={apiFetch}
       id={`entry-${index}`}

@@ -92,7 +92,10 @@ export function FileDialogs({
           onConfirm={() => remove(place, dialog.entries)}
           onClose={onClose}
         >
-          {t('This suspends {sharing}, so other people lose access. Restoring from the trash gives it back.', { sharing: dialog.sharing })}
+          {t(
+            'This suspends {sharing}, so other people lose access. Restoring from the trash gives it back.',
+            { sharing: dialog.sharing },
+          )}
         </ConfirmDialog>
       );
     case 'lock':

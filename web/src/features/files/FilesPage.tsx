@@ -53,7 +53,10 @@ import './files.css';
 function useFolderShortcuts(space: Space, path: string) {
   useEffect(() => {
     const onKeyDown = (event: KeyboardEvent) => {
-      if (event.target instanceof Element && event.target.closest('input[type=search], input[type=text], textarea, [role=dialog]'))
+      if (
+        event.target instanceof Element &&
+        event.target.closest('input[type=search], input[type=text], textarea, [role=dialog]')
+      )
         return;
       if (event.key === 'z' && (event.ctrlKey || event.metaKey)) undo();
       else if (event.key === 'ArrowUp' && event.altKey && path)
@@ -121,10 +124,12 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
     else if (id === 'edit') setEditing({ path: joinPath(path, entry.name), entry });
     else if (id === 'favourite') void setFavourite(entry, !marks.favourites.has(entry.id));
     else if (id === 'details' || id === 'comments') {
-      selection.select(entries.findIndex((other) => other.id === entry.id), 'only');
+      selection.select(
+        entries.findIndex((other) => other.id === entry.id),
+        'only',
+      );
       details.open(id === 'comments' ? id : undefined);
-    }
-    else if (id === 'delete') {
+    } else if (id === 'delete') {
       selection.clear();
       askOrDelete(targets).catch(toastError);
     } else if (id === 'address') void copyAddress(entry);
@@ -146,7 +151,11 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
     );
     if (isResolving && (isGone || preview === null)) return loading;
     if (isGone) {
-      const back = <LinkButton href={routes.files(space)}>{t('Go to {space}', { space: displayName(spaceName(space)) })}</LinkButton>;
+      const back = (
+        <LinkButton href={routes.files(space)}>
+          {t('Go to {space}', { space: displayName(spaceName(space)) })}
+        </LinkButton>
+      );
       return (
         <EmptyState icon={FolderX} title={t('Folder not found')} actions={back}>
           {t('It may have been moved, renamed or deleted.')}
@@ -165,7 +174,10 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
         ? t('Use Upload to add files and photos.')
         : t('Drop files or folders here, or use Upload.');
       return (
-        <EmptyState icon={FolderOpen} title={hiddenCount > 0 ? t('This folder has only system files') : t('This folder is empty')}>
+        <EmptyState
+          icon={FolderOpen}
+          title={hiddenCount > 0 ? t('This folder has only system files') : t('This folder is empty')}
+        >
           {canWrite(space) ? hint : t('Files that others add will appear here.')}
         </EmptyState>
       );
@@ -202,7 +214,10 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
         {!canWrite(space) && <Badge>{t('View only')}</Badge>}
         {!path && space.quota_bytes != null && (
           <Badge tone={space.bytes >= space.quota_bytes * 0.9 ? 'warning' : 'neutral'}>
-            {t('{used} of {quota}', { used: formatBytes(space.bytes), quota: formatBytes(space.quota_bytes) })}
+            {t('{used} of {quota}', {
+              used: formatBytes(space.bytes),
+              quota: formatBytes(space.quota_bytes),
+            })}
           </Badge>
         )}
         {listing && entries.length > 0 && (
@@ -221,20 +236,22 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
           onCommand={(id) => run(id, selection.selected)}
         />
       ) : (
-        !isGone && (
-          <FolderToolbar place={place} id={listing?.folder} onDialog={setDialog} {...toggle} />
-        )
+        !isGone && <FolderToolbar place={place} id={listing?.folder} onDialog={setDialog} {...toggle} />
       )}
       {!!problem && (
         <div className="files-inset row">
-          <Notice tone="warning">{t('This list may be incomplete or out of date.')} {errorMessage(problem)}</Notice>
+          <Notice tone="warning">
+            {t('This list may be incomplete or out of date.')} {errorMessage(problem)}
+          </Notice>
           <Button onPress={() => void query.refetch()}>{t('Try again')}</Button>
         </div>
       )}
       {listing?.next !== undefined && listing.entries.length >= ENTRIES_MAX && (
         <div className="files-inset">
           <Notice>
-            {t('Only the first {count, number} items are shown. Use search to find the others.', { count: entries.length })}
+            {t('Only the first {count, number} items are shown. Use search to find the others.', {
+              count: entries.length,
+            })}
           </Notice>
         </div>
       )}
@@ -250,7 +267,9 @@ export function FilesPage({ space, path }: { space: Space; path: string }) {
       </UploadDropZone>
       {hiddenCount > 0 && (
         <div className="files-inset files-hidden row small muted">
-          {t('{count, plural, one {# system file is hidden.} other {# system files are hidden.}}', { count: hiddenCount })}
+          {t('{count, plural, one {# system file is hidden.} other {# system files are hidden.}}', {
+            count: hiddenCount,
+          })}
           <Button variant="ghost" onPress={() => systemFiles.set('shown')}>
             {t('Show system files')}
           </Button>

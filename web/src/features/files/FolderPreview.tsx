@@ -97,7 +97,11 @@ export function FolderPreview({ place: { space, path }, entries, name, onCommand
             className="desktop-only"
             onPress={() => onCommand('address', [entry])}
           />
-          <IconButton label={t('Version history')} icon={History} onPress={() => onCommand('versions', [entry])} />
+          <IconButton
+            label={t('Version history')}
+            icon={History}
+            onPress={() => onCommand('versions', [entry])}
+          />
         </>
       }
     />

@@ -18,15 +18,23 @@ export function LockDialog({ place, entry, onClose }: { place: Place; entry: Ent
   const explanation = (
     <p>
       {isOwn
-        ? t('You have it open in a program, so it cannot be replaced, renamed, moved or deleted here. The lock ends when the program closes it, or at {time} unless the program renews it.', { time })
-        : t('{holder} has it open in a program, so it cannot be replaced, renamed, moved or deleted here. The lock ends when the program closes it, or at {time} unless the program renews it.', { holder, time })}
+        ? t(
+            'You have it open in a program, so it cannot be replaced, renamed, moved or deleted here. The lock ends when the program closes it, or at {time} unless the program renews it.',
+            { time },
+          )
+        : t(
+            '{holder} has it open in a program, so it cannot be replaced, renamed, moved or deleted here. The lock ends when the program closes it, or at {time} unless the program renews it.',
+            { holder, time },
+          )}
     </p>
   );
   if (!canWrite(space) || !(isOwn || space.role === 'owner')) {
     return (
       <Dialog title={title} onClose={onClose}>
         {explanation}
-        {canWrite(space) && <Notice>{t('Only {holder} or the owner of the space can break the lock.', { holder })}</Notice>}
+        {canWrite(space) && (
+          <Notice>{t('Only {holder} or the owner of the space can break the lock.', { holder })}</Notice>
+        )}
       </Dialog>
     );
   }

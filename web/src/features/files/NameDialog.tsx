@@ -21,7 +21,13 @@ interface NameDialogProps {
   onClose: () => void;
 }
 
-export function NameDialog({ initial = '', suggestion = initial, isTaken, onSubmit, ...dialog }: NameDialogProps) {
+export function NameDialog({
+  initial = '',
+  suggestion = initial,
+  isTaken,
+  onSubmit,
+  ...dialog
+}: NameDialogProps) {
   const [name, setName] = useState(suggestion);
   const submit = async () => {
     if (name !== initial) await onSubmit(name.trim());
@@ -34,7 +40,11 @@ export function NameDialog({ initial = '', suggestion = initial, isTaken, onSubm
         autoComplete="off"
         value={name}
         onChange={setName}
-        validate={(value) => isTaken?.(value.trim()) ? t('This folder already has an item with this name.') : nameProblem(value.trim())}
+        validate={(value) =>
+          isTaken?.(value.trim())
+            ? t('This folder already has an item with this name.')
+            : nameProblem(value.trim())
+        }
         onFocus={({ target }) => {
           // Typing replaces the name and keeps the extension.
           const dot = name.lastIndexOf('.');

@@ -133,7 +133,9 @@ export function FolderToolbar({ place, id, onDialog, ...details }: FolderToolbar
         <DetailsToggle {...details} />
         {(isFolder || space.shared) && (
           <Menu
-            trigger={<IconButton label={isFolder ? t('Folder actions') : t('Share actions')} icon={Ellipsis} />}
+            trigger={
+              <IconButton label={isFolder ? t('Folder actions') : t('Share actions')} icon={Ellipsis} />
+            }
           >
             {isPhone && newFileItems}
             {isPhone && (
@@ -240,7 +242,9 @@ export function ColumnHeaders({ selection, total }: { selection: Selection; tota
   const Arrow = direction === 'ascending' ? ArrowUp : ArrowDown;
   const count = selection.selected.length;
   const sorted = (column: string) =>
-    direction === 'ascending' ? t('{column}, sorted ascending', { column }) : t('{column}, sorted descending', { column });
+    direction === 'ascending'
+      ? t('{column}, sorted ascending', { column })
+      : t('{column}, sorted descending', { column });
   return (
     <div className="entry-headers desktop-only">
       <Checkbox

@@ -60,7 +60,10 @@ export function commandsFor(space: Space, entries: Entry[], marks: Marks): Comma
       { id: 'resolve', label: t('Resolve conflict'), icon: GitMerge },
     ],
     [!!one?.lock, { id: 'lock', label: t('Show lock'), icon: Lock }],
-    [canWrite(space) && one?.kind === 'file' && isEditable(one), { id: 'edit', label: t('Edit'), icon: FilePen }],
+    [
+      canWrite(space) && one?.kind === 'file' && isEditable(one),
+      { id: 'edit', label: t('Edit'), icon: FilePen },
+    ],
     [space.role === 'owner' && !!one, { id: 'share', label: t('Share'), icon: Share2 }],
     [!!one, { id: 'address', label: t('Copy link'), icon: Link2 }],
     [true, { id: 'download', label: t('Download'), icon: Download }],
@@ -72,7 +75,10 @@ export function commandsFor(space: Space, entries: Entry[], marks: Marks): Comma
     [writable, { id: 'move', label: t('Move'), icon: FolderInput }],
     [true, { id: 'copy', label: t('Copy'), icon: Copy }],
     [one?.kind === 'file', { id: 'versions', label: t('Version history'), icon: History }],
-    [writable && one?.kind === 'folder', { id: 'rewind', label: t('Restore to earlier time'), icon: RotateCcw }],
+    [
+      writable && one?.kind === 'folder',
+      { id: 'rewind', label: t('Restore to earlier time'), icon: RotateCcw },
+    ],
     [writable, { id: 'delete', label: t('Delete'), icon: Trash2, shortcut: 'Del' }],
   ];
   return commands.filter(([allowed]) => allowed).map(([, command]) => command);

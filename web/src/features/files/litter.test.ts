@@ -6,6 +6,7 @@ test.each(['.DS_Store', '._a.jpg', 'thumbs.db', 'Desktop.ini', '__MACOSX', '~$a.
   (name) => expect(isSystemLitter({ name })).toBe(true),
 );
 
-test.each(['._', '~$', '4913', '.gitignore', '~plan', 'my desktop.ini', '.~lock.a.odt'])('%s is shown', (name) =>
-  expect(isSystemLitter({ name })).toBe(false),
+test.each(['._', '~$', '4913', '.gitignore', '~plan', 'my desktop.ini', '.~lock.a.odt'])(
+  '%s is shown',
+  (name) => expect(isSystemLitter({ name })).toBe(false),
 );

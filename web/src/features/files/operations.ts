@@ -101,7 +101,10 @@ export async function describeSharing({ space, path }: Place, entries: Entry[]):
     links += counts.links;
   }
   if (shares > 0 && links > 0) {
-    return t('{shares, plural, one {# share} other {# shares}} and {links, plural, one {# link} other {# links}}', { shares, links });
+    return t(
+      '{shares, plural, one {# share} other {# shares}} and {links, plural, one {# link} other {# links}}',
+      { shares, links },
+    );
   }
   if (shares > 0) return t('{count, plural, one {# share} other {# shares}}', { count: shares });
   return links > 0 ? t('{count, plural, one {# link} other {# links}}', { count: links }) : '';
@@ -111,7 +114,9 @@ export async function describeSharing({ space, path }: Place, entries: Entry[]):
 export async function remove({ space, path }: Place, entries: Entry[]): Promise<void> {
   const done: Schemas['Undelete'][] = [];
   const dismiss =
-    entries.length > DELETE_BATCH ? toast(t('Deleting {items}…', { items: describe(entries) }), { isPending: true }) : undefined;
+    entries.length > DELETE_BATCH
+      ? toast(t('Deleting {items}…', { items: describe(entries) }), { isPending: true })
+      : undefined;
   try {
     for (let start = 0; start < entries.length; start += DELETE_BATCH) {
       const paths = entries.slice(start, start + DELETE_BATCH).map(({ name }) => joinPath(path, name));
@@ -200,7 +205,9 @@ export async function transfer(
       }
       const failure = { item: describe([entry]), reason: errorMessage(error) };
       const message =
-        verb === 'move' ? t('Could not move {item}. {reason}', failure) : t('Could not copy {item}. {reason}', failure);
+        verb === 'move'
+          ? t('Could not move {item}. {reason}', failure)
+          : t('Could not copy {item}. {reason}', failure);
       toast(message, { isError: true });
       break;
     }

@@ -45,7 +45,10 @@ function byDay(changes: Change[]) {
 
 export function ActivityPage({ space }: { space: Space }) {
   return (
-    <Page title={t('Activity')} description={t('Changes in {name}, newest first.', { name: spaceName(space) })}>
+    <Page
+      title={t('Activity')}
+      description={t('Changes in {name}, newest first.', { name: spaceName(space) })}
+    >
       <ActivityList space={space} />
     </Page>
   );

@@ -54,7 +54,9 @@ export function RewindDialog({ space, path, onClose }: { space: Space; path: str
         value={time}
         onChange={setTime}
         isRequired
-        validate={(value) => (new Date(value).getTime() > Date.now() ? t('Choose a time in the past.') : null)}
+        validate={(value) =>
+          new Date(value).getTime() > Date.now() ? t('Choose a time in the past.') : null
+        }
       />
       <div className="row wrap">
         {SHORTCUTS.map(([label, hours]) => (
@@ -64,7 +66,9 @@ export function RewindDialog({ space, path, onClose }: { space: Space; path: str
         ))}
       </div>
       <p className="muted">
-        {t('Changed, renamed and deleted files go back to how they were then. Files created since then go to the trash. The current content stays in the version history.')}
+        {t(
+          'Changed, renamed and deleted files go back to how they were then. Files created since then go to the trash. The current content stays in the version history.',
+        )}
       </p>
     </FormDialog>
   );
@@ -81,9 +85,12 @@ function Report({
 }) {
   const { files, removed, names, unavailable, skipped, renames_incomplete } = result;
   const changes = [
-    files > removed && t('{count, plural, one {# file} other {# files}} restored.', { count: files - removed }),
-    removed > 0 && t('{count, plural, one {# newer file} other {# newer files}} moved to the trash.', { count: removed }),
-    names > 0 && t('{count, plural, one {# change} other {# changes}} to names and folders undone.', { count: names }),
+    files > removed &&
+      t('{count, plural, one {# file} other {# files}} restored.', { count: files - removed }),
+    removed > 0 &&
+      t('{count, plural, one {# newer file} other {# newer files}} moved to the trash.', { count: removed }),
+    names > 0 &&
+      t('{count, plural, one {# change} other {# changes}} to names and folders undone.', { count: names }),
   ].filter((line) => line !== false);
   return (
     <Dialog
@@ -100,17 +107,24 @@ function Report({
       </div>
       {unavailable > 0 && (
         <Notice tone="warning">
-          {t('For {count, plural, one {# file} other {# files}}, the version from that time is no longer kept. Each got an earlier version or stayed as it was.', { count: unavailable })}
+          {t(
+            'For {count, plural, one {# file} other {# files}}, the version from that time is no longer kept. Each got an earlier version or stayed as it was.',
+            { count: unavailable },
+          )}
         </Notice>
       )}
       {renames_incomplete && (
         <Notice tone="warning">
-          {t('The history of renames may not reach back to that time. Some files and folders may still have their later names.')}
+          {t(
+            'The history of renames may not reach back to that time. Some files and folders may still have their later names.',
+          )}
         </Notice>
       )}
       {skipped.length > 0 && (
         <Notice tone="warning">
-          {t('{count, plural, one {# item} other {# items}} could not be restored:', { count: skipped.length })}
+          {t('{count, plural, one {# item} other {# items}} could not be restored:', {
+            count: skipped.length,
+          })}
           {skipped.slice(0, SKIPPED_SHOWN).map((item) => (
             <Name key={item}>{item}</Name>
           ))}

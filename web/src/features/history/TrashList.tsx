@@ -53,7 +53,15 @@ export function TrashList<Row>({ paging, noun, rows, renderRow, empty }: TrashLi
       {!query.error && (query.isPending || (query.hasNextPage && wantsMore)) && <Skeleton />}
       {query.hasNextPage && !wantsMore && (
         <>
-          <Notice>{noun === 'file' ? t('This list covers the first {count, plural, one {# file} other {# files}} in the trash.', { count: loaded }) : t('This list covers the first {count, plural, one {# item} other {# items}} in the trash.', { count: loaded })}</Notice>
+          <Notice>
+            {noun === 'file'
+              ? t('This list covers the first {count, plural, one {# file} other {# files}} in the trash.', {
+                  count: loaded,
+                })
+              : t('This list covers the first {count, plural, one {# item} other {# items}} in the trash.', {
+                  count: loaded,
+                })}
+          </Notice>
           <Button onPress={loadMore}>{noun === 'file' ? t('Load more files') : t('Load more items')}</Button>
         </>
       )}

@@ -84,7 +84,10 @@ export function TrashPage({ space }: { space: Space }) {
   return (
     <Page
       title={t('Trash')}
-      description={t('Deleted files and folders in {name}. They use storage until they are deleted permanently.', { name: displayName(spaceName(space)) })}
+      description={t(
+        'Deleted files and folders in {name}. They use storage until they are deleted permanently.',
+        { name: displayName(spaceName(space)) },
+      )}
       actions={
         mayEmpty && (
           <Button icon={Trash2} onPress={() => setPurging('all')}>
@@ -114,8 +117,12 @@ function PurgeDialog({ space, item, onClose }: { space: Space; item?: Item; onCl
         : api.POST('/api/v1/trash/empty', { body: { space: space.id } }),
     );
     await reloadTrash(space);
-    if (kept > 0) toast(t('{count, plural, one {# version} other {# versions}} could not be removed.', { count: kept }), { isError: true });
-    else toast(item ? t('Deleted “{name}” permanently', { name: nameOf(item.path) }) : t('The trash is empty.'));
+    if (kept > 0)
+      toast(t('{count, plural, one {# version} other {# versions}} could not be removed.', { count: kept }), {
+        isError: true,
+      });
+    else
+      toast(item ? t('Deleted “{name}” permanently', { name: nameOf(item.path) }) : t('The trash is empty.'));
   }
   return (
     <ConfirmDialog
@@ -127,7 +134,9 @@ function PurgeDialog({ space, item, onClose }: { space: Space; item?: Item; onCl
     >
       {item
         ? t('This removes it, with all versions, shares and links.')
-        : t('This removes everything in the trash of {name}, with all versions, shares and links.', { name: displayName(spaceName(space)) })}{' '}
+        : t('This removes everything in the trash of {name}, with all versions, shares and links.', {
+            name: displayName(spaceName(space)),
+          })}{' '}
       {isTeamSpace(space) &&
         (item
           ? t('This is a team space, so your colleagues lose it too.')
@@ -151,7 +160,9 @@ function ItemRow({ space, item, onOpen, onPurge }: ItemRowProps) {
     onSuccess: async (restored) => {
       await reloadTrash(space);
       const names = { name: nameOf(path), newName: nameOf(restored.path) };
-      toast(restored.path === path ? t('Restored “{name}”', names) : t('Restored “{name}” as “{newName}”', names));
+      toast(
+        restored.path === path ? t('Restored “{name}”', names) : t('Restored “{name}” as “{newName}”', names),
+      );
     },
     onError: toastError,
   });
@@ -173,7 +184,11 @@ function ItemRow({ space, item, onOpen, onPurge }: ItemRowProps) {
       onOpen={kind === 'folder' && files > 0 ? onOpen : undefined}
     >
       {onPurge && (
-        <IconButton label={t('Delete {name} permanently', { name: displayName(name) })} icon={Trash2} onPress={onPurge} />
+        <IconButton
+          label={t('Delete {name} permanently', { name: displayName(name) })}
+          icon={Trash2}
+          onPress={onPurge}
+        />
       )}
     </TrashRow>
   );

@@ -113,7 +113,9 @@ export function VersionList({ space, path }: Omit<Props, 'onClose'>) {
                   <Menu
                     trigger={
                       <IconButton
-                        label={t('Actions for the version of {time}', { time: formatDateTime(version.modified_ms) })}
+                        label={t('Actions for the version of {time}', {
+                          time: formatDateTime(version.modified_ms),
+                        })}
                         icon={Ellipsis}
                       />
                     }
@@ -143,7 +145,9 @@ export function VersionList({ space, path }: Omit<Props, 'onClose'>) {
         <Button onPress={() => setLimit(limit + VERSIONS_PER_PAGE)}>{t('Show more')}</Button>
       )}
       {data && canWrite(space) && (
-        <p className="muted small">{t('Restoring adds a copy as the newest version, so no version is lost.')}</p>
+        <p className="muted small">
+          {t('Restoring adds a copy as the newest version, so no version is lost.')}
+        </p>
       )}
       {opened && (
         <PreviewDialog

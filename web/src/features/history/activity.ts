@@ -29,7 +29,8 @@ function describeAction({ kind, path, from, restored }: Change, root: string): s
 
 /** "Folder deleted in work · 3 files · alice on laptop". `root` is the name of the space. */
 export function describeChange(change: Change, root: string): string {
-  const files = change.files !== undefined && t('{count, plural, one {# file} other {# files}}', { count: change.files });
+  const files =
+    change.files !== undefined && t('{count, plural, one {# file} other {# files}}', { count: change.files });
   return [displayName(describeAction(change, root)), files, describeAuthor(change)]
     .filter(Boolean)
     .join(' · ');

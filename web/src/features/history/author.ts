@@ -5,5 +5,7 @@ import { displayName } from '../../ui';
 export function describeAuthor({ author, device }: { author?: string; device?: string }): string {
   // A browser's session is named like "Chrome on Linux".
   if (author && device?.includes(' on ')) return displayName(`${author} (${device})`);
-  return displayName(author && device ? t('{author} on {device}', { author, device }) : [author, device].join(''));
+  return displayName(
+    author && device ? t('{author} on {device}', { author, device }) : [author, device].join(''),
+  );
 }

@@ -6,7 +6,13 @@ import { t } from '../../lib/i18n';
 import { routes } from '../../lib/router';
 import { Button, ConfirmDialog, displayName, IconButton, LinkButton, Page, Skeleton } from '../../ui';
 import { ItemLink, type HomeItem } from './ItemLink';
-import { favouritesChanged, favouritesQuery, recentFilesQuery, recentSharesQuery, setFavourite } from './queries';
+import {
+  favouritesChanged,
+  favouritesQuery,
+  recentFilesQuery,
+  recentSharesQuery,
+  setFavourite,
+} from './queries';
 import './home.css';
 
 /** Fills whole rows of two, three or six tiles. */
@@ -65,7 +71,16 @@ interface SectionProps {
 }
 
 /** Each section loads and fails on its own. */
-function Section({ title, icon: Icon, empty, query, items, isTiles = false, action, children }: SectionProps) {
+function Section({
+  title,
+  icon: Icon,
+  empty,
+  query,
+  items,
+  isTiles = false,
+  action,
+  children,
+}: SectionProps) {
   const id = useId();
   const [showsAll, setShowsAll] = useState(false);
   const limit = isTiles ? TILES_AT_FIRST : ROWS_AT_FIRST;
@@ -132,7 +147,10 @@ function Unavailable({ ids }: { ids: string[] }) {
   return (
     <div className="row">
       <p className="grow small muted">
-        {t('{count, plural, one {# favourite is} other {# favourites are}} deleted or no longer shared with you.', { count: ids.length })}
+        {t(
+          '{count, plural, one {# favourite is} other {# favourites are}} deleted or no longer shared with you.',
+          { count: ids.length },
+        )}
       </p>
       <Button variant="ghost" onPress={() => setIsConfirming(true)}>
         {t('Remove')}

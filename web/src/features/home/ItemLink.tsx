@@ -1,6 +1,14 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from 'react-aria-components';
-import { apiFetch, ownerLabel, spaceName, spacesQuery, thumbnailUrl, type Schemas, type Space } from '../../api';
+import {
+  apiFetch,
+  ownerLabel,
+  spaceName,
+  spacesQuery,
+  thumbnailUrl,
+  type Schemas,
+  type Space,
+} from '../../api';
 import { hasThumbnail } from '../../lib/file-types';
 import { formatWhen } from '../../lib/format';
 import { t } from '../../lib/i18n';
@@ -18,7 +26,8 @@ const ROOT_ID = '0';
 function origin({ path, shared_by: by }: HomeItem, space: Space | undefined): string {
   if (by) return t('Shared by {name}', { name: by.display_name });
   if (!space) return parentPath(path);
-  if (space.shared && (space.kind === 'file' || !path)) return t('Shared by {name}', { name: ownerLabel(space.owner) });
+  if (space.shared && (space.kind === 'file' || !path))
+    return t('Shared by {name}', { name: ownerLabel(space.owner) });
   return joinPath(spaceName(space), parentPath(path));
 }
 
@@ -36,7 +45,9 @@ export function ItemLink({ item, isTile }: { item: HomeItem; isTile: boolean }) 
       className={`grow home-item ${isTile ? 'home-tile' : ''}`}
       href={isRoot ? routes.files(place) : routes.entry(place, path, entry)}
     >
-      <span className="home-picture">{url ? <Thumbnail key={url} url={url} fallback={icon} refetch={apiFetch} /> : icon}</span>
+      <span className="home-picture">
+        {url ? <Thumbnail key={url} url={url} fallback={icon} refetch={apiFetch} /> : icon}
+      </span>
       <span className="grow">
         <Name className="home-name">{isRoot && space ? spaceName(space) : entry.name}</Name>
         <Name className="small muted">{isTile ? where : [where, when].filter(Boolean).join(' · ')}</Name>

@@ -36,7 +36,8 @@ function BellButton() {
     if (open) void refetch();
   }
 
-  const label = unread > 0 ? t('Notifications, {count, number} unread', { count: unread }) : t('Notifications');
+  const label =
+    unread > 0 ? t('Notifications, {count, number} unread', { count: unread }) : t('Notifications');
   return (
     <DialogTrigger isOpen={isOpen} onOpenChange={toggle}>
       <Button variant="ghost" icon={Bell} className="button-icon bell" aria-label={label}>
@@ -46,7 +47,12 @@ function BellButton() {
           </span>
         )}
       </Button>
-      <Popover className="popover notifications" placement="bottom end" offset={4} containerPadding={isPhone ? 0 : 12}>
+      <Popover
+        className="popover notifications"
+        placement="bottom end"
+        offset={4}
+        containerPadding={isPhone ? 0 : 12}
+      >
         <Dialog className="dialog" aria-label={t('Notifications')}>
           <ErrorBoundary>
             <Suspense fallback={<Skeleton rows={3} />}>

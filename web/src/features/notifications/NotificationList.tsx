@@ -1,15 +1,41 @@
 import { useInfiniteQuery, useMutation, useQuery } from '@tanstack/react-query';
-import { AtSign, Bell, ChartPie, Check, CheckCheck, MessageSquare, Settings, Upload, UserPlus, X } from 'lucide-react';
+import {
+  AtSign,
+  Bell,
+  ChartPie,
+  Check,
+  CheckCheck,
+  MessageSquare,
+  Settings,
+  Upload,
+  UserPlus,
+  X,
+} from 'lucide-react';
 import { Link } from 'react-aria-components';
 import { groupOf, isTeamSpace, spacesQuery } from '../../api';
 import { formatWhen } from '../../lib/format';
 import { t } from '../../lib/i18n';
 import { navigate, routes } from '../../lib/router';
-import { Button, displayName, EmptyState, ErrorNotice, ErrorState, IconButton, Skeleton, toastError } from '../../ui';
+import {
+  Button,
+  displayName,
+  EmptyState,
+  ErrorNotice,
+  ErrorState,
+  IconButton,
+  Skeleton,
+  toastError,
+} from '../../ui';
 import { describe, destination, type Notification } from './describe';
 import { markRead, notificationsQuery } from './queries';
 
-const ICONS = { shared: UserPlus, mentioned: AtSign, commented: MessageSquare, uploaded: Upload, quota: ChartPie };
+const ICONS = {
+  shared: UserPlus,
+  mentioned: AtSign,
+  commented: MessageSquare,
+  uploaded: Upload,
+  quota: ChartPie,
+};
 
 export function NotificationList({ onClose }: { onClose: () => void }) {
   const query = useInfiniteQuery(notificationsQuery);
@@ -35,7 +61,8 @@ export function NotificationList({ onClose }: { onClose: () => void }) {
         <IconButton label={t('Close')} icon={X} onPress={onClose} />
       </div>
       <div className="notifications-body">
-        {!items && (query.error ? <ErrorState error={query.error} onRetry={query.refetch} /> : <Skeleton rows={3} />)}
+        {!items &&
+          (query.error ? <ErrorState error={query.error} onRetry={query.refetch} /> : <Skeleton rows={3} />)}
         {items?.length === 0 && (
           <EmptyState icon={Bell} title={t('No notifications')}>
             {t('New shares, mentions, comments and uploads through your links appear here.')}
@@ -50,7 +77,11 @@ export function NotificationList({ onClose }: { onClose: () => void }) {
         )}
         {query.isFetchNextPageError && <ErrorNotice error={query.error} />}
         {query.hasNextPage && (
-          <Button variant="ghost" isPending={query.isFetchingNextPage} onPress={() => void query.fetchNextPage()}>
+          <Button
+            variant="ghost"
+            isPending={query.isFetchingNextPage}
+            onPress={() => void query.fetchNextPage()}
+          >
             {t('Show older notifications')}
           </Button>
         )}
@@ -78,13 +109,19 @@ function Row({ item, onOpen }: { item: Notification; onOpen: () => void }) {
           {!item.read && <span className="visually-hidden">{t('Unread:')}</span>}
           <span className="notification-title">{describe(item)}</span>
           {item.excerpt && (
-            <span className="notification-excerpt muted">{displayName(item.excerpt.replace(/\s+/g, ' '))}</span>
+            <span className="notification-excerpt muted">
+              {displayName(item.excerpt.replace(/\s+/g, ' '))}
+            </span>
           )}
           <span className="small muted">{formatWhen(item.at_ms)}</span>
         </span>
       </Link>
       {!item.read && (
-        <IconButton label={t('Mark as read')} icon={Check} onPress={() => void markRead([item.id]).catch(toastError)} />
+        <IconButton
+          label={t('Mark as read')}
+          icon={Check}
+          onPress={() => void markRead([item.id]).catch(toastError)}
+        />
       )}
     </li>
   );

@@ -8,7 +8,10 @@ import { displayName } from '../../ui/Name';
 export type Notification = Schemas['Notification'];
 
 export function describe(item: Notification): string {
-  const values = { person: displayName(item.by_name ?? item.by ?? ''), name: displayName(item.target?.name ?? '') };
+  const values = {
+    person: displayName(item.by_name ?? item.by ?? ''),
+    name: displayName(item.target?.name ?? ''),
+  };
   switch (item.kind) {
     case 'shared':
       return item.can_edit
@@ -22,7 +25,10 @@ export function describe(item: Notification): string {
       const upload = { ...values, count: item.files ?? 1, sender: displayName(item.sender ?? '') };
       // A visitor can give any name, so the sentence must not read like one about a user.
       return item.sender
-        ? t('A visitor who gave the name “{sender}” uploaded {count, plural, one {# file} other {# files}} to “{name}”.', upload)
+        ? t(
+            'A visitor who gave the name “{sender}” uploaded {count, plural, one {# file} other {# files}} to “{name}”.',
+            upload,
+          )
         : t('A visitor uploaded {count, plural, one {# file} other {# files}} to “{name}”.', upload);
     }
     case 'quota': {

@@ -9,7 +9,8 @@ const UNREAD_KEY = ['unread-notifications'];
 
 export const notificationsQuery = infiniteQueryOptions({
   queryKey: ['notifications'],
-  queryFn: ({ pageParam }) => unwrap(api.GET('/api/v1/notifications', { params: { query: { before: pageParam } } })),
+  queryFn: ({ pageParam }) =>
+    unwrap(api.GET('/api/v1/notifications', { params: { query: { before: pageParam } } })),
   initialPageParam: undefined as number | undefined,
   getNextPageParam: (page) => page.next,
   gcTime: 0,

@@ -45,7 +45,9 @@ export function OfflinePage() {
           >
             {offlineSupported
               ? t('Make a file available offline from its menu. It then opens here without a network.')
-              : t('Browsers keep files for offline use only on HTTPS addresses, and some not in private windows.')}
+              : t(
+                  'Browsers keep files for offline use only on HTTPS addresses, and some not in private windows.',
+                )}
           </EmptyState>
         )}
       </Page>
@@ -59,7 +61,10 @@ export function OfflinePage() {
   return (
     <Page
       title={t('Offline files')}
-      description={t('{count, plural, one {# file} other {# files}} on this device, {size}. Signing out removes them.', { count: files.length, size: formatBytes(bytes) })}
+      description={t(
+        '{count, plural, one {# file} other {# files}} on this device, {size}. Signing out removes them.',
+        { count: files.length, size: formatBytes(bytes) },
+      )}
       actions={
         signedIn && (
           <Button icon={RotateCw} isPending={refresh.isFetching} onPress={() => void refresh.refetch()}>
@@ -81,7 +86,9 @@ export function OfflinePage() {
                 <span className="grow">
                   <Name>{file.entry.name}</Name>
                   <Name className="muted small">{`${formatBytes(file.entry.bytes)} · ${joinPath(file.spaceName, parentPath(file.path))}`}</Name>
-                  {problem && <span className="small offline-problem">{t('Not updated. {problem}', { problem })}</span>}
+                  {problem && (
+                    <span className="small offline-problem">{t('Not updated. {problem}', { problem })}</span>
+                  )}
                 </span>
               </AriaButton>
               <IconButton

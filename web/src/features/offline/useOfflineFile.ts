@@ -30,7 +30,11 @@ export function useOfflineFile(space: Space, path: string, entry: Entry) {
       await saveOfflineFile({ space: space.id, spaceName: spaceName(space), path, entry });
     }
     await offlineFilesChanged();
-    toast(saved ? t('Removed the offline copy of “{name}”.', { name }) : t('“{name}” is available offline.', { name }));
+    toast(
+      saved
+        ? t('Removed the offline copy of “{name}”.', { name })
+        : t('“{name}” is available offline.', { name }),
+    );
   }
 
   return { supported, saved, toggle: () => void change().catch(toastError) };

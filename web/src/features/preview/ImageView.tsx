@@ -28,7 +28,8 @@ export function ImageView({ source }: { source: Source }) {
   const fit = isTall && room ? Math.min(1, room.width / natural.width) : whole;
   const zoom = useZoom(region, { min: whole / fit, max: Math.max(8, 4 / fit), plainWheel: !isTall });
   const scale = fit * zoom.value;
-  const needsOriginal = url === source.thumbnailUrl && (isTall || (zoom.value > 1 && scale * devicePixelRatio > 1));
+  const needsOriginal =
+    url === source.thumbnailUrl && (isTall || (zoom.value > 1 && scale * devicePixelRatio > 1));
 
   useEffect(() => {
     const box = region.current;
@@ -36,7 +37,10 @@ export function ImageView({ source }: { source: Source }) {
     // The height includes a scrollbar, so that zooming does not change the fit.
     const observer = new ResizeObserver(() => {
       const padding = 2 * parseFloat(getComputedStyle(box).paddingTop);
-      setRoom({ width: Math.max(1, box.clientWidth - padding), height: Math.max(1, box.offsetHeight - padding) });
+      setRoom({
+        width: Math.max(1, box.clientWidth - padding),
+        height: Math.max(1, box.offsetHeight - padding),
+      });
     });
     observer.observe(box);
     return () => observer.disconnect();
@@ -58,7 +62,10 @@ export function ImageView({ source }: { source: Source }) {
     <>
       <Region ref={region} className="preview-zoomable">
         {!url && (
-          <NoPreview source={source} reason={t('The image could not be loaded, or this browser cannot show it.')} />
+          <NoPreview
+            source={source}
+            reason={t('The image could not be loaded, or this browser cannot show it.')}
+          />
         )}
         {url && !natural && <Loading />}
         {url && (
@@ -69,7 +76,12 @@ export function ImageView({ source }: { source: Source }) {
             src={url}
             alt={displayName(source.name)}
             draggable={false}
-            style={natural && { width: Math.floor(natural.width * scale), height: Math.floor(natural.height * scale) }}
+            style={
+              natural && {
+                width: Math.floor(natural.width * scale),
+                height: Math.floor(natural.height * scale),
+              }
+            }
             onLoad={({ currentTarget: image }) =>
               setNatural({
                 width: image.naturalWidth || DEFAULT_PIXELS,

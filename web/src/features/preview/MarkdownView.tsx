@@ -62,7 +62,9 @@ function Picture({ src, alt, title }: ComponentProps<'img'>) {
   const target = tree && typeof src === 'string' ? resolveRelative(tree.path, src) : undefined;
   const url = target && !target.isFolder ? tree?.contentUrl(target.path) : undefined;
   if (!url || url === failedUrl) {
-    return <span className="muted">{alt ? t('[Image: {description}]', { description: alt }) : t('[Image]')}</span>;
+    return (
+      <span className="muted">{alt ? t('[Image: {description}]', { description: alt }) : t('[Image]')}</span>
+    );
   }
   return <img src={url} alt={alt ?? ''} title={title} loading="lazy" onError={() => setFailedUrl(url)} />;
 }

@@ -131,7 +131,10 @@ async function addText(page: PDFPageProxy, box: HTMLElement, signal: AbortSignal
   container.className = 'preview-text-layer';
   const observer = new ResizeObserver(() => rescale());
   const rescale = () =>
-    container.style.setProperty('--total-scale-factor', String((box.clientWidth / viewport.width) * page.userUnit));
+    container.style.setProperty(
+      '--total-scale-factor',
+      String((box.clientWidth / viewport.width) * page.userUnit),
+    );
   rescale();
   observer.observe(box);
   box.append(container);

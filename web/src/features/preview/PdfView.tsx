@@ -69,7 +69,9 @@ function searchStatus(result: ReturnType<typeof usePdfSearch>['result']): string
 
 export function PdfView({ source }: { source: Source }) {
   const { url, blob } = source;
-  const { data, error } = useLoad(useCallback((signal: AbortSignal) => open(blob ?? url, signal), [url, blob]));
+  const { data, error } = useLoad(
+    useCallback((signal: AbortSignal) => open(blob ?? url, signal), [url, blob]),
+  );
   const pages = Math.min(data?.pdf.numPages ?? 0, MAX_PAGES);
   const region = useRef<HTMLDivElement>(null);
   const findField = useRef<HTMLInputElement>(null);
@@ -145,7 +147,11 @@ export function PdfView({ source }: { source: Source }) {
           <IconButton label={t('Close search')} icon={X} onPress={closeSearch} />
         </div>
       )}
-      <Region ref={region} className="preview-zoomable" onScroll={(event) => setPage(pageInView(event.currentTarget))}>
+      <Region
+        ref={region}
+        className="preview-zoomable"
+        onScroll={(event) => setPage(pageInView(event.currentTarget))}
+      >
         {!data && (error ? <NoPreview source={source} reason={reason} /> : <Loading />)}
         {data && (
           <div className="preview-pdf" style={{ width: `calc(min(100%, 880px) * ${zoom.value})` }}>
@@ -181,12 +187,19 @@ export function PdfView({ source }: { source: Source }) {
             />
             <span className="small">
               {data.pdf.numPages > pages
-                ? t('of the first {count, number} ({total, number} in all)', { count: pages, total: data.pdf.numPages })
+                ? t('of the first {count, number} ({total, number} in all)', {
+                    count: pages,
+                    total: data.pdf.numPages,
+                  })
                 : t('of {count, number}', { count: pages })}
             </span>
           </div>
           <ZoomButtons zoom={zoom} />
-          <IconButton label={t('Find text')} icon={Search} onPress={() => setQuery(query === undefined ? '' : undefined)} />
+          <IconButton
+            label={t('Find text')}
+            icon={Search}
+            onPress={() => setQuery(query === undefined ? '' : undefined)}
+          />
         </div>
       )}
     </>

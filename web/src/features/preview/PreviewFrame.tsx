@@ -74,7 +74,12 @@ export function PreviewFrame({
                     isDisabled={!onPrevious}
                     onPress={onPrevious}
                   />
-                  <IconButton label={t('Next file')} icon={ChevronRight} isDisabled={!onNext} onPress={onNext} />
+                  <IconButton
+                    label={t('Next file')}
+                    icon={ChevronRight}
+                    isDisabled={!onNext}
+                    onPress={onNext}
+                  />
                 </div>
               )}
               {onEdit && <IconButton label={t('Edit')} icon={Pencil} onPress={onEdit} />}

@@ -40,7 +40,10 @@ function MediaView({ source, kind }: { source: Source; kind: 'audio' | 'video' }
   const [failed, setFailed] = useState(false);
   if (failed)
     return (
-      <NoPreview source={source} reason={t('The file could not be loaded, or this browser cannot play it.')} />
+      <NoPreview
+        source={source}
+        reason={t('The file could not be loaded, or this browser cannot play it.')}
+      />
     );
   const player = {
     src: source.url,

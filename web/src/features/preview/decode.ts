@@ -62,7 +62,10 @@ function withoutBom(bytes: Uint8Array, truncated: boolean): Decoded | undefined 
   return ['utf-16le', 'utf-16be']
     .map((encoding) => decodeAs(bytes, encoding, truncated))
     .filter(({ text, isClean }) => isClean && !/[^\P{Cc}\t\n\r\f]|[\ufffe\uffff]/u.test(text))
-    .map((decoded) => ({ decoded, ascii: count(decoded.text, /[ -~\r\n]/g) + 4 * count(decoded.text, /[ \n]/g) }))
+    .map((decoded) => ({
+      decoded,
+      ascii: count(decoded.text, /[ -~\r\n]/g) + 4 * count(decoded.text, /[ \n]/g),
+    }))
     .sort((a, b) => b.ascii - a.ascii)
     .find(({ ascii }) => ascii > 0)?.decoded;
 }
@@ -87,8 +90,11 @@ async function legacy(bytes: Uint8Array, truncated: boolean, languages: readonly
     const encoding = standardName(name);
     if (encoding && !encoding.startsWith('utf-') && !scores.has(encoding)) scores.set(encoding, confidence);
   }
-  const favour = (encoding: string, bonus: number) => scores.set(encoding, (scores.get(encoding) ?? 0) + bonus);
-  const hints = languages.flatMap((tag) => LANGUAGE_ENCODINGS.find(([pattern]) => pattern.test(tag))?.[1] ?? []);
+  const favour = (encoding: string, bonus: number) =>
+    scores.set(encoding, (scores.get(encoding) ?? 0) + bonus);
+  const hints = languages.flatMap(
+    (tag) => LANGUAGE_ENCODINGS.find(([pattern]) => pattern.test(tag))?.[1] ?? [],
+  );
   for (const encoding of new Set(hints)) favour(encoding, LANGUAGE_BONUS);
   favour(FALLBACK, FALLBACK_BONUS);
   for (const [encoding] of [...scores].sort((a, b) => b[1] - a[1])) {

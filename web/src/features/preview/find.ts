@@ -20,7 +20,7 @@ export function splitAtMatches(pieces: string[], pattern: RegExp | undefined): P
   let offset = 0;
   return pieces.map((piece) => {
     const parts: Part[] = [];
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       const match = matches[next];
       const start = match ? match.index - offset : piece.length;
       const isInside = match !== undefined && start <= at;

@@ -50,10 +50,12 @@ test('a table is bounded', () => {
 });
 
 test('a match can span pieces and lines', () => {
-  expect(splitAtMatches(['The an', 'nual\n', '', 'report (1).'], searchPattern('Annual report (1)'))).toEqual([
-    [{ text: 'The ' }, { text: 'an', match: 0 }],
-    [{ text: 'nual\n', match: 0 }],
-    [],
-    [{ text: 'report (1)', match: 0 }, { text: '.' }],
-  ]);
+  expect(splitAtMatches(['The an', 'nual\n', '', 'report (1).'], searchPattern('Annual report (1)'))).toEqual(
+    [
+      [{ text: 'The ' }, { text: 'an', match: 0 }],
+      [{ text: 'nual\n', match: 0 }],
+      [],
+      [{ text: 'report (1)', match: 0 }, { text: '.' }],
+    ],
+  );
 });

@@ -57,7 +57,11 @@ function dataUrl(blob: Blob, type: string): Promise<string> {
   });
 }
 
-export async function readStart(source: Pick<Source, 'url' | 'blob' | 'bytes'>, bytes: number, signal: AbortSignal): Promise<Uint8Array> {
+export async function readStart(
+  source: Pick<Source, 'url' | 'blob' | 'bytes'>,
+  bytes: number,
+  signal: AbortSignal,
+): Promise<Uint8Array> {
   if (source.bytes === 0) return new Uint8Array();
   const headers = { Range: `bytes=0-${bytes - 1}` };
   const start = source.blob?.slice(0, bytes) ?? (await apiFetch(source.url, { headers, signal }));

@@ -16,7 +16,9 @@ export interface Hit {
 /** There is one piece for each element of the page's text layer. */
 export async function pageText(page: PDFPageProxy) {
   const content = await page.getTextContent();
-  const pieces = content.items.flatMap((item) => ('str' in item ? [item.str + (item.hasEOL ? '\n' : '')] : []));
+  const pieces = content.items.flatMap((item) =>
+    'str' in item ? [item.str + (item.hasEOL ? '\n' : '')] : [],
+  );
   return { content, pieces };
 }
 
@@ -40,7 +42,12 @@ interface Result {
 }
 
 /** Searches page by page, and goes to the first match from `currentPage` on as soon as it is found. */
-export function usePdfSearch(pdf: PDFDocumentProxy | undefined, pages: number, query: string, currentPage: number) {
+export function usePdfSearch(
+  pdf: PDFDocumentProxy | undefined,
+  pages: number,
+  query: string,
+  currentPage: number,
+) {
   const settled = useDebounced(query);
   const pattern = useMemo(() => searchPattern(settled), [settled]);
   const [stored, setResult] = useState<Result>();
@@ -55,7 +62,10 @@ export function usePdfSearch(pdf: PDFDocumentProxy | undefined, pages: number, q
     const publish = (isDone: boolean) => {
       const found = { pattern, hits: [...hits], isDone, isPartial };
       const first = hits.find(({ page }) => page >= from) ?? (isDone ? hits[0] : undefined);
-      setResult((last) => ({ ...found, current: (last?.pattern === pattern ? last.current : undefined) ?? first }));
+      setResult((last) => ({
+        ...found,
+        current: (last?.pattern === pattern ? last.current : undefined) ?? first,
+      }));
     };
     const scan = async () => {
       let publishedAt = 0;

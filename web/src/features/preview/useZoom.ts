@@ -80,7 +80,8 @@ export function useZoom(
       if (pinch && distance) scale(pinch.distance / distance, pinch);
       distance = pinch?.distance;
     };
-    for (const type of ['touchstart', 'touchmove', 'touchend'] as const) box.addEventListener(type, onTouch, options);
+    for (const type of ['touchstart', 'touchmove', 'touchend'] as const)
+      box.addEventListener(type, onTouch, options);
     box.addEventListener('wheel', (event) => onWheel(event), options);
     addEventListener('keydown', (event) => onKeyDown(event), { ...options, capture: true });
     return () => controller.abort();

@@ -39,11 +39,7 @@ function Results({ space, q }: { space: Space; q: string }) {
   return (
     <Page
       title={t('Results for “{query}”', { query: displayName(q) })}
-      description={
-        <span role="status">
-          {isSearching ? t('Searching in {space}', values) : found}
-        </span>
-      }
+      description={<span role="status">{isSearching ? t('Searching in {space}', values) : found}</span>}
     >
       <ul className="list">
         {shown.map(({ path, entry }) => (

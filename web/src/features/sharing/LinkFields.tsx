@@ -33,7 +33,15 @@ export function LinkFields({ kind, rules, link, draft, onChange }: Props) {
     // A limit that was set through the API can be any number of bytes.
     const step = Number.isInteger(Number(initial[key])) ? 1 : 0.000001;
     return (
-      <TextField {...bind(key)} label={label} type="number" placeholder={t('None')} min={step} max={1e9} step={step} />
+      <TextField
+        {...bind(key)}
+        label={label}
+        type="number"
+        placeholder={t('None')}
+        min={step}
+        max={1e9}
+        step={step}
+      />
     );
   };
 
@@ -62,10 +70,23 @@ export function LinkFields({ kind, rules, link, draft, onChange }: Props) {
   const hasPassword = link?.has_password ?? false;
   return (
     <>
-      <TextField {...bind('label')} label={t('Label')} placeholder={t('Not shown to visitors')} maxLength={100} autoComplete="off" />
+      <TextField
+        {...bind('label')}
+        label={t('Label')}
+        placeholder={t('Not shown to visitors')}
+        maxLength={100}
+        autoComplete="off"
+      />
       <Select {...bind('expiry')} label={t('Expires')} options={expiries} />
       {draft.expiry === 'date' && (
-        <TextField {...bind('date')} label={t('Last day')} type="date" max="9999-12-31" isRequired validate={checkLastDay} />
+        <TextField
+          {...bind('date')}
+          label={t('Last day')}
+          type="date"
+          max="9999-12-31"
+          isRequired
+          validate={checkLastDay}
+        />
       )}
       <div>
         <TextField
@@ -79,7 +100,10 @@ export function LinkFields({ kind, rules, link, draft, onChange }: Props) {
           minLength={8}
         />
         {hasPassword && !rules.require_password && (
-          <Checkbox isSelected={draft.removePassword} onChange={(removePassword) => onChange({ ...draft, removePassword })}>
+          <Checkbox
+            isSelected={draft.removePassword}
+            onChange={(removePassword) => onChange({ ...draft, removePassword })}
+          >
             {t('Remove the password')}
           </Checkbox>
         )}

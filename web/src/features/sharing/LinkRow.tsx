@@ -4,7 +4,17 @@ import { useState, type ReactNode } from 'react';
 import { useUser, type Schemas, type Space } from '../../api';
 import { formatBytes, formatDate, formatDateTime, formatWhen } from '../../lib/format';
 import { t } from '../../lib/i18n';
-import { Badge, ConfirmDialog, ErrorState, FormDialog, IconButton, Name, Notice, Skeleton, toast } from '../../ui';
+import {
+  Badge,
+  ConfirmDialog,
+  ErrorState,
+  FormDialog,
+  IconButton,
+  Name,
+  Notice,
+  Skeleton,
+  toast,
+} from '../../ui';
 import { copyUrl } from './copy';
 import { changedSettings, draftOf } from './link-draft';
 import { LinkFields } from './LinkFields';
@@ -61,7 +71,9 @@ export function LinkRow({ space, link, children }: { space: Space; link: Link; c
   const inactive = link.in_trash ? t('In trash') : !link.active && t('Inactive');
   const ended = expired ? t('Expired') : link.downloads_left === 0 ? t('Used up') : inactive;
   const date = formatDate(link.created_ms);
-  const created = isMine ? t('Created {date}', { date }) : t('Created by {creator}, {date}', { creator, date });
+  const created = isMine
+    ? t('Created {date}', { date })
+    : t('Created by {creator}, {date}', { creator, date });
   return (
     <li className="list-row sharing-link">
       <Icon className="muted" size={20} aria-hidden />
@@ -86,7 +98,11 @@ export function LinkRow({ space, link, children }: { space: Space; link: Link; c
       </div>
       <div className="sharing-link-actions">
         {url_path && !ended && (
-          <IconButton label={t('Copy link')} icon={Copy} onPress={() => void copyUrl(url_path, t('Link copied.'))} />
+          <IconButton
+            label={t('Copy link')}
+            icon={Copy}
+            onPress={() => void copyUrl(url_path, t('Link copied.'))}
+          />
         )}
         {link.active && !expired && hidden !== 'denied' && (
           <IconButton label={t('Edit link')} icon={Pencil} onPress={() => setDialog('edit')} />
@@ -122,7 +138,14 @@ function EditDialog({ space, link: current, onClose }: { space: Space; link: Lin
     toast(t('The link is saved. Its address stays the same.'));
   }
   return (
-    <FormDialog title={t('Edit link')} submitLabel={t('Save')} isSubmitDisabled={!rules} onSubmit={save} onClose={onClose} wide>
+    <FormDialog
+      title={t('Edit link')}
+      submitLabel={t('Save')}
+      isSubmitDisabled={!rules}
+      onSubmit={save}
+      onClose={onClose}
+      wide
+    >
       {rules && isRestricted(rules) && <Notice>{describeRules(rules)}</Notice>}
       {rules ? (
         <div className="sharing-options">

@@ -36,7 +36,8 @@ export function formatLifetime(seconds: number): string {
     return t('{length, plural, one {# day} other {# days}}', { length: seconds / UNITS.days });
   if (seconds % UNITS.hours === 0)
     return t('{length, plural, one {# hour} other {# hours}}', { length: seconds / UNITS.hours });
-  if (seconds % 60 === 0) return t('{length, plural, one {# minute} other {# minutes}}', { length: seconds / 60 });
+  if (seconds % 60 === 0)
+    return t('{length, plural, one {# minute} other {# minutes}}', { length: seconds / 60 });
   return t('{length, plural, one {# second} other {# seconds}}', { length: seconds });
 }
 
@@ -101,7 +102,9 @@ export function LinkRulesFields({
         />
       </div>
       <Notice tone="warning">
-        {t('Existing links that break these rules end for good. Relaxing the rules does not bring them back.')}
+        {t(
+          'Existing links that break these rules end for good. Relaxing the rules does not bring them back.',
+        )}
       </Notice>
     </>
   );

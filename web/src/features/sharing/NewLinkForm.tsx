@@ -28,7 +28,9 @@ export function NewLinkForm({ space, path, kind: entryKind, rules, onCreated }: 
   const [draft, setDraft] = useState(() => draftOf());
   const create = useMutation({
     mutationFn: () =>
-      unwrap(api.POST('/api/v1/links', { body: { space: space.id, path, kind, ...newSettings(draft, kind) } })),
+      unwrap(
+        api.POST('/api/v1/links', { body: { space: space.id, path, kind, ...newSettings(draft, kind) } }),
+      ),
     onSuccess: async (link) => {
       await reloadLinks(space);
       onCreated(link);
@@ -52,7 +54,9 @@ export function NewLinkForm({ space, path, kind: entryKind, rules, onCreated }: 
       </p>
       {isRestricted(rules) && <Notice>{describeRules(rules)}</Notice>}
       <div className="sharing-options">
-        {entryKind === 'folder' && <Select label={t('Access')} value={kind} options={KINDS} onChange={setKind} />}
+        {entryKind === 'folder' && (
+          <Select label={t('Access')} value={kind} options={KINDS} onChange={setKind} />
+        )}
         <LinkFields kind={kind} rules={rules} draft={draft} onChange={setDraft} />
       </div>
       <ErrorNotice error={create.error} />

@@ -1,26 +1,10 @@
 import { useQuery } from '@tanstack/react-query';
 import { Plus } from 'lucide-react';
 import { useState } from 'react';
-import {
-  isTeamSpace,
-  ownerLabel,
-  spaceName,
-  type EntryKind,
-  type Schemas,
-  type Space,
-} from '../../api';
+import { isTeamSpace, ownerLabel, spaceName, type EntryKind, type Schemas, type Space } from '../../api';
 import { t } from '../../lib/i18n';
 import { baseName, isWithin } from '../../lib/paths';
-import {
-  Button,
-  CopyField,
-  Dialog,
-  displayName,
-  ErrorState,
-  Notice,
-  Skeleton,
-  Tabs,
-} from '../../ui';
+import { Button, CopyField, Dialog, displayName, ErrorState, Notice, Skeleton, Tabs } from '../../ui';
 import { AddPeopleForm } from './AddPeopleForm';
 import { CopyAddress } from './CopyAddress';
 import { LinkRow } from './LinkRow';
@@ -40,7 +24,11 @@ export function ShareDialog({ onClose, ...target }: Target & { onClose: () => vo
   // Kept here, so that a look at the other tab does not lose a URL that the server could not store.
   const [created, setCreated] = useState<Schemas['CreatedLink']>();
   return (
-    <Dialog title={t('Share “{name}”', { name: displayName(baseName(path) || spaceName(space)) })} onClose={onClose} wide>
+    <Dialog
+      title={t('Share “{name}”', { name: displayName(baseName(path) || spaceName(space)) })}
+      onClose={onClose}
+      wide
+    >
       {space.role === 'owner' ? (
         <Tabs
           label={t('Ways to share')}
@@ -70,7 +58,11 @@ function People({ space, path }: Target) {
     <div className="stack sharing-access">
       <AddPeopleForm space={space} path={path} />
       {isTeamSpace(space) && (
-        <Notice>{t('This is a team space. Everyone in the {group} has full access.', { group: ownerLabel(space.owner) })}</Notice>
+        <Notice>
+          {t('This is a team space. Everyone in the {group} has full access.', {
+            group: ownerLabel(space.owner),
+          })}
+        </Notice>
       )}
       {error && <ErrorState error={error} onRetry={refetch} />}
       {!error && !shares && <Skeleton rows={1} />}
@@ -87,7 +79,9 @@ function People({ space, path }: Target) {
             <ShareRow key={`${share.user}/${share.path}`} space={space} share={share}>
               {share.path !== path && (
                 <p className="muted small">
-                  {t('Has access to all of “{name}”', { name: displayName(baseName(share.path) || spaceName(space)) })}
+                  {t('Has access to all of “{name}”', {
+                    name: displayName(baseName(share.path) || spaceName(space)),
+                  })}
                 </p>
               )}
             </ShareRow>

@@ -26,7 +26,8 @@ export function ShareRow({ space, share, children }: RowProps & { share: Schemas
   const undo = { label: t('Undo'), onAction: () => void putShare(space, path, user, role).catch(toastError) };
   const remove = useMutation({
     mutationFn: () => removeShare(space, path, user),
-    onSuccess: () => toast(t('Stopped sharing with {name}.', { name }), { action: suspended ? undefined : undo }),
+    onSuccess: () =>
+      toast(t('Stopped sharing with {name}.', { name }), { action: suspended ? undefined : undo }),
     onError: toastError,
   });
   const adopt = useMutation({

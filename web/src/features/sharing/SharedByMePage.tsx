@@ -11,7 +11,10 @@ import { SpaceLinkRules } from './SpaceLinkRules';
 
 export function SharedByMePage({ space }: { space: Space }) {
   return (
-    <Page title={t('Shared by me')} description={t('People, groups and links with access to {name}.', { name: spaceName(space) })}>
+    <Page
+      title={t('Shared by me')}
+      description={t('People, groups and links with access to {name}.', { name: spaceName(space) })}
+    >
       <SpaceLinkRules space={space} />
       <Lists space={space} />
     </Page>
@@ -28,7 +31,9 @@ function Lists({ space }: { space: Space }) {
   if (shares.data.length + links.data.length === 0) {
     return (
       <EmptyState icon={Share2} title={t('Nothing is shared')}>
-        {t('Choose Share in the menu of a file or folder to invite a person or a group, or to create a link.')}
+        {t(
+          'Choose Share in the menu of a file or folder to invite a person or a group, or to create a link.',
+        )}
       </EmptyState>
     );
   }

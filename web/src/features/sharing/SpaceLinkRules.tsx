@@ -47,7 +47,9 @@ function RulesDialog({
       onClose={onClose}
     >
       {isRestricted(policy.administrators) && (
-        <Notice>{t('Your administrator’s rules apply too.')} {describeRules(policy.administrators)}</Notice>
+        <Notice>
+          {t('Your administrator’s rules apply too.')} {describeRules(policy.administrators)}
+        </Notice>
       )}
       <LinkRulesFields value={draft} onChange={setDraft} />
     </FormDialog>

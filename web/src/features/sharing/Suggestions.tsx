@@ -64,7 +64,12 @@ export function useSuggestions(search: string, people: Person[], onChoose: (pers
   };
 }
 
-export function SuggestionList({ id, people, index, onChoose }: ReturnType<typeof useSuggestions>['listProps']) {
+export function SuggestionList({
+  id,
+  people,
+  index,
+  onChoose,
+}: ReturnType<typeof useSuggestions>['listProps']) {
   useEffect(() => {
     document.getElementById(`${id}-${index}`)?.scrollIntoView({ block: 'nearest' });
   }, [id, index]);

@@ -22,10 +22,7 @@ export const linkPolicyQuery = (space: Space) =>
 
 export async function changeLinkRules(space: Space, rules: Omit<Schemas['LinkRulesChange'], 'space'>) {
   await unwrap(api.PUT('/api/v1/link-policy', { body: { space: space.id, ...rules } }));
-  await Promise.all([
-    queryClient.invalidateQueries(linkPolicyQuery(space)),
-    reloadLinks(space),
-  ]);
+  await Promise.all([queryClient.invalidateQueries(linkPolicyQuery(space)), reloadLinks(space)]);
 }
 
 export const peopleQuery = (q: string) =>

@@ -27,7 +27,9 @@ export function NewSpaceDialog({ onClose }: { onClose: () => void }) {
       />
       <TextField
         label={t('Short name (optional)')}
-        hint={t('For S3, WebDAV and hf: 3 to 63 lower-case letters, digits or hyphens. It cannot be changed. Leave it empty to derive it from the name.')}
+        hint={t(
+          'For S3, WebDAV and hf: 3 to 63 lower-case letters, digits or hyphens. It cannot be changed. Leave it empty to derive it from the name.',
+        )}
         autoComplete="off"
         value={bucket}
         onChange={setBucket}
@@ -47,7 +49,10 @@ export function RenameSpaceDialog({ space, onClose }: { space: Space; onClose: (
     <FormDialog title={t('Rename space')} submitLabel={t('Rename')} onSubmit={rename} onClose={onClose}>
       <TextField
         label={t('Name')}
-        hint={t('Everyone with access to the space sees it. In S3, WebDAV and hf, the space stays “{name}”.', { name: space.name })}
+        hint={t(
+          'Everyone with access to the space sees it. In S3, WebDAV and hf, the space stays “{name}”.',
+          { name: space.name },
+        )}
         autoFocus
         autoComplete="off"
         value={name}
@@ -80,7 +85,9 @@ export function DeclineShareDialog({ space, onClose }: { space: Space; onClose: 
       onConfirm={decline}
       onClose={onClose}
     >
-      {t('You lose access, and no file is deleted. Only the owner, {owner}, can share it with you again.', { owner: ownerLabel(space.owner) })}
+      {t('You lose access, and no file is deleted. Only the owner, {owner}, can share it with you again.', {
+        owner: ownerLabel(space.owner),
+      })}
     </ConfirmDialog>
   );
 }
@@ -100,7 +107,9 @@ export function RemoveSpaceDialog({ space, onClose }: { space: Space; onClose: (
       onConfirm={remove}
       onClose={onClose}
     >
-      {t('Only an empty space can be removed. Delete its files and empty its trash first. This cannot be undone.')}
+      {t(
+        'Only an empty space can be removed. Delete its files and empty its trash first. This cannot be undone.',
+      )}
     </ConfirmDialog>
   );
 }

@@ -35,12 +35,16 @@ export function StoragePage({ space }: { space: Space }) {
   return (
     <Page
       title={t('Storage')}
-      description={t('What {space} holds, and how much it may hold.', { space: displayName(spaceName(space)) })}
+      description={t('What {space} holds, and how much it may hold.', {
+        space: displayName(spaceName(space)),
+      })}
     >
       <Usage space={space} />
       <Section
         title={t('Unfinished uploads')}
-        description={t('Uploads by anyone that are running or were abandoned. What has arrived counts towards the quota.')}
+        description={t(
+          'Uploads by anyone that are running or were abandoned. What has arrived counts towards the quota.',
+        )}
       >
         {space.role === 'owner' ? (
           <Uploads space={space} />
@@ -76,10 +80,16 @@ function Usage({ space: { bytes, files, quota_bytes, quota_files } }: { space: S
   return (
     <Section
       title={t('Usage')}
-      description={hasQuota ? t('Old versions and the trash count too. The owner’s quota also applies.') : t('Old versions and the trash count too. This space has no quota of its own.')}
+      description={
+        hasQuota
+          ? t('Old versions and the trash count too. The owner’s quota also applies.')
+          : t('Old versions and the trash count too. This space has no quota of its own.')
+      }
     >
       <Meter label={t('Space quota used')} used={bytes} quota={quota_bytes}>
-        {quota_bytes == null ? formatBytes(bytes) : t('{used} of {quota}', { used: formatBytes(bytes), quota: formatBytes(quota_bytes) })}
+        {quota_bytes == null
+          ? formatBytes(bytes)
+          : t('{used} of {quota}', { used: formatBytes(bytes), quota: formatBytes(quota_bytes) })}
       </Meter>
       <Meter label={t('File quota used')} used={files} quota={quota_files}>
         {quota_files == null

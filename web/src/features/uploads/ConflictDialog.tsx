@@ -34,7 +34,10 @@ export function ConflictDialog({ item }: { item: Item }) {
     >
       <p>
         {isFile
-          ? rich('A file named {name} already exists. Replacing it saves your upload as its newest version.', { name })
+          ? rich(
+              'A file named {name} already exists. Replacing it saves your upload as its newest version.',
+              { name },
+            )
           : rich('A folder named {name} already exists.', { name })}
       </p>
       {isFile && file && (

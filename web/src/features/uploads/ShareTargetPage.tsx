@@ -24,7 +24,10 @@ export function ShareTargetPage() {
   let content = <Skeleton />;
   if (failed) {
     content = (
-      <ErrorState title={t('The files did not arrive')} error={new Error(t('This device may be out of storage.'))} />
+      <ErrorState
+        title={t('The files did not arrive')}
+        error={new Error(t('This device may be out of storage.'))}
+      />
     );
   } else if (error) {
     content = <ErrorState error={error} onRetry={() => Promise.all([files.refetch(), spaces.refetch()])} />;
@@ -68,7 +71,11 @@ function Destination({ files, spaces }: { files: File[]; spaces: Space[] }) {
         ))}
       </ul>
       {files.length > NAMES_SHOWN && (
-        <p className="muted">{t('and {count, plural, one {# more file} other {# more files}}', { count: files.length - NAMES_SHOWN })}</p>
+        <p className="muted">
+          {t('and {count, plural, one {# more file} other {# more files}}', {
+            count: files.length - NAMES_SHOWN,
+          })}
+        </p>
       )}
       <Select
         label={t('Space')}

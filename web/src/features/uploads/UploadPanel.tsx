@@ -59,7 +59,9 @@ function Panel({ queue }: { queue: Snapshot }) {
           />
           {stop === 'quota' && (
             <Notice tone="danger">
-              {t('The storage quota is full. Delete files and empty the trash, or ask an administrator for more storage. Then resume. A shared folder uses its owner’s quota, and a team space its group’s. A space can also have a quota of its own.')}
+              {t(
+                'The storage quota is full. Delete files and empty the trash, or ask an administrator for more storage. Then resume. A shared folder uses its owner’s quota, and a team space its group’s. A space can also have a quota of its own.',
+              )}
             </Notice>
           )}
           {!stop && queue.throttled && (
@@ -68,7 +70,9 @@ function Panel({ queue }: { queue: Snapshot }) {
             </Notice>
           )}
           {!stop && counts.reconnecting > 0 && (
-            <Notice tone="warning">{t('The server cannot be reached. Uploads continue when it is back.')}</Notice>
+            <Notice tone="warning">
+              {t('The server cannot be reached. Uploads continue when it is back.')}
+            </Notice>
           )}
         </div>
       )}
@@ -76,7 +80,9 @@ function Panel({ queue }: { queue: Snapshot }) {
       {counts.failed > 1 && (
         <div className="upload-section">
           <Button icon={RotateCw} onPress={() => uploadQueue.retry(items)}>
-            {t('Retry {count, plural, one {# failed upload} other {# failed uploads}}', { count: counts.failed })}
+            {t('Retry {count, plural, one {# failed upload} other {# failed uploads}}', {
+              count: counts.failed,
+            })}
           </Button>
         </div>
       )}
@@ -102,8 +108,10 @@ function Panel({ queue }: { queue: Snapshot }) {
 /** Screen readers announce this, so it has no running figures. */
 function headline({ items, counts, remaining, stop }: Snapshot): string {
   if (remaining > 0 && stop) return stop === 'quota' ? t('Storage is full') : t('Uploads paused');
-  if (remaining > 0) return t('Uploading {count, plural, one {# item} other {# items}}', { count: items.length });
-  if (counts.failed > 0) return t('{count, plural, one {# upload} other {# uploads}} failed', { count: counts.failed });
+  if (remaining > 0)
+    return t('Uploading {count, plural, one {# item} other {# items}}', { count: items.length });
+  if (counts.failed > 0)
+    return t('{count, plural, one {# upload} other {# uploads}} failed', { count: counts.failed });
   if (counts.done === 0) return t('Nothing was uploaded');
   return t('{count, plural, one {# item} other {# items}} uploaded', { count: counts.done });
 }

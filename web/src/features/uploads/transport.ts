@@ -36,7 +36,11 @@ interface Options {
 
 function errorFrom(xhr: XMLHttpRequest): ApiError {
   if (xhr.status === 413 && !xhr.response) {
-    return new ApiError(413, 'too_large', t('A proxy in front of the server refused a request of this size.'));
+    return new ApiError(
+      413,
+      'too_large',
+      t('A proxy in front of the server refused a request of this size.'),
+    );
   }
   return replyError(xhr.status, xhr.response);
 }

@@ -136,3 +136,22 @@ fn an_edit_changes_only_its_fields_and_brings_no_link_back() {
     assert_eq!(stored_keys(&machine), 0);
     assert_eq!(machine.run(0, Command::EditLink(Box::new(change))), Outcome::Rejected(Rejection::NoSuchKey));
 }
+
+#[test]
+fn a_pruned_marker_between_two_files_is_remembered_and_a_restore_is_not() {
+    for is_replaced in [false, true] {
+        let mut machine = machine_at(ATTACHED_RECORDS);
+        let change = ConfigChange::Versioning(Versioning::Enabled);
+        succeed(&mut machine, Command::ConfigureBucket { bucket: BUCKET, change });
+        let file = Holder::File { bucket: BUCKET, node: write_file(&mut machine, b"a").node };
+        succeed(&mut machine, edit(&file, vec![set("comment", "text")]));
+        let Outcome::Removed(removed) = machine.run(0, delete(b"a", None)) else { panic!("not deleted") };
+        let Some(VersionName::Id(marker)) = removed.version else { panic!("no marker") };
+        if is_replaced {
+            write_file(&mut machine, b"a");
+        }
+        succeed(&mut machine, delete(b"a", removed.version));
+        let found = attached::values(&machine.store, &[(file, attached::REPLACED_AT.to_owned())]);
+        assert_eq!(found, Ok(vec![is_replaced.then(|| marker.0.to_string())]));
+    }
+}

@@ -77,7 +77,13 @@ export function AuditPage() {
   return (
     <Page
       title={t('Audit log')}
-      description={retention ? t('Who changed what, newest first. Entries are kept for up to {duration}.', { duration: formatDuration(retention.max_age_seconds) }) : t('Who changed what, newest first.')}
+      description={
+        retention
+          ? t('Who changed what, newest first. Entries are kept for up to {duration}.', {
+              duration: formatDuration(retention.max_age_seconds),
+            })
+          : t('Who changed what, newest first.')
+      }
       actions={
         <Button
           icon={Download}

@@ -27,7 +27,12 @@ import './audit.css';
 type Entry = AdminSchemas['FileLogEntry'];
 type Filter = AdminSchemas['FileLogQuery'];
 
-const VIA: Record<string, string> = { web: t('Web app'), webdav: 'WebDAV', sync: t('Sync'), link: t('Public link') };
+const VIA: Record<string, string> = {
+  web: t('Web app'),
+  webdav: 'WebDAV',
+  sync: t('Sync'),
+  link: t('Public link'),
+};
 const ACTIONS: Record<string, string> = {
   read: t('Read'),
   copy: t('Copied'),
@@ -63,7 +68,9 @@ const COLUMNS: Column<Entry>[] = [
     cell: ({ bucket, path, to }) => (
       <>
         <Name className="people-path">{joinPath(bucket, path)}</Name>
-        {to != null && <Name className="people-path muted small">{t('to {path}', { path: joinPath(bucket, to) })}</Name>}
+        {to != null && (
+          <Name className="people-path muted small">{t('to {path}', { path: joinPath(bucket, to) })}</Name>
+        )}
       </>
     ),
   },
@@ -103,7 +110,9 @@ function Results({ filter }: { filter: Filter }) {
               rowKey={(_, index) => String(index)}
               empty={
                 next == null
-                  ? t('No entries match. A filter must be a whole name. New entries take a few seconds to appear.')
+                  ? t(
+                      'No entries match. A filter must be a whole name. New entries take a few seconds to appear.',
+                    )
                   : t('No matches so far. The search continues on the next page.')
               }
             />
@@ -175,7 +184,9 @@ function retentionText({ max_age_seconds: age, bytes, max_bytes }: AdminSchemas[
 export function FileLogPage() {
   const { data: settings, error } = useAdminQuery('/v1/file-log', {});
   const canSearch = useCanChange();
-  const about = t('Who read or changed files through the web app, WebDAV, sync and links. S3 requests are not in it.');
+  const about = t(
+    'Who read or changed files through the web app, WebDAV, sync and links. S3 requests are not in it.',
+  );
   return (
     <Page
       title={t('File log')}
@@ -195,7 +206,9 @@ export function FileLogPage() {
       {canSearch ? (
         <Lookup />
       ) : (
-        <Notice>{t('The entries name users’ files, so a read-only administrator cannot search them.')}</Notice>
+        <Notice>
+          {t('The entries name users’ files, so a read-only administrator cannot search them.')}
+        </Notice>
       )}
     </Page>
   );

@@ -24,7 +24,8 @@ function NoBackup({ backup, onEnabled }: { backup: Backup; onEnabled: (answer: E
   );
   return (
     <EmptyState icon={DatabaseBackup} tone="warning" title={t('No backup')} actions={turnOn}>
-      {STATES.off.meaning} {t('A backup keeps an encrypted copy in an S3 store or a directory at another site.')}
+      {STATES.off.meaning}{' '}
+      {t('A backup keeps an encrypted copy in an S3 store or a directory at another site.')}
     </EmptyState>
   );
 }
@@ -35,7 +36,9 @@ function Problems({ backup }: { backup: Backup }) {
     <>
       {backup.recovery_point_incomplete && (
         <Notice tone="danger">
-          {t('The recovery point is incomplete until missing or damaged packs are uploaded again. A restore would lack their files.')}
+          {t(
+            'The recovery point is incomplete until missing or damaged packs are uploaded again. A restore would lack their files.',
+          )}
         </Notice>
       )}
       {problem && (
@@ -51,7 +54,10 @@ function Problems({ backup }: { backup: Backup }) {
       )}
       {lost_packs > 0 && (
         <Notice tone="warning">
-          {t('The backup lacks {count, plural, one {# pack} other {# packs}} that the disks cannot supply either. The Jobs page lists the damaged objects.', { count: lost_packs })}
+          {t(
+            'The backup lacks {count, plural, one {# pack} other {# packs}} that the disks cannot supply either. The Jobs page lists the damaged objects.',
+            { count: lost_packs },
+          )}
         </Notice>
       )}
     </>
@@ -76,11 +82,21 @@ function Refill({ refill: { groups, groups_left } }: { refill: AdminSchemas['Ref
   return (
     <Section
       title={t('Refill')}
-      description={t('The disks are being refilled after a restore. Keep the target reachable, because reads use it meanwhile.')}
+      description={t(
+        'The disks are being refilled after a restore. Keep the target reachable, because reads use it meanwhile.',
+      )}
     >
       <ProgressBar label={t('Refill progress')} value={1 - groups_left / Math.max(1, groups)} />
       <Facts
-        facts={[[t('Left'), t('{left, number} of {count, plural, one {# placement group} other {# placement groups}}', { left: groups_left, count: groups })]]}
+        facts={[
+          [
+            t('Left'),
+            t('{left, number} of {count, plural, one {# placement group} other {# placement groups}}', {
+              left: groups_left,
+              count: groups,
+            }),
+          ],
+        ]}
       />
     </Section>
   );
@@ -101,7 +117,12 @@ function StateCard({ backup }: { backup: Backup }) {
           [t('Earliest restorable time'), earliest != null && formatDateTime(earliest)],
           [
             t('Waiting for upload'),
-            packs > 0 ? t('{size} in {count, plural, one {# pack} other {# packs}}', { size: formatBytes(backup.queued_bytes), count: packs }) : t('No packs'),
+            packs > 0
+              ? t('{size} in {count, plural, one {# pack} other {# packs}}', {
+                  size: formatBytes(backup.queued_bytes),
+                  count: packs,
+                })
+              : t('No packs'),
           ],
           [t('Retention'), formatDuration(backup.retention_s)],
           [t('Bandwidth limit'), backup.bytes_per_s > 0 ? `${formatBytes(backup.bytes_per_s)}/s` : t('None')],
@@ -166,7 +187,10 @@ function VerificationCard({ backup }: { backup: Backup }) {
 /** The server's advice for a new target. */
 function NextSteps({ enabled }: { enabled: Enabled }) {
   return (
-    <Section title={t('Prepare for a restore')} description={t('Do this now. This page is lost with the cluster.')}>
+    <Section
+      title={t('Prepare for a restore')}
+      description={t('Do this now. This page is lost with the cluster.')}
+    >
       <ul className="bullets">
         {enabled.notes.map((note) => (
           <li key={note}>{note}</li>
@@ -205,7 +229,10 @@ export function BackupPage() {
                   <VerificationCard backup={backup} />
                 </div>
                 <p className="muted small">
-                  {rich('A restore with <code>holdfast recover --from-backup</code> brings back every change that was acknowledged before the recovery point. It needs the recovery key and access to the target, so keep both off site.', { code: (text) => <code className="inline-code">{text}</code> })}
+                  {rich(
+                    'A restore with <code>holdfast recover --from-backup</code> brings back every change that was acknowledged before the recovery point. It needs the recovery key and access to the target, so keep both off site.',
+                    { code: (text) => <code className="inline-code">{text}</code> },
+                  )}
                 </p>
               </>
             )}

@@ -11,8 +11,9 @@ export const STATES: Record<Backup['state'], { label: string; tone: Tone; meanin
   off: {
     label: t('Off'),
     tone: 'neutral',
-    meaning:
-      t('The cluster has no backup. A fire, a theft or ransomware that reaches all of its hosts destroys its files, users and settings.'),
+    meaning: t(
+      'The cluster has no backup. A fire, a theft or ransomware that reaches all of its hosts destroys its files, users and settings.',
+    ),
   },
   seeding: {
     label: t('Seeding'),
@@ -28,8 +29,9 @@ export const STATES: Record<Backup['state'], { label: string; tone: Tone; meanin
   superseded: {
     label: t('Superseded'),
     tone: 'danger',
-    meaning:
-      t('Another site was restored from this backup and has taken it over. This site is read-only: send clients to the other one.'),
+    meaning: t(
+      'Another site was restored from this backup and has taken it over. This site is read-only: send clients to the other one.',
+    ),
   },
 };
 
@@ -41,9 +43,14 @@ export const ago = ({ now_ms }: Backup, ms: number) =>
   t('{duration} ago', { duration: formatDuration(Math.max(0, now_ms - ms) / 1000) });
 
 /** `phrase` is the label for use inside a sentence. */
-export function verdict({ ok, history_damaged }: Verification): { label: string; phrase: string; tone: Tone } {
+export function verdict({ ok, history_damaged }: Verification): {
+  label: string;
+  phrase: string;
+  tone: Tone;
+} {
   if (!ok) return { label: t('Found damage'), phrase: t('found damage'), tone: 'danger' };
-  if (history_damaged > 0) return { label: t('Earlier times are damaged'), phrase: t('earlier times are damaged'), tone: 'warning' };
+  if (history_damaged > 0)
+    return { label: t('Earlier times are damaged'), phrase: t('earlier times are damaged'), tone: 'warning' };
   return { label: t('Passed'), phrase: t('passed'), tone: 'accent' };
 }
 

@@ -100,7 +100,9 @@ export function EnableDialog({ backup, onEnabled, onClose }: EnableDialogProps) 
           {(all) =>
             all.length === 0 ? (
               <Notice>
-                {rich('No S3 store is registered. <link>Add a remote</link> first.', { link: (text) => <Link href={routes.integrations}>{text}</Link> })}
+                {rich('No S3 store is registered. <link>Add a remote</link> first.', {
+                  link: (text) => <Link href={routes.integrations}>{text}</Link>,
+                })}
               </Notice>
             ) : (
               <>
@@ -115,7 +117,9 @@ export function EnableDialog({ backup, onEnabled, onClose }: EnableDialogProps) 
                 />
                 <TextField
                   label={t('Bucket')}
-                  hint={t('It must exist. Against ransomware, use versioning and a key that cannot delete versions.')}
+                  hint={t(
+                    'It must exist. Against ransomware, use versioning and a key that cannot delete versions.',
+                  )}
                   isRequired
                   value={bucket}
                   onChange={setBucket}
@@ -150,7 +154,9 @@ export function LimitsDialog({ backup, onClose }: DialogProps) {
     >
       {fields}
       {isShorter && (
-        <Notice tone="warning">{t('Restore points older than the new retention are deleted permanently.')}</Notice>
+        <Notice tone="warning">
+          {t('Restore points older than the new retention are deleted permanently.')}
+        </Notice>
       )}
     </ChangeDialog>
   );
@@ -167,7 +173,9 @@ export function VerifyDialog({ onClose }: Pick<DialogProps, 'onClose'>) {
       onClose={onClose}
     >
       <p>
-        {t('A verification checks that the target has the metadata and every pack, and reads a sample of them.')}
+        {t(
+          'A verification checks that the target has the metadata and every pack, and reads a sample of them.',
+        )}
       </p>
       <Checkbox isSelected={all} onChange={setAll}>
         {t('Read every pack, which downloads the whole backup')}
@@ -223,7 +231,9 @@ export function ResumeDialog({ onClose }: Pick<DialogProps, 'onClose'>) {
       onClose={onClose}
     >
       <p>
-        {t('Lifecycle rules delete expired objects again, and events and replicas go to the same targets as before the restore. Leave them paused in a restore drill.')}
+        {t(
+          'Lifecycle rules delete expired objects again, and events and replicas go to the same targets as before the restore. Leave them paused in a restore drill.',
+        )}
       </p>
     </ConfirmChange>
   );

@@ -76,7 +76,11 @@ function PolicyForm({ bucket, stored }: { bucket: Bucket; stored: string }) {
           onConfirm={() => store(text)}
           onClose={onClose}
         >
-          <p>{t('Anybody who can reach this server can do what the policy allows, without a key or a password.')}</p>
+          <p>
+            {t(
+              'Anybody who can reach this server can do what the policy allows, without a key or a password.',
+            )}
+          </p>
         </ConfirmChange>
       )}
       {asking === 'remove' && (
@@ -88,7 +92,9 @@ function PolicyForm({ bucket, stored }: { bucket: Bucket; stored: string }) {
           onClose={onClose}
         >
           <p>
-            {t('Whoever has access only through this policy loses it. What the policy denies is no longer denied.')}
+            {t(
+              'Whoever has access only through this policy loses it. What the policy denies is no longer denied.',
+            )}
           </p>
         </ConfirmChange>
       )}
@@ -148,7 +154,9 @@ function PublicAccessBlock({ bucket }: { bucket: Bucket }) {
   return (
     <Section
       title={t('Public access block')}
-      description={t('Overrides the policy and the ACLs. Public links have their own rules, on the Sharing tab.')}
+      description={t(
+        'Overrides the policy and the ACLs. Public links have their own rules, on the Sharing tab.',
+      )}
       actions={
         <ChangeButton isDisabled={!query.data} onPress={() => setOpen(true)}>
           {t('Change')}
@@ -160,7 +168,9 @@ function PublicAccessBlock({ bucket }: { bucket: Bucket }) {
           <Facts
             facts={Object.entries(BLOCKS).map(([name, label]) => [
               label,
-              <Status tone={current[name] ? 'accent' : 'neutral'}>{current[name] ? t('On') : t('Off')}</Status>,
+              <Status tone={current[name] ? 'accent' : 'neutral'}>
+                {current[name] ? t('On') : t('Off')}
+              </Status>,
             ])}
           />
         )}
@@ -174,7 +184,10 @@ export function Access({ bucket }: { bucket: Bucket }) {
   const policy = useSetting(bucket, 'policy');
   return (
     <>
-      <Section title={t('Bucket policy')} description={t('Grants or denies access to other users, or to the public.')}>
+      <Section
+        title={t('Bucket policy')}
+        description={t('Grants or denies access to other users, or to the public.')}
+      >
         <Loaded query={policy}>
           {({ document }) => <PolicyForm bucket={bucket} stored={document ?? ''} />}
         </Loaded>

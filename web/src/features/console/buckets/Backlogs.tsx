@@ -25,23 +25,44 @@ const COLUMNS: Column<Backlog>[] = [
   },
   { title: t('State'), cell: stateOf },
   { title: t('Waiting changes'), kind: 'number', cell: ({ waiting }) => formatNumber(waiting) },
-  { title: t('Longest wait'), kind: 'number', desktopOnly: true, cell: ({ oldest_s }) => (oldest_s == null ? '–' : formatDuration(oldest_s)) },
+  {
+    title: t('Longest wait'),
+    kind: 'number',
+    desktopOnly: true,
+    cell: ({ oldest_s }) => (oldest_s == null ? '–' : formatDuration(oldest_s)),
+  },
 ];
 
 /** The changes that each of the bucket's targets has not received yet. */
 export function Backlogs({ bucket, kind }: { bucket: Bucket; kind: 'replication' | 'events' }) {
-  const query = useAdminQuery('/v1/buckets/{bucket}/backlogs', { path: { bucket: bucket.name } }, { refreshMs: 5000 });
+  const query = useAdminQuery(
+    '/v1/buckets/{bucket}/backlogs',
+    { path: { bucket: bucket.name } },
+    { refreshMs: 5000 },
+  );
   const own = query.data?.filter((backlog) => backlog.kind === kind) ?? [];
   return (
-    <Section title={t('Backlog')} description={t('Waiting changes include those that a rule’s filter will skip.')}>
+    <Section
+      title={t('Backlog')}
+      description={t('Waiting changes include those that a rule’s filter will skip.')}
+    >
       <Loaded query={query} rows={1}>
-        {() => <Table label={t('Backlog')} columns={COLUMNS} rows={own} rowKey={(_, index) => String(index)} empty={t('No rule is enabled.')} />}
+        {() => (
+          <Table
+            label={t('Backlog')}
+            columns={COLUMNS}
+            rows={own}
+            rowKey={(_, index) => String(index)}
+            empty={t('No rule is enabled.')}
+          />
+        )}
       </Loaded>
       {own.map(
         ({ target, cause }, index) =>
           cause && (
             <Notice key={index} tone="warning">
-              {t('Delivery to {target} fails.', { target: displayName(target) })} <ServerMessage>{cause}</ServerMessage>
+              {t('Delivery to {target} fails.', { target: displayName(target) })}{' '}
+              <ServerMessage>{cause}</ServerMessage>
             </Notice>
           ),
       )}

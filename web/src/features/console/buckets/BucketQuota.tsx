@@ -66,7 +66,9 @@ function QuotaDialog({ bucket, onClose }: { bucket: Bucket; onClose: () => void 
       }
       onClose={onClose}
     >
-      <p>{t('Writes beyond the quota are refused, and nothing is deleted. The owner’s quota applies too.')}</p>
+      <p>
+        {t('Writes beyond the quota are refused, and nothing is deleted. The owner’s quota applies too.')}
+      </p>
       <SizeField label={t('Size')} hint={t('Leave it empty for no limit.')} value={size} onChange={setSize} />
       <CountField
         label={t('Objects')}

@@ -11,19 +11,34 @@ const NAMES_SHOWN = 5;
 
 function effectOf(bucket: Bucket, objects: StoredObject[]): { isPermanent: boolean; text: string } {
   if (objects.every((object) => object.delete_marker)) {
-    return { isPermanent: false, text: t('Deleting the latest delete marker of an object makes its previous version current again.') };
+    return {
+      isPermanent: false,
+      text: t('Deleting the latest delete marker of an object makes its previous version current again.'),
+    };
   }
   if (objects.some((object) => object.version_id != null)) {
-    return { isPermanent: true, text: t('A deleted version cannot be restored. If it was the latest, the previous version becomes current.') };
+    return {
+      isPermanent: true,
+      text: t(
+        'A deleted version cannot be restored. If it was the latest, the previous version becomes current.',
+      ),
+    };
   }
   if (bucket.versioning === 'enabled') {
-    return { isPermanent: false, text: t('This is not permanent: all versions are kept behind a delete marker. To restore an object, show the versions and delete its marker.') };
+    return {
+      isPermanent: false,
+      text: t(
+        'This is not permanent: all versions are kept behind a delete marker. To restore an object, show the versions and delete its marker.',
+      ),
+    };
   }
   return {
     isPermanent: true,
     text:
       bucket.versioning === 'suspended'
-        ? t('Versioning is suspended. Data that was written without versioning is deleted permanently; other versions are kept.')
+        ? t(
+            'Versioning is suspended. Data that was written without versioning is deleted permanently; other versions are kept.',
+          )
         : t('This bucket keeps no versions, so deleted objects cannot be restored.'),
   };
 }
@@ -63,7 +78,12 @@ export function DeleteObjects({ bucket, objects, onClose }: DeleteObjectsProps) 
       if (signal.aborted) break;
     }
     if (failure.count > 0) {
-      throw new Error(t('{count, plural, one {“{name}” was not deleted.} other {# objects were not deleted, starting with “{name}”.}} {reason}', { ...failure }));
+      throw new Error(
+        t(
+          '{count, plural, one {“{name}” was not deleted.} other {# objects were not deleted, starting with “{name}”.}} {reason}',
+          { ...failure },
+        ),
+      );
     }
     toast(t('{count, plural, one {# item} other {# items}} deleted', { count: deleted.current.size }));
   }
@@ -81,11 +101,15 @@ export function DeleteObjects({ bucket, objects, onClose }: DeleteObjectsProps) 
             {displayName(object.key)} {object.version_id != null && <code>{object.version_id}</code>}
           </li>
         ))}
-        {objects.length > NAMES_SHOWN && <li>{t('and {count, number} more', { count: objects.length - NAMES_SHOWN })}</li>}
+        {objects.length > NAMES_SHOWN && (
+          <li>{t('and {count, number} more', { count: objects.length - NAMES_SHOWN })}</li>
+        )}
       </ul>
       {objects.some((object) => object.folder) && <p>{t('A folder is deleted with all objects in it.')}</p>}
       <Notice tone={isPermanent ? 'warning' : 'neutral'}>{text}</Notice>
-      {count > 0 && <p className="muted">{t('{count, plural, one {# item} other {# items}} deleted', { count })}</p>}
+      {count > 0 && (
+        <p className="muted">{t('{count, plural, one {# item} other {# items}} deleted', { count })}</p>
+      )}
     </ConfirmChange>
   );
 }

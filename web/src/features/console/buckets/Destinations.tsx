@@ -28,7 +28,9 @@ export function Destinations({ bucket }: { bucket: Bucket }) {
           onClose={onClose}
         >
           <p>
-            {t('The current version of each object that a rule matches is copied, unless the destination has it. Failed copies are retried.')}
+            {t(
+              'The current version of each object that a rule matches is copied, unless the destination has it. Failed copies are retried.',
+            )}
           </p>
         </ConfirmChange>
       )}

@@ -62,7 +62,8 @@ function EncryptionDialog({
     value,
     label: labelOf(value),
   }));
-  if (isCreating) return <KeyDialog onCreated={(id) => setChoice(KMS + id)} onClose={() => setCreating(false)} />;
+  if (isCreating)
+    return <KeyDialog onCreated={(id) => setChoice(KMS + id)} onClose={() => setCreating(false)} />;
   return (
     <ChangeDialog
       title={t('Default encryption')}
@@ -93,7 +94,9 @@ export function Encryption({ bucket }: { bucket: Bucket }) {
       title={t('Default encryption')}
       description={t('Encrypts new objects whose client names no key.')}
       actions={
-        <Status tone={bucket.encrypted ? 'accent' : 'neutral'}>{bucket.encrypted ? t('On') : t('Off')}</Status>
+        <Status tone={bucket.encrypted ? 'accent' : 'neutral'}>
+          {bucket.encrypted ? t('On') : t('Off')}
+        </Status>
       }
     >
       <ErrorNotice error={query.error} />

@@ -69,7 +69,9 @@ function EventForm({ onSave, onClose }: RuleFormProps) {
     },
   });
   if (isCreating) {
-    return <WebhookDialog onCreated={(created) => setChosen(created.arn)} onClose={() => setCreating(false)} />;
+    return (
+      <WebhookDialog onCreated={(created) => setChosen(created.arn)} onClose={() => setCreating(false)} />
+    );
   }
   return (
     <ChangeDialog
@@ -111,7 +113,12 @@ function EventForm({ onSave, onClose }: RuleFormProps) {
                 value={prefix}
                 onChange={setPrefix}
               />
-              <TextField label={t('Suffix')} hint={t('Optional, such as .jpg')} value={suffix} onChange={setSuffix} />
+              <TextField
+                label={t('Suffix')}
+                hint={t('Optional, such as .jpg')}
+                value={suffix}
+                onChange={setSuffix}
+              />
             </>
           )
         }

@@ -8,8 +8,9 @@ import { RULE_COLUMNS, Rules, type RuleKind } from './Rules';
 const KIND: RuleKind = {
   setting: 'lifecycle',
   title: t('Lifecycle rules'),
-  description:
-    t('Delete objects, old versions and unfinished uploads by age. The rules run every hour, or at least once a day in a large bucket.'),
+  description: t(
+    'Delete objects, old versions and unfinished uploads by age. The rules run every hour, or at least once a day in a large bucket.',
+  ),
   root: 'LifecycleConfiguration',
   isEditable: true,
   columns: [

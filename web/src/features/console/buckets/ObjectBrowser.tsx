@@ -7,7 +7,18 @@ import { formatBytes, formatDateTime } from '../../../lib/format';
 import { useDebounced } from '../../../lib/hooks';
 import { t } from '../../../lib/i18n';
 import { routes, useLocation } from '../../../lib/router';
-import { Badge, Button, Checkbox, displayName, FileIcon, IconButton, Menu, MenuItem, Name, Notice } from '../../../ui';
+import {
+  Badge,
+  Button,
+  Checkbox,
+  displayName,
+  FileIcon,
+  IconButton,
+  Menu,
+  MenuItem,
+  Name,
+  Notice,
+} from '../../../ui';
 import { Loaded, Pager, SearchField, Table, useCanChange, useCursors, type Column } from '../shared';
 import type { Bucket } from './bucket';
 import { DeleteObjects } from './DeleteObjects';
@@ -63,7 +74,10 @@ function ObjectName({
       {object.delete_marker ? (
         <Name>{name}</Name>
       ) : (
-        <Link className="link" {...(object.folder ? { href: folderUrl(bucket, object.key) } : { onPress: onPreview })}>
+        <Link
+          className="link"
+          {...(object.folder ? { href: folderUrl(bucket, object.key) } : { onPress: onPreview })}
+        >
           <Name>{name}</Name>
         </Link>
       )}
@@ -113,9 +127,16 @@ function Listing({
             aria-label={t('Select {name}', { name: displayName(object.key) })}
             isDisabled={!canDelete(object)}
             isSelected={selected.includes(object)}
-            onChange={(on) => select(on ? [...selected, object] : selected.filter((other) => other !== object))}
+            onChange={(on) =>
+              select(on ? [...selected, object] : selected.filter((other) => other !== object))
+            }
           />
-          <ObjectName bucket={bucket} folder={folder} object={object} onPreview={() => setOpen({ dialog: 'preview', object })} />
+          <ObjectName
+            bucket={bucket}
+            folder={folder}
+            object={object}
+            onPreview={() => setOpen({ dialog: 'preview', object })}
+          />
         </div>
       ),
     },
@@ -133,17 +154,39 @@ function Listing({
         canDelete(object) && (
           <div className="row">
             {hasContent(object) && (
-              <IconButton label={t('Presigned link')} icon={Link2} onPress={() => setOpen({ dialog: 'link', object })} />
+              <IconButton
+                label={t('Presigned link')}
+                icon={Link2}
+                onPress={() => setOpen({ dialog: 'link', object })}
+              />
             )}
-            <Menu trigger={<IconButton label={t('Actions for {name}', { name: displayName(object.key) })} icon={Ellipsis} />}>
+            <Menu
+              trigger={
+                <IconButton
+                  label={t('Actions for {name}', { name: displayName(object.key) })}
+                  icon={Ellipsis}
+                />
+              }
+            >
               {hasContent(object) && (
                 <>
-                  <MenuItem icon={Eye} onAction={() => setOpen({ dialog: 'preview', object })}>{t('Preview')}</MenuItem>
-                  <MenuItem icon={Download} onAction={() => startDownload(downloadUrl(bucket.name, object), fileNameOf(object))}>{t('Download')}</MenuItem>
-                  <MenuItem icon={Info} onAction={() => setOpen({ dialog: 'details', object })}>{t('Details')}</MenuItem>
+                  <MenuItem icon={Eye} onAction={() => setOpen({ dialog: 'preview', object })}>
+                    {t('Preview')}
+                  </MenuItem>
+                  <MenuItem
+                    icon={Download}
+                    onAction={() => startDownload(downloadUrl(bucket.name, object), fileNameOf(object))}
+                  >
+                    {t('Download')}
+                  </MenuItem>
+                  <MenuItem icon={Info} onAction={() => setOpen({ dialog: 'details', object })}>
+                    {t('Details')}
+                  </MenuItem>
                 </>
               )}
-              <MenuItem icon={Trash2} danger onAction={() => setDeleting([object])}>{t('Delete')}</MenuItem>
+              <MenuItem icon={Trash2} danger onAction={() => setDeleting([object])}>
+                {t('Delete')}
+              </MenuItem>
             </Menu>
           </div>
         ),
@@ -216,7 +259,9 @@ export function ObjectBrowser({ bucket }: { bucket: Bucket }) {
     <ObjectDropZone bucket={bucket} folder={folder}>
       <FolderPath bucket={bucket} folder={folder} />
       <Listing key={folder} bucket={bucket} folder={folder} versions={versions} onVersions={setVersions} />
-      <p className="muted small">{t('Drop files here to upload them. The audit log records each listing, link, download and change.')}</p>
+      <p className="muted small">
+        {t('Drop files here to upload them. The audit log records each listing, link, download and change.')}
+      </p>
     </ObjectDropZone>
   );
 }

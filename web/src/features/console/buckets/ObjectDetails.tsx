@@ -8,7 +8,9 @@ import type { Bucket } from './bucket';
 import { paramsOf, type StoredObject } from './objects';
 
 function Pairs({ title, pairs }: { title: string; pairs: Record<string, string> }) {
-  const facts = Object.entries(pairs).map(([name, value]) => [displayName(name), displayName(value)] as const);
+  const facts = Object.entries(pairs).map(
+    ([name, value]) => [displayName(name), displayName(value)] as const,
+  );
   return (
     <div className="tight">
       <h3>{title}</h3>
@@ -28,7 +30,8 @@ export function ObjectDetails({ bucket, object: { key, version_id }, onClose }: 
   // Each request is an audit entry, so it is not repeated in the background.
   const query = useQuery({
     queryKey: ['object-details', bucket.name, body],
-    queryFn: () => unwrap(admin.POST('/v1/buckets/{bucket}/inspect-object', { params: paramsOf(bucket.name), body })),
+    queryFn: () =>
+      unwrap(admin.POST('/v1/buckets/{bucket}/inspect-object', { params: paramsOf(bucket.name), body })),
     staleTime: Infinity,
     gcTime: 0,
   });

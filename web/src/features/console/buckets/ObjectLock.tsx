@@ -93,7 +93,9 @@ export function ObjectLock({ bucket }: { bucket: Bucket }) {
       title={t('Object Lock')}
       description={t('Prevents the deletion of versions for a set time.')}
       actions={
-        <Status tone={bucket.object_lock ? 'accent' : 'neutral'}>{bucket.object_lock ? t('On') : t('Off')}</Status>
+        <Status tone={bucket.object_lock ? 'accent' : 'neutral'}>
+          {bucket.object_lock ? t('On') : t('Off')}
+        </Status>
       }
     >
       <ErrorNotice error={query.error} />

@@ -19,7 +19,10 @@ interface Destination {
 
 export function UploadButton({ bucket, folder }: Destination) {
   return (
-    <FileTrigger allowsMultiple onSelect={(files) => addUploads(bucket.name, folder, fromFileList(files ?? []))}>
+    <FileTrigger
+      allowsMultiple
+      onSelect={(files) => addUploads(bucket.name, folder, fromFileList(files ?? []))}
+    >
       <Button variant="primary" icon={Upload}>
         {t('Upload')}
       </Button>
@@ -41,7 +44,9 @@ export function ObjectDropZone({ bucket, folder, children }: Destination & { chi
     addUploads(bucket.name, folder, picked);
     const count = unreadable.length;
     if (count > 0) {
-      toast(t('{count, plural, one {# item} other {# items}} could not be read.', { count }), { isError: true });
+      toast(t('{count, plural, one {# item} other {# items}} could not be read.', { count }), {
+        isError: true,
+      });
     }
   }
   return (
@@ -73,7 +78,10 @@ export function ObjectUploads({ bucket }: { bucket: Bucket }) {
       title={t('Uploads')}
       description={
         <span role="status">
-          {t('{done, number} of {count, plural, one {# file} other {# files}} uploaded', { done: done.length, count: uploads.length })}
+          {t('{done, number} of {count, plural, one {# file} other {# files}} uploaded', {
+            done: done.length,
+            count: uploads.length,
+          })}
         </span>
       }
       actions={<Button onPress={() => removeUploads(uploads)}>{isRunning ? t('Cancel') : t('Close')}</Button>}
@@ -81,7 +89,9 @@ export function ObjectUploads({ bucket }: { bucket: Bucket }) {
       {isRunning && (
         <div className="tight">
           <ProgressBar label={t('Upload progress')} value={sent / total} />
-          <p className="muted small">{t('{sent} of {total}', { sent: formatBytes(sent), total: formatBytes(total) })}</p>
+          <p className="muted small">
+            {t('{sent} of {total}', { sent: formatBytes(sent), total: formatBytes(total) })}
+          </p>
         </div>
       )}
       {conflicts.slice(0, PROBLEMS_SHOWN).map((upload, index) => (
@@ -89,7 +99,9 @@ export function ObjectUploads({ bucket }: { bucket: Bucket }) {
           <div className="row wrap">
             <p className="grow rule-text" role="alert">
               {bucket.versioning === 'enabled'
-                ? t('“{name}” exists. Replace it? The current version is kept.', { name: displayName(upload.key) })
+                ? t('“{name}” exists. Replace it? The current version is kept.', {
+                    name: displayName(upload.key),
+                  })
                 : t('“{name}” exists. Replace it? This cannot be undone.', { name: displayName(upload.key) })}
             </p>
             <Button onPress={() => retryUploads([upload], { replace: true })}>{t('Replace')}</Button>
@@ -107,7 +119,9 @@ export function ObjectUploads({ bucket }: { bucket: Bucket }) {
       )}
       {failures.slice(0, PROBLEMS_SHOWN).map(({ key, error = '' }, index) => (
         <Notice key={index} tone="danger">
-          <p className="rule-text">{t('“{name}” was not uploaded. {reason}', { name: displayName(key), reason: error })}</p>
+          <p className="rule-text">
+            {t('“{name}” was not uploaded. {reason}', { name: displayName(key), reason: error })}
+          </p>
         </Notice>
       ))}
       {failures.length > 0 && (

@@ -88,7 +88,9 @@ export function PresignDialog({ bucket, object: { key, version_id }, onClose }: 
             onChange={setTyped}
           />
           <Notice tone="warning">
-            {t('Anybody with the link can download the object. Only rotating the root key ends the link early.')}
+            {t(
+              'Anybody with the link can download the object. Only rotating the root key ends the link early.',
+            )}
           </Notice>
         </>
       )}

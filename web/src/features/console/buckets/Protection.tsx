@@ -46,8 +46,12 @@ function Versioning({ bucket }: { bucket: Bucket }) {
         >
           <p>
             {suspends
-              ? t('What is written from now on cannot be restored after it is replaced or deleted. Existing versions stay.')
-              : t('Old versions count against the quota until a lifecycle rule deletes them. Versioning can be suspended later, but not turned off.')}
+              ? t(
+                  'What is written from now on cannot be restored after it is replaced or deleted. Existing versions stay.',
+                )
+              : t(
+                  'Old versions count against the quota until a lifecycle rule deletes them. Versioning can be suspended later, but not turned off.',
+                )}
           </p>
         </ConfirmChange>
       )}

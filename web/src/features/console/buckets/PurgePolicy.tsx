@@ -16,7 +16,9 @@ export function PurgePolicy({ bucket }: { bucket: Bucket }) {
   return (
     <Section
       title={t('Permanent deletion')}
-      description={t('When it is reserved, only administrators can purge the trash, and only the root key can delete versions through S3. Lifecycle rules still apply.')}
+      description={t(
+        'When it is reserved, only administrators can purge the trash, and only the root key can delete versions through S3. Lifecycle rules still apply.',
+      )}
     >
       <Loaded query={query} rows={1}>
         {(policy) => (

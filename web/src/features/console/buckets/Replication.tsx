@@ -18,8 +18,9 @@ function destinationOf(rule: Element): string {
 const KIND: RuleKind = {
   setting: 'replication',
   title: t('Replication rules'),
-  description:
-    t('Copy new versions to a bucket in another cluster or S3 store. This bucket needs versioning, and so does a destination in Holdfast.'),
+  description: t(
+    'Copy new versions to a bucket in another cluster or S3 store. This bucket needs versioning, and so does a destination in Holdfast.',
+  ),
   root: 'ReplicationConfiguration',
   preamble: toXml({ Role: 'holdfast' }),
   columns: [

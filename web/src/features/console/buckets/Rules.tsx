@@ -102,12 +102,15 @@ function scopeOf(rule: Element): string {
   const prefix = textOf(rule, 'Prefix');
   const conditions = [
     prefix && `${prefix}*`,
-    ...Array.from(
-      rule.querySelectorAll('Tag'),
-      (tag) => t('tag {key}={value}', { key: textOf(tag, 'Key') ?? '', value: textOf(tag, 'Value') ?? '' }),
+    ...Array.from(rule.querySelectorAll('Tag'), (tag) =>
+      t('tag {key}={value}', { key: textOf(tag, 'Key') ?? '', value: textOf(tag, 'Value') ?? '' }),
     ),
-    ...Array.from(rule.querySelectorAll('ObjectSizeGreaterThan'), (size) => t('over {size}', { size: formatBytes(Number(size.textContent)) })),
-    ...Array.from(rule.querySelectorAll('ObjectSizeLessThan'), (size) => t('under {size}', { size: formatBytes(Number(size.textContent)) })),
+    ...Array.from(rule.querySelectorAll('ObjectSizeGreaterThan'), (size) =>
+      t('over {size}', { size: formatBytes(Number(size.textContent)) }),
+    ),
+    ...Array.from(rule.querySelectorAll('ObjectSizeLessThan'), (size) =>
+      t('under {size}', { size: formatBytes(Number(size.textContent)) }),
+    ),
   ];
   return displayName(conditions.filter(Boolean).join(', ')) || t('All objects');
 }
@@ -147,7 +150,9 @@ function XmlDialog({
 export function Rules({ bucket, kind, form: Form }: RulesProps) {
   const query = useSetting(bucket, kind.setting);
   const canChange = useCanChange();
-  const [dialog, setDialog] = useState<'add' | 'xml' | { action: 'edit' | 'enable' | 'remove'; rule: Element }>();
+  const [dialog, setDialog] = useState<
+    'add' | 'xml' | { action: 'edit' | 'enable' | 'remove'; rule: Element }
+  >();
   const onClose = () => setDialog(undefined);
   const add: RuleFormProps['onSave'] = (write) =>
     changeRules(bucket, kind, (rules) => [...rules.map((rule) => formatXml(rule)), write(rules)]);
@@ -171,15 +176,32 @@ export function Rules({ bucket, kind, form: Form }: RulesProps) {
       <div className="row">
         {kind.isEditable && (
           <>
-            <IconButton label={t('Edit rule')} icon={Pencil} onPress={() => setDialog({ action: 'edit', rule })} />
+            <IconButton
+              label={t('Edit rule')}
+              icon={Pencil}
+              onPress={() => setDialog({ action: 'edit', rule })}
+            />
             {isEnabled(rule) ? (
-              <IconButton label={t('Disable rule')} icon={Pause} isDisabled={disable.isPending} onPress={() => disable.mutate(rule)} />
+              <IconButton
+                label={t('Disable rule')}
+                icon={Pause}
+                isDisabled={disable.isPending}
+                onPress={() => disable.mutate(rule)}
+              />
             ) : (
-              <IconButton label={t('Enable rule')} icon={Play} onPress={() => setDialog({ action: 'enable', rule })} />
+              <IconButton
+                label={t('Enable rule')}
+                icon={Play}
+                onPress={() => setDialog({ action: 'enable', rule })}
+              />
             )}
           </>
         )}
-        <IconButton label={t('Remove rule')} icon={Trash2} onPress={() => setDialog({ action: 'remove', rule })} />
+        <IconButton
+          label={t('Remove rule')}
+          icon={Trash2}
+          onPress={() => setDialog({ action: 'remove', rule })}
+        />
       </div>
     ),
   };

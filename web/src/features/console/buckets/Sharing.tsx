@@ -12,8 +12,15 @@ export function Sharing({ bucket: { name } }: { bucket: Bucket }) {
       <Section title={t('Public links')} description={t('A bucket with an active link is marked as public.')}>
         <LinkTable filter={{ bucket: name }} empty={t('This bucket has no public links.')} />
       </Section>
-      <Section title={t('Shares')} description={t('They apply to the web app, WebDAV and sync, but not to S3.')}>
-        <ShareTable label={t('Shares')} filter={{ bucket: name }} empty={t('Nothing in this bucket is shared.')} />
+      <Section
+        title={t('Shares')}
+        description={t('They apply to the web app, WebDAV and sync, but not to S3.')}
+      >
+        <ShareTable
+          label={t('Shares')}
+          filter={{ bucket: name }}
+          empty={t('Nothing in this bucket is shared.')}
+        />
       </Section>
     </>
   );

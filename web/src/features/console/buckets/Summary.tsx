@@ -1,6 +1,6 @@
 import { useState } from 'react';
 import { groupOf, ownerLabel } from '../../../api';
-import { formatBytes,  formatDateTime, formatNumber } from '../../../lib/format';
+import { formatBytes, formatDateTime, formatNumber } from '../../../lib/format';
 import { t } from '../../../lib/i18n';
 import { navigate, routes } from '../../../lib/router';
 import { displayName, Notice, ProgressBar, TextField } from '../../../ui';
@@ -53,9 +53,16 @@ function QuotaDialog({ bucket: { owner, owner_quota }, onClose }: DialogProps) {
       onClose={onClose}
     >
       <p>
-        {t('The quota covers all buckets of this owner, with their versions. Writes beyond it are refused, and nothing is deleted.')}
+        {t(
+          'The quota covers all buckets of this owner, with their versions. Writes beyond it are refused, and nothing is deleted.',
+        )}
       </p>
-      <SizeField label={t('Quota')} hint={t('Leave it empty for no limit.')} value={size} onChange={setSize} />
+      <SizeField
+        label={t('Quota')}
+        hint={t('Leave it empty for no limit.')}
+        value={size}
+        onChange={setSize}
+      />
     </ChangeDialog>
   );
 }
@@ -76,7 +83,9 @@ function HandOverDialog({ bucket, onClose }: DialogProps) {
       onClose={onClose}
     >
       <p>
-        {t("The bucket and all its objects get a new owner, and count against that owner's quota. The current owner loses access. ACLs stop working; the policy stays. So do the shares, but those of a disabled or deleted owner are suspended until they are adopted.")}
+        {t(
+          "The bucket and all its objects get a new owner, and count against that owner's quota. The current owner loses access. ACLs stop working; the policy stays. So do the shares, but those of a disabled or deleted owner are suspended until they are adopted.",
+        )}
       </p>
       <TextField label={t('New owner')} hint={OWNER_HINT} isRequired autoFocus value={to} onChange={setTo} />
     </ConfirmChange>
@@ -99,7 +108,10 @@ function DeleteDialog({ bucket, onClose }: DialogProps) {
       <p>{t('The bucket and its settings are deleted for good, and anybody can then take its name.')}</p>
       {bucket.objects > 0 && (
         <Notice tone="warning">
-          {t('Only an empty bucket can be deleted. This one has {count, plural, one {# object or version} other {# objects or versions}}.', { count: bucket.objects })}
+          {t(
+            'Only an empty bucket can be deleted. This one has {count, plural, one {# object or version} other {# objects or versions}}.',
+            { count: bucket.objects },
+          )}
         </Notice>
       )}
     </ConfirmChange>

@@ -43,7 +43,9 @@ const KNOWN = new Map<string, string[]>([
 
 function isKnown(element: Element): boolean {
   const inner = KNOWN.get(element.localName);
-  return !!inner && Array.from(element.querySelectorAll('*')).every(({ localName }) => inner.includes(localName));
+  return (
+    !!inner && Array.from(element.querySelectorAll('*')).every(({ localName }) => inner.includes(localName))
+  );
 }
 
 function countOf(element: Element | undefined, selector: string): Count {
@@ -84,7 +86,8 @@ export function readRule(rule?: Element): LifecycleRule {
 }
 
 /** Whether the rule has an element of this name that the form cannot edit. */
-export const keeps = (rule: LifecycleRule, name: string) => rule.kept.some(({ localName }) => localName === name);
+export const keeps = (rule: LifecycleRule, name: string) =>
+  rule.kept.some(({ localName }) => localName === name);
 
 const text = (count: Count) => count?.toString();
 
@@ -116,7 +119,8 @@ export function writeRule(rule: LifecycleRule): string {
       versionDays === null
         ? undefined
         : { NoncurrentDays: text(versionDays), NewerNoncurrentVersions: text(rule.versionsKept) },
-    AbortIncompleteMultipartUpload: uploadDays === null ? undefined : { DaysAfterInitiation: text(uploadDays) },
+    AbortIncompleteMultipartUpload:
+      uploadDays === null ? undefined : { DaysAfterInitiation: text(uploadDays) },
     Transition: moves('objects', 'Days'),
     NoncurrentVersionTransition: moves('versions', 'NoncurrentDays'),
   });
@@ -141,15 +145,26 @@ function describeAction(action: Element): string | undefined {
     case 'Expiration':
       if (date) return t('Delete objects from {date} on', { date });
       if (days) return t('Delete objects after {days, plural, one {# day} other {# days}}', { days });
-      return textOf(action, 'ExpiredObjectDeleteMarker') === 'true' ? t('Remove expired delete markers') : undefined;
+      return textOf(action, 'ExpiredObjectDeleteMarker') === 'true'
+        ? t('Remove expired delete markers')
+        : undefined;
     case 'NoncurrentVersionExpiration':
-      return t('Delete old versions after {days, plural, one {# day} other {# days}}{kept, plural, =0 {} other {, except the newest #}}', { days, kept });
+      return t(
+        'Delete old versions after {days, plural, one {# day} other {# days}}{kept, plural, =0 {} other {, except the newest #}}',
+        { days, kept },
+      );
     case 'Transition':
       return date
         ? t('Move objects to {storageClass} from {date} on', { storageClass, date })
-        : t('Move objects to {storageClass} after {days, plural, one {# day} other {# days}}', { storageClass, days });
+        : t('Move objects to {storageClass} after {days, plural, one {# day} other {# days}}', {
+            storageClass,
+            days,
+          });
     case 'NoncurrentVersionTransition':
-      return t('Move old versions to {storageClass} after {days, plural, one {# day} other {# days}}{kept, plural, =0 {} other {, except the newest #}}', { storageClass, days, kept });
+      return t(
+        'Move old versions to {storageClass} after {days, plural, one {# day} other {# days}}{kept, plural, =0 {} other {, except the newest #}}',
+        { storageClass, days, kept },
+      );
     case 'AbortIncompleteMultipartUpload':
       return t('Abort unfinished uploads after {days, plural, one {# day} other {# days}}', { days });
     default:

@@ -26,12 +26,19 @@ export function objectsChanged(bucket: string): void {
 }
 
 /** The objects themselves, and the current objects in the folders among them, a page at a time. */
-export async function* expandFolders(bucket: string, objects: StoredObject[]): AsyncGenerator<StoredObject[]> {
+export async function* expandFolders(
+  bucket: string,
+  objects: StoredObject[],
+): AsyncGenerator<StoredObject[]> {
   yield objects.filter((object) => !object.folder);
   for (const { key } of objects.filter((object) => object.folder)) {
     let after: string | null | undefined;
     do {
-      const page: AdminSchemas['ObjectPage'] = await listObjects(bucket, { prefix: key, versions: false, after });
+      const page: AdminSchemas['ObjectPage'] = await listObjects(bucket, {
+        prefix: key,
+        versions: false,
+        after,
+      });
       yield* expandFolders(bucket, page.objects);
       after = page.next;
     } while (after);

@@ -31,7 +31,9 @@ export function PublicMark({ bucket }: { bucket: Bucket }) {
   return (
     bucket.public && (
       <Status tone="warning">
-        {bucket.public_links > 0 ? t('Public: {count, plural, one {# link} other {# links}}', { count: bucket.public_links }) : t('Public')}
+        {bucket.public_links > 0
+          ? t('Public: {count, plural, one {# link} other {# links}}', { count: bucket.public_links })
+          : t('Public')}
       </Status>
     )
   );

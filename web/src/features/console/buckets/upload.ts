@@ -98,7 +98,8 @@ async function run(upload: ObjectUpload): Promise<void> {
     upload.error = errorMessage(error);
   }
   // Each listing is an audit entry, so the folder is listed once, at the end.
-  if (!uploads.some((other) => other.bucket === upload.bucket && isActive(other))) objectsChanged(upload.bucket);
+  if (!uploads.some((other) => other.bucket === upload.bucket && isActive(other)))
+    objectsChanged(upload.bucket);
   startNext();
 }
 

@@ -77,7 +77,11 @@ export function HealthCard({ health, isOutage }: { health: Health; isOutage: boo
       {problems.length > 0 && <Reasons label={t('Problems')} reasons={problems} hasLinks={!isOutage} />}
       {advice.length > 0 && (
         <details className="disclosure">
-          <summary>{t('{count, plural, one {# suggestion} other {# suggestions}} for the layout', { count: advice.length })}</summary>
+          <summary>
+            {t('{count, plural, one {# suggestion} other {# suggestions}} for the layout', {
+              count: advice.length,
+            })}
+          </summary>
           <Reasons label={t('Suggestions')} reasons={advice} hasLinks={!isOutage} />
         </details>
       )}

@@ -20,7 +20,11 @@ export function HealthLink() {
         </span>
       )}
       {shown && (
-        <Link href={routes.console} className="health-link" aria-label={t('Cluster health: {level}', { level: shown.label })}>
+        <Link
+          href={routes.console}
+          className="health-link"
+          aria-label={t('Cluster health: {level}', { level: shown.label })}
+        >
           <Status tone={shown.tone}>{shown.label}</Status>
         </Link>
       )}

@@ -25,7 +25,8 @@ export function OutageBanner() {
     return (
       <div className="console-banner">
         <Notice tone="danger">
-          {errorMessage(health.error)} {t('This page shows the state at {time}.', { time: formatTime(health.dataUpdatedAt) })}
+          {errorMessage(health.error)}{' '}
+          {t('This page shows the state at {time}.', { time: formatTime(health.dataUpdatedAt) })}
         </Notice>
       </div>
     );
@@ -34,7 +35,10 @@ export function OutageBanner() {
   return (
     <div className="console-banner">
       <Notice tone="danger">
-        {rich('The metadata service is down. This page may be out of date, and changes fail. <link>See the reason and the next step</link>', { link: (text) => <Link href={routes.console}>{text}</Link> })}
+        {rich(
+          'The metadata service is down. This page may be out of date, and changes fail. <link>See the reason and the next step</link>',
+          { link: (text) => <Link href={routes.console}>{text}</Link> },
+        )}
       </Notice>
     </div>
   );

@@ -3,7 +3,19 @@ import type { AdminSchemas } from '../../../api';
 import { formatDate, formatNumber } from '../../../lib/format';
 import { t } from '../../../lib/i18n';
 import { displayName, TextField } from '../../../ui';
-import { admin, ChangeDialog, ConfirmChange, DialogButton, Loaded, Section, Status, Table, useAdminQuery, useCanChange, type Column } from '../shared';
+import {
+  admin,
+  ChangeDialog,
+  ConfirmChange,
+  DialogButton,
+  Loaded,
+  Section,
+  Status,
+  Table,
+  useAdminQuery,
+  useCanChange,
+  type Column,
+} from '../shared';
 import { NameCell, NewButton } from './parts';
 
 type Key = AdminSchemas['KmsKeyShown'];
@@ -22,7 +34,13 @@ export function KeyDialog({ onCreated, onClose }: { onCreated?: (id: string) => 
     onCreated?.(id.trim());
   }
   return (
-    <ChangeDialog title={t('New encryption key')} submitLabel={t('Create')} done={t('Key created')} onSubmit={create} onClose={onClose}>
+    <ChangeDialog
+      title={t('New encryption key')}
+      submitLabel={t('Create')}
+      done={t('Key created')}
+      onSubmit={create}
+      onClose={onClose}
+    >
       <p>{t('The cluster generates the key and never shows it. A key can be disabled, but not deleted.')}</p>
       <TextField label={t('Name')} isRequired autoFocus autoComplete="off" value={id} onChange={setId} />
       <TextField label={t('Description')} value={description} onChange={setDescription} />
@@ -84,7 +102,9 @@ const ACTIONS: Column<Key> = {
   kind: 'actions',
   cell: ({ id, enabled }) => (
     <div className="row">
-      <DialogButton dialog={(onClose) => <RotateDialog id={id} onClose={onClose} />}>{t('Rotate')}</DialogButton>
+      <DialogButton dialog={(onClose) => <RotateDialog id={id} onClose={onClose} />}>
+        {t('Rotate')}
+      </DialogButton>
       <DialogButton dialog={(onClose) => <SwitchDialog id={id} enabled={enabled} onClose={onClose} />}>
         {enabled ? t('Disable') : t('Enable')}
       </DialogButton>
@@ -100,10 +120,20 @@ export function EncryptionKeys() {
     <Section
       title={title}
       description={t('For SSE-KMS. Choose a bucket’s default key on its Protection tab.')}
-      actions={<NewButton label={t('New encryption key')} dialog={(onClose) => <KeyDialog onClose={onClose} />} />}
+      actions={
+        <NewButton label={t('New encryption key')} dialog={(onClose) => <KeyDialog onClose={onClose} />} />
+      }
     >
       <Loaded query={query} rows={2}>
-        {(rows) => <Table label={title} columns={columns} rows={rows} rowKey={({ id }) => id} empty={t('There is no encryption key yet.')} />}
+        {(rows) => (
+          <Table
+            label={title}
+            columns={columns}
+            rows={rows}
+            rowKey={({ id }) => id}
+            empty={t('There is no encryption key yet.')}
+          />
+        )}
       </Loaded>
     </Section>
   );

@@ -6,7 +6,10 @@ import { Webhooks } from './Webhooks';
 
 export function IntegrationsPage() {
   return (
-    <Page title={t('Integrations')} description={t('The targets and keys that buckets use for events, replication and encryption.')}>
+    <Page
+      title={t('Integrations')}
+      description={t('The targets and keys that buckets use for events, replication and encryption.')}
+    >
       <Webhooks />
       <Remotes />
       <EncryptionKeys />

@@ -4,7 +4,18 @@ import { Form } from 'react-aria-components';
 import { ownerLabel, unwrap, type AdminSchemas } from '../../../api';
 import { t } from '../../../lib/i18n';
 import { Button, Dialog, displayName, ErrorNotice, TextField } from '../../../ui';
-import { admin, ChangeDialog, ConfirmChange, DialogButton, Loaded, Section, Table, useAdminQuery, useCanChange, type Column } from '../shared';
+import {
+  admin,
+  ChangeDialog,
+  ConfirmChange,
+  DialogButton,
+  Loaded,
+  Section,
+  Table,
+  useAdminQuery,
+  useCanChange,
+  type Column,
+} from '../shared';
 import { NameCell, NewButton, ReplaceNotice, TestResult } from './parts';
 
 type Remote = AdminSchemas['RemoteShown'];
@@ -18,7 +29,14 @@ interface RemoteDialogProps {
 
 export function RemoteDialog({ user = '', onCreated, onClose }: RemoteDialogProps) {
   const all = useAdminQuery('/v1/remotes', {});
-  const [form, setForm] = useState({ name: '', url: '', region: 'us-east-1', access: '', secret: '', users: user });
+  const [form, setForm] = useState({
+    name: '',
+    url: '',
+    region: 'us-east-1',
+    access: '',
+    secret: '',
+    users: user,
+  });
   const field = (key: keyof typeof form) => ({
     value: form[key],
     autoComplete: 'off',
@@ -33,7 +51,10 @@ export function RemoteDialog({ user = '', onCreated, onClose }: RemoteDialogProp
       region: form.region.trim(),
       access_key: form.access.trim(),
       secret_key: form.secret,
-      users: form.users.split(',').map((owner) => owner.trim()).filter(Boolean),
+      users: form.users
+        .split(',')
+        .map((owner) => owner.trim())
+        .filter(Boolean),
     };
     await admin.POST('/v1/remotes', { body });
     onCreated?.(name);
@@ -49,13 +70,28 @@ export function RemoteDialog({ user = '', onCreated, onClose }: RemoteDialogProp
       onClose={onClose}
     >
       <TextField label={t('Name')} isRequired autoFocus {...field('name')} />
-      <TextField label={t('S3 address')} hint={t('Such as https://s3.example.org')} isRequired inputMode="url" {...field('url')} />
+      <TextField
+        label={t('S3 address')}
+        hint={t('Such as https://s3.example.org')}
+        isRequired
+        inputMode="url"
+        {...field('url')}
+      />
       <TextField label={t('Region')} isRequired {...field('region')} />
       <TextField label={t('Access key')} isRequired {...field('access')} />
-      <TextField label={t('Secret key')} hint={t('It is not shown again.')} type="password" isRequired {...field('secret')} autoComplete="new-password" />
+      <TextField
+        label={t('Secret key')}
+        hint={t('It is not shown again.')}
+        type="password"
+        isRequired
+        {...field('secret')}
+        autoComplete="new-password"
+      />
       <TextField
         label={t('Allowed owners')}
-        hint={t('The users, or group:NAME, whose buckets may be copied there, separated by commas. The root key’s buckets always may.')}
+        hint={t(
+          'The users, or group:NAME, whose buckets may be copied there, separated by commas. The root key’s buckets always may.',
+        )}
         {...field('users')}
       />
       {exists && <ReplaceNotice name={name} />}
@@ -68,7 +104,12 @@ function TestDialog({ name, onClose }: { name: string; onClose: () => void }) {
   const [bucket, setBucket] = useState('');
   const test = useMutation({
     mutationFn: () =>
-      unwrap(admin.POST('/v1/remotes/{name}/test', { params: { path: { name } }, body: { bucket: bucket.trim() } })),
+      unwrap(
+        admin.POST('/v1/remotes/{name}/test', {
+          params: { path: { name } },
+          body: { bucket: bucket.trim() },
+        }),
+      ),
   });
   return (
     <Dialog title={t('Test {name}', { name: displayName(name) })} onClose={onClose}>
@@ -79,12 +120,23 @@ function TestDialog({ name, onClose }: { name: string; onClose: () => void }) {
           test.mutate();
         }}
       >
-        <TextField label={t('Bucket on the remote')} isRequired autoFocus value={bucket} onChange={setBucket} />
+        <TextField
+          label={t('Bucket on the remote')}
+          isRequired
+          autoFocus
+          value={bucket}
+          onChange={setBucket}
+        />
         <div className="row">
-          <Button type="submit" variant="primary" isPending={test.isPending}>{t('Test')}</Button>
+          <Button type="submit" variant="primary" isPending={test.isPending}>
+            {t('Test')}
+          </Button>
         </div>
       </Form>
-      <TestResult result={test.data} success={t('The remote accepted the key and has the bucket. The permission to write was not tested.')} />
+      <TestResult
+        result={test.data}
+        success={t('The remote accepted the key and has the bucket. The permission to write was not tested.')}
+      />
       <ErrorNotice error={test.error} />
     </Dialog>
   );
@@ -108,7 +160,11 @@ const COLUMNS: Column<Remote>[] = [
   { title: t('Name'), cell: ({ name, url }) => <NameCell name={name} detail={url} /> },
   { title: t('Region'), desktopOnly: true, cell: ({ region }) => displayName(region) },
   { title: t('Access key'), desktopOnly: true, cell: ({ access_key }) => <code>{access_key}</code> },
-  { title: t('Allowed owners'), desktopOnly: true, cell: ({ users }) => displayName([t('Root key'), ...users.map((user) => ownerLabel(user))].join(', ')) },
+  {
+    title: t('Allowed owners'),
+    desktopOnly: true,
+    cell: ({ users }) => displayName([t('Root key'), ...users.map((user) => ownerLabel(user))].join(', ')),
+  },
 ];
 
 const ACTIONS: Column<Remote> = {
@@ -116,8 +172,12 @@ const ACTIONS: Column<Remote> = {
   kind: 'actions',
   cell: ({ name }) => (
     <div className="row">
-      <DialogButton dialog={(onClose) => <TestDialog name={name} onClose={onClose} />}>{t('Test')}</DialogButton>
-      <DialogButton dialog={(onClose) => <RemoveDialog name={name} onClose={onClose} />}>{t('Remove')}</DialogButton>
+      <DialogButton dialog={(onClose) => <TestDialog name={name} onClose={onClose} />}>
+        {t('Test')}
+      </DialogButton>
+      <DialogButton dialog={(onClose) => <RemoveDialog name={name} onClose={onClose} />}>
+        {t('Remove')}
+      </DialogButton>
     </div>
   ),
 };
@@ -133,7 +193,15 @@ export function Remotes() {
       actions={<NewButton label={t('New remote')} dialog={(onClose) => <RemoteDialog onClose={onClose} />} />}
     >
       <Loaded query={query} rows={2}>
-        {(rows) => <Table label={title} columns={columns} rows={rows} rowKey={({ name }) => name} empty={t('There is no remote yet.')} />}
+        {(rows) => (
+          <Table
+            label={title}
+            columns={columns}
+            rows={rows}
+            rowKey={({ name }) => name}
+            empty={t('There is no remote yet.')}
+          />
+        )}
       </Loaded>
     </Section>
   );

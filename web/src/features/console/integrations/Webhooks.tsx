@@ -3,12 +3,29 @@ import { useState } from 'react';
 import { unwrap, type AdminSchemas } from '../../../api';
 import { t } from '../../../lib/i18n';
 import { Button, Dialog, displayName, ErrorNotice, Notice, TextField } from '../../../ui';
-import { admin, ChangeDialog, ConfirmChange, DialogButton, Loaded, Section, Table, useAdminQuery, useCanChange, type Column } from '../shared';
+import {
+  admin,
+  ChangeDialog,
+  ConfirmChange,
+  DialogButton,
+  Loaded,
+  Section,
+  Table,
+  useAdminQuery,
+  useCanChange,
+  type Column,
+} from '../shared';
 import { NameCell, NewButton, ReplaceNotice, TestResult } from './parts';
 
 type Webhook = AdminSchemas['WebhookShown'];
 
-export function WebhookDialog({ onCreated, onClose }: { onCreated?: (webhook: Webhook) => void; onClose: () => void }) {
+export function WebhookDialog({
+  onCreated,
+  onClose,
+}: {
+  onCreated?: (webhook: Webhook) => void;
+  onClose: () => void;
+}) {
   const all = useAdminQuery('/v1/webhooks', {});
   const [name, setName] = useState('');
   const [url, setUrl] = useState('');
@@ -32,7 +49,9 @@ export function WebhookDialog({ onCreated, onClose }: { onCreated?: (webhook: We
       <TextField label={t('Name')} isRequired autoFocus autoComplete="off" value={name} onChange={setName} />
       <TextField
         label={t('URL')}
-        hint={t('Such as https://HOST/PATH, nats://USER@HOST/SUBJECT or kafka://USER@HOST/TOPIC. For TLS, use nats+tls:// or kafka+tls://.')}
+        hint={t(
+          'Such as https://HOST/PATH, nats://USER@HOST/SUBJECT or kafka://USER@HOST/TOPIC. For TLS, use nats+tls:// or kafka+tls://.',
+        )}
         isRequired
         autoComplete="off"
         inputMode="url"
@@ -80,21 +99,31 @@ function RemoveDialog({ name, onClose }: { name: string; onClose: () => void }) 
       onConfirm={() => admin.DELETE('/v1/webhooks/{name}', { params: { path: { name } } })}
       onClose={onClose}
     >
-      <p>{t('Events for it wait until a target of this name exists again, or until their rules are removed.')}</p>
+      <p>
+        {t('Events for it wait until a target of this name exists again, or until their rules are removed.')}
+      </p>
     </ConfirmChange>
   );
 }
 
 const COLUMNS: Column<Webhook>[] = [
   { title: t('Name'), cell: ({ name, url }) => <NameCell name={name} detail={url} /> },
-  { title: t('Token or password'), desktopOnly: true, cell: ({ has_token }) => (has_token ? t('Stored') : t('None')) },
+  {
+    title: t('Token or password'),
+    desktopOnly: true,
+    cell: ({ has_token }) => (has_token ? t('Stored') : t('None')),
+  },
   {
     title: t('Actions'),
     kind: 'actions',
     cell: ({ name }) => (
       <div className="row">
-        <DialogButton dialog={(onClose) => <TestDialog name={name} onClose={onClose} />}>{t('Test')}</DialogButton>
-        <DialogButton dialog={(onClose) => <RemoveDialog name={name} onClose={onClose} />}>{t('Remove')}</DialogButton>
+        <DialogButton dialog={(onClose) => <TestDialog name={name} onClose={onClose} />}>
+          {t('Test')}
+        </DialogButton>
+        <DialogButton dialog={(onClose) => <RemoveDialog name={name} onClose={onClose} />}>
+          {t('Remove')}
+        </DialogButton>
       </div>
     ),
   },
@@ -108,14 +137,29 @@ export function Webhooks() {
     <Section
       title={title}
       description={t('They receive a bucket’s events, by the rules on its Events tab.')}
-      actions={<NewButton label={t('New webhook or broker')} dialog={(onClose) => <WebhookDialog onClose={onClose} />} />}
+      actions={
+        <NewButton
+          label={t('New webhook or broker')}
+          dialog={(onClose) => <WebhookDialog onClose={onClose} />}
+        />
+      }
     >
       {canChange ? (
         <Loaded query={query} rows={2}>
-          {(rows) => <Table label={title} columns={COLUMNS} rows={rows} rowKey={({ name }) => name} empty={t('There is no webhook or broker yet.')} />}
+          {(rows) => (
+            <Table
+              label={title}
+              columns={COLUMNS}
+              rows={rows}
+              rowKey={({ name }) => name}
+              empty={t('There is no webhook or broker yet.')}
+            />
+          )}
         </Loaded>
       ) : (
-        <Notice>{t('A read-only administrator cannot see them, because their addresses can hold credentials.')}</Notice>
+        <Notice>
+          {t('A read-only administrator cannot see them, because their addresses can hold credentials.')}
+        </Notice>
       )}
     </Section>
   );

@@ -27,17 +27,31 @@ export function NameCell({ name, detail }: { name: string; detail: string }) {
 export function ReplaceNotice({ name }: { name: string }) {
   return (
     <Notice tone="warning">
-      {t('“{name}” exists. Saving replaces its address and credentials for all buckets that use it.', { name: displayName(name) })}
+      {t('“{name}” exists. Saving replaces its address and credentials for all buckets that use it.', {
+        name: displayName(name),
+      })}
     </Notice>
   );
 }
 
-export function TestResult({ result, success }: { result?: AdminSchemas['TargetTestResult']; success: string }) {
+export function TestResult({
+  result,
+  success,
+}: {
+  result?: AdminSchemas['TargetTestResult'];
+  success: string;
+}) {
   return (
     <div role="status">
       {result && (
         <Notice tone={result.error ? 'warning' : 'accent'}>
-          {result.error ? <>{t('The test failed.')} <ServerMessage>{result.error}</ServerMessage></> : success}
+          {result.error ? (
+            <>
+              {t('The test failed.')} <ServerMessage>{result.error}</ServerMessage>
+            </>
+          ) : (
+            success
+          )}
         </Notice>
       )}
     </div>

@@ -26,13 +26,18 @@ const COLUMNS: Column<Damaged>[] = [
   {
     title: t('State'),
     cell: ({ state }) =>
-      state === 'lost' ? <Status tone="danger">{t('Lost')}</Status> : <Status tone="warning">{t('Unavailable')}</Status>,
+      state === 'lost' ? (
+        <Status tone="danger">{t('Lost')}</Status>
+      ) : (
+        <Status tone="warning">{t('Unavailable')}</Status>
+      ),
   },
   {
     title: t('Unreadable'),
     kind: 'number',
     desktopOnly: true,
-    cell: (object) => t('{part} of {total}', { part: formatBytes(object.unreadable_bytes), total: formatBytes(object.size) }),
+    cell: (object) =>
+      t('{part} of {total}', { part: formatBytes(object.unreadable_bytes), total: formatBytes(object.size) }),
   },
 ];
 
@@ -46,7 +51,9 @@ export function DamagedObjects() {
   return (
     <Section
       title={t('Damaged objects')}
-      description={t('An unavailable object returns with its disks. A lost one must be restored from a backup.')}
+      description={t(
+        'An unavailable object returns with its disks. A lost one must be restored from a backup.',
+      )}
     >
       <Loaded query={page} rows={1}>
         {({ objects, next }) => (

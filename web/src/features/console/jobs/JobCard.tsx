@@ -48,7 +48,10 @@ export function PauseButton({ job: { job, state } }: { job: Job }) {
   const [asking, setAsking] = useState(false);
   const { title, whilePaused } = textsOf(job);
   const params = { path: { job } };
-  const resume = useAdminChange(() => admin.POST('/v1/jobs/{job}/resume', { params }), t('{job} resumed', { job: title }));
+  const resume = useAdminChange(
+    () => admin.POST('/v1/jobs/{job}/resume', { params }),
+    t('{job} resumed', { job: title }),
+  );
   return (
     <>
       {state === 'paused' ? (
@@ -68,7 +71,9 @@ export function PauseButton({ job: { job, state } }: { job: Job }) {
           onConfirm={() => admin.POST('/v1/jobs/{job}/pause', { params })}
           onClose={() => setAsking(false)}
         >
-          <p>{whilePaused} {t('The job stays paused across restarts, until you resume it.')}</p>
+          <p>
+            {whilePaused} {t('The job stays paused across restarts, until you resume it.')}
+          </p>
         </ConfirmChange>
       )}
     </>
@@ -101,7 +106,10 @@ export function JobCard({ job, progress, actions }: JobCardProps) {
       actions={isFinished ? <Status tone="accent">{t('Finished')}</Status> : STATES[job.state]}
     >
       {peak > 0 && (
-        <ProgressBar label={t('{job} progress', { job: title })} value={left === 0 ? 1 : (progress ?? 1 - left / peak)} />
+        <ProgressBar
+          label={t('{job} progress', { job: title })}
+          value={left === 0 ? 1 : (progress ?? 1 - left / peak)}
+        />
       )}
       <Facts
         facts={[
@@ -113,7 +121,9 @@ export function JobCard({ job, progress, actions }: JobCardProps) {
           [
             t('Time left'),
             job.state === 'running' &&
-              (job.estimate_s == null ? t('Not known yet') : t('About {duration}', { duration: formatDuration(job.estimate_s) })),
+              (job.estimate_s == null
+                ? t('Not known yet')
+                : t('About {duration}', { duration: formatDuration(job.estimate_s) })),
           ],
         ]}
       />

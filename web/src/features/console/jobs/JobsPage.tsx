@@ -31,7 +31,11 @@ function Jobs({ status: { jobs, devices, groups } }: { status: ClusterStatus }) 
         <GroupsBar groups={groups} />
         {down.length > 0 && (
           <div className="effect muted small">
-            <p>{t('The shards of a disk that is down are rebuilt when it is replaced, removed, or down for long enough to be marked out.')}</p>
+            <p>
+              {t(
+                'The shards of a disk that is down are rebuilt when it is replaced, removed, or down for long enough to be marked out.',
+              )}
+            </p>
             <ul className="bullets">
               {down.map((disk) => (
                 <li key={disk.device}>{t('Disk {disk} is down', { disk: diskName(disk) })}</li>

@@ -18,7 +18,9 @@ function LimitDialog({ current, onClose }: { current: number; onClose: () => voi
       onClose={onClose}
     >
       <p>
-        {t('A lower limit leaves more of the disks and the network to clients, and makes rebuilds take longer.')}
+        {t(
+          'A lower limit leaves more of the disks and the network to clients, and makes rebuilds take longer.',
+        )}
       </p>
       <TextField
         label={t('MB per second on each host')}

@@ -150,9 +150,7 @@ const COLUMNS: Column<Limit>[] = [
     cell: ({ requests_per_second: requests, bytes_per_second: bytes }) => (
       <>
         {requests != null && (
-          <p>
-            {t('{count, plural, one {# request} other {# requests}}/s', { count: requests })}
-          </p>
+          <p>{t('{count, plural, one {# request} other {# requests}}/s', { count: requests })}</p>
         )}
         {bytes != null && <p>{`${formatBytes(bytes)}/s`}</p>}
       </>
@@ -166,7 +164,9 @@ export function LimitsPage() {
   return (
     <Page
       title={t('Limits')}
-      description={t('Requests and bandwidth of users, groups and buckets. Each gateway counts by itself, and all limits that apply must allow a request.')}
+      description={t(
+        'Requests and bandwidth of users, groups and buckets. Each gateway counts by itself, and all limits that apply must allow a request.',
+      )}
       actions={
         <DialogButton variant="primary" icon={Plus} dialog={(onClose) => <LimitDialog onClose={onClose} />}>
           {t('New limit')}

@@ -27,7 +27,10 @@ const WAITING_MAX = 1000;
 export function MailPage() {
   const query = useAdminQuery('/v1/mail', {}, { refreshMs: REFRESH_MS });
   return (
-    <Page title={t('Mail')} description={t('For invitations, forgotten passwords, notifications and health alerts.')}>
+    <Page
+      title={t('Mail')}
+      description={t('For invitations, forgotten passwords, notifications and health alerts.')}
+    >
       <Loaded query={query} rows={6}>
         {({ settings, queue }) => (
           <>
@@ -65,7 +68,9 @@ function Server({ settings }: { settings: Settings }) {
           <DialogButton dialog={(onClose) => <SettingsDialog saved={settings} onClose={onClose} />}>
             {t('Change settings')}
           </DialogButton>
-          <DialogButton dialog={(onClose) => <TurnOffDialog onClose={onClose} />}>{t('Turn off')}</DialogButton>
+          <DialogButton dialog={(onClose) => <TurnOffDialog onClose={onClose} />}>
+            {t('Turn off')}
+          </DialogButton>
         </>
       }
     >
@@ -121,7 +126,15 @@ function TestDialog({ onClose }: { onClose: () => void }) {
       done={t('The mail server accepted the message to {address}.', { address })}
       onClose={onClose}
     >
-      <TextField label={t('Recipient')} type="email" autoComplete="email" value={text} onChange={setText} isRequired autoFocus />
+      <TextField
+        label={t('Recipient')}
+        type="email"
+        autoComplete="email"
+        value={text}
+        onChange={setText}
+        isRequired
+        autoFocus
+      />
     </ChangeDialog>
   );
 }
@@ -135,7 +148,9 @@ function TurnOffDialog({ onClose }: { onClose: () => void }) {
       done={t('Mail is turned off.')}
       onClose={onClose}
     >
-      {t('The settings are deleted, and users can no longer reset their own passwords. Queued mail waits until mail is set up again.')}
+      {t(
+        'The settings are deleted, and users can no longer reset their own passwords. Queued mail waits until mail is set up again.',
+      )}
     </ConfirmChange>
   );
 }

@@ -69,17 +69,29 @@ export function SettingsDialog({ saved, onClose }: { saved?: Settings; onClose: 
             type="password"
             autoComplete="new-password"
             placeholder={isKept ? t('Unchanged') : undefined}
-            hint={saved?.has_password ? t('Enter it again when you change the server, port, user name or CA.') : undefined}
+            hint={
+              saved?.has_password
+                ? t('Enter it again when you change the server, port, user name or CA.')
+                : undefined
+            }
             isRequired={draft.username.trim() !== '' && !isKept}
             {...field('password')}
           />
         </div>
       ) : (
         <Notice tone="warning">
-          {t('Mail can be read on its way, including password reset links. Use this only for a relay that you trust and that needs no sign-in.')}
+          {t(
+            'Mail can be read on its way, including password reset links. Use this only for a relay that you trust and that needs no sign-in.',
+          )}
         </Notice>
       )}
-      <TextField label={t('Sender')} placeholder={EXAMPLES.from} autoComplete="off" isRequired {...field('from')} />
+      <TextField
+        label={t('Sender')}
+        placeholder={EXAMPLES.from}
+        autoComplete="off"
+        isRequired
+        {...field('from')}
+      />
       <TextField
         label={t('Address of this web app')}
         hint={t('Every link in a mail begins with it.')}

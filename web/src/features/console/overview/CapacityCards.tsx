@@ -16,7 +16,9 @@ function forecast({ growth_per_day: growth, days_until_full: days }: Outlook): s
   if (growth == null) return t('Needs six hours of history');
   if (days == null) return t('Not growing');
   if (days > 3650) return t('Lasts over 10 years');
-  return days < 1 ? t('Full within a day') : t('Full in about {duration}', { duration: formatDuration(days * 86_400) });
+  return days < 1
+    ? t('Full within a day')
+    : t('Full in about {duration}', { duration: formatDuration(days * 86_400) });
 }
 
 function Capacity({ outlook }: { outlook: Outlook }) {
@@ -29,7 +31,11 @@ function Capacity({ outlook }: { outlook: Outlook }) {
       <Facts
         facts={[
           [t('Fill'), percent(used)],
-          [t('Growth'), growth != null && t('{size} a day', { size: (growth < 0 ? '−' : '') + formatBytes(Math.abs(growth)) })],
+          [
+            t('Growth'),
+            growth != null &&
+              t('{size} a day', { size: (growth < 0 ? '−' : '') + formatBytes(Math.abs(growth)) }),
+          ],
           [t('Forecast'), forecast(outlook)],
         ]}
       />

@@ -44,7 +44,9 @@ function InputsDialog({ report, onClose }: { report: Report; onClose: () => void
   return (
     <Dialog title={t('Durability estimate')} wide onClose={onClose}>
       <p className="muted">
-        {t('The chance that an object survives a year. Three nines are 99.9%. The estimate is only as good as its assumed failure rates.')}
+        {t(
+          'The chance that an object survives a year. Three nines are 99.9%. The estimate is only as good as its assumed failure rates.',
+        )}
       </p>
       {report.damage.map((text) => (
         <Notice key={text} tone="warning">
@@ -52,7 +54,9 @@ function InputsDialog({ report, onClose }: { report: Report; onClose: () => void
         </Notice>
       ))}
       {report.backup?.not_counted && (
-        <Notice tone="warning">{t('The backup does not count, because {reason}.', { reason: report.backup.not_counted })}</Notice>
+        <Notice tone="warning">
+          {t('The backup does not count, because {reason}.', { reason: report.backup.not_counted })}
+        </Notice>
       )}
       <Facts
         facts={[
@@ -81,7 +85,9 @@ function InputsDialog({ report, onClose }: { report: Report; onClose: () => void
               kind: 'number',
               cell: ([source]) => (
                 <Badge tone={report.sources[source] === 'assumed' ? 'warning' : 'neutral'}>
-                  {t('{source, select, assumed {assumed} measured {measured} other {{source}}}', { source: report.sources[source] ?? '' })}
+                  {t('{source, select, assumed {assumed} measured {measured} other {{source}}}', {
+                    source: report.sources[source] ?? '',
+                  })}
                 </Badge>
               ),
             },
@@ -110,7 +116,9 @@ export function DurabilityCard() {
       <Loaded query={query} rows={2}>
         {(report) => (
           <div className="tight">
-            <Figure value={floored(report.nines_with_backup ?? report.nines)}>{t('nines a year, estimated')}</Figure>
+            <Figure value={floored(report.nines_with_backup ?? report.nines)}>
+              {t('nines a year, estimated')}
+            </Figure>
             <ProgressBar
               label={t('Durability, out of eleven nines')}
               value={(report.nines_with_backup ?? report.nines) / NINES_GOAL}
@@ -118,7 +126,10 @@ export function DurabilityCard() {
             />
             <Facts
               facts={[
-                [t('Shards, {data}+{parity}', { data: report.shards - report.spare, parity: report.spare }), nines(report.object_nines)],
+                [
+                  t('Shards, {data}+{parity}', { data: report.shards - report.spare, parity: report.spare }),
+                  nines(report.object_nines),
+                ],
                 [t('Metadata'), nines(report.metadata_nines)],
                 [
                   t('With the backup'),
@@ -133,7 +144,11 @@ export function DurabilityCard() {
                 ],
               ]}
             />
-            {report.site_loss && <p className="muted small">{t('Lost with the site: {loss}.', { loss: report.site_loss.text })}</p>}
+            {report.site_loss && (
+              <p className="muted small">
+                {t('Lost with the site: {loss}.', { loss: report.site_loss.text })}
+              </p>
+            )}
             {isOpen && <InputsDialog report={report} onClose={() => setOpen(false)} />}
           </div>
         )}

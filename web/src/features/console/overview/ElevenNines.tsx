@@ -20,9 +20,7 @@ function StepDetails({ step, isCheapest }: { step: Step; isCheapest: boolean }) 
   const bytes = step.added_bytes;
   return (
     <div className="tight">
-      <h3>
-        {isCheapest ? t('{step} (cheapest)', { step: KINDS[step.kind] }) : KINDS[step.kind]}
-      </h3>
+      <h3>{isCheapest ? t('{step} (cheapest)', { step: KINDS[step.kind] }) : KINDS[step.kind]}</h3>
       <ol className="bullets effect">
         {step.actions.map(({ text, command }, index) => (
           <li key={index}>

@@ -14,7 +14,9 @@ function OutageGuide() {
     <Section title={t('What this means')}>
       <ul className="bullets">
         <li>{t('The metadata service needs a majority of its members, called a quorum.')}</li>
-        <li>{t('Without it, S3, sync, the web app and signing in do not work. The outage deletes no data.')}</li>
+        <li>
+          {t('Without it, S3, sync, the web app and signing in do not work. The outage deletes no data.')}
+        </li>
         <li>{t('Stay signed in: you cannot sign in again until the quorum is back.')}</li>
         <li>{t('Start the members that are down. This page continues by itself when they answer.')}</li>
         <li>{t('If they are lost for good, follow "Recovery" in the operations manual.')}</li>

@@ -68,7 +68,11 @@ export function TrafficCharts() {
       <div className="row">
         <div className="row wrap grow traffic-title">
           <h2>{t('S3 traffic')}</h2>
-          {requests !== undefined && <span className="muted">{t('{count, plural, one {# request} other {# requests}}', { count: requests })}</span>}
+          {requests !== undefined && (
+            <span className="muted">
+              {t('{count, plural, one {# request} other {# requests}}', { count: requests })}
+            </span>
+          )}
         </div>
         <Select label={t('Period')} hideLabel value={hours} options={PERIODS} onChange={setHours} />
       </div>

@@ -32,7 +32,9 @@ export function Caps({ owner }: { owner: string }) {
   return (
     <Section
       title={t('Caps')}
-      description={t('They keep one owner from filling the cluster’s metadata. The defaults follow the quota.')}
+      description={t(
+        'They keep one owner from filling the cluster’s metadata. The defaults follow the quota.',
+      )}
       actions={
         current && (
           <DialogButton dialog={(onClose) => <CapsDialog owner={owner} caps={current} onClose={onClose} />}>

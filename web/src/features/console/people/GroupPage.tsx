@@ -112,7 +112,9 @@ function DeleteDialog({ group, onClose }: Props) {
       done={t('Deleted the group {group}.', { group })}
       onClose={onClose}
     >
-      {t('Its members lose everything that is shared with it, at once. Their accounts stay. This cannot be undone, and the name cannot be used again.')}
+      {t(
+        'Its members lose everything that is shared with it, at once. Their accounts stay. This cannot be undone, and the name cannot be used again.',
+      )}
     </ConfirmChange>
   );
 }

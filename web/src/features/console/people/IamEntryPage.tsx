@@ -77,7 +77,10 @@ function Details({ kind, entry }: { kind: IamKind; entry: IamEntry }) {
 
 function UserActions({ entry: { id, name, disabled } }: { entry: IamEntry }) {
   const shown = displayName(name);
-  const enable = useAdminChange(() => changeUser(id, { disabled: false }), t('Enabled {name}.', { name: shown }));
+  const enable = useAdminChange(
+    () => changeUser(id, { disabled: false }),
+    t('Enabled {name}.', { name: shown }),
+  );
   const disable = (onClose: () => void) => (
     <ConfirmChange
       title={t('Disable {name}?', { name: shown })}
@@ -97,7 +100,9 @@ function UserActions({ entry: { id, name, disabled } }: { entry: IamEntry }) {
       done={t('Signed {name} out everywhere.', { name: shown })}
       onClose={onClose}
     >
-      {t('Its keys are deleted, and its temporary keys and presigned URLs stop working. The IAM user and its policies stay. This cannot be undone.')}
+      {t(
+        'Its keys are deleted, and its temporary keys and presigned URLs stop working. The IAM user and its policies stay. This cannot be undone.',
+      )}
     </ConfirmChange>
   );
   return (

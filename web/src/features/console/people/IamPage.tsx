@@ -71,11 +71,17 @@ export function IamPage() {
   return (
     <Page
       title={t('IAM')}
-      description={t('Identities inside an account, created with the IAM API or imported from another S3 store. They can use only S3.')}
+      description={t(
+        'Identities inside an account, created with the IAM API or imported from another S3 store. They can use only S3.',
+      )}
     >
       <Tabs
         label={t('Kinds of IAM entries')}
-        tabs={IAM_KINDS.map((each) => ({ id: each.id, label: each.label, content: <IamList key={each.id} kind={each} /> }))}
+        tabs={IAM_KINDS.map((each) => ({
+          id: each.id,
+          label: each.label,
+          content: <IamList key={each.id} kind={each} />,
+        }))}
         selected={kind.id}
         onChange={(id) => navigate(iamUrl(id), { replace: true })}
       />

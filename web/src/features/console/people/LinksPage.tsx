@@ -16,7 +16,10 @@ const target = ({ bucket, path }: PublicLink) => joinPath(bucket, path);
 function usageOf(link: PublicLink): string {
   const transfers =
     link.kind === 'upload'
-      ? t('{count, plural, one {# file} other {# files}} received ({size})', { count: link.received_files, size: formatBytes(link.received_bytes) })
+      ? t('{count, plural, one {# file} other {# files}} received ({size})', {
+          count: link.received_files,
+          size: formatBytes(link.received_bytes),
+        })
       : t('{count, plural, one {# download} other {# downloads}}', { count: link.downloads });
   return [t('{count, plural, one {# view} other {# views}}', { count: link.views }), transfers].join(' · ');
 }
@@ -36,7 +39,10 @@ function Target({ link }: { link: PublicLink }) {
   const terms = [
     link.kind === 'upload' ? t('Upload link') : t('Download link'),
     link.has_password ? t('Password') : t('No password'),
-    link.downloads_left != null && (link.kind === 'upload' ? t('{count, plural, one {# upload} other {# uploads}} left', { count: link.downloads_left }) : t('{count, plural, one {# download} other {# downloads}} left', { count: link.downloads_left })),
+    link.downloads_left != null &&
+      (link.kind === 'upload'
+        ? t('{count, plural, one {# upload} other {# uploads}} left', { count: link.downloads_left })
+        : t('{count, plural, one {# download} other {# downloads}} left', { count: link.downloads_left })),
   ];
   return (
     <>
@@ -68,7 +74,10 @@ function RevokeButton({ link }: { link: PublicLink }) {
       done={t('The link is revoked.')}
       onClose={onClose}
     >
-      {t('The link to “{name}” stops working at once, for everyone who has it. The files stay. This cannot be undone.', { name })}
+      {t(
+        'The link to “{name}” stops working at once, for everyone who has it. The files stay. This cannot be undone.',
+        { name },
+      )}
     </ConfirmChange>
   );
   return (

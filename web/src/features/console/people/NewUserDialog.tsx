@@ -53,8 +53,24 @@ export function NewUserDialog({
         isRequired
         autoFocus
       />
-      <TextField label={t('Full name (optional)')} autoComplete="off" value={fullName} onChange={setFullName} />
-      <TextField label={t('Email (optional)')} hint={hasMail && method === 'invitation' ? t('With an address, the invitation can be sent by mail.') : undefined} type="email" autoComplete="off" value={email} onChange={setEmail} />
+      <TextField
+        label={t('Full name (optional)')}
+        autoComplete="off"
+        value={fullName}
+        onChange={setFullName}
+      />
+      <TextField
+        label={t('Email (optional)')}
+        hint={
+          hasMail && method === 'invitation'
+            ? t('With an address, the invitation can be sent by mail.')
+            : undefined
+        }
+        type="email"
+        autoComplete="off"
+        value={email}
+        onChange={setEmail}
+      />
       <Select label={t('Sign-in')} value={method} options={METHODS} onChange={setMethod} />
       {method === 'invitation' && canMail && (
         <Checkbox isSelected={wantsMail} onChange={setWantsMail}>

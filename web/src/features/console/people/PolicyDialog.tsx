@@ -65,7 +65,10 @@ export function OpenPolicyButton({ policy, onSave }: Required<Pick<PolicyDialogP
   const name = displayName(policy.name);
   return (
     <>
-      <Button aria-label={canChange ? t('Edit {name}', { name }) : t('View {name}', { name })} onPress={() => setIsOpen(true)}>
+      <Button
+        aria-label={canChange ? t('Edit {name}', { name }) : t('View {name}', { name })}
+        onPress={() => setIsOpen(true)}
+      >
         {canChange ? t('Edit') : t('View')}
       </Button>
       {isOpen && <PolicyDialog policy={policy} onSave={onSave} onClose={() => setIsOpen(false)} />}

@@ -28,11 +28,19 @@ export function ProfileDialog({ user, onClose }: DialogProps & { user: User }) {
       done={t('The changes are saved.')}
       onClose={onClose}
     >
-      <TextField label={t('Full name')} autoComplete="off" value={fullName} onChange={setFullName} autoFocus />
+      <TextField
+        label={t('Full name')}
+        autoComplete="off"
+        value={fullName}
+        onChange={setFullName}
+        autoFocus
+      />
       <TextField
         label={t('Email')}
         type="email"
-        hint={t('Password reset links go to this address. Changing it ends unused invitation and reset links.')}
+        hint={t(
+          'Password reset links go to this address. Changing it ends unused invitation and reset links.',
+        )}
         autoComplete="off"
         value={email}
         onChange={setEmail}

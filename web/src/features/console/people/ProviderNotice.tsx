@@ -9,11 +9,16 @@ export function ProviderNotice({ user: { provider_status: status } }: { user: Us
   return (
     <Notice tone="warning">
       <p>
-        {t('{state}. {reason} Their devices, keys, shares and links do not work.', { state: PROVIDER_STATES[status.state], reason: asSentence(status.reason) })}
+        {t('{state}. {reason} Their devices, keys, shares and links do not work.', {
+          state: PROVIDER_STATES[status.state],
+          reason: asSentence(status.reason),
+        })}
       </p>
       {status.removal_ms && (
         <p>
-          {t('Their devices and keys will be deleted on {date}, unless the provider admits them again.', { date: formatDate(status.removal_ms) })}
+          {t('Their devices and keys will be deleted on {date}, unless the provider admits them again.', {
+            date: formatDate(status.removal_ms),
+          })}
         </p>
       )}
     </Notice>

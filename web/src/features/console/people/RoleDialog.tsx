@@ -8,8 +8,9 @@ import type { DialogProps } from './parts';
 const EFFECTS = {
   '': t('A user has their own files and what is shared with them, and cannot open the console.'),
   read_only: t('A read-only administrator sees the console, but changes nothing and opens nobody’s files.'),
-  administrator:
-    t('An administrator can change the cluster, manage every account and open anyone’s files. The audit log records it.'),
+  administrator: t(
+    'An administrator can change the cluster, manage every account and open anyone’s files. The audit log records it.',
+  ),
 };
 
 export function RoleDialog({ user, onClose }: DialogProps & { user: User }) {
@@ -26,7 +27,9 @@ export function RoleDialog({ user, onClose }: DialogProps & { user: User }) {
       <p className="muted">{EFFECTS[role]}</p>
       {user.issuer && (
         <Notice>
-          {t('If the sign-on settings map any group to a role, this user’s next sign-in replaces this choice.')}
+          {t(
+            'If the sign-on settings map any group to a role, this user’s next sign-in replaces this choice.',
+          )}
         </Notice>
       )}
     </ChangeDialog>

@@ -33,7 +33,12 @@ const COLUMNS: Column<Bucket>[] = [
       </div>
     ),
   },
-  { title: t('Versions'), kind: 'number', cell: ({ objects }) => objects.toLocaleString(), desktopOnly: true },
+  {
+    title: t('Versions'),
+    kind: 'number',
+    cell: ({ objects }) => objects.toLocaleString(),
+    desktopOnly: true,
+  },
   { title: t('Size'), kind: 'number', cell: ({ size }) => formatBytes(size) },
 ];
 
@@ -55,7 +60,11 @@ export function Storage({
   return (
     <Section
       title={title}
-      description={usage.quota == null ? t('{usage} used, with no quota.', { usage: usageText(usage) }) : t('{usage} used.', { usage: usageText(usage) })}
+      description={
+        usage.quota == null
+          ? t('{usage} used, with no quota.', { usage: usageText(usage) })
+          : t('{usage} used.', { usage: usageText(usage) })
+      }
       actions={
         <>
           <DialogButton dialog={(onClose) => <QuotaDialog {...quota} onClose={onClose} />}>
@@ -102,7 +111,9 @@ function QuotaDialog({ owner, usage, onQuota, onClose }: QuotaProps & DialogProp
       />
       {bytes !== null && bytes < usage.used && (
         <Notice tone="warning">
-          {t('{size} is in use already. Nothing is deleted, but uploads will be refused.', { size: formatBytes(usage.used) })}
+          {t('{size} is in use already. Nothing is deleted, but uploads will be refused.', {
+            size: formatBytes(usage.used),
+          })}
         </Notice>
       )}
     </ChangeDialog>

@@ -23,7 +23,10 @@ const KIND: Column<Pending> = {
   title: t('Kind'),
   cell: ({ kind }) => (kind === 'pairing_code' ? t('Pairing code') : t('Invitation or password link')),
 };
-const EXPIRES: Column<Pending> = { title: t('Expires'), cell: ({ expires_ms }) => formatDateTime(expires_ms) };
+const EXPIRES: Column<Pending> = {
+  title: t('Expires'),
+  cell: ({ expires_ms }) => formatDateTime(expires_ms),
+};
 const PENDING_COLUMNS: Column<Pending>[] = [
   KIND,
   { title: t('Created by'), cell: ({ issuer }) => <Issuer issuer={issuer} /> },
@@ -51,7 +54,9 @@ export function UserAccess({ user }: { user: User }) {
             {pending.length > 0 && (
               <Section
                 title={t('Unused links and codes')}
-                description={t('Anyone who has one can get into this account. “Sign out everywhere” ends them.')}
+                description={t(
+                  'Anyone who has one can get into this account. “Sign out everywhere” ends them.',
+                )}
               >
                 <Table
                   label={t('Unused links and codes')}
@@ -98,9 +103,16 @@ export function UserAccess({ user }: { user: User }) {
 export function UserGrants({ name }: { name: string }) {
   const access = useAccess(name).data;
   return (
-    <Section title={t('Given to others')} description={t('Disabling a user suspends their shares and links.')}>
+    <Section
+      title={t('Given to others')}
+      description={t('Disabling a user suspends their shares and links.')}
+    >
       <h3>{t('Shares')}</h3>
-      <ShareTable label={t('Given shares')} filter={{ issuer: name }} empty={t('This user has shared nothing.')} />
+      <ShareTable
+        label={t('Given shares')}
+        filter={{ issuer: name }}
+        empty={t('This user has shared nothing.')}
+      />
       <h3>{t('Public links')}</h3>
       <LinkTable filter={{ creator: name }} empty={t('This user has no public links.')} />
       {!!access?.issued.length && (
@@ -130,7 +142,9 @@ export function UserGrants({ name }: { name: string }) {
         <div>
           <h3>{t('Download links from the console')}</h3>
           <p className="muted small">
-            {t('The last one expires on {time}. “Sign out everywhere” ends them.', { time: formatDateTime(access.download_links_expire_ms) })}
+            {t('The last one expires on {time}. “Sign out everywhere” ends them.', {
+              time: formatDateTime(access.download_links_expire_ms),
+            })}
           </p>
         </div>
       )}

@@ -39,7 +39,9 @@ export function UserOffboarding({ user: { name, disabled } }: { user: User }) {
   return (
     <Section
       title={t('When someone leaves, or loses a device')}
-      description={t('For a leaver, disable the account, hand their spaces to someone else, then remove it. After a loss or theft, sign them out everywhere.')}
+      description={t(
+        'For a leaver, disable the account, hand their spaces to someone else, then remove it. After a loss or theft, sign them out everywhere.',
+      )}
     >
       <div className="row wrap">
         {disabled ? (
@@ -58,7 +60,9 @@ export function UserOffboarding({ user: { name, disabled } }: { user: User }) {
         >
           {t('Sign out everywhere')}
         </DialogButton>
-        <LinkButton href={routes.fileLog + queryString({ user: name })}>{t('Look up file access')}</LinkButton>
+        <LinkButton href={routes.fileLog + queryString({ user: name })}>
+          {t('Look up file access')}
+        </LinkButton>
         <DialogButton dialog={(onClose) => <HandOverDialog name={name} onClose={onClose} />}>
           {t('Hand over spaces')}
         </DialogButton>
@@ -89,10 +93,14 @@ function SignOutDialog({ name, onChanged, onClose }: WarningProps) {
       onClose={onClose}
     >
       <p>
-        {t('Their sessions, devices, temporary keys and unused invitations and codes end. Their shares and public links stay. They can sign in again unless you disable them.')}
+        {t(
+          'Their sessions, devices, temporary keys and unused invitations and codes end. Their shares and public links stay. They can sign in again unless you disable them.',
+        )}
       </p>
       <Notice tone="warning">
-        {t('Their app passwords and S3 keys are deleted, also those of their IAM users. This cannot be undone.')}
+        {t(
+          'Their app passwords and S3 keys are deleted, also those of their IAM users. This cannot be undone.',
+        )}
       </Notice>
     </ConfirmChange>
   );
@@ -107,7 +115,9 @@ function DisableDialog({ name, onChanged, onClose }: WarningProps) {
       done={t('Disabled {name}.', { name })}
       onClose={onClose}
     >
-      {t('They can no longer sign in, and their devices, keys, shares and links stop working. Their files are kept, and you can enable them again.')}
+      {t(
+        'They can no longer sign in, and their devices, keys, shares and links stop working. Their files are kept, and you can enable them again.',
+      )}
     </ConfirmChange>
   );
 }
@@ -124,11 +134,19 @@ function HandOverDialog({ name, onClose }: Props) {
       onSubmit={() =>
         unwrap(admin.POST('/v1/users/{user}/hand-over', { params: { path: { user: name } }, body: { to } }))
       }
-      done={(spaces) => t('Handed {count, plural, one {# space} other {# spaces}} to {owner}.', { count: spaces.length, owner: ownerLabel(to) })}
+      done={(spaces) =>
+        t('Handed {count, plural, one {# space} other {# spaces}} to {owner}.', {
+          count: spaces.length,
+          owner: ownerLabel(to),
+        })
+      }
       onClose={onClose}
     >
       <p>
-        {t('All spaces and buckets of {name} get a new owner, and count towards that owner’s quota. Bucket policies stay. Shares stay too, but those of a disabled user are suspended until they are adopted. ACLs stop working, and public links whose creator loses access are removed.', { name })}
+        {t(
+          'All spaces and buckets of {name} get a new owner, and count towards that owner’s quota. Bucket policies stay. Shares stay too, but those of a disabled user are suspended until they are adopted. ACLs stop working, and public links whose creator loses access are removed.',
+          { name },
+        )}
       </p>
       <Select label={t('New owner')} value={kind} options={RECEIVERS} onChange={setKind} />
       <NameField
@@ -157,11 +175,15 @@ function RemoveDialog({ name, onClose }: Props) {
       onClose={onClose}
     >
       <p>
-        {t('The account is deleted with its keys, devices, sessions and group memberships. This cannot be undone, and the name cannot be used again.')}
+        {t(
+          'The account is deleted with its keys, devices, sessions and group memberships. This cannot be undone, and the name cannot be used again.',
+        )}
       </p>
       {!!owned.data?.length && (
         <Notice tone="warning">
-          {t('This user still owns spaces. They keep using storage until you hand them over or delete them, on the Buckets page.')}
+          {t(
+            'This user still owns spaces. They keep using storage until you hand them over or delete them, on the Buckets page.',
+          )}
         </Notice>
       )}
     </ConfirmChange>

@@ -33,7 +33,11 @@ function RemoveButton({
   const verb = isShared ? t('Detach') : t('Delete');
   const dialog = (onClose: () => void) => (
     <ConfirmChange
-      title={isShared ? t('Detach the policy “{name}”?', { name: displayName(name) }) : t('Delete the policy “{name}”?', { name: displayName(name) })}
+      title={
+        isShared
+          ? t('Detach the policy “{name}”?', { name: displayName(name) })
+          : t('Delete the policy “{name}”?', { name: displayName(name) })
+      }
       confirmLabel={verb}
       onConfirm={() => changeUser(user, isShared ? { detach: name } : { delete_policy: name })}
       onClose={onClose}
@@ -50,7 +54,14 @@ function RemoveButton({
     </ConfirmChange>
   );
   return (
-    <DialogButton aria-label={isShared ? t('Detach {name}', { name: displayName(name) }) : t('Delete {name}', { name: displayName(name) })} dialog={dialog}>
+    <DialogButton
+      aria-label={
+        isShared
+          ? t('Detach {name}', { name: displayName(name) })
+          : t('Delete {name}', { name: displayName(name) })
+      }
+      dialog={dialog}
+    >
       {verb}
     </DialogButton>
   );
@@ -84,7 +95,9 @@ export function UserPolicies({ user }: { user: User }) {
   );
   const warning = rows.length === 0 && (
     <Notice tone="warning">
-      {t('With a first policy, {name} loses all access that it does not allow, also to their own spaces.', { name: user.name })}
+      {t('With a first policy, {name} loses all access that it does not allow, also to their own spaces.', {
+        name: user.name,
+      })}
     </Notice>
   );
   function actions(row: Row) {

@@ -16,7 +16,9 @@ export function UserSignIn({ user, onInvited }: { user: User; onInvited: (invita
       done={t('Two-step verification is reset.')}
       onClose={onClose}
     >
-      {t('Their authenticator app and recovery codes stop working. Anyone with their password can then sign in, so make sure that the request comes from them.')}
+      {t(
+        'Their authenticator app and recovery codes stop working. Anyone with their password can then sign in, so make sure that the request comes from them.',
+      )}
     </ConfirmChange>
   );
   return (

@@ -67,9 +67,10 @@ function UserList({ onInvited }: { onInvited: (invitation: Invitation) => void }
   return (
     <Page
       title={t('Users')}
-      description={
-        rich('People and programs with an account on this server. Imported S3 users are among the <link>IAM users</link>.', { link: (text) => <Link href={routes.iam}>{text}</Link> })
-      }
+      description={rich(
+        'People and programs with an account on this server. Imported S3 users are among the <link>IAM users</link>.',
+        { link: (text) => <Link href={routes.iam}>{text}</Link> },
+      )}
       actions={
         <DialogButton
           variant="primary"

@@ -26,15 +26,23 @@ export function InvitationDialog({ invitation, onClose }: DialogProps & { invita
   const { user, path, url, expires_ms, mail_queued, mail_error } = invitation;
   return (
     <SecretDialog
-      title={user.has_password ? t('Reset link for {name}', { name: user.name }) : t('Invite {name}', { name: user.name })}
+      title={
+        user.has_password
+          ? t('Reset link for {name}', { name: user.name })
+          : t('Invite {name}', { name: user.name })
+      }
       onClose={onClose}
     >
       {mail_error && (
-        <Notice tone="warning">{t('The mail was not sent. {reason}', { reason: asSentence(mail_error) })}</Notice>
+        <Notice tone="warning">
+          {t('The mail was not sent. {reason}', { reason: asSentence(mail_error) })}
+        </Notice>
       )}
       <p className="people-wrap">
         {mail_queued
-          ? t('The link is on its way to {address}. You can also pass it on yourself, in private.', { address: displayName(user.email ?? '') })
+          ? t('The link is on its way to {address}. You can also pass it on yourself, in private.', {
+              address: displayName(user.email ?? ''),
+            })
           : t('Send this link to {name} in private.', { name: user.name })}{' '}
         {t('Anyone who opens it can choose the account’s password.')}{' '}
         {user.has_password && t('The old password works until then.')}
@@ -42,7 +50,9 @@ export function InvitationDialog({ invitation, onClose }: DialogProps & { invita
       <CopyField
         label={t('Link')}
         value={url ?? location.origin + withBase(path)}
-        hint={t('It works once, until {time}, and replaces any earlier link.', { time: formatDateTime(expires_ms) })}
+        hint={t('It works once, until {time}, and replaces any earlier link.', {
+          time: formatDateTime(expires_ms),
+        })}
       />
     </SecretDialog>
   );

@@ -36,7 +36,9 @@ function Actions({ accessKey: { access_key, disabled } }: { accessKey: Key }) {
       onConfirm={() => admin.DELETE('/v1/keys/{access_key}', { params })}
       onClose={onClose}
     >
-      {t('Programs that use this key lose access. This cannot be undone. Temporary keys that were obtained with it work until they expire or their user is signed out everywhere.')}
+      {t(
+        'Programs that use this key lose access. This cannot be undone. Temporary keys that were obtained with it work until they expire or their user is signed out everywhere.',
+      )}
     </ConfirmChange>
   );
   return (
@@ -72,7 +74,11 @@ function KeyName({ accessKey: { access_key, user, iam_user, disabled, root, expi
       )}
       {iam_user && <Name className="muted small people-key">{t('IAM user {iam_user}', { iam_user })}</Name>}
       {root && (
-        <p className="muted small">{expires ? t('Root key, until {time}', { time: formatDateTime(Date.parse(expires)) }) : t('Root key')}</p>
+        <p className="muted small">
+          {expires
+            ? t('Root key, until {time}', { time: formatDateTime(Date.parse(expires)) })
+            : t('Root key')}
+        </p>
       )}
       {disabled && <Status tone="warning">{t('Disabled')}</Status>}
     </>
@@ -89,7 +95,11 @@ const COLUMNS: Column<Key>[] = [
   { title: t('Access key'), cell: (key) => <KeyName accessKey={key} /> },
   ACCOUNT,
   { title: t('Created by'), cell: ({ issuer }) => <Issuer issuer={issuer} />, desktopOnly: true },
-  { title: t('Created'), cell: ({ created_ms }) => created_ms > 0 && formatWhen(created_ms), desktopOnly: true },
+  {
+    title: t('Created'),
+    cell: ({ created_ms }) => created_ms > 0 && formatWhen(created_ms),
+    desktopOnly: true,
+  },
   { title: t('Actions'), kind: 'actions', cell: (key) => !key.root && <Actions accessKey={key} /> },
 ];
 
@@ -122,9 +132,14 @@ export function KeyTable({ keys, showAccount, searchable, ...table }: KeyTablePr
 export function KeysPage() {
   const query = useAdminQuery('/v1/keys', {});
   return (
-    <Page title={t('S3 keys')} description={t('The keys of all users and IAM users. Create one on a user’s page.')}>
+    <Page
+      title={t('S3 keys')}
+      description={t('The keys of all users and IAM users. Create one on a user’s page.')}
+    >
       <Loaded query={query}>
-        {(keys) => <KeyTable label={t('S3 keys')} keys={keys} empty={t('There are no keys.')} showAccount searchable />}
+        {(keys) => (
+          <KeyTable label={t('S3 keys')} keys={keys} empty={t('There are no keys.')} showAccount searchable />
+        )}
       </Loaded>
     </Page>
   );

@@ -30,10 +30,46 @@ export const ROLE_OPTIONS = [
 ] as const;
 
 export const IAM_KINDS = [
-  { id: 'users', label: t('Users'), singular: t('IAM user'), plural: t('IAM users'), all: t('All IAM users'), search: t('Search IAM users'), empty: t('There are no IAM users.'), missing: t('There is no such IAM user') },
-  { id: 'groups', label: t('Groups'), singular: t('IAM group'), plural: t('IAM groups'), all: t('All IAM groups'), search: t('Search IAM groups'), empty: t('There are no IAM groups.'), missing: t('There is no such IAM group') },
-  { id: 'roles', label: t('Roles'), singular: t('IAM role'), plural: t('IAM roles'), all: t('All IAM roles'), search: t('Search IAM roles'), empty: t('There are no IAM roles.'), missing: t('There is no such IAM role') },
-  { id: 'policies', label: t('Policies'), singular: t('IAM policy'), plural: t('IAM policies'), all: t('All IAM policies'), search: t('Search IAM policies'), empty: t('There are no IAM policies.'), missing: t('There is no such IAM policy') },
+  {
+    id: 'users',
+    label: t('Users'),
+    singular: t('IAM user'),
+    plural: t('IAM users'),
+    all: t('All IAM users'),
+    search: t('Search IAM users'),
+    empty: t('There are no IAM users.'),
+    missing: t('There is no such IAM user'),
+  },
+  {
+    id: 'groups',
+    label: t('Groups'),
+    singular: t('IAM group'),
+    plural: t('IAM groups'),
+    all: t('All IAM groups'),
+    search: t('Search IAM groups'),
+    empty: t('There are no IAM groups.'),
+    missing: t('There is no such IAM group'),
+  },
+  {
+    id: 'roles',
+    label: t('Roles'),
+    singular: t('IAM role'),
+    plural: t('IAM roles'),
+    all: t('All IAM roles'),
+    search: t('Search IAM roles'),
+    empty: t('There are no IAM roles.'),
+    missing: t('There is no such IAM role'),
+  },
+  {
+    id: 'policies',
+    label: t('Policies'),
+    singular: t('IAM policy'),
+    plural: t('IAM policies'),
+    all: t('All IAM policies'),
+    search: t('Search IAM policies'),
+    empty: t('There are no IAM policies.'),
+    missing: t('There is no such IAM policy'),
+  },
 ] as const;
 
 export type IamKind = (typeof IAM_KINDS)[number]['id'];
@@ -61,5 +97,7 @@ export function signInMethod({ issuer, has_password, totp }: User): string {
 }
 
 export function usageText({ used, quota }: Usage): string {
-  return quota == null ? formatBytes(used) : t('{used} of {quota}', { used: formatBytes(used), quota: formatBytes(quota) });
+  return quota == null
+    ? formatBytes(used)
+    : t('{used} of {quota}', { used: formatBytes(used), quota: formatBytes(quota) });
 }

@@ -44,7 +44,15 @@ function AdoptDialog({ share, onClose }: DialogProps & { share: Share }) {
       onClose={onClose}
     >
       <p>
-        {t('{issuer} gave this share and can no longer share here. Adopting it gives {guest} {role, select, editor {editor} other {viewer}} access to “{name}” again.', { issuer: ownerLabel(share.issuer), guest: ownerLabel(share.guest), role: share.role, name: displayName(target(share)) })}
+        {t(
+          '{issuer} gave this share and can no longer share here. Adopting it gives {guest} {role, select, editor {editor} other {viewer}} access to “{name}” again.',
+          {
+            issuer: ownerLabel(share.issuer),
+            guest: ownerLabel(share.guest),
+            role: share.role,
+            name: displayName(target(share)),
+          },
+        )}
       </p>
       <NameField
         kind="user"
@@ -97,7 +105,12 @@ const COLUMNS: Column<Share>[] = [
     cell: (share) => (
       <>
         <Name className="people-path">{target(share)}</Name>
-        <Name className="people-path muted small phone-only">{t('{guest}, {role, select, editor {editor} other {viewer}}', { guest: ownerLabel(share.guest), role: share.role })}</Name>
+        <Name className="people-path muted small phone-only">
+          {t('{guest}, {role, select, editor {editor} other {viewer}}', {
+            guest: ownerLabel(share.guest),
+            role: share.role,
+          })}
+        </Name>
         {share.suspended && <Status tone="warning">{t('Suspended')}</Status>}
       </>
     ),
@@ -167,7 +180,9 @@ export function SharesPage() {
   return (
     <Page
       title={t('Shares')}
-      description={t('Files and folders that are shared with users and groups. A share is suspended while the user who gave it is disabled, deleted or no longer in the team.')}
+      description={t(
+        'Files and folders that are shared with users and groups. A share is suspended while the user who gave it is disabled, deleted or no longer in the team.',
+      )}
     >
       <ShareTable label={t('Shares')} empty={t('Nothing is shared.')} />
     </Page>

@@ -15,7 +15,9 @@ function VerdictNote({ verdict }: { verdict: Verdict }) {
   if (!verdict.public) return <Status tone="accent">{t('Valid policy')}</Status>;
   return (
     <Notice tone="warning">
-      {rich('<strong>Public access.</strong> The policy is valid, and lets in anybody without a key.', { strong: (text) => <strong>{text}</strong> })}
+      {rich('<strong>Public access.</strong> The policy is valid, and lets in anybody without a key.', {
+        strong: (text) => <strong>{text}</strong>,
+      })}
     </Notice>
   );
 }

@@ -6,5 +6,7 @@ export function allowanceText(
   { used, limit }: AdminSchemas['Allowance'],
   format: (value: number) => string,
 ): string {
-  return limit == null ? t('{used}, no limit', { used: format(used) }) : t('{part} of {total}', { part: format(used), total: format(limit) });
+  return limit == null
+    ? t('{used}, no limit', { used: format(used) })
+    : t('{part} of {total}', { part: format(used), total: format(limit) });
 }

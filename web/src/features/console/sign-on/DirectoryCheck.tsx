@@ -10,7 +10,12 @@ const NAMES_MAX = 30;
 
 function names(users: string[]): string {
   const shown = users.slice(0, NAMES_MAX).map(displayName).join(', ');
-  return users.length > NAMES_MAX ? t('{names} and {count, plural, one {# other} other {# others}}', { count: users.length - NAMES_MAX, names: shown }) : shown;
+  return users.length > NAMES_MAX
+    ? t('{names} and {count, plural, one {# other} other {# others}}', {
+        count: users.length - NAMES_MAX,
+        names: shown,
+      })
+    : shown;
 }
 
 export function DirectoryCheck() {
@@ -28,7 +33,9 @@ export function DirectoryCheck() {
   return (
     <Section
       title={t('Directory check')}
-      description={t('Users who are gone, disabled or no longer mapped lose their access. It uses the saved settings.')}
+      description={t(
+        'Users who are gone, disabled or no longer mapped lose their access. It uses the saved settings.',
+      )}
       actions={
         <ChangeButton isPending={check.isPending} onPress={() => check.mutate()}>
           {t('Check now')}
@@ -44,11 +51,18 @@ export function DirectoryCheck() {
               {result.removed.length + result.updated.length + heldBack.length === 0 &&
                 t('Nothing has changed.')}
             </p>
-            {result.removed.length > 0 && <p>{t('Lost access: {names}.', { names: names(result.removed) })}</p>}
-            {result.updated.length > 0 && <p>{t('Changed groups or role: {names}.', { names: names(result.updated) })}</p>}
+            {result.removed.length > 0 && (
+              <p>{t('Lost access: {names}.', { names: names(result.removed) })}</p>
+            )}
+            {result.updated.length > 0 && (
+              <p>{t('Changed groups or role: {names}.', { names: names(result.updated) })}</p>
+            )}
             {heldBack.length > 0 && (
               <p>
-                {t('Held back: {names}. So many would lose their access or all their groups that the settings may be wrong.', { names: names(heldBack) })}
+                {t(
+                  'Held back: {names}. So many would lose their access or all their groups that the settings may be wrong.',
+                  { names: names(heldBack) },
+                )}
               </p>
             )}
           </Notice>
@@ -61,14 +75,20 @@ export function DirectoryCheck() {
       )}
       {isConfirming && (
         <ConfirmChange
-          title={t('Apply the check to {count, plural, one {# user} other {# users}}?', { count: heldBack.length })}
+          title={t('Apply the check to {count, plural, one {# user} other {# users}}?', {
+            count: heldBack.length,
+          })}
           confirmLabel={t('Apply')}
           onConfirm={() => run(true)}
           onClose={() => setIsConfirming(false)}
         >
-          <p>{t('These users lose their access or all their groups: {names}.', { names: names(heldBack) })}</p>
           <p>
-            {t('The devices, keys and app passwords of users without access are deleted after seven days, or at once if their directory entry is disabled. Check the base DN, the user filter and the mappings first.')}
+            {t('These users lose their access or all their groups: {names}.', { names: names(heldBack) })}
+          </p>
+          <p>
+            {t(
+              'The devices, keys and app passwords of users without access are deleted after seven days, or at once if their directory entry is disabled. Check the base DN, the user filter and the mappings first.',
+            )}
           </p>
         </ConfirmChange>
       )}

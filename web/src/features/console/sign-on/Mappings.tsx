@@ -16,7 +16,9 @@ export function Mappings({ settings: { mappings, require_mapping }, onChange }: 
   return (
     <Section
       title={t('Mappings')}
-      description={t('Members of a provider’s group get a group or a role here, at each sign-in. Enter a value of the groups claim, or the DN of a directory group.')}
+      description={t(
+        'Members of a provider’s group get a group or a role here, at each sign-in. Enter a value of the groups claim, or the DN of a directory group.',
+      )}
       actions={
         <ChangeButton icon={Plus} onPress={add}>
           {t('Add mapping')}
@@ -27,7 +29,12 @@ export function Mappings({ settings: { mappings, require_mapping }, onChange }: 
         const change = (part: Partial<Mapping>) =>
           onChange({ mappings: mappings.with(index, { ...mapping, ...part }) });
         return (
-          <div key={index} className="sign-on-mapping" role="group" aria-label={t('Mapping {number}', { number: index + 1 })}>
+          <div
+            key={index}
+            className="sign-on-mapping"
+            role="group"
+            aria-label={t('Mapping {number}', { number: index + 1 })}
+          >
             <TextField
               label={t('Provider’s group')}
               autoComplete="off"

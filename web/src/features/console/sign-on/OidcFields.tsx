@@ -92,7 +92,9 @@ export function OidcFields({ value, saved, onChange }: OidcFieldsProps) {
       <CountField
         label={t('Days until credentials lapse')}
         placeholder={String(CREDENTIAL_DAYS)}
-        hint={t('Devices, keys and app passwords stop working this long after the last sign-in. 0 means never.')}
+        hint={t(
+          'Devices, keys and app passwords stop working this long after the last sign-in. 0 means never.',
+        )}
         value={value.credential_days}
         onChange={(credential_days) => onChange({ ...value, credential_days })}
       />

@@ -98,7 +98,9 @@ export function ScimTokens({ hasProvider }: { hasProvider: boolean }) {
   return (
     <Section
       title={t('SCIM tokens')}
-      description={t('With a token, the OpenID Connect provider creates users and groups here, and removes people who leave.')}
+      description={t(
+        'With a token, the OpenID Connect provider creates users and groups here, and removes people who leave.',
+      )}
       actions={
         <DialogButton
           icon={Plus}
@@ -124,7 +126,11 @@ export function ScimTokens({ hasProvider }: { hasProvider: boolean }) {
         <SecretDialog title={t('Your SCIM token')} onClose={() => setCreated(undefined)}>
           <p>{t('Enter both in the provisioning settings of your provider.')}</p>
           <CopyField label={t('SCIM URL')} value={created.url} />
-          <CopyField label={t('Token')} value={created.token} hint={t('Copy it now. It cannot be shown again.')} />
+          <CopyField
+            label={t('Token')}
+            value={created.token}
+            hint={t('Copy it now. It cannot be shown again.')}
+          />
         </SecretDialog>
       )}
     </Section>

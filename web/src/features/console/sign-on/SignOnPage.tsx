@@ -29,7 +29,9 @@ export function SignOnPage() {
   return (
     <Page
       title={t('Sign-on')}
-      description={t('Local accounts always keep their passwords, so a provider that is down cannot lock them out.')}
+      description={t(
+        'Local accounts always keep their passwords, so a provider that is down cannot lock them out.',
+      )}
     >
       <Loaded query={query} rows={6}>
         {(saved) => (

@@ -71,14 +71,21 @@ const lapseDays = (oidc: Oidc) => (oidc.credential_days ?? CREDENTIAL_DAYS) || I
 function oidcEffects(saved: Oidc, next: Oidc) {
   return [
     saved.client_id !== next.client_id &&
-      t('Some providers identify people differently for each client ID. Those people then get new, empty accounts.'),
+      t(
+        'Some providers identify people differently for each client ID. Those people then get new, empty accounts.',
+      ),
     saved.subject_claim !== next.subject_claim &&
-      t('Accounts are bound to the subject claim. People who are not recognized by the new one get new, empty accounts.'),
+      t(
+        'Accounts are bound to the subject claim. People who are not recognized by the new one get new, empty accounts.',
+      ),
     domains(saved) !== domains(next) &&
       !['', '*'].includes(domains(next)) &&
       t('People outside the allowed domains can no longer sign in.'),
     lapseDays(next) < lapseDays(saved) &&
-      t('The devices, keys, app passwords, shares and links of people who have not signed in for {count, plural, one {# day} other {# days}} stop working.', { count: lapseDays(next) }),
+      t(
+        'The devices, keys, app passwords, shares and links of people who have not signed in for {count, plural, one {# day} other {# days}} stop working.',
+        { count: lapseDays(next) },
+      ),
   ];
 }
 
@@ -93,7 +100,9 @@ export function effectsOf(saved: Settings, next: Settings): string[] {
   const effects = [
     !saved.require_totp &&
       next.require_totp &&
-      t('Local users without two-step verification are signed out, and must set it up at their next sign-in. This applies to you too.'),
+      t(
+        'Local users without two-step verification are signed out, and must set it up at their next sign-in. This applies to you too.',
+      ),
     saved.require_totp && !next.require_totp && t('Local users can turn two-step verification off again.'),
     saved.oidc &&
       !next.oidc &&
@@ -101,7 +110,9 @@ export function effectsOf(saved: Settings, next: Settings): string[] {
     saved.oidc &&
       next.oidc &&
       saved.oidc.issuer !== next.oidc.issuer &&
-      t('Accounts are bound to the old issuer. People who sign in through the new one get new, empty accounts.'),
+      t(
+        'Accounts are bound to the old issuer. People who sign in through the new one get new, empty accounts.',
+      ),
     ...(saved.oidc && saved.oidc.issuer === next.oidc?.issuer ? oidcEffects(saved.oidc, next.oidc) : []),
     saved.ldap && !next.ldap && t('Users of the directory can no longer sign in. Their files stay.'),
     saved.ldap &&
@@ -113,7 +124,9 @@ export function effectsOf(saved: Settings, next: Settings): string[] {
       t('Users of a provider who match no mapping can no longer sign in.'),
     roleMappings(next) !== '' &&
       roleMappings(next) !== roleMappings(saved) &&
-      t('At each sign-in, the mappings decide whether a provider’s user is an administrator. They replace a role that was set by hand.'),
+      t(
+        'At each sign-in, the mappings decide whether a provider’s user is an administrator. They replace a role that was set by hand.',
+      ),
   ];
   return effects.filter((effect) => typeof effect === 'string');
 }

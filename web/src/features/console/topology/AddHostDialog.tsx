@@ -43,7 +43,9 @@ function Instructions({ roles, join }: { roles: string[]; join: JoinToken }) {
         label={t('2. Run this command there')}
         rows={4}
         value={`HOLDFAST_JOIN_TOKEN=${shellWord(join.token)} holdfast server --config holdfast.toml --join ${shellWord(join.address)}`}
-        hint={t('The token admits one host within {duration}. It is shown only now.', { duration: formatDuration(join.seconds) })}
+        hint={t('The token admits one host within {duration}. It is shown only now.', {
+          duration: formatDuration(join.seconds),
+        })}
       />
     </>
   );

@@ -57,7 +57,11 @@ function DiskTile({ disk, choice }: { disk: Device; choice: Choice }) {
   const fill = fillOf([disk]);
   const strain = choice.strains.get(disk.device);
   const latency = worstLatency(disk);
-  const summary = t('Disk {number}: {state}, {fill} full', { number: disk.device, state: state.label, fill: percent(fill) });
+  const summary = t('Disk {number}: {state}, {fill} full', {
+    number: disk.device,
+    state: state.label,
+    fill: percent(fill),
+  });
   return (
     <Part
       kind="disk"

@@ -34,10 +34,15 @@ function DrainDialog({ disk, onClose }: DialogProps) {
     >
       <FullPath disk={disk} />
       <p>
-        {t('Its shards ({size}) move to other disks. It serves reads until it is empty, and can then be unplugged.', { size: formatBytes(disk.live ?? 0) })}
+        {t(
+          'Its shards ({size}) move to other disks. It serves reads until it is empty, and can then be unplugged.',
+          { size: formatBytes(disk.live ?? 0) },
+        )}
       </p>
       <p>
-        {t('The move waits if the other disks cannot take the shards. You can put the disk back in service at any time.')}
+        {t(
+          'The move waits if the other disks cannot take the shards. You can put the disk back in service at any time.',
+        )}
       </p>
     </ConfirmChange>
   );
@@ -54,14 +59,21 @@ function ReplaceDialog({ disk, onClose }: DialogProps) {
     >
       <p>
         {disk.host && disk.path
-          ? rich('Mount the new, empty disk on {host} at {path}.', { host: displayName(disk.host), path: <code className="inline-code">{displayName(disk.path)}</code> })
+          ? rich('Mount the new, empty disk on {host} at {path}.', {
+              host: displayName(disk.host),
+              path: <code className="inline-code">{displayName(disk.path)}</code>,
+            })
           : t('Mount the new, empty disk on the same host, at the path of the old one.')}
       </p>
       <p>
-        {t("The cluster accepts it in place of the old disk, gives up the old disk's shards, and rebuilds them from the other disks.")}
+        {t(
+          "The cluster accepts it in place of the old disk, gives up the old disk's shards, and rebuilds them from the other disks.",
+        )}
       </p>
       {disk.up && (
-        <Notice tone="warning">{t('This disk still works. Drain it instead, to keep full redundancy.')}</Notice>
+        <Notice tone="warning">
+          {t('This disk still works. Drain it instead, to keep full redundancy.')}
+        </Notice>
       )}
     </ConfirmChange>
   );
@@ -78,7 +90,9 @@ function RemoveDialog({ disk, onClose }: DialogProps) {
       onClose={onClose}
     >
       <FullPath disk={disk} />
-      <p>{t('The disk leaves the cluster for good. This is refused while it holds shards: drain it first.')}</p>
+      <p>
+        {t('The disk leaves the cluster for good. This is refused while it holds shards: drain it first.')}
+      </p>
       {!disk.up && !disk.empty && (
         <Checkbox isSelected={force} onChange={setForce}>
           {t('The disk is dead: give up its shards')}
@@ -102,7 +116,10 @@ export function DiskPanel({ disk }: { disk: Device }) {
   const state = diskState(disk);
   const props = { disk, onClose: () => setDialog(undefined) };
   return (
-    <Section title={t('Disk {disk}', { disk: diskName(disk) })} actions={<Status tone={state.tone}>{state.label}</Status>}>
+    <Section
+      title={t('Disk {disk}', { disk: diskName(disk) })}
+      actions={<Status tone={state.tone}>{state.label}</Status>}
+    >
       <Facts
         facts={[
           [t('Host'), disk.host && displayName(disk.host)],
@@ -113,7 +130,12 @@ export function DiskPanel({ disk }: { disk: Device }) {
           [t('Free'), disk.free != null && formatBytes(disk.free)],
           [
             t('Placement groups'),
-            disk.leaving > 0 ? t('{groups, number}, and {leaving, number} leaving', { groups: disk.groups, leaving: disk.leaving }) : formatNumber(disk.groups),
+            disk.leaving > 0
+              ? t('{groups, number}, and {leaving, number} leaving', {
+                  groups: disk.groups,
+                  leaving: disk.leaving,
+                })
+              : formatNumber(disk.groups),
           ],
         ]}
       />

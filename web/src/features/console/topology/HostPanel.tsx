@@ -74,10 +74,15 @@ function DrainDialog({ host, name, onClose }: DialogProps) {
       onClose={onClose}
     >
       <p>
-        {t('The shards on its {count, plural, one {# disk} other {# disks}} ({size}) move to other hosts. It serves reads until it is empty.', { count: host.disks.length, size: stored(host) })}
+        {t(
+          'The shards on its {count, plural, one {# disk} other {# disks}} ({size}) move to other hosts. It serves reads until it is empty.',
+          { count: host.disks.length, size: stored(host) },
+        )}
       </p>
       <p>
-        {t('The move waits if the other hosts cannot take the shards. To undo it, put each disk back in service.')}
+        {t(
+          'The move waits if the other hosts cannot take the shards. To undo it, put each disk back in service.',
+        )}
       </p>
     </ConfirmChange>
   );
@@ -97,7 +102,9 @@ function RemoveDialog({ host, name, onClose }: DialogProps) {
       onClose={onClose}
     >
       <p>
-        {t('The host leaves the cluster for good, and its certificate is revoked. This is refused while its disks hold shards, or if the metadata would lose its quorum.')}
+        {t(
+          'The host leaves the cluster for good, and its certificate is revoked. This is refused while its disks hold shards, or if the metadata would lose its quorum.',
+        )}
       </p>
       {host.roles.includes('gateway') && (
         <Notice tone="warning">
@@ -135,7 +142,14 @@ export function HostPanel({ host }: { host: HostNode }) {
           [t('Roles'), host.roles.replaceAll(',', ', ')],
           [t('Address'), host.address],
           [t('Version'), host.version],
-          [t('Shards'), disks.length > 0 && t('{size} on {count, plural, one {# disk} other {# disks}}', { size: stored(host), count: disks.length })],
+          [
+            t('Shards'),
+            disks.length > 0 &&
+              t('{size} on {count, plural, one {# disk} other {# disks}}', {
+                size: stored(host),
+                count: disks.length,
+              }),
+          ],
           [t('Fill'), disks.some((disk) => disk.fill != null) && percent(fillOf(disks))],
           [t('Maintenance ends'), maintenance && formatDateTime(Date.parse(maintenance.until))],
           [t('Reason'), maintenance?.reason ? displayName(maintenance.reason) : undefined],

@@ -44,8 +44,20 @@ function diskFacts(disks: Device[]): [string, string][] {
   const rate = (count: (load: DiskFigures) => number, bytes: (load: DiskFigures) => number) =>
     `${twoDigits(sum(loads, count))}/s, ${formatBytes(Math.round(sum(loads, bytes)))}/s`;
   return [
-    [t('Disk reads'), rate((load) => load.reads_per_s, (load) => load.read_bytes_per_s)],
-    [t('Disk writes'), rate((load) => load.writes_per_s, (load) => load.write_bytes_per_s)],
+    [
+      t('Disk reads'),
+      rate(
+        (load) => load.reads_per_s,
+        (load) => load.read_bytes_per_s,
+      ),
+    ],
+    [
+      t('Disk writes'),
+      rate(
+        (load) => load.writes_per_s,
+        (load) => load.write_bytes_per_s,
+      ),
+    ],
     [t('Read latency'), latencyText(disks, 'read')],
     [t('Write latency'), latencyText(disks, 'write')],
     [t('Queue'), formatNumber(sum(loads, (load) => load.queue_depth))],

@@ -31,7 +31,12 @@ const HOST_COLUMNS: Column<HostNode>[] = [
     ),
   },
   { title: t('Load average'), kind: 'number', cell: ({ load }) => (load ? cpuText(load) : NO_VALUE) },
-  { title: t('Memory in use'), kind: 'number', desktopOnly: true, cell: ({ load }) => (load ? memoryText(load) : NO_VALUE) },
+  {
+    title: t('Memory in use'),
+    kind: 'number',
+    desktopOnly: true,
+    cell: ({ load }) => (load ? memoryText(load) : NO_VALUE),
+  },
   { title: t('Throughput'), kind: 'number', desktopOnly: true, cell: ({ disks }) => throughputText(disks) },
 ];
 
@@ -40,7 +45,10 @@ function diskColumns(strains: Map<number, string>): Column<Device>[] {
     {
       title: t('Disk'),
       cell: (disk) => (
-        <Subject href={routes.topology + queryString({ disk: disk.device })} strain={strains.get(disk.device)}>
+        <Subject
+          href={routes.topology + queryString({ disk: disk.device })}
+          strain={strains.get(disk.device)}
+        >
           <Name>{disk.host ?? ''}</Name>
           <DiskPath disk={disk} />
         </Subject>
@@ -49,7 +57,12 @@ function diskColumns(strains: Map<number, string>): Column<Device>[] {
     { title: t('Throughput'), kind: 'number', desktopOnly: true, cell: (disk) => throughputText([disk]) },
     { title: t('Read latency'), kind: 'number', cell: (disk) => latencyText([disk], 'read') },
     { title: t('Write latency'), kind: 'number', cell: (disk) => latencyText([disk], 'write') },
-    { title: t('Queue'), kind: 'number', desktopOnly: true, cell: ({ load }) => (load ? formatNumber(load.queue_depth) : NO_VALUE) },
+    {
+      title: t('Queue'),
+      kind: 'number',
+      desktopOnly: true,
+      cell: ({ load }) => (load ? formatNumber(load.queue_depth) : NO_VALUE),
+    },
   ];
 }
 
@@ -58,9 +71,26 @@ export function LoadTables({ hosts, strains }: { hosts: HostNode[]; strains: Map
   const rank = (disk: Device) => (strains.has(disk.device) ? 0 : 1);
   const disks = hosts.flatMap((host) => host.disks).sort((a, b) => rank(a) - rank(b));
   return (
-    <Section title={t('Load')} description={t('Disk figures are means over the last 5 to 10 seconds. Host figures include other programs.')}>
-      <ListTable label={t('Disk load')} columns={diskColumns(strains)} rows={disks} rowKey={(disk) => String(disk.device)} empty={t('There are no disks yet.')} />
-      <ListTable label={t('Host load')} columns={HOST_COLUMNS} rows={hosts} rowKey={(host) => host.name} empty={t('There are no hosts yet.')} />
+    <Section
+      title={t('Load')}
+      description={t(
+        'Disk figures are means over the last 5 to 10 seconds. Host figures include other programs.',
+      )}
+    >
+      <ListTable
+        label={t('Disk load')}
+        columns={diskColumns(strains)}
+        rows={disks}
+        rowKey={(disk) => String(disk.device)}
+        empty={t('There are no disks yet.')}
+      />
+      <ListTable
+        label={t('Host load')}
+        columns={HOST_COLUMNS}
+        rows={hosts}
+        rowKey={(host) => host.name}
+        empty={t('There are no hosts yet.')}
+      />
     </Section>
   );
 }

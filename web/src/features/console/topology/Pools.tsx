@@ -18,13 +18,19 @@ const PROFILE = /^(\d+)\+(\d+)$/;
 function profileHint(profile: string): string {
   const [data = 0, parity = 0] = PROFILE.exec(profile)?.slice(1).map(Number) ?? [];
   if (data === 0) return t('Data shards + parity shards, such as 4+2.');
-  return t("Survives the loss of {parity} of {shards} shards, and takes {factor} times the data's size.", { parity, shards: data + parity, factor: formatNumber(Number((1 + parity / data).toFixed(2))) });
+  return t("Survives the loss of {parity} of {shards} shards, and takes {factor} times the data's size.", {
+    parity,
+    shards: data + parity,
+    factor: formatNumber(Number((1 + parity / data).toFixed(2))),
+  });
 }
 
 /** The first line of the reply confirms the change. Any further line is a warning. */
 function outcome({ message }: AdminSchemas['Said']): string {
   const warnings = message.split('\n').slice(1).map(asSentence);
-  return t('Pool changed. {details}', { details: warnings.join(' ') || t('The Jobs page shows any migration.') });
+  return t('Pool changed. {details}', {
+    details: warnings.join(' ') || t('The Jobs page shows any migration.'),
+  });
 }
 
 function PoolDialog({ pool, onClose }: { pool: Pool; onClose: () => void }) {
@@ -65,7 +71,9 @@ function PoolDialog({ pool, onClose }: { pool: Pool; onClose: () => void }) {
         onChange={setGroups}
       />
       <Notice tone="warning">
-        {t("A new profile or failure domain rewrites all of the pool's data in the background. The data stays readable. A layout that the disks cannot hold is refused.")}
+        {t(
+          "A new profile or failure domain rewrites all of the pool's data in the background. The data stays readable. A layout that the disks cannot hold is refused.",
+        )}
       </Notice>
     </ChangeDialog>
   );

@@ -11,7 +11,8 @@ import { LossImpact } from './LossImpact';
 
 function Totals({ hosts, fill }: { hosts: Place['hosts']; fill: number | undefined }) {
   const disks = hosts.flatMap((host) => host.disks);
-  const upOf = (up: unknown[], all: unknown[]) => t('{part} of {total}', { part: formatNumber(up.length), total: formatNumber(all.length) });
+  const upOf = (up: unknown[], all: unknown[]) =>
+    t('{part} of {total}', { part: formatNumber(up.length), total: formatNumber(all.length) });
   return (
     <Facts
       facts={[
@@ -38,10 +39,7 @@ function Totals({ hosts, fill }: { hosts: Place['hosts']; fill: number | undefin
 function PlacePanel({ title, place, fill }: { title: string; place: Place; fill: number | undefined }) {
   const state = placeState(place);
   return (
-    <Section
-      title={title}
-      actions={<Status tone={state.tone}>{state.label}</Status>}
-    >
+    <Section title={title} actions={<Status tone={state.tone}>{state.label}</Status>}>
       <Totals hosts={place.hosts} fill={fill} />
       {/* By host, because a zone can have the name of a host or a rack. */}
       <LossImpact lose={place.hosts.map((host) => host.name)} />
@@ -64,9 +62,23 @@ export function SelectionPanel({ zones, selected }: { zones: Zone[]; selected?: 
   const host = hosts.find(({ name }) => is('host', name));
   if (host) return <HostPanel key={host.name} host={host} />;
   const rack = zones.flatMap((zone) => zone.racks).find(({ path }) => is('rack', path));
-  if (rack) return <PlacePanel title={t('Rack {name}', { name: displayName(rack.name) })} place={rack} fill={fillAt(rack)} />;
+  if (rack)
+    return (
+      <PlacePanel
+        title={t('Rack {name}', { name: displayName(rack.name) })}
+        place={rack}
+        fill={fillAt(rack)}
+      />
+    );
   const zone = zones.find(({ path }) => is('zone', path));
-  if (zone) return <PlacePanel title={t('Zone {name}', { name: displayName(zone.name) })} place={zone} fill={fillAt(zone)} />;
+  if (zone)
+    return (
+      <PlacePanel
+        title={t('Zone {name}', { name: displayName(zone.name) })}
+        place={zone}
+        fill={fillAt(zone)}
+      />
+    );
   return (
     <Section
       title={t('Cluster')}

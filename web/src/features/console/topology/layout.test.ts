@@ -84,7 +84,9 @@ describe('zones and racks', () => {
 describe('disks', () => {
   test('fill is weighted by size, and ignores disks that report nothing', () => {
     const silent = disk({ fill: null, usable_total: null });
-    expect(fillOf([disk({ fill: 1, usable_total: 100 }), disk({ fill: 0, usable_total: 300 }), silent])).toBe(0.25);
+    expect(fillOf([disk({ fill: 1, usable_total: 100 }), disk({ fill: 0, usable_total: 300 }), silent])).toBe(
+      0.25,
+    );
     expect(fillOf([silent])).toBe(0);
   });
 
