@@ -8,7 +8,7 @@ use utoipa::{PartialSchema, openapi::OpenApi};
 
 const DESCRIPTION: &str = "The API of the web app. Authenticate with Basic USER:APP-PASSWORD, or with a session \
     cookie and, on every change, the header `X-Holdfast-CSRF: 1`. Times are milliseconds since 1970. A path is \
-    relative to its space, and has no slash at either end. Optional fields are left out, and are never null.";
+    relative to its space, and has no slash at either end. Answers leave optional fields out, and have no null.";
 
 /// Answers with the document. Without a `servers` entry, its paths begin at the host's root.
 pub(super) async fn serve(Extension(base): Extension<BasePath>) -> impl IntoResponse {
@@ -41,6 +41,9 @@ pub(super) fn render(api: OpenApi) -> String {
     format!("{document:#}\n")
 }
 
+/// The request in which null removes a setting.
+const TAKES_NULL: &str = "LinkChange";
+
 /// utoipa describes an `Option` as nullable, but this API leaves the field out.
 fn remove_nulls(value: &mut Value) {
     if let Some([only, null]) = value.get("type").and_then(Value::as_array).map(Vec::as_slice)
@@ -56,7 +59,12 @@ fn remove_nulls(value: &mut Value) {
     }
     match value {
         Value::Array(items) => items.iter_mut().for_each(remove_nulls),
-        Value::Object(fields) => fields.values_mut().for_each(remove_nulls),
+        Value::Object(fields) => {
+            fields
+                .iter_mut()
+                .filter(|(name, _)| *name != TAKES_NULL)
+                .for_each(|(_, field)| remove_nulls(field));
+        }
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
     }
 }

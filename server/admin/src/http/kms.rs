@@ -14,7 +14,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 pub fn routes() -> OpenApiRouter<Admin> {
     OpenApiRouter::new()
         .routes(routes!(kms_keys, create_kms_key))
-        .routes(routes!(change_key))
+        .routes(routes!(change_kms_key))
         .routes(routes!(wrap_kms_keys))
 }
 
@@ -34,7 +34,7 @@ async fn create_kms_key(State(admin): State<Admin>, Json(order): Json<KmsKeyOrde
 /// Gives an encryption key a new version, disables it, or enables it again.
 #[utoipa::path(patch, path = "/v1/kms-keys/{id}", params(("id" = String, Path)), request_body = KmsKeyChange,
     responses((status = 200, body = KmsKeyShown), (status = 404, body = Problem)))]
-async fn change_key(
+async fn change_kms_key(
     State(admin): State<Admin>,
     Path(id): Path<String>,
     Json(wanted): Json<KmsKeyChange>,
