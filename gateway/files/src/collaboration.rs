@@ -9,14 +9,12 @@ use async_recursion::async_recursion as boxed;
 use holdfast_core::ids::{NodeId, VersionId};
 use holdfast_gateway_bucket::Result;
 use holdfast_gateway_identity::attached::{self, Attached, Edit, Expect, Holder};
+pub use holdfast_gateway_inbox::COMMENT_PREFIX;
 use holdfast_meta_raft_machine::{
     ask::LookedUp, attached::REPLACED_AT, records::Shares, trash::is_suspended,
 };
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
-
-/// Begins the name of a comment among a file's attached records.
-pub const COMMENT_PREFIX: &str = "comment/";
 
 /// Comments that one command carries to another space. The largest ones must fit.
 const CARRIED_AT_ONCE: u32 = 32;
@@ -97,34 +95,57 @@ impl Space {
         let holders: Vec<Holder> = moved.iter().map(|(_, node, _)| self.holder_of(*node)).collect();
         let counts = attached::counts(self.meta(), &holders).await?;
         for ((from, node, to), count) in moved.into_iter().zip(counts) {
-            if count == 0 {
-                continue;
-            }
-            let (_, found) = self.gateway().lookup(&target.bucket.bucket.name, Some((to, None))).await?;
-            let LookedUp::Found(copy) = found else { continue };
-            let (since, VersionId(version)) = (self.comments_since(&from, node).await?, copy.version.id);
-            let old = Attached::new(self.meta(), self.holder_of(node));
-            let new = Attached::new(self.meta(), target.holder_of(copy.version.node));
-            let mut after = None;
-            loop {
-                let page = old.page::<StoredComment>(COMMENT_PREFIX, after, CARRIED_AT_ONCE).await?;
-                let mut edits = Vec::new();
-                for (name, comment) in page.records {
-                    if comment.version >= since {
-                        let value = Some(attached::to_text(&StoredComment { version, ..comment })?);
-                        edits.push(Edit { name, expect: Expect::Any, value });
-                    }
-                }
-                if !edits.is_empty() {
-                    new.edit(edits).await?;
-                }
-                after = page.next;
-                if after.is_none() {
-                    break;
-                }
+            if count > 0 {
+                target.attach_comments(to, self.comments_of(&from, node).await?).await?;
             }
         }
         Ok(())
+    }
+
+    /// The comments on the present file at `key`, with the names of their records.
+    #[boxed]
+    pub(crate) async fn comments_of(&self, key: &[u8], node: NodeId) -> Result<Vec<(String, StoredComment)>> {
+        let (records, mut all, mut after) =
+            (Attached::new(self.meta(), self.holder_of(node)), Vec::new(), None);
+        loop {
+            let page = records.page::<StoredComment>(COMMENT_PREFIX, after, CARRIED_AT_ONCE).await?;
+            all.extend(page.records);
+            after = page.next;
+            if after.is_none() {
+                break;
+            }
+        }
+        let since = if all.is_empty() { 0 } else { self.comments_since(key, node).await? };
+        all.retain(|(_, comment)| comment.version >= since);
+        Ok(all)
+    }
+
+    #[boxed]
+    async fn attach_comments(&self, key: Vec<u8>, comments: Vec<(String, StoredComment)>) -> Result<()> {
+        if comments.is_empty() {
+            return Ok(());
+        }
+        let (_, found) = self.gateway().lookup(&self.bucket.bucket.name, Some((key, None))).await?;
+        let LookedUp::Found(file) = found else { return Ok(()) };
+        let VersionId(version) = file.version.id;
+        let records = Attached::new(self.meta(), self.holder_of(file.version.node));
+        for some in comments.chunks(CARRIED_AT_ONCE as usize) {
+            let mut edits = Vec::new();
+            for (name, comment) in some {
+                let value = Some(attached::to_text(&StoredComment { version, ..comment.clone() })?);
+                edits.push(Edit { name: name.clone(), expect: Expect::Any, value });
+            }
+            records.edit(edits).await?;
+        }
+        Ok(())
+    }
+
+    /// Adds the comments of a file that has become a version of the file at `key`. They are read before that commit, which
+    /// can remove them, and written after it, so that a refused move reveals none. The move is durable, so a failure is logged.
+    pub(crate) async fn adopt_comments(&self, key: &[u8], comments: Vec<(String, StoredComment)>) {
+        if let Err(error) = self.attach_comments(key.to_vec(), comments).await {
+            tracing::warn!(%error, "cannot keep the comments of a moved file");
+        }
     }
 
     /// All shares of the bucket for an owner. A guest gets the active shares at and below the guest's own.

@@ -302,7 +302,12 @@ impl Transfer<'_> {
         };
         let on = (file.version.node, file.version.id);
         let discard = TreeChange::Discard { path: key.to_vec(), on, kept: destination.key.clone() };
-        Ok(self.target.commit_save(&original, put, Some(discard)).await?.is_some())
+        let comments = self.source.comments_of(key, file.version.node).await?;
+        let is_saved = self.target.commit_save(&original, put, Some(discard)).await?.is_some();
+        if is_saved {
+            self.target.adopt_comments(&destination.key, comments).await;
+        }
+        Ok(is_saved)
     }
 
     async fn copy_file(&self, key: &[u8], file: &Object, destination: &Destination) -> Result<()> {
@@ -326,7 +331,11 @@ impl Transfer<'_> {
             None => TreeChange::RemoveFile { path: key.to_vec(), on },
         });
         changes.extend(removal.take_if(|_| self.is_same_bucket()).map(Guarded::from));
+        let merges = self.is_move && self.is_same_bucket();
+        let comments =
+            if merges { self.source.comments_of(key, file.version.node).await? } else { Vec::new() };
         self.target.commit_guarded(changes).await?;
+        self.target.adopt_comments(&destination.key, comments).await;
         if let Some(removal) = removal {
             let moved = vec![(key.to_vec(), file.version.node, destination.key.clone())];
             self.source.carry_comments(self.target, moved).await?;

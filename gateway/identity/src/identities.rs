@@ -358,9 +358,15 @@ impl Identities {
     }
 
     /// The login for a login or an address. Any other text, such as `group:NAME`, is returned as it is.
-    pub fn resolve_subject(&self, text: &str) -> String {
+    pub fn resolve_login(&self, text: &str) -> String {
         let known = self.by_email(text).filter(|_| !self.is_subject(text));
         known.map_or(text, |known| known.user.name.as_str()).to_owned()
+    }
+
+    /// [`resolve_login`](Self::resolve_login) for shares. They outlast their user, so a deleted login also wins over an
+    /// equal address.
+    pub fn resolve_subject(&self, text: &str) -> String {
+        if self.records.was_deleted(text) { text.to_owned() } else { self.resolve_login(text) }
     }
 
     /// The name that people see for a user or a `group:NAME`. A deleted user has only the login.
@@ -381,6 +387,17 @@ mod tests {
 
     fn change(name: &str, text: impl ToString) -> (String, Option<String>) {
         (name.to_owned(), Some(text.to_string()))
+    }
+
+    #[test]
+    fn a_share_of_a_deleted_login_does_not_pass_to_an_equal_address() {
+        let user = json!({"name": "ann2", "account": "1", "display_name": "", "created_ms": 0, "email": "ann@x.org"});
+        let mut identities = Identities::default();
+        identities.apply(vec![change("user/ann2", user)]);
+        assert_eq!(identities.resolve_subject("ann@x.org"), "ann2");
+        identities.apply(vec![change("gone/ann@x.org", "")]);
+        assert_eq!(identities.resolve_subject("ann@x.org"), "ann@x.org");
+        assert_eq!(identities.resolve_login("ann@x.org"), "ann2");
     }
 
     #[test]

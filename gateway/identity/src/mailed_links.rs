@@ -6,7 +6,7 @@
 use crate::{
     IdentityError, Records, User,
     attached::Attached,
-    change::{change, change_indexed, check_name, invalid, read, write},
+    change::{change, change_indexed, check_name, invalid},
     logins::{new_secret, replace_password},
 };
 use async_recursion::async_recursion as boxed;
@@ -149,8 +149,6 @@ struct Pending {
     link: Link,
 }
 
-const ADDRESS_TAKEN: &str = "another user has this e-mail address: enter another one";
-
 /// Stores an unconfirmed address in place of an earlier one. Returns the token that confirms it.
 ///
 /// # Errors
@@ -163,9 +161,7 @@ pub async fn propose_address(
     now_ms: u64,
 ) -> Result<String, IdentityError> {
     let identities = crate::current(meta).await?;
-    if identities.users_with_email(address).any(|known| known.user.name != user.name) {
-        return invalid(ADDRESS_TAKEN);
-    }
+    crate::address::require_free(&identities, &user.name, address)?;
     let state = state_of(&identities.records, &user.name).ok_or(IdentityError::Unknown("user"))?;
     let token = format!("{}.{}", user.name, new_secret());
     let link = Link { hash: digest(&token), state, until_ms: now_ms + CONFIRMATION_LIFETIME_MS };
@@ -221,14 +217,7 @@ pub async fn confirm_address(
 ) -> Result<Option<String>, IdentityError> {
     change_indexed(meta, |records, before| {
         link.require_live(records, now_ms)?;
-        if before.users_with_email(address).any(|known| known.user.name != link.user) {
-            return invalid(ADDRESS_TAKEN);
-        }
-        let key = format!("user/{}", link.user);
-        let mut user: User = read(records, &key, "user")?;
-        let old = user.email.replace(address.to_owned());
-        write(records, key, &user)?;
-        Ok(old)
+        crate::address::replace(records, before, &link.user, Some(address))
     })
     .await
 }

@@ -1,7 +1,17 @@
 //! The events that people are notified of. They are stored as JSON.
 
-use holdfast_gateway_identity::{Identities, groups};
+use holdfast_core::ids::NodeId;
+use holdfast_gateway_identity::{
+    IdentityError,
+    attached::{Attached, Holder},
+};
+use holdfast_meta_raft_machine::ask::BucketNamed;
+use holdfast_meta_raft_server::Meta;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+/// Begins the name of a comment among a file's attached records.
+pub const COMMENT_PREFIX: &str = "comment/";
 
 /// Characters of a name or an excerpt that are kept. A user's whole list must fit in one page of attached records.
 const TEXT_CHARS_MAX: usize = 255;
@@ -15,6 +25,18 @@ pub struct Target {
     /// The name that people saw at the time of the event.
     pub name: String,
     pub is_folder: bool,
+}
+
+impl Target {
+    /// Whether the file still has the comment with this id.
+    pub(crate) async fn has_comment(&self, meta: &Meta, id: &str) -> Result<bool, IdentityError> {
+        let Some(bucket) = meta.ask(BucketNamed { name: self.bucket.clone() }).await? else {
+            return Ok(false);
+        };
+        let records = Attached::new(meta, Holder::File { bucket: bucket.id, node: NodeId(self.node) });
+        let name = format!("{COMMENT_PREFIX}{id}");
+        Ok(records.get::<Value>(&name).await?.is_some())
+    }
 }
 
 /// `by` is a user name, `comment` a comment's id, and `link` a link's short id.
@@ -100,10 +122,4 @@ impl Event {
             }
         }
     }
-}
-
-/// The name to show for a user or for `group:NAME`.
-pub fn display_name(identities: &Identities, subject: &str) -> String {
-    let name = identities.users.get(subject).map(|known| known.user.display_name.as_str());
-    name.filter(|name| !name.is_empty()).or(groups::name_of(subject)).unwrap_or(subject).to_owned()
 }

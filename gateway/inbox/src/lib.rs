@@ -10,7 +10,7 @@ mod notify;
 mod preferences;
 mod quota;
 
-pub use event::{Event, Target, display_name};
+pub use event::{COMMENT_PREFIX, Event, Target};
 pub use language::Language;
 pub use list::{Notification, mark_read, notifications, unread_count};
 pub use notify::notify;

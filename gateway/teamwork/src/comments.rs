@@ -17,7 +17,7 @@ use holdfast_gateway_identity::{
     groups,
 };
 use holdfast_gateway_inbox::{Event, Target, notify};
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 /// Characters of a comment: about two pages.
 const TEXT_MAX: usize = 4000;
@@ -27,6 +27,10 @@ const MENTIONS_MAX: usize = 20;
 
 /// Comments on a file. They are listed in one response.
 const COMMENTS_MAX: u32 = 1000;
+
+/// Comments by one author at once, and the pause between further ones. All comments in a space share one budget of bytes.
+const COMMENTS_AT_ONCE: u32 = 100;
+const COMMENT_PAUSE: Duration = Duration::from_secs(10);
 
 /// Earlier commenters who are told of a new comment, the latest first. Each costs a permission check.
 const FOLLOWERS_MAX: usize = 50;
@@ -133,6 +137,7 @@ pub(crate) async fn count_comments(
 ) -> Result<u64> {
     let Some(thread) = if_reachable(open_thread(files, caller, space, &path).await)? else { return Ok(0) };
     let records = thread.record_count().await?;
+    // The only other record of a file is `REPLACED_AT`, and with it `since` is not 0.
     if records == 0 || thread.since().await? == 0 {
         return Ok(records);
     }
@@ -266,6 +271,20 @@ impl Thread<'_> {
         readers_among(self.files, self.caller, self.node, &users).await
     }
 
+    /// Applies the limits for a new comment on a file that has `count`.
+    async fn admit(&self, count: usize) -> Result<()> {
+        if count >= COMMENTS_MAX as usize {
+            return invalid(format!("a file can have at most {COMMENTS_MAX} comments: delete some"));
+        }
+        let key = format!("comment/{}", self.caller.user);
+        match self.files.count_attempt(&key, COMMENTS_AT_ONCE, COMMENT_PAUSE).await? {
+            Some(wait) => {
+                invalid(format!("too many comments in a short time: try again in {} s", wait.as_secs() + 1))
+            }
+            None => Ok(()),
+        }
+    }
+
     /// Adds a comment. A repeated request with the same `id` returns the stored comment and notifies no one again.
     ///
     /// # Errors
@@ -277,8 +296,8 @@ impl Thread<'_> {
         attached::require_available(self.files.gateway().meta()).await?;
         let (mentions, not_notified) = self.resolve_mentions(text).await?;
         let (earlier, since) = (self.stored().await?, self.since().await?);
-        if earlier.len() >= COMMENTS_MAX as usize && earlier.iter().all(|(known, _)| *known != id) {
-            return invalid(format!("a file can have at most {COMMENTS_MAX} comments: delete some"));
+        if earlier.iter().all(|(known, _)| *known != id) {
+            self.admit(earlier.len()).await?;
         }
         let followers = self.followers(&earlier, since, &mentions).await?;
         let mut comment = StoredComment {

@@ -7,8 +7,7 @@ use async_recursion::async_recursion as boxed;
 use holdfast_gateway_common::{Peer, clock::unix_ms};
 use holdfast_gateway_files::{Caller, ErrorKind, Files, GatewayError, LoginError, Result, Via};
 use holdfast_gateway_identity::{
-    IdentityError, User, attached,
-    change::change_user,
+    IdentityError, User, address, attached,
     mailed_links::{self, CONFIRMATION_LIFETIME_MS},
 };
 use holdfast_gateway_inbox::mail::{self, Letter};
@@ -81,10 +80,7 @@ async fn propose(files: &Files, caller: &Caller, user: &User, address: &str) -> 
 }
 
 async fn remove(files: &Files, caller: &Caller, old: Option<String>) -> Result<()> {
-    let remove = change_user(files.gateway().meta(), &caller.user, |user| {
-        user.email = None;
-        Ok(())
-    });
+    let remove = address::set(files.gateway().meta(), &caller.user, None);
     files.audited(caller, "web.address", &[("address", "")], remove).await?;
     finish_change(files, &caller.user, old, "").await;
     Ok(())

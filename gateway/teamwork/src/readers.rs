@@ -4,7 +4,7 @@ use async_recursion::async_recursion as boxed;
 use futures::future::try_join_all;
 use holdfast_core::ids::NodeId;
 use holdfast_gateway_files::{Caller, ErrorKind, Files, Result};
-use holdfast_gateway_identity::{Identities, discovery::Discovery, groups, shown};
+use holdfast_gateway_identity::{Identities, discovery::Discovery, shown};
 
 /// Files or users that one request looks up at once.
 pub(crate) const LOOKUPS_AT_ONCE: usize = 16;
@@ -19,9 +19,8 @@ pub struct Named {
 
 impl Named {
     pub(crate) fn new(identities: &Identities, subject: &str) -> Self {
-        let chosen = identities.users.get(subject).map(|known| known.user.display_name.as_str());
-        let name = chosen.filter(|name| !name.is_empty()).or(groups::name_of(subject));
-        Self { subject: shown(subject).to_owned(), display_name: name.unwrap_or(shown(subject)).to_owned() }
+        let subject = shown(subject);
+        Self { subject: subject.to_owned(), display_name: identities.display_name(subject) }
     }
 }
 

@@ -309,7 +309,7 @@ impl Admin {
         self.change_backup(BackupChange::RequestCheckpoint).await
     }
 
-    /// Resumes lifecycle rules, events and replication after a restore.
+    /// Resumes lifecycle rules, events, replication and mail after a restore.
     ///
     /// # Errors
     /// On a superseded site, and without `force` on a restored copy.

@@ -369,12 +369,16 @@ impl Admin {
         let meta = self.metadata();
         let UserOrder { name, display_name, email, password, space } = order;
         let password = hashed(password).await?;
+        // Earlier releases accepted any text as an address for S3 grants, so this is not an error.
+        let problem = email.as_deref().and_then(|email| check_address(email).err());
+        let warnings = problem.iter().map(|problem| format!("{name} cannot get mail: {problem}")).collect();
         let new = NewUser { name, display_name, email, created_ms: unix_ms(), password };
         let user = change::create_user(&meta, &new).await?;
         if space {
             holdfast_gateway_files::create_first_space(&meta, &user).await;
         }
-        Ok(UserShown::with(&meta, &*current(&meta).await?, user, &BTreeMap::new()).await?)
+        let shown = UserShown::with(&meta, &*current(&meta).await?, user, &BTreeMap::new()).await?;
+        Ok(UserShown { warnings, ..shown })
     }
 
     /// Changes a user.

@@ -50,7 +50,7 @@ pub async fn run(server: TargetOptions, json: bool, command: BackupCommand) -> R
             connect(server)?
                 .send(Method::POST, &format!("/v1/backup/resume-jobs?force={force}"), &())
                 .await?,
-            Some("lifecycle rules, events and replication are running"),
+            Some("lifecycle rules, events, replication and mail are running"),
         ),
         BackupCommand::Verify { all, no_wait } => {
             let client = connect(server)?;

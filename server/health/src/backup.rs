@@ -83,7 +83,7 @@ pub(super) fn check(facts: &Facts, live: &Liveness<'_>) -> Vec<Reason> {
     if report.jobs_paused && !matches!(report.phase, BackupPhase::ReadOnly | BackupPhase::Superseded) {
         reasons.push(Reason::new(
             Code::BackupJobsPaused,
-            "lifecycle rules, events and replication are paused since the restore",
+            "lifecycle rules, events, replication and mail are paused since the restore",
             "check that they should run at this site, then run `holdfast backup resume-jobs`",
         ));
     }

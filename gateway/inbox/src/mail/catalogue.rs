@@ -4,7 +4,7 @@ use super::{
     Letter,
     message::{Block, Draft},
 };
-use crate::{Event, Language, Target, display_name};
+use crate::{Event, Language, Target};
 use holdfast_gateway_common::clock::rfc3339_s;
 use holdfast_gateway_identity::{Identities, groups};
 use url::form_urlencoded::byte_serialize;
@@ -40,7 +40,7 @@ fn path_of(target: &Target) -> String {
 }
 
 fn headline(identities: &Identities, language: Language, event: &Event) -> String {
-    let by = event.actor().map(|user| display_name(identities, user)).unwrap_or_default();
+    let by = event.actor().map(|user| identities.display_name(user)).unwrap_or_default();
     let name = event.target().map_or("", |target| target.name.as_str());
     match event {
         Event::Shared { .. } => {
@@ -117,7 +117,9 @@ pub(super) fn bundle(identities: &Identities, language: Language, events: &[Even
         let mut path = event.target().map_or_else(|| "/files".to_owned(), path_of);
         match event {
             Event::Mentioned { comment, excerpt, .. } | Event::Commented { comment, excerpt, .. } => {
-                blocks.push(Block::Quote(excerpt.clone()));
+                if !excerpt.is_empty() {
+ blocks.push(Block::Quote(excerpt.clone()));
+}
                 path = format!("{path}&comment={}", encoded(comment));
             }
             Event::QuotaNearlyFull { .. } => blocks.push(Block::Text(say!(
@@ -149,7 +151,7 @@ pub(super) fn letter(identities: &Identities, language: Language, letter: &Lette
             // It is empty if a command or an admin token created the invitation.
             let by = match by.is_empty() {
                 true => pick(language, "An administrator", "Ein Administrator").to_owned(),
-                false => display_name(identities, by),
+                false => identities.display_name(by),
             };
             let text = say!(
                 language,

@@ -6,10 +6,10 @@ use super::{
     settings,
     smtp::{Connection, Failure, SEND_TIMEOUT},
 };
-use crate::{DAY_MS, HOUR_MS, invalid, list, preferences, quota};
+use crate::{DAY_MS, Event, HOUR_MS, MINUTE_MS, invalid, list, preferences, quota};
 use async_recursion::async_recursion as boxed;
 use holdfast_gateway_common::clock::unix_ms;
-use holdfast_gateway_identity::{Identities, IdentityError, current};
+use holdfast_gateway_identity::{Identities, IdentityError, current, pause::are_jobs_paused};
 use holdfast_meta_raft_server::Meta;
 use std::time::{Duration, Instant};
 
@@ -29,6 +29,20 @@ const RECONNECT_MS_MAX: u64 = 60_000;
 
 /// A mail that the server still defers after this time is given up. A server that is down makes no mail expire.
 const GIVE_UP_MS: u64 = 5 * DAY_MS;
+
+/// A mail that has waited through an outage or a pause still gets this many attempts, which take about nine hours.
+const GIVE_UP_ATTEMPTS: u32 = 20;
+
+/// A bundle that is this much later than its bundling time quotes no comments: its reader may have lost access.
+const QUOTE_DELAY_MS_MAX: u64 = 10 * MINUTE_MS;
+
+fn is_given_up(job: &Job, now_ms: u64) -> bool {
+    now_ms.saturating_sub(job.created_ms) >= GIVE_UP_MS && job.attempts >= GIVE_UP_ATTEMPTS
+}
+
+fn is_late(job: &Job, bundle_seconds: u64, now_ms: u64) -> bool {
+    now_ms.saturating_sub(job.created_ms).saturating_sub(QUOTE_DELAY_MS_MAX) / 1000 > bundle_seconds
+}
 
 fn backoff_ms(failures: u32, max_ms: u64) -> u64 {
     (FIRST_RETRY_MS << failures.saturating_sub(1).min(20)).min(max_ms)
@@ -51,7 +65,11 @@ fn is_obsolete(job: &Job, identities: &Identities, now_ms: u64) -> bool {
 }
 
 /// The address and the content of a mail. `None` if nothing is left to say.
-async fn compose(meta: &Meta, job: &Job) -> Result<Option<(String, message::Draft)>, IdentityError> {
+async fn compose(
+    meta: &Meta,
+    settings: &Settings,
+    job: &Job,
+) -> Result<Option<(String, message::Draft)>, IdentityError> {
     let identities = current(meta).await?;
     if is_obsolete(job, &identities, unix_ms()) {
         return Ok(None);
@@ -65,6 +83,15 @@ async fn compose(meta: &Meta, job: &Job) -> Result<Option<(String, message::Draf
             let mut events =
                 list::update(meta, user, |list: &mut list::List| list.take_for_mail(&job.id)).await?;
             events.retain(|event| wanted.channels(event).mail);
+            let may_quote = !is_late(job, settings.bundle_seconds, unix_ms());
+            for event in &mut events {
+                if let Event::Mentioned { target, comment, excerpt, .. }
+                | Event::Commented { target, comment, excerpt, .. } = event
+                    && !(may_quote && target.has_comment(meta, comment).await?)
+                {
+                    excerpt.clear();
+                }
+            }
             let to = identities.users.get(user).and_then(|known| known.user.email.clone());
             Ok(to.zip(catalogue::bundle(&identities, wanted.language.unwrap_or_default(), &events)))
         }
@@ -95,7 +122,7 @@ async fn send_all(
     for queued in due {
         let Some(claimed) = queued.claim(meta, unix_ms() + LEASE_MS).await? else { continue };
         let job = &claimed.job;
-        let Some((to, draft)) = compose(meta, job).await? else {
+        let Some((to, draft)) = compose(meta, settings, job).await? else {
             claimed.remove(meta).await?;
             continue;
         };
@@ -116,7 +143,7 @@ async fn send_all(
                 claimed.postpone(meta, retry_ms).await?;
                 return Ok(false);
             }
-            Err(Failure::Deferred(text)) if now_ms.saturating_sub(job.created_ms) < GIVE_UP_MS => {
+            Err(Failure::Deferred(text)) if !is_given_up(job, now_ms) => {
                 note_failure(report, format!("a mail to {to} was deferred: {text}"));
                 claimed.postpone(meta, retry_ms).await?;
             }
@@ -145,6 +172,9 @@ async fn round(meta: &Meta, outage: &mut Option<Outage>) -> Result<Duration, Ide
         return Ok(wait.min(POLL));
     }
     let first = outbox::first(meta, ROUND_MAX).await?;
+    if !first.is_empty() && are_jobs_paused(meta).await? {
+        return Ok(POLL);
+    }
     let (now_ms, mut due, mut pause) = (unix_ms(), Vec::new(), POLL);
     for queued in first {
         if queued.due_ms > now_ms {
@@ -226,6 +256,24 @@ mod tests {
         // The empty name is the system's owner, who is always enabled.
         for (user, now_ms, obsolete) in [("", 9, false), ("", 10, true), ("deleted", 9, true)] {
             assert_eq!(is_obsolete(&job(user), &Identities::default(), now_ms), obsolete, "{user} {now_ms}");
+        }
+    }
+
+    #[test]
+    fn mail_that_waited_is_retried_and_quotes_no_comments() {
+        let job = |attempts| {
+            let content = Content::Bundle { user: "ann".to_owned() };
+            Job { id: "1".to_owned(), created_ms: 0, attempts, content }
+        };
+        for (attempts, now_ms, expected) in
+            [(1, 9 * DAY_MS, false), (99, DAY_MS, false), (20, 5 * DAY_MS, true)]
+        {
+            assert_eq!(is_given_up(&job(attempts), now_ms), expected, "{attempts} {now_ms}");
+        }
+        for (bundle_seconds, now_ms, expected) in
+            [(0, 5000, false), (60, HOUR_MS, true), (3600, HOUR_MS, false)]
+        {
+            assert_eq!(is_late(&job(1), bundle_seconds, now_ms), expected, "{bundle_seconds} {now_ms}");
         }
     }
 

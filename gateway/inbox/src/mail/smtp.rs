@@ -49,14 +49,31 @@ impl Failure {
         Self::Server(describe(&error))
     }
 
+    /// A refusal of the content is often a sending limit or a filter that an operator can fix, so it is retried.
+    fn of_content(error: Error) -> Self {
+        match Self::of_mail(error) {
+            Self::Refused(text) | Self::Deferred(text) => Self::Deferred(text),
+            Self::Server(text) => Self::Server(text),
+        }
+    }
+
     fn of_mail(error: Error) -> Self {
         // 421 closes the connection, and 530 asks for a login or TLS. Neither is about this mail.
         match error.status().map(|code| code.to_string()).as_deref() {
             None | Some("421" | "530") => Self::of_server(error),
-            Some(_) if error.is_permanent() => Self::Refused(describe(&error)),
+            Some(code) if error.is_permanent() && !is_policy(code, &error.to_string()) => {
+                Self::Refused(describe(&error))
+            }
             Some(_) => Self::Deferred(describe(&error)),
         }
     }
+}
+
+/// Whether a permanent refusal comes from the server's policy, such as a denial of relaying. It would hit every mail, and
+/// an operator can fix it. Enhanced status codes 5.1 are about an address, and 5.7 about policy (RFC 3463).
+fn is_policy(code: &str, answer: &str) -> bool {
+    let has_status = |class: &str| answer.split_whitespace().any(|word| word.starts_with(class));
+    !has_status("5.1.") && (code == "554" || has_status("5.7.") || answer.to_lowercase().contains("relay"))
 }
 
 fn describe(error: &Error) -> String {
@@ -123,12 +140,8 @@ impl Connection {
         for to in envelope.to() {
             self.0.command(Rcpt::new(to.clone(), Vec::new())).await.map_err(Failure::of_mail)?;
         }
-        self.0.command(Data).await.map_err(Failure::of_mail)?;
-        // A refusal of the content is often a sending limit or a filter that an operator can fix, so it is retried.
-        match self.0.message(&message.formatted()).await.map_err(Failure::of_mail) {
-            Err(Failure::Refused(text)) => Err(Failure::Deferred(text)),
-            sent => sent.map(drop),
-        }
+        self.0.command(Data).await.map_err(Failure::of_content)?;
+        self.0.message(&message.formatted()).await.map(drop).map_err(Failure::of_content)
     }
 
     /// Prepares for the next mail after a refusal. Returns false if the connection is no longer usable.
@@ -138,5 +151,23 @@ impl Connection {
 
     pub async fn close(mut self) {
         let _closed = timeout(QUIT_TIMEOUT, self.0.abort()).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_denial_of_relaying_is_not_a_refusal_of_the_recipient() {
+        for (code, answer, expected) in [
+            ("554", "transaction failed", true),
+            ("550", "5.7.1 Client host rejected", true),
+            ("550", "Relay not permitted", true),
+            ("550", "5.1.1 User unknown in relay recipient table", false),
+            ("550", "no such mailbox at 10.5.7.1", false),
+        ] {
+            assert_eq!(is_policy(code, &format!("permanent error ({code}): {answer}")), expected, "{answer}");
+        }
     }
 }

@@ -105,7 +105,7 @@ impl Notification {
             read: stored.read,
             kind: NotificationKind::Shared,
             by: event.actor().map(str::to_owned),
-            by_name: event.actor().map(|user| inbox::display_name(identities, user)),
+            by_name: event.actor().map(|user| identities.display_name(user)),
             target: event.target().map(|target| NotificationTarget {
                 id: (target.node != 0).then(|| target.node.to_string()),
                 space: (target.node == 0).then(|| target.bucket.clone()),

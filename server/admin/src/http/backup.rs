@@ -74,7 +74,7 @@ async fn checkpoint_backup(State(admin): State<Admin>) -> Answer<BackupStatus> {
     admin.checkpoint_backup().await.map(Json)
 }
 
-/// Resumes lifecycle rules, events and replication after a restore.
+/// Resumes lifecycle rules, events, replication and mail after a restore.
 #[utoipa::path(post, path = "/v1/backup/resume-jobs", params(ResumeJobs),
     responses((status = 200, body = BackupStatus), (status = 409, body = Problem)))]
 async fn resume_jobs_after_restore(

@@ -51,7 +51,7 @@ pub enum BackupCommand {
         #[arg(long, value_name = "DURATION", default_value = "10m", value_parser = humantime::parse_duration)]
         timeout: Duration,
     },
-    /// Resume lifecycle rules, events and replication after a restore
+    /// Resume lifecycle rules, events, replication and mail after a restore
     ResumeJobs {
         /// Also on a restored copy, which then sends events and replicas to the original site's targets
         #[arg(long)]

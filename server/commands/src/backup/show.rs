@@ -96,9 +96,9 @@ pub(super) fn status(status: &BackupStatus) -> String {
         .refill
         .map(|refill| format!("{} of {} placement groups left", refill.groups_left, refill.groups));
     let paused = match status.state {
-        BackupState::ReadOnly | BackupState::Superseded => "lifecycle rules, events and replication",
+        BackupState::ReadOnly | BackupState::Superseded => "lifecycle rules, events, replication and mail",
         BackupState::Off | BackupState::Seeding | BackupState::Following => {
-            "lifecycle rules, events and replication: run \"holdfast backup resume-jobs\""
+            "lifecycle rules, events, replication and mail: run \"holdfast backup resume-jobs\""
         }
     };
     let superseded =

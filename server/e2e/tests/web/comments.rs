@@ -70,6 +70,14 @@ fn comments_follow_the_file_and_obey_its_access() {
         json!({ "space": "docs", "from": "plans/a.txt", "to": "copy.txt" }),
     ));
     assert!(texts(&alice, "docs", "copy.txt").is_empty());
+    alice.put("docs", "new.txt", b"three");
+    comment(&alice, "docs", "new.txt", "New");
+    ok(alice.json(
+        "POST",
+        "/files/move",
+        json!({ "space": "docs", "from": "new.txt", "to": "copy.txt", "on_conflict": "replace" }),
+    ));
+    assert_eq!(texts(&alice, "docs", "copy.txt"), ["New"]);
     let other = ok(alice.json("POST", "/spaces", json!({ "name": "other" })));
     let other = other["id"].as_str().expect("an id");
     ok(alice.json(

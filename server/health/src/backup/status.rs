@@ -93,7 +93,7 @@ pub struct BackupStatus {
     pub prune_problem: Option<String>,
     /// Present while the disks are refilled after a restore.
     pub refill: Option<RefillProgress>,
-    /// Lifecycle rules, events and replication are paused after a restore.
+    /// Lifecycle rules, events, replication and mail are paused after a restore.
     pub jobs_paused: bool,
 }
 

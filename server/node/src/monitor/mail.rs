@@ -6,6 +6,7 @@ use holdfast_gateway_identity::{
     Identities, IdentityError, administrators,
     attached::{Attached, Holder},
     current,
+    pause::are_jobs_paused,
 };
 use holdfast_gateway_inbox::mail::{self, Letter, Settings};
 use holdfast_meta_raft_server::Meta;
@@ -76,7 +77,12 @@ impl Watcher {
             return Ok(());
         };
         let identities = current(meta).await?;
-        let Some(settings) = mail::settings(&identities) else {
+        let mut settings = mail::settings(&identities);
+        // A paused queue is not failing, and a restored copy's health is no news for the original's administrators.
+        if settings.is_some() && are_jobs_paused(meta).await? {
+            settings = None;
+        }
+        let Some(settings) = settings else {
             *self = Self::default();
             monitor.report_mail(None);
             return Ok(());

@@ -252,7 +252,7 @@ async fn restore(source: &Source, destination: &Destination, args: &RecoverArgs)
             [
                 "Disable again any user, key, device or link that was revoked after that time.",
                 "Point the old DNS names at this site. Paired devices then continue by themselves.",
-                "Resume lifecycle rules, events and replication with \"holdfast backup resume-jobs\".",
+                "Resume lifecycle rules, events, replication and mail with \"holdfast backup resume-jobs\".",
             ]
             .map(str::to_owned),
         );

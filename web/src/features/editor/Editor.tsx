@@ -42,6 +42,9 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
   const [tab, setTab] = useState<'write' | 'preview'>('write');
   const unconfirmed = useRef<Uint8Array<ArrayBuffer>[]>([]);
   const isClosing = useRef(false);
+  /** "Save and close" was chosen, and the user has not returned to the text since. */
+  const wantsClose = useRef(false);
+  const keptKey = useRef(draft && draftKey(user, space.id, draft.base));
 
   const { base, decoded } = file;
   const name = baseName(base.path);
@@ -79,8 +82,35 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
   // After a failed save, the server may hold either text.
   const isDirty = text !== savedText || saving.isError || saving.isPending;
 
+  function forgetText() {
+    if (keptKey.current) dropDraft(keptKey.current);
+    keptKey.current = undefined;
+  }
+
+  function keepText() {
+    forgetText();
+    keptKey.current = draftKey(user, space.id, base);
+    keepDraft(keptKey.current, { base, text });
+  }
+
+  function keepEditing() {
+    wantsClose.current = false;
+    setAsking(false);
+  }
+
+  function saveAndClose() {
+    wantsClose.current = true;
+    saving.mutate(base, {
+      onSettled: (isSaved) => {
+        setAsking(false);
+        if (isSaved && wantsClose.current) close();
+      },
+    });
+  }
+
   function close() {
     isClosing.current = true;
+    forgetText();
     onClose();
   }
 
@@ -132,9 +162,14 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
   const onUnload = useEffectEvent((event: Event) => {
     if (isDirty) event.preventDefault();
   });
+  // A phone can discard a hidden tab without any further event.
+  const onHidden = useEffectEvent(() => {
+    if (isDirty && !isClosing.current) keepText();
+  });
+  const onClean = useEffectEvent(forgetText);
   const onRemoved = useEffectEvent(() => {
     if (!isDirty || isClosing.current) return;
-    keepDraft(draftKey(user, space.id, base), { base, text });
+    keepText();
     toast(
       t('Your changes are not saved. Edit {name} again in this tab to get them back.', {
         name: displayName(name),
@@ -145,18 +180,21 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
       },
     );
   });
-  const restoredKey = draft && draftKey(user, space.id, draft.base);
   useEffect(() => {
-    if (restoredKey) dropDraft(restoredKey);
+    if (!isDirty) onClean();
+  }, [isDirty]);
+  useEffect(() => {
     const controller = new AbortController();
     const options = { signal: controller.signal, capture: true };
     addEventListener('keydown', (event) => onKeyDown(event), options);
     addEventListener('beforeunload', (event) => onUnload(event), options);
+    addEventListener('pagehide', () => onHidden(), options);
+    document.addEventListener('visibilitychange', () => document.hidden && onHidden(), options);
     return () => {
       controller.abort();
       onRemoved();
     };
-  }, [restoredKey]);
+  }, []);
 
   const field = (
     <textarea
@@ -254,23 +292,12 @@ export function Editor({ space, user, loaded, draft, onClose }: Props) {
       {isAsking && (
         <Dialog
           title={t('Save your changes?')}
-          onClose={() => setAsking(false)}
+          onClose={keepEditing}
           footer={
             <div className="editor-choices">
-              <Button onPress={() => setAsking(false)}>{t('Keep editing')}</Button>
+              <Button onPress={keepEditing}>{t('Keep editing')}</Button>
               <Button onPress={close}>{t('Discard changes')}</Button>
-              <Button
-                variant="primary"
-                isPending={saving.isPending}
-                onPress={() =>
-                  saving.mutate(base, {
-                    onSettled: (isSaved) => {
-                      setAsking(false);
-                      if (isSaved) close();
-                    },
-                  })
-                }
-              >
+              <Button variant="primary" isPending={saving.isPending} onPress={saveAndClose}>
                 {isLegacy(decoded) ? t('Save as UTF-8') : t('Save and close')}
               </Button>
             </div>

@@ -1,4 +1,5 @@
-// Keeps unsaved text when the editor is removed without the user's consent, such as when the session ends.
+// Keeps unsaved text when the editor is removed without the user's consent, such as when the session ends
+// or the browser discards the tab.
 // Session storage lasts through single sign-on, and ends with the tab.
 import type { Base } from './file';
 

@@ -68,7 +68,7 @@ function PausedJobs() {
   return (
     <Section
       title={t('Paused jobs')}
-      description={t('Lifecycle rules, events and replication are paused since the restore.')}
+      description={t('Lifecycle rules, events, replication and mail are paused since the restore.')}
       actions={
         <DialogButton icon={Play} dialog={(onClose) => <ResumeDialog onClose={onClose} />}>
           {t('Resume jobs')}
