@@ -53,11 +53,24 @@ pub enum GatewayError {
     )]
     TooManyShares,
     #[error(transparent)]
+    LinkLimit(#[from] LinkLimit),
+    #[error(transparent)]
     Engine(#[from] EngineError),
     #[error(transparent)]
     Identity(#[from] IdentityError),
     #[error(transparent)]
     Keyring(#[from] KeyringError),
+}
+
+/// A limit of an upload link that refused a file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
+pub enum LinkLimit {
+    #[error("the file is larger than this link allows: ask the recipient to raise the limit")]
+    FileSize,
+    #[error("this link has too little room left: ask the recipient to raise the limit")]
+    TotalSize,
+    #[error("this link has too many unfinished uploads: try again later")]
+    OpenUploads,
 }
 
 impl GatewayError {
@@ -70,6 +83,7 @@ impl GatewayError {
             Self::Request { kind, .. } => *kind,
             Self::Locked { .. } => ErrorKind::Locked,
             Self::ConfigurationTooLarge | Self::TooManyShares => ErrorKind::Invalid,
+            Self::LinkLimit(_) => ErrorKind::Quota,
             Self::Engine(error) => engine_kind(error),
             Self::Identity(IdentityError::Exists(_)) => ErrorKind::Exists,
             Self::Identity(IdentityError::Unknown(_)) => ErrorKind::NotFound,

@@ -32,6 +32,6 @@ pub mod xml;
 pub mod xml_input;
 
 pub use auth::{Action, AuthContext};
-pub use error::{ErrorKind, GatewayError, Result};
+pub use error::{ErrorKind, GatewayError, LinkLimit, Result};
 pub use gateway::Gateway;
 pub use settings::BucketView;

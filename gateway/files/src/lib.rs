@@ -87,14 +87,16 @@ pub use delete::Deleted;
 pub use external_login::{Callback, SsoError};
 pub use file_events::PendingEvents;
 pub use folder_info::FolderInfo;
-pub use holdfast_gateway_bucket::{ErrorKind, GatewayError, Result, author::Author, properties::Properties};
+pub use holdfast_gateway_bucket::{
+    ErrorKind, GatewayError, LinkLimit, Result, author::Author, properties::Properties,
+};
 pub use holdfast_gateway_identity::administrators::AdminRole;
 pub use holdfast_gateway_identity::iam_admin::{IamEntry, IamKind};
 pub use holdfast_gateway_identity::link_policy::{LinkPolicy, LinkPolicyChange};
 pub use holdfast_gateway_signon::scim::error_body as scim_error_body;
 pub use holdfast_meta_raft_machine::records::Via;
 pub use link::{CreatedLink, LinkInfo, LinkKind, NewLink, stored_links};
-pub use link_limits::{LinkLimit, UploadLimits};
+pub use link_limits::UploadLimits;
 pub use link_policy::LinkPolicies;
 pub use link_settings::{LinkAddress, LinkChange, LinkDetails, LinkSettings, link_settings_and_use};
 pub use link_use::LinkUse;

@@ -1,7 +1,7 @@
 //! A link's label, size limits and encrypted secret: storing, showing and editing them.
 
 use crate::{
-    LinkInfo, LinkKind, LinkUse, Operation, Space, fail,
+    LinkInfo, LinkKind, LinkUse, Space, fail,
     link::{NAME_DIGITS, check_link_limits, link_id, name_of},
     link_use::{LEDGER, Ledger, records_of},
 };
@@ -18,7 +18,6 @@ use holdfast_meta_raft_machine::{
     cluster_version::LINK_SETTINGS,
     command::{Command, LinkEdit},
     records::Link,
-    trash::is_suspended,
 };
 use holdfast_meta_raft_server::{Meta, audit_log::outside_action};
 use serde::{Deserialize, Serialize};
@@ -84,15 +83,15 @@ pub enum LinkAddress {
     /// The link was created before secrets were stored, or while the key was unavailable.
     NotStored,
     KeyUnavailable,
-    /// The link gives access that the caller does not have.
-    Denied,
+    /// A link has its creator's permissions, and would outlast those of another user who knew it.
+    NotCreator,
 }
 
 impl LinkAddress {
     pub fn url(&self) -> Option<&str> {
         match self {
             Self::Url(url) => Some(url),
-            Self::NotStored | Self::KeyUnavailable | Self::Denied => None,
+            Self::NotStored | Self::KeyUnavailable | Self::NotCreator => None,
         }
     }
 
@@ -166,14 +165,6 @@ impl Space {
         Ok(())
     }
 
-    /// Whether the caller has all the access that a link gives. A link has the permissions of its creator.
-    fn covers_link(&self, kind: LinkKind, link: &Link) -> bool {
-        let operation = if kind == LinkKind::Upload { Operation::Write } else { Operation::Read };
-        let is_directory = link.path.is_empty() || link.path.ends_with(b"/");
-        let may_differ = is_suspended(&link.path) || is_directory && self.policies_vary_under(&link.path);
-        self.is_allowed(operation, Some(&link.path)) && (link.creator == self.caller.user || !may_differ)
-    }
-
     /// [`list_links`](Self::list_links) with each link's settings, use and address, oldest first.
     ///
     /// # Errors
@@ -190,7 +181,7 @@ impl Space {
         let mut described = Vec::new();
         for (((id, link, info), (settings, usage)), secret) in links.into_iter().zip(stored).zip(secrets) {
             let address = match secret {
-                _ if !self.covers_link(info.kind, &link) => LinkAddress::Denied,
+                _ if link.creator != self.caller.user => LinkAddress::NotCreator,
                 None => LinkAddress::NotStored,
                 Some(secret) => {
                     let seal = match seals.get(&secret.version).cloned() {
@@ -215,7 +206,7 @@ impl Space {
     /// Changes a link, which keeps its address.
     ///
     /// # Errors
-    /// If the caller could not create this link, the link has ended, or the link policy forbids the result.
+    /// If the caller is not its creator, the link has ended, or the link policy forbids the result.
     #[boxed]
     pub async fn edit_link(&self, name: &str, change: LinkChange) -> Result<()> {
         // Anything else may be a URL, which is a secret.
@@ -240,11 +231,8 @@ impl Space {
             return fail(ErrorKind::NotFound, "this space has no link with that ID");
         };
         self.files.require_cluster_version(LINK_SETTINGS).await?;
-        if !self.covers_link(kind, &link) {
-            return fail(
-                ErrorKind::Denied,
-                "this link may give access that you do not have: ask its creator to change it",
-            );
+        if link.creator != self.caller.user {
+            return fail(ErrorKind::Denied, "only a link's creator can edit it: create a link of your own");
         }
         let policy = self.link_policies()?.effective;
         if !policy.allows(&link) {

@@ -80,6 +80,7 @@ impl LinkVisit {
         let space = self.space(LinkKind::Upload).await?;
         self.limits().await?.admit(1)?;
         let path = self.received_path(&space, parent, path, true).await?;
+        self.charge(&path, 0).await?;
         if let Some(token) = parent {
             return match space.create_folder(&path, true).await {
                 Err(error) if error.kind() != ErrorKind::Exists => Err(error),
@@ -188,31 +189,33 @@ impl LinkVisit {
         let limits = self.limits().await?;
         limits.admit(length.unwrap_or(0))?;
         // The bytes are charged when the last one arrives, before the file can be committed.
-        let charge = OnceLock::<u64>::new();
-        let charged = &charge;
+        let charge = OnceLock::<Option<u64>>::new();
+        let (charged, stored_at) = (&charge, path.as_slice());
         let metered = stream::try_unfold((body, 0_u64), move |(body, before)| async move {
             let piece = body.next().await.transpose()?;
             let bytes = before + piece.as_ref().map_or(0, |piece| piece.len() as u64);
             limits.admit(bytes)?;
             let is_last = length.map_or(piece.is_none(), |length| length == bytes);
-            if is_last && limits.max_total_bytes.is_some() && charged.get().is_none() {
-                self.charge(limits, bytes).await?;
-                charged.get_or_init(|| bytes);
+            if is_last && charged.get().is_none() {
+                let is_charged = self.charge(stored_at, bytes).await?;
+                charged.get_or_init(|| is_charged.then_some(bytes));
             }
             Ok::<_, BoxError>(piece.map(|piece| (piece, (body, bytes))))
         });
         let metered = metered.fuse().boxed();
         let placement = Placement { create_parents: folder.is_some(), ..KEEP_BOTH };
         let options = WriteOptions { length, mtime_ns: None, placement };
-        match space.write_file(&path, options, metered).await {
+        let written = space.write_file(&path, options, metered).await;
+        let charge = charge.get().copied().flatten();
+        match written {
             Ok(placed) => {
                 let bytes = placed.entry.file.map_or(0, |file| file.bytes);
-                self.announce(&space, if charge.get().is_some() { 0 } else { bytes }).await;
+                self.announce(&space, if charge.is_some() { 0 } else { bytes }).await;
                 Ok(())
             }
             Err(error) => {
-                if let Some(&bytes) = charge.get().filter(|_| is_certain(&error)) {
-                    self.refund(bytes, None).await;
+                if let Some(bytes) = charge.filter(|_| is_certain(&error)) {
+                    self.refund(bytes).await;
                 }
                 Err(error)
             }

@@ -51,6 +51,10 @@ pub(crate) struct OpenUpload {
     pub upload: String,
     pub bytes: u64,
     pub sender: Option<String>,
+    /// The node of the received folder that it goes into.
+    pub folder: Option<u64>,
+    /// Set if the file may have been committed. Until this time, one request has the sole right to complete it.
+    pub claimed_until_ms: Option<u64>,
 }
 
 /// Use and reservations share a record, so that one compare-and-swap enforces the size limit.
@@ -60,9 +64,20 @@ pub(crate) struct Ledger {
     pub usage: LinkUse,
     /// By the random id that the sender has.
     pub open: BTreeMap<String, OpenUpload>,
+    /// The ids of the latest completed uploads, oldest first.
+    pub done: Vec<String>,
+    /// The names in all paths that were admitted under a total limit.
+    pub names: u64,
 }
 
 impl Ledger {
+    /// Ends a reservation. Its bytes stay charged if the file may have been committed.
+    pub(crate) fn release(&mut self, id: &str) {
+        if let Some(open) = self.open.remove(id).filter(|open| open.claimed_until_ms.is_some()) {
+            self.usage.bytes = self.usage.bytes.saturating_add(open.bytes);
+        }
+    }
+
     /// The bytes that still fit under `limit`.
     pub(crate) fn room(&self, limit: u64) -> u64 {
         self.open

@@ -50,14 +50,25 @@ pub(crate) struct LinkAccess {
     directory: Vec<u8>,
     /// The device that the version history names.
     device: String,
+    /// The link's password hash when the request began.
+    password: Option<String>,
     at_ms: u64,
 }
 
+/// Fails if the link has a password other than the one that let the request in.
+fn require_password(link: &Link, checked: Option<&str>) -> Result<()> {
+    let is_same = link.password.as_deref().is_none_or(|hash| Some(hash) == checked);
+    if is_same { Ok(()) } else { fail(ErrorKind::Unauthenticated, "the link has a new password") }
+}
+
 impl LinkAccess {
-    /// Fails if the link is no longer in force or its directory has moved. What began before a link expired may finish.
+    /// Fails if the link is no longer in force, has a new password, or its directory has moved. What began before a link
+    /// expired may finish.
     pub(crate) async fn check(&self, space: &Space) -> Result<()> {
         match space.files.active_link(&space.bucket, self.id, self.at_ms).await? {
-            Some((_, link)) if link.path == self.directory => Ok(()),
+            Some((_, link)) if link.path == self.directory => {
+                require_password(&link, self.password.as_deref())
+            }
             Some(_) => fail(ErrorKind::Conflict, "the folder was just moved: try again"),
             None => fail(ErrorKind::NotFound, ENDED),
         }
@@ -151,7 +162,8 @@ impl LinkVisit {
         let space = self.files.open(&creator, &self.bucket.bucket.name).await?;
         let device =
             self.sender.as_ref().map_or("Upload link".to_owned(), |name| format!("Upload link ({name})"));
-        let link = LinkAccess { id: self.id, directory: self.link.path.clone(), device, at_ms: self.at_ms };
+        let (directory, password) = (self.link.path.clone(), self.link.password.clone());
+        let link = LinkAccess { id: self.id, directory, device, password, at_ms: self.at_ms };
         link.check(&space).await?;
         Ok(space.through_link(link))
     }
@@ -221,7 +233,9 @@ impl LinkVisit {
             Operation::Read.is_allowed(&visit.auth, Some(&visit.to_key(path)), Some(object), false)
         };
         match self.files.visit(&self.bucket.bucket.name, self.id, self.peer, self.at_ms).await {
-            Ok(Some(visit)) if may_read(&visit) => Ok(()),
+            Ok(Some(visit)) if may_read(&visit) => {
+                require_password(&visit.link, self.link.password.as_deref())
+            }
             Ok(_) => fail(ErrorKind::NotFound, ENDED),
             Err(error) if error.kind() == ErrorKind::Busy => Ok(()),
             Err(error) => Err(error),

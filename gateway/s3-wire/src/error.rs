@@ -331,6 +331,7 @@ pub fn gateway(error: GatewayError) -> S3Error {
         GatewayError::Keyring(KeyringError::Service(_))
         | GatewayError::Identity(_)
         | GatewayError::TooManyShares
+        | GatewayError::LinkLimit(_)
         | GatewayError::Locked { .. }
         | GatewayError::Request { .. } => match kind {
             ErrorKind::Unauthenticated | ErrorKind::Denied | ErrorKind::Locked => denied(),

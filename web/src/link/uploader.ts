@@ -10,9 +10,6 @@ import { t } from '../lib/i18n';
 import { urlBelow } from './model';
 import { folderOf } from './selection';
 
-/** The server may have done the work although its reply was lost. */
-const NO_REPLY = [0, 502, 504];
-
 /** The server's messages are English. */
 export const REFUSAL_TEXTS: Record<string, string | undefined> = {
   link_ended: t('This link no longer takes files. Ask the recipient for a new one.'),
@@ -161,12 +158,10 @@ export class LinkUploader {
     const savedId = recall(item)?.id;
     if (savedId === '') return;
 
-    let upload = savedId === undefined ? undefined : await this.findUpload(savedId, signal);
-    // An upload that is gone after an unanswered request to complete it has been completed.
-    if (upload !== undefined || !item.unconfirmed) {
+    const found = savedId === undefined ? undefined : await this.findUpload(savedId, signal);
+    if (found !== 'done') {
       item.sent = 0;
-      item.unconfirmed = undefined;
-      upload ??= await this.startUpload(attempt, item.file, path, folder);
+      const upload = found ?? (await this.startUpload(attempt, item.file, path, folder));
       if (upload) {
         record(upload.id);
         await this.finishUpload(attempt, item.file, upload);
@@ -179,9 +174,10 @@ export class LinkUploader {
     else forget(item);
   }
 
-  private async findUpload(id: string, signal: AbortSignal): Promise<Upload | undefined> {
+  private async findUpload(id: string, signal: AbortSignal): Promise<Upload | 'done' | undefined> {
     try {
-      return await this.call<Upload>('GET', this.uploadUrl(id), { signal });
+      const reply = await this.call<Upload | { done: true }>('GET', this.uploadUrl(id), { signal });
+      return 'done' in reply ? 'done' : reply;
     } catch (error) {
       if (isApiError(error, 'not_found')) return undefined;
       throw error;
@@ -202,18 +198,11 @@ export class LinkUploader {
   }
 
   private async finishUpload(attempt: Attempt, file: File, upload: Upload) {
-    const { item, signal } = attempt;
+    const { signal } = attempt;
     const url = this.uploadUrl(upload.id);
     await sendPieces(attempt, file, upload, (number, body, onProgress) =>
       this.request('PUT', `${url}&piece=${number}`, { body, signal, onProgress }),
     );
-    try {
-      await this.call('POST', url, { signal });
-    } catch (error) {
-      if (error instanceof ApiError && NO_REPLY.includes(error.status)) {
-        item.unconfirmed = { path: item.path, previousVersion: undefined };
-      }
-      throw error;
-    }
+    await this.call('POST', url, { signal });
   }
 }

@@ -30,7 +30,7 @@ enum LinkKind {
 enum LinkHidden {
     NotStored,
     KeyUnavailable,
-    Denied,
+    NotCreator,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -77,7 +77,7 @@ impl Link {
             LinkAddress::Url(_) => None,
             LinkAddress::NotStored => Some(LinkHidden::NotStored),
             LinkAddress::KeyUnavailable => Some(LinkHidden::KeyUnavailable),
-            LinkAddress::Denied => Some(LinkHidden::Denied),
+            LinkAddress::NotCreator => Some(LinkHidden::NotCreator),
         };
         let kind = match kind {
             files::LinkKind::Download => LinkKind::Download,

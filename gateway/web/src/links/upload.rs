@@ -6,7 +6,7 @@
 //! | `PUT PATH` | Saves a file; with `?folder=TOKEN`, in a received folder |
 //! | `POST ?folders` | Creates a folder, and returns its token |
 //! | `POST ?uploads` | Starts a resumable upload |
-//! | `GET`, `POST`, `DELETE ?upload=ID` | Lists its pieces, completes it, cancels it |
+//! | `GET`, `POST`, `DELETE ?upload=ID` | Lists its pieces, completes it, cancels it. A completed one is `"done": true` |
 //! | `PUT ?upload=ID&piece=NUMBER` | Stores a piece |
 
 use super::{
@@ -14,7 +14,7 @@ use super::{
     upload_page::{self, Limits},
 };
 use bytes::Bytes;
-use futures::{Stream, StreamExt, TryStreamExt, stream};
+use futures::{Stream, StreamExt, TryStreamExt, future::BoxFuture, stream};
 use holdfast_core::seats::address_of;
 use holdfast_gateway_files::{ErrorKind, GatewayError, LinkLimit, LinkVisit, Upload};
 use holdfast_gateway_pipeline::upload::BoxError;
@@ -30,7 +30,7 @@ use std::{
     sync::atomic::{AtomicUsize, Ordering},
     time::Duration,
 };
-use tokio::time::timeout;
+use tokio::{runtime::Handle, time::timeout};
 
 /// Fields in one form.
 const FILES_MAX: usize = 1000;
@@ -68,7 +68,7 @@ impl Refusal {
         if error.kind() != ErrorKind::NotFound {
             return error.into();
         }
-        let text = "the upload has finished or expired: send the file again".to_owned();
+        let text = "the upload has ended: send the file again".to_owned();
         Self { status: StatusCode::NOT_FOUND, code: "not_found", text }
     }
 
@@ -79,7 +79,7 @@ impl Refusal {
 
 impl From<GatewayError> for Refusal {
     fn from(error: GatewayError) -> Self {
-        if let Some(limit) = LinkLimit::of(&error) {
+        if let GatewayError::LinkLimit(limit) = &error {
             let (status, code) = match limit {
                 LinkLimit::FileSize => (StatusCode::PAYLOAD_TOO_LARGE, "file_too_large"),
                 LinkLimit::TotalSize => (StatusCode::PAYLOAD_TOO_LARGE, "link_full"),
@@ -97,7 +97,10 @@ impl From<GatewayError> for Refusal {
                 "quota",
                 "the recipient does not have enough storage left: ask them to make room, then send it again",
             ),
-            ErrorKind::NotFound | ErrorKind::Unauthenticated | ErrorKind::Denied => (
+            ErrorKind::Unauthenticated => {
+                (StatusCode::FORBIDDEN, "password_required", "this link needs its password")
+            }
+            ErrorKind::NotFound | ErrorKind::Denied => (
                 StatusCode::FORBIDDEN,
                 "link_ended",
                 "this link no longer takes files: ask the recipient for a new one",
@@ -247,6 +250,18 @@ async fn save_form(
     if saved.is_empty() { Err(Refusal::bad_request("Choose at least one file")) } else { Ok(()) }
 }
 
+/// An upload that runs to its end if its request is dropped. A sender who disconnects after the last byte has been
+/// charged, so the file must be stored or refunded.
+struct RunningUpload(Option<BoxFuture<'static, Result<(), GatewayError>>>);
+
+impl Drop for RunningUpload {
+    fn drop(&mut self) {
+        if let (Some(upload), Ok(runtime)) = (self.0.take(), Handle::try_current()) {
+            runtime.spawn(upload);
+        }
+    }
+}
+
 async fn save_body(visit: &Visit, mut body: s3s::Body) -> Result<(), Refusal> {
     if visit.address.rest.is_empty() {
         return Err(Refusal::bad_request(
@@ -254,8 +269,12 @@ async fn save_body(visit: &Visit, mut body: s3s::Body) -> Result<(), Refusal> {
         ));
     }
     let (link, folder) = (with_sender(visit), text_parameter(visit, "folder"));
-    let path = String::from_utf8_lossy(&visit.address.rest);
-    Ok(Box::pin(link.upload_to(folder.as_deref(), &path, content_length(visit), &mut body)).await?)
+    let (path, length) = (String::from_utf8_lossy(&visit.address.rest).into_owned(), content_length(visit));
+    let save = async move { Box::pin(link.upload_to(folder.as_deref(), &path, length, &mut body)).await };
+    let mut running = RunningUpload(None);
+    let saved = running.0.insert(Box::pin(save)).await;
+    running.0 = None;
+    Ok(saved?)
 }
 
 /// The body of `?folders` and `?uploads`.
@@ -298,7 +317,8 @@ async fn continue_upload(visit: &Visit, id: &str, body: s3s::Body) -> Result<Val
         link.cancel_upload(id).await.map_err(Refusal::of_upload)?;
         return Ok(json!({}));
     }
-    let upload = link.open_upload(id).await.map_err(Refusal::of_upload)?;
+    let done = json!({ "id": id, "done": true });
+    let Some(upload) = link.open_upload(id).await.map_err(Refusal::of_upload)? else { return Ok(done) };
     if method == Method::PUT {
         let number = text_parameter(visit, "piece").and_then(|number| number.parse::<u16>().ok());
         let number =
@@ -321,7 +341,7 @@ async fn continue_upload(visit: &Visit, id: &str, body: s3s::Body) -> Result<Val
         return Err(Refusal { status: StatusCode::CONFLICT, code: "incomplete", text });
     }
     link.complete_upload(id).await.map_err(Refusal::of_upload)?;
-    Ok(json!({}))
+    Ok(done)
 }
 
 async fn answer_form(visit: &Visit, body: &mut s3s::Body) -> Reply {

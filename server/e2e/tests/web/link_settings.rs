@@ -3,6 +3,10 @@
 use crate::client::{Web, ok, refused};
 use holdfast_e2e::{client::Response, devices::World};
 use serde_json::{Value, json};
+use std::{
+    io::{Read, Write},
+    net::TcpStream,
+};
 
 /// The URL path and the API path of a new link to `docs/inbox`.
 fn link(owner: &Web, mut new: Value) -> (String, String) {
@@ -111,7 +115,9 @@ fn an_upload_link_takes_new_folders_and_pieces_up_to_its_limits() {
     ok(put(&format!("{upload}&piece=1"), b"123456"));
     assert_eq!(ok(visitor.raw("GET", &format!("{url}{upload}"), b""))["received"], json!([1]));
     ok(post(&upload, json!({})));
-    assert_code(post(&upload, json!({})), 404, "not_found");
+    assert_eq!(ok(post(&upload, json!({})))["done"], true);
+    assert_eq!(ok(visitor.raw("GET", &format!("{url}{upload}"), b""))["done"], true);
+    assert_eq!(alice.names("docs", "inbox").iter().filter(|name| name.starts_with("big")).count(), 1);
     assert_eq!(alice.get("/content", &[("space", "docs"), ("path", "inbox/big")]).text(), "123456");
     let shown = listed(&alice);
     assert_eq!((shown["received_files"].as_u64(), shown["received_bytes"].as_u64()), (Some(2), Some(10)));
@@ -121,10 +127,60 @@ fn an_upload_link_takes_new_folders_and_pieces_up_to_its_limits() {
         senders.into_iter().map(|sender| sender.join().expect("an answer")).collect()
     });
     assert_eq!(statuses.iter().filter(|status| **status == 201).count(), 1, "{statuses:?}");
+    assert_code(put("/empty", b""), 413, "link_full");
 
     ok(edit(&alice, &route, json!({ "max_total_bytes": null })));
     ok(start(6));
     ok(alice.send("DELETE", &format!("{route}?space=docs"), b""));
     assert_code(start(6), 404, "link_ended");
     assert_eq!(ok(alice.get("/uploads", &[("space", "docs")])), json!([]));
+}
+
+#[test]
+fn running_uploads_end_when_their_folder_moves_or_the_link_changes() {
+    let world = World::new();
+    let (alice, visitor) = setup(&world);
+    let visitor = visitor.with("accept", "application/json");
+    let (url, route) = link(&alice, json!({ "kind": "upload", "max_total_bytes": 10 }));
+    let post =
+        |rest: &str, body: Value| visitor.raw("POST", &format!("{url}{rest}"), body.to_string().as_bytes());
+    let rename = |from: &str, to: &str| {
+        ok(alice.json("POST", "/files/move", json!({ "space": "docs", "from": from, "to": to })));
+    };
+    let folder = text(&ok(post("?folders", json!({ "path": "scans" })))["folder"]);
+    let start = || {
+        let started = ok(post("?uploads", json!({ "path": "big", "bytes": 6, "folder": folder })));
+        format!("?upload={}", text(&started["id"]))
+    };
+
+    let first = start();
+    ok(visitor.raw("PUT", &format!("{url}{first}&piece=1"), b"123456"));
+    rename("inbox/scans", "inbox/sorted");
+    assert_code(post(&first, json!({})), 404, "not_found");
+    assert_eq!(alice.names("docs", "inbox"), ["sorted"]);
+
+    // Each start needs the room of the one before.
+    start();
+    rename("inbox", "received");
+    start();
+
+    for (change, status) in [
+        (json!({ "max_file_bytes": 1 }), b"413"),
+        (json!({ "max_file_bytes": null, "password": "secret" }), b"403"),
+    ] {
+        ok(edit(&alice, &route, json!({ "max_file_bytes": null })));
+        let head = visitor.with("expect", "100-continue").head("PUT", &format!("{url}/late"), 2);
+        let mut stream = TcpStream::connect(world.web()).expect("a connection");
+        stream.write_all(head.as_bytes()).expect("a sent head");
+        // The server asks for the body after it has admitted the request.
+        let mut interim = [0; 25];
+        stream.read_exact(&mut interim).expect("an interim answer");
+        assert_eq!(&interim, b"HTTP/1.1 100 Continue\r\n\r\n");
+        ok(edit(&alice, &route, change));
+        stream.write_all(b"12").expect("a sent body");
+        let mut answer = [0; 12];
+        stream.read_exact(&mut answer).expect("an answer");
+        assert_eq!(&answer[9..], status);
+    }
+    assert_eq!(alice.names("docs", "received"), ["sorted"]);
 }

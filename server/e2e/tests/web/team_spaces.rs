@@ -72,6 +72,22 @@ fn a_team_space_is_marked_and_only_its_members_rename_it() {
 }
 
 #[test]
+fn only_the_creator_of_a_team_link_sees_its_address_and_edits_it() {
+    let world = World::new();
+    let (admin, bob) = team(&world);
+    let created =
+        ok(admin.json("POST", "/links", json!({ "space": "drafts", "path": "", "kind": "download" })));
+    let route = format!("/links/{}", created["id"].as_str().unwrap());
+    let listed = |web: &Web| ok(web.get("/links", &[("space", "drafts")]));
+    assert_eq!(listed(&admin)[0]["url_path"], created["url_path"]);
+    let shown = listed(&bob);
+    assert_eq!(json!([shown[0]["url_path"], shown[0]["hidden"]]), json!([null, "not_creator"]));
+    refused(bob.json("PATCH", &route, json!({ "space": "drafts", "label": "Mine" })), 403);
+    ok(bob.send("DELETE", &format!("{route}?space=drafts"), b""));
+    assert_eq!(listed(&admin), json!([]));
+}
+
+#[test]
 fn reserved_purging_holds_for_the_web_api_and_s3() {
     let world = World::new();
     let (admin, bob) = team(&world);

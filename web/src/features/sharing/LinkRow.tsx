@@ -27,7 +27,7 @@ type Link = Schemas['Link'];
 const HIDDEN: Record<Schemas['LinkHidden'], string> = {
   not_stored: t('This link works, but its address was not stored and cannot be shown again.'),
   key_unavailable: t('The address cannot be shown now, because the key service is unavailable.'),
-  denied: t('You do not have permission to see the address of this link.'),
+  not_creator: t('Only its creator can copy or edit this link.'),
 };
 
 function describeLimits({ expires_ms, has_password, downloads_left, max_file_bytes, max_total_bytes }: Link) {
@@ -104,7 +104,7 @@ export function LinkRow({ space, link, children }: { space: Space; link: Link; c
             onPress={() => void copyUrl(url_path, t('Link copied.'))}
           />
         )}
-        {link.active && !expired && hidden !== 'denied' && (
+        {link.active && !expired && hidden !== 'not_creator' && (
           <IconButton label={t('Edit link')} icon={Pencil} onPress={() => setDialog('edit')} />
         )}
         <IconButton label={t('Remove link')} icon={Trash2} onPress={() => setDialog('remove')} />
