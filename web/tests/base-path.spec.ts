@@ -1,4 +1,15 @@
-import { Api, button, checkScreen, expect, field, folderUrl, freshTest as test, openRow, PASSWORD, row } from './fixtures.ts';
+import {
+  Api,
+  button,
+  checkScreen,
+  expect,
+  field,
+  folderUrl,
+  freshTest as test,
+  openRow,
+  PASSWORD,
+  row,
+} from './fixtures.ts';
 import { pdf } from './support/samples.ts';
 
 test.use({ locale: 'de-DE', webPath: '/apps/holdfast' });

@@ -29,7 +29,9 @@ test('the console manages objects and lifecycle rules @desktop', async ({ admin,
 
   await test.step('metadata', async () => {
     await choose(page, 'Actions for scan.txt', 'Details');
-    await expect(page.getByRole('dialog', { name: 'Object details' })).toContainText(/scanner\s*second floor/);
+    await expect(page.getByRole('dialog', { name: 'Object details' })).toContainText(
+      /scanner\s*second floor/,
+    );
     await checkScreen(page, 'console-object-details');
     await confirm(page, 'Close');
   });

@@ -1,6 +1,9 @@
 import { button, checkScreen, expect, goTo, row, rowAction, test } from './fixtures.ts';
 
-test('the editor keeps the format of a file, and loses no text in a conflict @desktop', async ({ page, user }) => {
+test('the editor keeps the format of a file, and loses no text in a conflict @desktop', async ({
+  page,
+  user,
+}) => {
   const { api, space } = user;
   // Hexadecimal, because a decoder may drop the byte order mark.
   const hex = (text: string) => Buffer.from(text).toString('hex');

@@ -55,7 +55,9 @@ test('lists, viewers, details, home and links show sample files @long', async ({
   const { api, space } = user;
   const files = await samples(page);
   for (const [name, content] of files) await api.put(space, `${FOLDER}/${name}`, content);
-  const oneOfEachType = [...new Map([...files.keys()].map((name) => [extname(name).toLowerCase(), name])).values()];
+  const oneOfEachType = [
+    ...new Map([...files.keys()].map((name) => [extname(name).toLowerCase(), name])).values(),
+  ];
   const folder = folderUrl(space, FOLDER);
   const link = await api.createLink(space, FOLDER);
   const firstRow = page.getByRole('row').first();
@@ -65,7 +67,9 @@ test('lists, viewers, details, home and links show sample files @long', async ({
   const first = (await firstRow.getAttribute('aria-label')) ?? '';
 
   await test.step('list, details and grid', async () => {
-    await api.call('POST', '/comments', { data: { space, path: `${FOLDER}/${first}`, text: 'Use this one.' } });
+    await api.call('POST', '/comments', {
+      data: { space, path: `${FOLDER}/${first}`, text: 'Use this one.' },
+    });
     await rowAction(page, first, 'Add to favourites');
     await expect(row(page, first).getByRole('img', { name: 'Favourite' })).toBeVisible();
     await checkScreen(page, 'samples-list');

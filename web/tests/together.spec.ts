@@ -42,7 +42,9 @@ async function notification(page: Page, text: string) {
   // The bell asks the server when the window gets the focus.
   await expect(async () => {
     await page.evaluate(() => dispatchEvent(new Event('focus')));
-    await expect(page.getByRole('button', { name: /^Notifications, \d+ unread/ })).toBeVisible({ timeout: 1000 });
+    await expect(page.getByRole('button', { name: /^Notifications, \d+ unread/ })).toBeVisible({
+      timeout: 1000,
+    });
   }).toPass({ timeout: 15_000 });
   await page.getByRole('button', { name: /^Notifications/ }).click();
   const link = page.getByRole('dialog', { name: 'Notifications' }).getByRole('link', { name: text });

@@ -50,8 +50,11 @@ test('the viewers decode, find and zoom @desktop', async ({ page, user }) => {
     await button(page, 'Find text').click();
     await field(page, 'Find in document').fill('HARBOUR');
     // The search starts at the current page.
-    const current = (number: number) => preview.getByRole('group', { name: `Page ${number}` }).locator('mark.current');
-    await expect(page.getByRole('search').filter({ has: field(page, 'Find in document') })).toContainText('2 of 2');
+    const current = (number: number) =>
+      preview.getByRole('group', { name: `Page ${number}` }).locator('mark.current');
+    await expect(page.getByRole('search').filter({ has: field(page, 'Find in document') })).toContainText(
+      '2 of 2',
+    );
     await expect(current(3)).toBeInViewport();
     await checkScreen(page, 'preview-pdf-find');
     await button(page, 'Next match').click();

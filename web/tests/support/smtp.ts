@@ -28,7 +28,9 @@ export async function startSmtp() {
   const directory = await mkdtemp(join(tmpdir(), 'holdfast-smtp-'));
   execFileSync('openssl', CERTIFICATE.split(' '), { cwd: directory, stdio: 'pipe' });
   const port = await freePort();
-  const child = spawn('/usr/bin/python3', [...SERVER.split(' '), '-l', `${HOST}:${port}`], { cwd: directory });
+  const child = spawn('/usr/bin/python3', [...SERVER.split(' '), '-l', `${HOST}:${port}`], {
+    cwd: directory,
+  });
   const kill = () => child.kill('SIGKILL');
   process.once('exit', kill);
   let output = '';

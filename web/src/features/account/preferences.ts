@@ -16,7 +16,7 @@ export async function changePreferences(body: Schemas['PreferencesChange']): Pro
 export async function reportLanguage(): Promise<void> {
   if (language === 'en') return;
   try {
-    const stored = await queryClient.fetchQuery(preferencesQuery);
+    const stored = await queryClient.query(preferencesQuery);
     if (stored.language === 'auto') await changePreferences({ language });
   } catch {
     // The next page load tries again.

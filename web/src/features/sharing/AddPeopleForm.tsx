@@ -13,7 +13,7 @@ const SUGGESTION_DELAY_MS = 150;
 
 /** Typed text is a login or an address, unless only a group has exactly that name. */
 async function subjectOf(text: string): Promise<string> {
-  const found = await queryClient.fetchQuery(peopleQuery(text)).catch(() => undefined);
+  const found = await queryClient.query(peopleQuery(text)).catch(() => undefined);
   const exists = (subject: string) => found?.matches.some(({ user }) => user === subject);
   return exists(groupSubject(text)) && !exists(text) ? groupSubject(text) : text;
 }
