@@ -40,7 +40,7 @@ test('a German browser stays under the base path @phone', async ({ page, context
   const link = await field(page, 'Link').inputValue();
   expect(link).toContain(`${fresh.url}/-/links/`);
   await checkScreen(page, 'german-share');
-  await button(page, 'Schließen').click();
+  await button(page, 'Schließen').last().click();
 
   await openRow(page, 'Büro');
   await openRow(page, 'Bericht.pdf');

@@ -91,10 +91,10 @@ test('a link works without scripts @phone', async ({ page, user, otherPage }) =>
   const link = await user.api.createLink(user.space, 'Photos');
   const visitor = await otherPage({ javaScriptEnabled: false });
   await visitor.goto(link);
-  await visitor.locator('a[href$="/2.png?view"]').first().click();
+  await visitor.getByRole('link', { name: '2.png' }).first().click();
   await visitor.getByRole('link', { name: 'Next' }).click();
   await expect(visitor.getByRole('heading', { level: 1 })).toHaveText('10.png');
-  await expectLoaded(visitor.locator('img[src*="10.png"]'));
+  await expectLoaded(visitor.locator('main img'));
   const [download] = await Promise.all([
     visitor.waitForEvent('download'),
     visitor.getByRole('link', { name: /^Download/ }).click(),

@@ -58,7 +58,7 @@ export function ConflictDialog({
       {isFile && (
         <div>
           <Button aria-expanded={isShown} onPress={() => setShown(!isShown)}>
-            {t('Show the other version')}
+            {isShown ? t('Hide the other version') : t('Show the other version')}
           </Button>
         </div>
       )}

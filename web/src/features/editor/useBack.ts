@@ -1,5 +1,5 @@
 import { useEffect, useEffectEvent } from 'react';
-import { useLocation } from '../../lib/router';
+import { interceptBack, useLocation } from '../../lib/router';
 
 /** Calls `onBack` in place of the browser's Back and Forward, which would remove the editor without asking. */
 export function useBack(onBack: () => void): void {
@@ -7,13 +7,9 @@ export function useBack(onBack: () => void): void {
   const notify = useEffectEvent(onBack);
   useEffect(() => {
     const state: unknown = history.state;
-    function onPopState(event: PopStateEvent) {
-      event.stopImmediatePropagation();
+    return interceptBack(() => {
       history.pushState(state, '', href);
       notify();
-    }
-    // Capturing listeners run before the router's.
-    addEventListener('popstate', onPopState, true);
-    return () => removeEventListener('popstate', onPopState, true);
+    });
   }, [href]);
 }
