@@ -213,7 +213,7 @@ fn the_app_and_its_api_description_are_served() {
     let page = stranger.raw("GET", "/files?space=docs", b"");
     assert!(page.status == 200 && page.text().contains("<title>Holdfast"), "{}", page.text());
     assert!(page.headers["content-security-policy"].starts_with("default-src 'none'; script-src 'self'"));
-    let gzipped = stranger.with("accept-encoding", "br, gzip").raw("GET", "/", b"");
+    let gzipped = stranger.with("accept-encoding", "br, gzip").raw("GET", "/sw.js", b"");
     assert_eq!(
         (gzipped.headers["content-encoding"].as_str(), &gzipped.body[..2]),
         ("gzip", &[0x1f, 0x8b][..])

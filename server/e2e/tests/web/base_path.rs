@@ -32,7 +32,8 @@ fn every_front_end_works_under_a_path() {
     ok(alice.json("POST", "/spaces", json!({ "name": "docs" })));
     alice.put("docs", "a.txt", b"text");
 
-    let link = ok(alice.json("POST", "/links", json!({ "space": "docs", "path": "a.txt" })));
+    let link =
+        ok(alice.json("POST", "/links", json!({ "space": "docs", "path": "a.txt", "kind": "download" })));
     let link = link["url_path"].as_str().expect("a path");
     assert!(link.starts_with("/files/-/links/docs/"), "{link}");
     assert_eq!(stranger.raw("GET", link, b"").status, 200);

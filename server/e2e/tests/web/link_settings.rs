@@ -67,7 +67,7 @@ fn a_link_is_shown_again_counted_and_edited_within_the_policy() {
     ok(edit(
         &alice,
         &route,
-        json!({ "expires_ms": null, "label": null, "downloads": 3, "password": "secret" }),
+        json!({ "expires_ms": null, "label": null, "downloads": 3, "password": "a long secret" }),
     ));
     let shown = listed(&alice);
     assert_eq!((shown["expires_ms"].as_u64(), shown["downloads_left"].as_u64()), (Some(latest), Some(3)));
@@ -77,7 +77,7 @@ fn a_link_is_shown_again_counted_and_edited_within_the_policy() {
     let (ended, ended_route) = link(&alice, json!({ "kind": "download" }));
     ok(alice.json("PUT", "/link-policy", json!({ "space": "docs", "require_password": true })));
     refused(edit(&alice, &route, json!({ "password": null })), 400);
-    refused(edit(&alice, &ended_route, json!({ "password": "secret" })), 403);
+    refused(edit(&alice, &ended_route, json!({ "password": "a long secret" })), 403);
     assert_eq!(visitor.raw("GET", &ended, b"").status, 404);
 }
 
@@ -166,7 +166,7 @@ fn running_uploads_end_when_their_folder_moves_or_the_link_changes() {
 
     for (change, status) in [
         (json!({ "max_file_bytes": 1 }), b"413"),
-        (json!({ "max_file_bytes": null, "password": "secret" }), b"403"),
+        (json!({ "max_file_bytes": null, "password": "a long secret" }), b"403"),
     ] {
         ok(edit(&alice, &route, json!({ "max_file_bytes": null })));
         let head = visitor.with("expect", "100-continue").head("PUT", &format!("{url}/late"), 2);

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 #[test]
 fn invitations_and_changes_of_health_arrive_by_mail() {
-    let Some(mut smtp) = possible("aiosmtpd", Smtp::start()) else { return };
+    let Some(smtp) = possible("aiosmtpd", Smtp::start()) else { return };
     let world = World::new();
     let admin = Web::administrator(&world);
     world.operate(&["user", "edit", "admin", "--email", "admin@example.org"]);

@@ -1,5 +1,8 @@
 //! End-to-end tests of the web port: the JSON API, WebDAV and link pages. The browser tests are in `web/tests`.
 
+// The samples in `access` are one large `json!`.
+#![recursion_limit = "256"]
+
 mod access;
 mod account;
 mod admin;
