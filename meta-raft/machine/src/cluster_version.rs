@@ -246,3 +246,7 @@ pub const ATTACHED_RECORDS: u32 = 26;
 
 /// `Command::EditLink` changes a link. Gateways enforce the size limits of upload links.
 pub const LINK_SETTINGS: u32 = 26;
+
+/// Gateways know the identities, settings and event format that stand in for MinIO's. Only gateways and the admin API
+/// check this constant.
+pub const MINIO_COMPATIBILITY: u32 = 26;
