@@ -12,10 +12,12 @@ pub mod iam;
 mod key;
 mod listing;
 mod plan;
+mod renames;
 mod report;
 mod settings;
 
 pub use endpoint::{Connection, Error};
+pub use renames::Renames;
 pub use report::{Problem, Report, Totals};
 
 use async_recursion::async_recursion as boxed;
@@ -46,6 +48,7 @@ pub struct Options {
     pub mirror: bool,
     /// Does not compare the tags and locks of versions that are already copied.
     pub quick: bool,
+    pub renames: Renames,
 }
 
 pub struct Migration {
