@@ -60,6 +60,11 @@ pub trait ExtraRoutes: Send + Sync {
     fn is_iam(&self, request: &Request<RequestBody>) -> bool;
 
     async fn iam(&self, request: Request<RequestBody>, request_id: &str) -> Response<s3s::Body>;
+
+    /// Whether a request in path style is for one of MinIO's own interfaces below `/minio/`.
+    fn is_minio(&self, request: &Request<RequestBody>) -> bool;
+
+    async fn minio(&self, request: Request<RequestBody>) -> Response<s3s::Body>;
 }
 
 /// What answers requests.
@@ -170,7 +175,7 @@ impl Front {
                 by_host(bucket, Some(view))
             }
             // Browsers visit; programs sign, and may know the service by a name that somebody has given to a bucket.
-            Named::Foreign(_) if !visits(request) => by_path(),
+            Named::Foreign(_) if !visits(request) || self.routes.is_minio(request) => by_path(),
             Named::Foreign(name) => {
                 match self.door.look(name, None).await.map_err(|failed| refusal_of(&failed))?.0 {
                     Some(view) => {
@@ -334,6 +339,9 @@ impl Front {
         }
         if !place.by_host && request.uri().path().starts_with(LINK_PREFIX) {
             return Ok(self.routes.link(request).await);
+        }
+        if !place.by_host && self.routes.is_minio(&request) {
+            return Ok(self.routes.minio(request).await);
         }
         // As s3s takes paths apart: what is judged here and there must be the same.
         let path = percent_decode_str(request.uri().path()).decode_utf8_lossy().into_owned();

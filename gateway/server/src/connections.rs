@@ -3,6 +3,7 @@
 use crate::{
     idle::HeadTimer,
     listener::usable,
+    minio::MinioRoutes,
     patience,
     routes::Routes,
     streams::{OfConnection, Streams},
@@ -99,6 +100,7 @@ pub async fn serve(
     listener: TcpListener,
     web: Option<(TcpListener, WebApp, Option<TunnelSender>)>,
     files: Files,
+    minio: MinioRoutes,
     doorway: Doorway,
     mut stop: BoxFuture<'static, ()>,
 ) {
@@ -119,7 +121,7 @@ pub async fn serve(
             }),
         )
     });
-    let routes = Routes { iam: Iam::new(gateway.meta().clone(), gateway.identities.clone()), links };
+    let routes = Routes { iam: Iam::new(gateway.meta().clone(), gateway.identities.clone()), links, minio };
     let front = Front::new(gateway.clone(), domains, Arc::new(routes), (REQUESTS_MAX, REQUESTS_OF_ONE));
     let server = Connections {
         front,

@@ -26,6 +26,14 @@ impl ExtraRoutes for NoExtraRoutes {
         slow_down()
     }
 
+    fn is_minio(&self, _: &Request<RequestBody>) -> bool {
+        false
+    }
+
+    async fn minio(&self, _: Request<RequestBody>) -> Response<s3s::Body> {
+        slow_down()
+    }
+
     fn is_iam(&self, _: &Request<RequestBody>) -> bool {
         false
     }

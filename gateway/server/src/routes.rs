@@ -1,5 +1,6 @@
-//! The front ends that share the S3 port: IAM and STS, and share links.
+//! The front ends that share the S3 port: IAM and STS, share links, and MinIO's own paths.
 
+use crate::minio::{self, MinioRoutes};
 use holdfast_gateway_common::{Operation, Peer};
 use holdfast_gateway_iam::{self as iam, Iam};
 use holdfast_gateway_s3::{ExtraRoutes, RequestBody, read_whole, refuse, sender, slow_down};
@@ -9,6 +10,7 @@ use hyper::{Request, Response, StatusCode};
 pub struct Routes {
     pub iam: Iam,
     pub links: Links,
+    pub minio: MinioRoutes,
 }
 
 #[async_trait::async_trait]
@@ -19,6 +21,14 @@ impl ExtraRoutes for Routes {
             .answer(request.map(s3s::Body::http_body_unsync))
             .await
             .unwrap_or_else(|Overloaded| slow_down())
+    }
+
+    fn is_minio(&self, request: &Request<RequestBody>) -> bool {
+        minio::is_reserved(request)
+    }
+
+    async fn minio(&self, request: Request<RequestBody>) -> Response<s3s::Body> {
+        self.minio.answer(request).await
     }
 
     fn is_iam(&self, request: &Request<RequestBody>) -> bool {

@@ -10,9 +10,9 @@ use holdfast_client_link::{Bound, Listener as SyncListener, TunnelSender};
 use holdfast_gateway_bucket::Gateway;
 use holdfast_gateway_files::Files;
 use holdfast_gateway_pipeline::Engine;
-use holdfast_gateway_server::{Endpoints, WebApp, serve};
+use holdfast_gateway_server::{Endpoints, MinioRoutes, WebApp, serve};
 use holdfast_gateway_sync::{ConnectionLimit, SyncDoor};
-use holdfast_server_admin::{http::console, recorder};
+use holdfast_server_admin::{http::console, minio, recorder};
 use std::net::SocketAddr;
 use tokio::{net::TcpListener, task::JoinHandle};
 
@@ -49,6 +49,7 @@ pub(super) async fn start(
     let recording = recorder::run(meta, host.id, engine.metrics().clone(), move || monitor.raw_stored());
     duties.spawn(recording.map(Ok));
     let console = console::admin_api(host.admin.get().cloned(), host.remote.clone(), health, &gateway);
+    let minio = MinioRoutes { admin: minio::admin_api(&gateway, console.clone()) };
     let files = Files::new(gateway, host.config.door.url(address), host.config.door.public_url.is_some());
     let mut endpoints = Endpoints { s3_url: host.config.door.url(address), sync: None };
     let mut tunnels = None;
@@ -67,7 +68,7 @@ pub(super) async fn start(
         (listener, WebApp::new(files.clone(), endpoints, console, host.stopped.clone()), tunnels)
     });
     let (doorway, stop) = (host.config.door.open()?, Box::pin(until(host.stopped.clone())));
-    Ok(tokio::spawn(serve(listener, web, files, doorway, stop)))
+    Ok(tokio::spawn(serve(listener, web, files, minio, doorway, stop)))
 }
 
 /// Returns the address and the fingerprint of the sync service, and the web port's way to it.
