@@ -64,6 +64,18 @@ service:
   type: ClusterIP
   annotations: {}
 
+sync:
+  # HOST:PORT of the sync port as clients reach it. The default is the web app's host with port 9002.
+  publicAddress: ""
+  # Moves the sync port from the main Service to a Service of its own.
+  service:
+    enabled: false
+    type: LoadBalancer
+    port: 9002
+    # Adds UDP for QUIC. Some load balancers refuse a Service with both TCP and UDP.
+    udp: false
+    annotations: {}
+
 ingress:
   enabled: false
   className: ""
@@ -93,6 +105,9 @@ podDisruptionBudget:
 updateStrategy: ""
 minReadySeconds: 15
 terminationGracePeriodSeconds: 60
+# How long a stopping pod still accepts connections. The default is a quarter of the grace period, and at most 15.
+# Running requests then get 20 seconds, and the access logs another 20.
+shutdownDelaySeconds: null
 
 # One pod per node: required, preferred or none. Holdfast takes each pod for a separate machine.
 antiAffinity: required

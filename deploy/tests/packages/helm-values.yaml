@@ -6,6 +6,7 @@ config:
   encrypt: false
   trusted_proxies: [192.0.2.0/24, 198.51.100.1]
 ingress: {enabled: true, s3Host: s3.example.com, webHost: files.example.com, tlsSecret: tls}
+sync: {publicAddress: "sync.example.com:443", service: {enabled: true, port: 443}}
 serviceMonitor: {enabled: true}
 prometheusRule: {enabled: true, runbookUrl: "https://example.com/runbook"}
 state:

@@ -50,6 +50,8 @@ def test_chart_passes_lint_refuses_bad_values_and_renders_as_a_subchart(work: Pa
         ("replica=3", "replica"),
         ("config.data=/x", "the chart sets"),
         ("config.secret_key=x", "existingSecret"),
+        ("shutdownDelaySeconds=60", "raise terminationGracePeriodSeconds"),
+        ("sync.publicAddress=sync.example.com", "publicAddress"),
         ("ingress.enabled=true", "s3Host"),
         ("state.keys[0].accessKey=app", "secretFrom"),
         (f"fullnameOverride={'x' * 53}", "52 characters"),
@@ -63,6 +65,31 @@ def test_chart_passes_lint_refuses_bad_values_and_renders_as_a_subchart(work: Pa
     text = run("helm", "template", "app", parent, "--set", "global.a=b,s3.enabled=true,s3.existingSecret=own")
     expect("name: app-s3\n" in text and "name: own\n" in text, "the subchart uses its alias and existingSecret")
     expect("kind: Secret" not in text, "no generated Secret beside existingSecret")
+
+
+@pytest.mark.long
+@pytest.mark.needs("kubernetes")
+@pytest.mark.parametrize(
+    ("settings", "main", "sync", "delay", "address"),
+    [
+        ("replicas=3", ["TCP", "UDP"], [], "15s", None),
+        ("sync=null,terminationGracePeriodSeconds=8", ["TCP", "UDP"], [], "2s", None),
+        ("sync.service.enabled=true,sync.publicAddress=sync.example.com:443", [], ["TCP"], "15s", "sync.example.com:443"),
+        ("sync.service.enabled=true,sync.service.udp=true,shutdownDelaySeconds=0", [], ["TCP", "UDP"], "0s", None),
+    ],
+)
+def test_sync_service_and_shutdown_delay(
+    settings: str, main: list[str], sync: list[str], delay: str, address: str | None
+) -> None:
+    text = run("helm", "template", "holdfast", CHART, "--set", settings)
+    specs = {(item["kind"], item["metadata"]["name"]): item.get("spec") for item in yaml.safe_load_all(text) if item}
+    for name, expected in [("holdfast", main), ("holdfast-sync", sync)]:
+        ports = specs.get(("Service", name), {"ports": []})["ports"]
+        assert [port.get("protocol", "TCP") for port in ports if port["port"] == 9002] == expected
+    container = specs["StatefulSet", "holdfast"]["template"]["spec"]["containers"][0]
+    variables = {variable["name"]: variable.get("value") for variable in container["env"]}
+    assert variables["HOLDFAST_SHUTDOWN_DELAY"] == delay
+    assert variables.get("HOLDFAST_PUBLIC_SYNC_ADDRESS") == address
 
 
 @pytest.fixture(scope="module")

@@ -29,6 +29,7 @@ use holdfast_gateway_web::{Links, WebApp};
 use hyper::{
     Method, Request, Response, StatusCode,
     body::Incoming,
+    header::{CONNECTION, HeaderValue},
     server::conn::{http1, http2},
     service::service_fn,
 };
@@ -39,7 +40,10 @@ use hyper_util::{
 use rustls::ProtocolVersion;
 use std::{
     net::{IpAddr, SocketAddr},
-    sync::{Arc, Once},
+    sync::{
+        Arc, Once,
+        atomic::{AtomicBool, Ordering},
+    },
     time::{Duration, Instant},
 };
 use tokio::{
@@ -102,6 +106,7 @@ pub async fn serve(
     files: Files,
     minio: MinioRoutes,
     doorway: Doorway,
+    closing: Arc<AtomicBool>,
     mut stop: BoxFuture<'static, ()>,
 ) {
     let Doorway { domains, tls, proxies, idle_timeout, web_path } = doorway;
@@ -130,6 +135,7 @@ pub async fn serve(
         streams: Streams::new(),
         proxies,
         idle_timeout,
+        closing,
     };
     let graceful = GracefulShutdown::new();
     let (connections, of_address) =
@@ -205,6 +211,8 @@ struct Connections {
     streams: Streams,
     proxies: Proxies,
     idle_timeout: Duration,
+    /// Set shortly before a stop. HTTP/1 clients are then asked to reconnect; HTTP/2 clients get GOAWAY at the stop.
+    closing: Arc<AtomicBool>,
 }
 
 /// Runs each stream of an HTTP/2 connection at the priority of its caller.
@@ -363,7 +371,8 @@ impl Connections {
         };
         let metrics = self.engine.metrics();
         let span = crate::traces::start(&request);
-        let response = match client {
+        let is_http1 = streams.is_none();
+        let mut response = match client {
             Ok(peer) => span.handle().wrap(self.answer_patiently(peer, request, streams)).await?,
             Err(error) => {
                 tracing::warn!(proxy = %origin.peer.address, %error, "request refused");
@@ -372,6 +381,9 @@ impl Connections {
                 refusal.map(|body| if request.method() == Method::HEAD { s3s::Body::empty() } else { body })
             }
         };
+        if is_http1 && self.closing.load(Ordering::Relaxed) && !response.status().is_informational() {
+            response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+        }
         metrics.operations.with_label_values(&[operation.name(), response.status().as_str()]).inc();
         metrics
             .operation_seconds

@@ -34,6 +34,8 @@ pub struct Endpoints {
     pub s3_url: String,
     /// The sync port and the fingerprint of its certificate.
     pub sync: Option<(SocketAddr, String)>,
+    /// HOST:PORT at which clients reach the sync port, if the operator has set it.
+    pub public_sync_address: Option<String>,
 }
 
 /// A request to the admin API from a signed-in administrator.

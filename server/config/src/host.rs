@@ -89,6 +89,8 @@ const ROLE_KEYS: [(Role, &str, &[&str]); 3] = [
             "encrypt",
             "client_timeout",
             "idle_timeout",
+            "shutdown_delay",
+            "public_sync_address",
             "trusted_proxies",
             "proxy_headers",
             "proxy_protocol",

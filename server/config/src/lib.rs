@@ -10,6 +10,7 @@ pub mod host;
 pub mod host_identity;
 pub mod identity;
 mod memory;
+pub mod minio;
 pub mod proxies;
 pub mod resources;
 mod secrets;
@@ -106,6 +107,10 @@ pub struct DoorConfig {
     pub proxies: Proxies,
     /// The path under which a proxy offers the web port.
     pub web_path: BasePath,
+    /// HOST:PORT at which clients reach the sync port.
+    pub public_sync_address: Option<String>,
+    /// How long the gateway keeps accepting connections after it was told to stop.
+    pub shutdown_delay: Duration,
 }
 
 impl DoorConfig {
@@ -180,6 +185,9 @@ impl File<'_> {
             idle_timeout: self.parsed("idle_timeout", proxies::idle_timeout).unwrap_or(IDLE_TIMEOUT),
             proxies: self.proxies(),
             web_path: self.parsed("web_path", BasePath::new).unwrap_or_default(),
+            public_sync_address: self
+                .parsed("public_sync_address", |text| values::reachable(text).map(|()| text.to_owned())),
+            shutdown_delay: self.parsed("shutdown_delay", shutdown_delay).unwrap_or_default(),
         }
     }
 
@@ -238,6 +246,14 @@ pub fn client_timeout(text: &str) -> Result<Duration, String> {
     }
 }
 
+/// Load balancers notice an unready host well within this time.
+const SHUTDOWN_DELAY_MAX: Duration = Duration::from_secs(600);
+
+fn shutdown_delay(text: &str) -> Result<Duration, String> {
+    let delay = Some(duration(text)?).filter(|delay| *delay <= SHUTDOWN_DELAY_MAX);
+    delay.ok_or_else(|| format!("a shutdown delay of {text} is out of range: use 0s to 10m"))
+}
+
 /// A configuration's text, and what it is called in messages.
 ///
 /// # Errors
@@ -291,6 +307,8 @@ impl Config {
                 idle_timeout: dev.proxy.idle_timeout.unwrap_or(IDLE_TIMEOUT),
                 proxies: dev.proxy.proxies(),
                 web_path: dev.web_path.unwrap_or_default(),
+                public_sync_address: None,
+                shutdown_delay: Duration::ZERO,
             },
             devices: devices_in(&dev.data, dev.devices as usize),
             apply: None,

@@ -73,6 +73,8 @@ pub struct Monitor {
     host: HostId,
     phase: Mutex<Phase>,
     phase_changed: Notify,
+    /// Why the host has not rejoined the cluster since its start.
+    rejoining: ArcSwapOption<String>,
     snapshot: ArcSwapOption<Snapshot>,
     /// What this host's heartbeats say about it.
     own: ArcSwap<HostFacts>,
@@ -98,6 +100,7 @@ impl Monitor {
             host,
             phase: Mutex::new(Phase::Starting),
             phase_changed: Notify::new(),
+            rejoining: ArcSwapOption::empty(),
             snapshot: ArcSwapOption::empty(),
             own: ArcSwap::from_pointee(own),
             sync_connections: OnceLock::new(),
@@ -109,6 +112,11 @@ impl Monitor {
     pub fn set_phase(&self, phase: Phase) {
         *self.phase.lock().unwrap_or_else(PoisonError::into_inner) = phase;
         self.phase_changed.notify_one();
+    }
+
+    /// Keeps the host unready for a reason, or ends that with `None`.
+    pub fn set_rejoining(&self, reason: Option<String>) {
+        self.rejoining.store(reason.map(Arc::new));
     }
 
     fn phase(&self) -> Phase {
@@ -159,6 +167,9 @@ impl Monitor {
         let blocking = [Code::NoQuorum, Code::MetadataUnavailable, Code::NoPool, Code::BackupSuperseded];
         if let Some(reason) = blocking.into_iter().find_map(|code| snapshot?.health.find(code)) {
             return Some((reason.code.name(), reason.message.clone()));
+        }
+        if let Some(reason) = self.rejoining.load_full() {
+            return Some(("rejoining", String::clone(&reason)));
         }
         (phase == Phase::Starting || snapshot.is_none())
             .then(|| ("starting", "this host is starting".to_owned()))

@@ -32,6 +32,15 @@ holdfast/{{ .Release.Namespace }}/{{ include "holdfast.fullname" . }}
 {{ .Values.updateStrategy | default (gt (len .Values.zones) 1 | ternary "OnDelete" "RollingUpdate") }}
 {{- end }}
 
+{{- define "holdfast.shutdownDelay" -}}
+{{- $grace := int .Values.terminationGracePeriodSeconds }}
+{{- $delay := kindIs "invalid" .Values.shutdownDelaySeconds | ternary (min 15 (div $grace 4)) .Values.shutdownDelaySeconds | int }}
+{{- if ge $delay $grace }}
+  {{- fail "shutdownDelaySeconds leaves no time for running requests: raise terminationGracePeriodSeconds" }}
+{{- end }}
+{{- printf "%ds" $delay }}
+{{- end }}
+
 {{/* As JSON: the StatefulSets, their replicas, the pods' DNS domain, and the pods that keep the metadata. */}}
 {{- define "holdfast.layout" -}}
 {{- $fullname := include "holdfast.fullname" . }}
@@ -79,6 +88,8 @@ holdfast/{{ .Release.Namespace }}/{{ include "holdfast.fullname" . }}
   "secret_key_file" "/etc/holdfast/secrets/secret-key"
   "cluster_secret_file" "/etc/holdfast/secrets/cluster-secret"
   "apply" "/etc/holdfast/state/state.toml"
+  "shutdown_delay" (include "holdfast.shutdownDelay" .)
+  "public_sync_address" ((.Values.sync).publicAddress | default "")
   "log" .Values.log.level
   "log_format" .Values.log.format
 }}

@@ -118,9 +118,10 @@ fn request_host(uri: &Uri, headers: &HeaderMap) -> String {
 
 fn sync_endpoint(app: &App, host: &str) -> Option<SyncEndpoint> {
     let (address, fingerprint) = app.endpoints.sync.clone()?;
-    let address = match address.ip().is_unspecified() {
-        true => format!("{host}:{}", address.port()),
-        false => address.to_string(),
+    let address = match &app.endpoints.public_sync_address {
+        Some(public) => public.clone(),
+        None if address.ip().is_unspecified() => format!("{host}:{}", address.port()),
+        None => address.to_string(),
     };
     Some(SyncEndpoint { address, fingerprint })
 }

@@ -2,7 +2,9 @@
 
 mod gateway;
 mod member;
+mod readiness;
 mod rpc;
+mod shutdown;
 mod storage;
 
 use super::{
@@ -32,7 +34,7 @@ use holdfast_meta_raft_machine::{
     cluster_version::HOST_UPDATES,
     command::{Command, Outcome, Request},
 };
-use holdfast_meta_raft_server::{Meta, MetaError, MetaNode, MetaService, NetPeers, RemoteMeta};
+use holdfast_meta_raft_server::{Beats, Meta, MetaError, MetaNode, MetaService, NetPeers, RemoteMeta};
 use holdfast_net::Listener;
 use holdfast_server_admin::{Admin, apply, http as admin, http::local};
 use holdfast_server_config::{host::HostConfig, host_identity::HostIdentity, resources::Budgets};
@@ -79,6 +81,8 @@ struct Host {
     remote: RemoteMeta,
     /// A member's way to the others, which it does not know by itself when it is new.
     peers: Option<Arc<NetPeers>>,
+    /// The heartbeats that the host's member has received.
+    beats: Option<Beats>,
     shelf: Arc<Shelf>,
     /// What this node does for clients.
     foreground: Foreground,
@@ -86,6 +90,8 @@ struct Host {
     /// The admin API, on a metadata member.
     admin: Arc<OnceLock<axum::Router>>,
     local_s3: Arc<OnceLock<LocalS3>>,
+    /// Set when a shutdown begins, which is `shutdown_delay` before `stopped`.
+    closing: Arc<AtomicBool>,
     stopped: watch::Receiver<bool>,
     started: Instant,
 }
@@ -155,6 +161,7 @@ pub async fn run(
         serving =
             Some(gateway::start(&host, gateway, &engine, listeners, &mut ready, &mut running.duties).await?);
     }
+    readiness::start(&host, &mut running.duties);
     host.watch.monitor.set_phase(Phase::Serving);
     if serves_data {
         ready.extend(admin_address.map(|address| format!(" admin=https://{address}")));
@@ -172,7 +179,9 @@ pub async fn run(
         result = served => result,
     };
     tracing::info!("stopping");
-    host.watch.monitor.set_phase(Phase::Stopping);
+    let can_serve = result.is_ok() && serving.is_some();
+    shutdown::step_aside(&host, if can_serve { host.config.door.shutdown_delay } else { Duration::ZERO })
+        .await;
     host.watch.say_goodbye().await;
     stop.send_replace(true);
     let drained = match serving {
@@ -226,6 +235,7 @@ async fn start(
     // Members must be able to speak with each other, and who recovers a cluster with devices, before anybody can be asked
     // anything.
     let meta_service = keeps_metadata.then(MetaService::new);
+    let beats = meta_service.as_ref().map(|service| service.beats().clone());
     let callers = Seen::default();
     let shelf = Arc::new(Shelf::new(Opener::new(&config, &budgets, &identity.cluster, &registry)?));
     // A host without others is never read by a recovery while it runs.
@@ -316,11 +326,13 @@ async fn start(
         registry,
         remote,
         peers,
+        beats,
         shelf,
         foreground,
         watch,
         admin,
         local_s3,
+        closing: Arc::default(),
         stopped,
         started,
     };

@@ -15,7 +15,7 @@ use holdfast_proto::{self as proto, Beat, DeviceBeat, DevicePath, HostFacts, Job
 use holdfast_storage_node_maintenance::Upkeep;
 use holdfast_storage_node_server::{Device, RemoteDevice};
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     convert::Infallible,
     sync::{
         Arc, Mutex, MutexGuard, OnceLock, PoisonError,
@@ -219,15 +219,20 @@ impl Watch {
     async fn look_after_devices(&self) {
         let Some(engine) = self.engine.get() else { return };
         let down: Vec<Remote> = self.hosts().values().filter(|remote| remote.is_down()).cloned().collect();
-        for remote in down {
-            tokio::spawn(async move {
-                // Any answer is a sign of life, a refusal too.
-                let _alive = remote.call(Method::Health(proto::Health::default()), Bytes::new(), PROBE).await;
-            });
-        }
-        let Ok(exceptions) = self.meta.device_exceptions(&self.seen.load_full()).await else { return };
+        down.into_iter().for_each(probe);
+        let topology = self.seen.load_full();
+        let Ok(exceptions) = self.meta.device_exceptions(&topology).await else { return };
         let exceptions: BTreeMap<u32, _> =
             exceptions.devices.iter().map(|device| (device.device, device)).collect();
+        // No request goes to a device that is down. Without a probe, heartbeats would not list its host as unreachable.
+        let is_down = |id: u32| exceptions.get(&id).is_some_and(|condition| !condition.up);
+        let with_device_up: BTreeSet<HostId> =
+            topology.devices.iter().filter(|(id, _)| !is_down(id.0)).map(|(_, device)| device.host).collect();
+        for (id, remote) in self.hosts().iter() {
+            if !with_device_up.contains(id) && !remote.is_down() {
+                probe(remote.clone());
+            }
+        }
         for (id, device) in &*engine.devices().remote() {
             match exceptions.get(&id.0) {
                 Some(condition) => {
@@ -237,6 +242,14 @@ impl Watch {
             }
         }
     }
+}
+
+/// Calls a host in the background, which updates [`Remote::is_down`].
+fn probe(remote: Remote) {
+    tokio::spawn(async move {
+        // Any answer is a sign of life, a refusal too.
+        let _alive = remote.call(Method::Health(proto::Health::default()), Bytes::new(), PROBE).await;
+    });
 }
 
 fn done_by(upkeep: &Upkeep) -> JobBytes {

@@ -51,7 +51,8 @@ pub(super) async fn start(
     let console = console::admin_api(host.admin.get().cloned(), host.remote.clone(), health, &gateway);
     let minio = MinioRoutes { admin: minio::admin_api(&gateway, console.clone()) };
     let files = Files::new(gateway, host.config.door.url(address), host.config.door.public_url.is_some());
-    let mut endpoints = Endpoints { s3_url: host.config.door.url(address), sync: None };
+    let public_sync_address = host.config.door.public_sync_address.clone();
+    let mut endpoints = Endpoints { s3_url: host.config.door.url(address), sync: None, public_sync_address };
     let mut tunnels = None;
     if let Some(bound) = sync {
         let (endpoint, sender) = start_sync(host, &files, bound, ready, duties).await?;
@@ -68,7 +69,7 @@ pub(super) async fn start(
         (listener, WebApp::new(files.clone(), endpoints, console, host.stopped.clone()), tunnels)
     });
     let (doorway, stop) = (host.config.door.open()?, Box::pin(until(host.stopped.clone())));
-    Ok(tokio::spawn(serve(listener, web, files, minio, doorway, stop)))
+    Ok(tokio::spawn(serve(listener, web, files, minio, doorway, host.closing.clone(), stop)))
 }
 
 /// Returns the address and the fingerprint of the sync service, and the web port's way to it.
