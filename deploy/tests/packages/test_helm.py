@@ -78,9 +78,7 @@ def test_chart_passes_lint_refuses_bad_values_and_renders_as_a_subchart(work: Pa
         ("sync.service.enabled=true,sync.service.udp=true,shutdownDelaySeconds=0", [], ["TCP", "UDP"], "0s", None),
     ],
 )
-def test_sync_service_and_shutdown_delay(
-    settings: str, main: list[str], sync: list[str], delay: str, address: str | None
-) -> None:
+def test_sync_service_and_shutdown_delay(settings: str, main: list[str], sync: list[str], delay: str, address: str | None) -> None:
     text = run("helm", "template", "holdfast", CHART, "--set", settings)
     specs = {(item["kind"], item["metadata"]["name"]): item.get("spec") for item in yaml.safe_load_all(text) if item}
     for name, expected in [("holdfast", main), ("holdfast-sync", sync)]:
