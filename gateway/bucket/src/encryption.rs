@@ -78,7 +78,10 @@ impl Told {
     pub fn may_be_copied(&self, bucket: &BucketView, rule: &Rule) -> bool {
         match self.kept {
             Kept::System { .. } => true,
-            Kept::Kms { .. } => rule.kms_key.is_some() && bucket.config.owner.is_empty(),
+            Kept::Kms { .. } => {
+                let is_kept = || crate::root_access::keeps_destination(&bucket.config, &rule.to);
+                rule.kms_key.is_some() && (bucket.config.owner.is_empty() || is_kept())
+            }
             Kept::Customer { .. } => false,
         }
     }

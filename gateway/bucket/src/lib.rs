@@ -25,6 +25,7 @@ pub mod properties;
 pub mod rates;
 pub mod recheck;
 pub mod replication;
+pub mod root_access;
 pub mod settings;
 pub mod versions;
 pub mod write;

@@ -114,7 +114,19 @@ impl Scene {
 
     /// Whether somebody may give tags to what it writes: where a list of grants lets it write, that is enough.
     pub fn may_tag_new(&self, key: &str) -> bool {
-        self.is_allowed(Action::PutObjectTagging, Grant::Write, Some(key), None)
+        self.has_minio_rules() || self.is_allowed(Action::PutObjectTagging, Grant::Write, Some(key), None)
+    }
+
+    /// Whether ListBuckets shows a bucket to a MinIO user who may not list all buckets.
+    pub fn may_see_bucket(&self, name: &str) -> bool {
+        let (listing, resource) = (self.as_listing(""), format!("arn:aws:s3:::{name}"));
+        listing.is_allowed_on(Action::ListBucket, &resource)
+            || listing.is_allowed_on(Action::GetBucketLocation, &resource)
+    }
+
+    /// Whether ListBuckets shows all buckets of the caller's account.
+    pub fn may_see_all_buckets(&self) -> bool {
+        !self.has_minio_rules() || self.is_allowed_on(Action::ListAllMyBuckets, "arn:aws:s3:::*")
     }
 
     /// Whether governance may be gone around, as the request asks for.
@@ -169,7 +181,7 @@ impl Scene {
     /// Whether it may do something to an upload in progress. Whoever began it may, where no policy denies that.
     pub fn may_to_upload(&self, action: Action, key: &str, upload: Option<&Extra>) -> bool {
         let initiator = upload.and_then(|extra| extra.documents.get(INITIATOR));
-        let began = initiator.is_some_and(|arn| self.who.arn() == Some(arn));
+        let began = !self.has_minio_rules() && initiator.is_some_and(|arn| self.who.arn() == Some(arn));
         began && !self.is_denied(action, key) || self.is_allowed(action, Grant::None, Some(key), None)
     }
 
@@ -440,6 +452,8 @@ impl Scene {
     fn check(&self, rule: Rule, key: Option<&str>, names_version: bool) -> S3Result<()> {
         match rule.target {
             Target::Service if self.is_allowed_on(rule.action, "arn:aws:s3:::*") => return Ok(()),
+            // The listing is filtered by `may_see_bucket`.
+            Target::Service if self.has_minio_rules() => return Ok(()),
             Target::Service => return Err(error::denied()),
             // With all that it is set to.
             Target::NewBucket => return Ok(()),
@@ -478,7 +492,8 @@ impl Scene {
         // Whether a key exists is known to whoever may list.
         let listing = self.as_listing(key.unwrap_or_default());
         // A website tells everybody who may read the page, were it there.
-        let told = self.visit && self.is_allowed(action, rule.grant(names_version), key, None);
+        let told = (self.visit || self.has_minio_rules())
+            && self.is_allowed(action, rule.grant(names_version), key, None);
         if told || listing.is_allowed(Action::ListBucket, Grant::Read, None, None) {
             Ok(())
         } else {

@@ -157,7 +157,7 @@ pub async fn create_bucket(
         Ok(()) => Ok(created(&name)),
         Err(CreateError::Exists(_)) => {
             let (view, _) = door.look(&name, None).await?;
-            let mine = view.filter(|view| scene.who.canonical() == Some(&view.config.owner));
+            let mine = view.filter(|view| view.is_own_account(&scene.who));
             let is_elsewhere = mine.as_ref().is_some_and(|view| region_of(&view.config) != REGION);
             let has_other_chunks =
                 mine.as_ref().zip(wanted_chunker).is_some_and(|(view, wanted)| view.bucket.chunker != wanted);
@@ -288,9 +288,27 @@ pub async fn list_buckets(
     }
     let limit = max_buckets.map_or(usize::MAX, |max| max as usize);
     let mine = scene.who.canonical().unwrap_or_default();
-    let all = door.engine.meta().buckets(Some(mine)).await.map_err(|failed| error::engine(failed.into()))?;
+    let mut all =
+        door.engine.meta().buckets(Some(mine)).await.map_err(|failed| error::engine(failed.into()))?;
+    if mine.is_empty() {
+        let (identities, index) =
+            (door.identities.directory.now(), holdfast_gateway_bucket::root_access::INDEX);
+        let names: Vec<String> = identities.records.below(index).map(|(name, _)| name.to_owned()).collect();
+        for name in names {
+            let (view, _) = door.look(&name, None).await?;
+            let kept = view.filter(|view| !view.config.owner.is_empty() && view.keeps_access_of(&scene.who));
+            all.extend(kept.map(|view| (view.bucket.clone(), view.config.clone())));
+        }
+        all.sort_by(|(a, _), (b, _)| a.name.cmp(&b.name));
+    }
+    let sees_all = scene.may_see_all_buckets();
+    let is_shown = |name: &str| sees_all || scene.may_see_bucket(name);
+    if !sees_all && !all.iter().any(|(bucket, _)| is_shown(&bucket.name)) {
+        return Err(error::denied());
+    }
     let mut wanted = all
         .into_iter()
+        .filter(|(bucket, _)| is_shown(&bucket.name))
         .filter(|(bucket, _)| !is_hidden(&bucket.name))
         .filter(|(_, config)| bucket_region.as_ref().is_none_or(|region| region_of(config) == *region))
         .filter(|(bucket, _)| prefix.as_ref().is_none_or(|prefix| bucket.name.starts_with(prefix)))

@@ -157,6 +157,8 @@ fn grants(
     match bucket.ownership {
         // The bucket's owner owns and controls everything here: nothing else may be asked for.
         Ownership::BucketOwnerEnforced if acl.is_none() || full_control => Ok((writer, None)),
+        // Applications that sent an ACL before the hand-over keep working. The ACL is not stored.
+        Ownership::BucketOwnerEnforced if bucket.keeps_access_of(&scene.who) => Ok((writer, None)),
         Ownership::BucketOwnerEnforced => Err(lists_unsupported()),
         Ownership::BucketOwnerPreferred if full_control => Ok((owner.clone(), None)),
         Ownership::BucketOwnerPreferred | Ownership::ObjectWriter => {

@@ -21,7 +21,7 @@ fn may_import(who: &Who) -> bool {
 /// If the header is malformed, or the caller is not the bucket's owner.
 pub fn of_write(scene: &Scene) -> S3Result<Option<String>> {
     let Some(text) = header(scene.headers(), IMPORT_HEADER)? else { return Ok(None) };
-    if !may_import(&scene.who) || scene.who.canonical() != Some(&scene.bucket()?.config.owner) {
+    if !may_import(&scene.who) || !scene.bucket()?.is_own_account(&scene.who) {
         return Err(s3_error!(AccessDenied, "Only the bucket's owner can import versions"));
     }
     let malformed = || {

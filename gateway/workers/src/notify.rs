@@ -2,6 +2,7 @@
 
 mod delivery;
 mod kafka;
+mod minio;
 mod nats;
 
 use crate::journal::{
@@ -20,7 +21,7 @@ use holdfast_gateway_common::{
     clock::{rfc3339_ms, unix_ms},
     outbound,
 };
-use holdfast_gateway_identity::targets::Webhook;
+use holdfast_gateway_identity::targets::{EventFormat, Webhook};
 use holdfast_meta_raft_machine::{
     ask::CursorOf,
     command::{Command, Request},
@@ -360,8 +361,10 @@ impl Teller {
         let target = &self.subscription.target;
         let (number, webhook) = identity_record::<Webhook>(&self.meta, Webhook::path(target)).await?;
         // Addresses of their own choice are for those whose host this is.
-        let by_address = target.contains("://") && self.config.owner.is_empty();
-        let address = || Webhook { name: String::new(), url: target.clone(), token: None };
+        let is_kept = holdfast_gateway_bucket::root_access::keeps_target(&self.config, target);
+        let by_address = target.contains("://") && (self.config.owner.is_empty() || is_kept);
+        let address =
+            || Webhook { name: String::new(), url: target.clone(), token: None, format: EventFormat::S3 };
         let webhook = webhook.or_else(|| by_address.then(address));
         if webhook.is_none() {
             tracing::warn!(
@@ -466,9 +469,15 @@ impl Teller {
 
     async fn post(&self, sender: &Sender, event: &Event<'_>) -> Posted {
         let (bucket, subscription) = (&self.bucket.name, &self.subscription.id);
-        let body = message(&self.bucket, &self.config, event, subscription).to_string();
+        let body = message(&self.bucket, &self.config, event, subscription);
         let object = format!("{bucket}/{}", String::from_utf8_lossy(&event.record.key));
-        let (posted, error) = match sender.send(&object, body).await {
+        let body = match sender.format() {
+            EventFormat::S3 => body,
+            EventFormat::Minio => {
+                minio::convert(body, &object, event.version.map(|(version, _)| &version.attributes))
+            }
+        };
+        let (posted, error) = match sender.send(&object, body.to_string()).await {
             Ok(()) => return Posted::Taken,
             Err(Failure::Refused(error)) => (Posted::Refused, error),
             Err(Failure::Unavailable(error)) => (Posted::Later, error),

@@ -292,7 +292,8 @@ impl Copier {
         let Destination { remote: name, bucket } = &self.to;
         let (number, remote) =
             crate::journal::identity_record::<Remote>(&self.meta, Remote::path(name)).await?;
-        let remote = remote.filter(|remote| remote.serves(&self.bucket.config.owner));
+        let is_kept = holdfast_gateway_bucket::root_access::keeps_destination(&self.bucket.config, &self.to);
+        let remote = remote.filter(|remote| is_kept || remote.serves(&self.bucket.config.owner));
         self.url = remote.as_ref().map(|remote| remote.url.clone()).unwrap_or_default();
         let target = remote.map(|remote| RemoteBucket::new(&remote, bucket));
         let warn = |fault: &Fault| tracing::warn!(remote = name, %fault, "cannot use the replication remote");

@@ -2,6 +2,7 @@
 
 mod change;
 mod declared;
+mod iam;
 mod plan;
 
 pub use change::Change;

@@ -1,10 +1,10 @@
 //! Buckets of all owners: list, create, delete, hand over, and their settings as S3 documents.
 
-use crate::{Admin, AdminError, Code, links, people::HandOver, shares, submit, users::Search};
+use crate::{Admin, AdminError, Code, links, shares, submit, users::Search};
 use holdfast_core::{chunker::ChunkerProfile, ids::BucketId};
-use holdfast_gateway_bucket::{BucketView, buckets, create, policy};
+use holdfast_gateway_bucket::{BucketView, buckets, create, policy, root_access};
 use holdfast_gateway_files::{DISPLAY_NAME, NewSpace, OWNERSHIP, display_name_of, parse_display_name};
-use holdfast_gateway_identity::{change::check_policy, current, groups, root_key, shown};
+use holdfast_gateway_identity::{OWNER, change::check_policy, current, groups, root_key, shown};
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, BucketUsageAfter, LookAt, UsageOf},
     cluster_version::PERSONAL_SPACES,
@@ -38,6 +38,8 @@ pub struct BucketShown {
     pub display_name: String,
     /// A user, `group:NAME`, or `holdfast` for the root key.
     pub owner: String,
+    /// The root account's IAM users and roles have kept their access, although the bucket has another owner.
+    pub root_access: bool,
     pub created_ms: u64,
     /// Versions and delete markers.
     pub objects: u64,
@@ -80,6 +82,7 @@ async fn show(meta: &Meta, name: &str) -> Result<BucketShown, AdminError> {
         name: name.to_owned(),
         display_name: display_name_of(name, &view.config),
         owner: shown(&view.config.owner).to_owned(),
+        root_access: !view.config.owner.is_empty() && root_access::is_kept(&view.config),
         created_ms: view.bucket.created_ms,
         objects: usage.objects,
         size: usage.bytes,
@@ -156,6 +159,15 @@ pub(super) async fn check_owner(meta: &Meta, owner: &str) -> Result<(), AdminErr
             "the owner must be an existing user or group:NAME, and {owner} is neither"
         ))),
     }
+}
+
+/// The owner that a hand-over names, as it is stored.
+pub(super) async fn new_owner(meta: &Meta, to: &str) -> Result<String, AdminError> {
+    if to == OWNER {
+        return Ok(String::new());
+    }
+    check_owner(meta, to).await?;
+    Ok(to.to_owned())
 }
 
 /// The new owner also gets the objects that other users wrote, so ACLs stop working.
@@ -305,15 +317,6 @@ impl Admin {
             ));
         }
         submit(&meta, Command::RemoveBucket { bucket }).await
-    }
-
-    /// Gives a bucket and its objects to a new owner. Its ACLs stop working. Its policy stays. So do the old owner's
-    /// shares, but if that user is disabled or deleted, they stay suspended until they are adopted.
-    pub async fn hand_bucket_over(&self, name: String, order: HandOver) -> Result<BucketShown, AdminError> {
-        let meta = self.metadata();
-        check_owner(&meta, &order.to).await?;
-        change_owner(&meta, find(&meta, &name).await?.bucket.id, &order.to).await?;
-        show(&meta, &name).await
     }
 
     /// A setting, by its S3 subresource: cors, encryption, lifecycle, notification, object-lock, policy, publicAccessBlock,

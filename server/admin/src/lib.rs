@@ -16,6 +16,7 @@ mod error;
 pub mod events;
 pub mod file_log;
 pub mod groups;
+pub mod hand_over;
 pub mod health;
 pub mod history;
 pub mod hosts;

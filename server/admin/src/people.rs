@@ -183,10 +183,10 @@ impl Admin {
     /// Gives all buckets of a user, who may be deleted already, to a new owner. Returns their names.
     pub async fn hand_over(&self, name: String, order: HandOver) -> Result<Vec<String>, AdminError> {
         let meta = self.metadata();
-        buckets::check_owner(&meta, &order.to).await?;
+        let to = buckets::new_owner(&meta, &order.to).await?;
         let mut names = Vec::new();
         for (bucket, _) in meta.buckets(Some(&name)).await? {
-            buckets::change_owner(&meta, bucket.id, &order.to).await?;
+            buckets::change_owner(&meta, bucket.id, &to).await?;
             names.push(bucket.name);
         }
         Ok(names)

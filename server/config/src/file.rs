@@ -63,6 +63,8 @@ pub struct File<'a> {
     existing: bool,
     /// `None` if the environment is not read.
     variables: Option<Variables>,
+    /// The page that lists the file's keys.
+    pub manual: &'static str,
 }
 
 /// Whether a host was set up in `data`.
@@ -86,7 +88,9 @@ impl<'a> File<'a> {
         let (entries, errors) = DeTable::parse_recoverable(text);
         let table = Table { entries: entries.into_inner(), ..Table::default() };
         let (nested, findings, broken) = Default::default();
-        let mut file = Self { name, text, table, nested, findings, broken, existing: false, variables };
+        let manual = "docs/reference/configuration.md";
+        let mut file =
+            Self { name, text, table, nested, findings, broken, existing: false, variables, manual };
         for error in errors {
             let at = error.span().map_or(0, |span| span.start);
             file.report(Some(at), true, &format!("invalid TOML: {}", error.message()));
@@ -322,7 +326,7 @@ impl<'a> File<'a> {
                     }
                     (_, Some(meant)) => format!("unknown key `{key}`: did you mean `{meant}`?"),
                     (Some(name), None) => format!("unknown key `{key}` in [[{name}]]"),
-                    (None, None) => format!("unknown key `{key}`: see docs/reference/configuration.md"),
+                    (None, None) => format!("unknown key `{key}`: see {}", self.manual),
                 };
                 unknown.push((at, text));
             }

@@ -1,7 +1,9 @@
 //! The state file of `holdfast apply`: the policies, users, access keys and buckets that should exist.
 
+mod members;
 mod restrictions;
 
+pub use members::{Group, Iam, IamGroup, IamUser};
 pub use restrictions::Limit;
 
 use super::{ConfigError, file::File, from_str, read, read_text, secrets};
@@ -11,6 +13,7 @@ use holdfast_gateway_bucket::{buckets, policy};
 use holdfast_gateway_identity::{
     OWNER,
     change::{Pair, check_name, check_policy},
+    discovery::Discovery,
     link_policy::LinkPolicyChange,
 };
 use std::{
@@ -30,6 +33,9 @@ pub struct State {
     /// The link policy of the cluster.
     pub links: LinkPolicyChange,
     pub limits: Vec<Limit>,
+    pub groups: BTreeMap<String, Group>,
+    pub iam: Iam,
+    pub discovery: Option<Discovery>,
 }
 
 pub struct User {
@@ -43,6 +49,7 @@ pub struct User {
 }
 
 pub struct Key {
+    /// A user, or `holdfast:NAME` for an IAM user of the root account.
     pub user: String,
     pub secret: String,
 }
@@ -92,6 +99,7 @@ impl State {
             let pair = Pair { access: access.clone(), secret: key.secret.clone() };
             pair.check().map_err(|error| format!("key {access}: {error}"))?;
         }
+        members::validate(self)?;
         restrictions::check_link_policy(self.links)?;
         restrictions::check_limits(&self.limits)?;
         for (name, bucket) in &self.buckets {
@@ -118,6 +126,7 @@ impl State {
     /// Relative paths start at `dir`.
     fn from_text(name: &str, text: &str, dir: &Path) -> Result<Self, ConfigError> {
         let mut file = File::new(name, text);
+        file.manual = "docs/operations/declared-state.md";
         let mut state = Self::default();
         file.tables("policy", |table| {
             let name = table.name_in("name", identity_name, &state.policies);
@@ -177,6 +186,8 @@ impl State {
             }
             state.buckets.extend(name.zip(Some(bucket)));
         });
+        members::read(&mut file, dir, &mut state);
+        state.discovery = file.parsed("discovery", discovery);
         state.links = restrictions::link_policy(&mut file);
         state.limits = restrictions::limits(&mut file);
         if let Err(error) = restrictions::check_limits(&state.limits) {
@@ -184,6 +195,11 @@ impl State {
         }
         Ok(file.finish(state)?.logged())
     }
+}
+
+fn discovery(text: &str) -> Result<Discovery, String> {
+    serde_json::from_value(text.into())
+        .map_err(|_| format!("{text:?} is not valid: use \"everyone\", \"groups\" or \"exact\""))
 }
 
 fn identity_name(name: &str) -> Result<(), String> {
@@ -276,6 +292,20 @@ mod tests {
         );
         let error = read("2MiB").err().expect("an error").0.concat();
         assert!(error.starts_with("f:3: ") && error.contains("is not a chunk size"), "{error}");
+    }
+
+    #[test]
+    fn groups_and_iam_users_are_read_and_unknown_keys_name_the_manual() {
+        let text = "discovery = 'exact'\n[[group]]\nname = 'design'\nmembers = ['ann']\n\
+                    [[iam_user]]\nname = 'app'\ndisabled = true\n[[iam_group]]\nname = 'apps'\nmembers = ['app']\n";
+        let state = State::from_text("f", text, Path::new("")).map_err(|error| error.0).expect("a state");
+        assert_eq!(state.discovery, Some(Discovery::Exact));
+        assert_eq!(state.groups["design"].members, Some(BTreeSet::from(["ann".to_owned()])));
+        assert_eq!(state.iam.users["app"].disabled, Some(true));
+        assert_eq!(state.iam.groups["apps"].members, Some(BTreeSet::from(["app".to_owned()])));
+        let error =
+            State::from_text("f", "[[workspace]]\n", Path::new("")).err().expect("an error").0.concat();
+        assert!(error.contains("declared-state.md"), "{error}");
     }
 
     #[test]

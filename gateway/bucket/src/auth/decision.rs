@@ -35,7 +35,7 @@ pub fn allowed(
     let own = own_policies(asked);
     let restricted = asked.auth.is_restricted();
     let public = bucket.block.restrict_public_buckets && bucket.policy_is_public();
-    let stranger = asked.auth.who.canonical() != Some(&bucket.config.owner);
+    let stranger = !bucket.is_own_account(&asked.auth.who);
     let policy = says(asked, bucket).filter(|effect| *effect == Effect::Deny || !(public && stranger));
     if own == Some(Effect::Deny) || policy == Some(Effect::Deny) {
         // The owner of a bucket can always mend its policy.
@@ -64,7 +64,7 @@ pub fn allowed(
         Some(extra) if theirs && bucket.ownership != Ownership::BucketOwnerEnforced => &extra.owner,
         _ => &bucket.config.owner,
     };
-    if asked.auth.who.canonical() == Some(owner) {
+    if asked.auth.who.canonical() == Some(owner) || (!stranger && *owner == bucket.config.owner) {
         // What the policy allows the account, the account passes on by policies of its users and roles.
         let by_name = || !stranger && says(&asked.by_name(), bucket) == Some(Effect::Allow);
         // What everybody may, those in the account may too.
@@ -79,7 +79,7 @@ pub fn allowed(
 
 pub fn own_policies(asked: &PolicyRequest<'_>) -> Option<Effect> {
     let Who::User(principal) = &asked.auth.who else { return None };
-    principal.effect(asked)
+    if principal.minio_name.is_some() { super::minio::effect(principal, asked) } else { principal.effect(asked) }
 }
 
 fn granted(who: &Who, bucket: &BucketView, grant: Grant, object: Option<&Extra>) -> bool {

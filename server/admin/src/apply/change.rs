@@ -1,12 +1,15 @@
 //! One change of `holdfast apply`, and how it is made.
 
+use super::iam::IamStep;
 use crate::{AdminError, Code, links::store_policy, submit};
 use holdfast_core::{chunker::ChunkerProfile, text::in_one_line};
 use holdfast_gateway_bucket::create::{NewBucket, Sender, create_bucket};
 use holdfast_gateway_common::clock::unix_ms;
 use holdfast_gateway_identity::{
-    administrators,
+    OWNER_ACCOUNT, administrators,
     change::{self, NewUser, Pair},
+    discovery::{self, Discovery},
+    groups, iam_admin,
     link_policy::LinkPolicyChange,
     rate_limits::{self, LimitKind, RateLimit},
 };
@@ -59,6 +62,13 @@ pub(super) enum Step {
     SetClusterLinkPolicy(LinkPolicyChange),
     SetBucketLinkPolicy(LinkPolicyChange),
     SetLimit(LimitKind, RateLimit),
+    CreateGroup,
+    SetGroupQuota(Option<u64>),
+    AddMember(String),
+    RemoveMember(String),
+    Iam(IamStep),
+    SetIamUserDisabled(bool),
+    SetDiscovery(Discovery),
 }
 
 #[derive(Default, PartialEq)]
@@ -121,6 +131,17 @@ impl Step {
             Self::SetClusterLinkPolicy(change) => store_policy(meta, None, *change).await?,
             Self::SetBucketLinkPolicy(change) => store_policy(meta, Some(name), *change).await?,
             Self::SetLimit(kind, rates) => rate_limits::set(meta, *kind, name, *rates).await?,
+            Self::CreateGroup => groups::create(meta, name).await?,
+            Self::SetGroupQuota(bytes) => {
+                submit(meta, Command::SetQuota { owner: groups::subject(name), bytes: *bytes }).await?
+            }
+            Self::AddMember(user) => groups::add_member(meta, name, user).await?,
+            Self::RemoveMember(user) => groups::remove_member(meta, name, user).await?,
+            Self::Iam(step) => step.make(meta, name, issuer).await?,
+            Self::SetIamUserDisabled(disabled) => {
+                iam_admin::set_disabled(meta, OWNER_ACCOUNT, name, *disabled).await?
+            }
+            Self::SetDiscovery(mode) => discovery::set(meta, *mode).await?,
             Self::ConfigureBucket(change) => {
                 let bucket = meta.ask(BucketNamed { name: name.to_owned() }).await?;
                 let bucket = bucket

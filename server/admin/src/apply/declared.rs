@@ -3,6 +3,7 @@
 use crate::{AdminError, links::LinkRulesChange, quotas::BucketQuotaChange};
 use holdfast_gateway_identity::{
     OWNER,
+    discovery::Discovery,
     link_policy::LinkPolicyChange,
     rate_limits::{LimitKind, RateLimit},
 };
@@ -29,6 +30,46 @@ pub struct DeclaredState {
     links: Option<LinkRulesChange>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     limits: Vec<DeclaredLimit>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    groups: BTreeMap<String, DeclaredGroup>,
+    /// The documents of the root account's managed policies.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    iam_policies: BTreeMap<String, String>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    iam_users: BTreeMap<String, DeclaredIamUser>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    iam_groups: BTreeMap<String, DeclaredIamGroup>,
+    /// Whom users can find.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    discovery: Option<Discovery>,
+}
+
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct DeclaredGroup {
+    /// All members, except those that a sign-on provider adds.
+    members: Option<BTreeSet<String>>,
+    /// In bytes.
+    quota: Option<u64>,
+    /// Removes the quota.
+    #[serde(default)]
+    no_quota: bool,
+}
+
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct DeclaredIamUser {
+    /// The names of all attached policies.
+    policies: Option<BTreeSet<String>>,
+    disabled: Option<bool>,
+}
+
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct DeclaredIamGroup {
+    /// The names of all attached policies.
+    policies: Option<BTreeSet<String>>,
+    members: Option<BTreeSet<String>>,
 }
 
 /// It replaces the stored limit, and removes it if it has no rate.
@@ -60,6 +101,7 @@ struct DeclaredUser {
 #[derive(Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct DeclaredKey {
+    /// A user, or `holdfast:NAME` for an IAM user of the root account.
     user: String,
     secret_key: String,
 }
@@ -67,7 +109,7 @@ struct DeclaredKey {
 #[derive(Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct DeclaredBucket {
-    /// A user, or `holdfast` for the root key.
+    /// A user, `group:NAME` for a team space, or `holdfast` for the root key.
     owner: Option<String>,
     versioning: Option<bool>,
     object_lock: Option<bool>,
@@ -127,6 +169,21 @@ impl From<State> for DeclaredState {
                     .map(|_| BucketQuotaChange::new(bucket.quota, bucket.quota_objects)),
                 links: declared_links(bucket.links),
             }),
+            groups: map_values(state.groups, |group| DeclaredGroup {
+                members: group.members,
+                quota: group.quota.and_then(|quota| quota.0),
+                no_quota: group.quota == Some(Quota(None)),
+            }),
+            iam_policies: state.iam.policies,
+            iam_users: map_values(state.iam.users, |user| DeclaredIamUser {
+                policies: user.policies,
+                disabled: user.disabled,
+            }),
+            iam_groups: map_values(state.iam.groups, |group| DeclaredIamGroup {
+                policies: group.policies,
+                members: group.members,
+            }),
+            discovery: state.discovery,
             links: declared_links(state.links),
             limits: Vec::from_iter(state.limits.into_iter().map(|limit| DeclaredLimit {
                 kind: limit.kind,
@@ -176,6 +233,22 @@ impl TryFrom<DeclaredState> for State {
             }),
             keys: map_values(declared.keys, |key| state::Key { user: key.user, secret: key.secret_key }),
             buckets,
+            groups: map_values(declared.groups, |group| state::Group {
+                members: group.members,
+                quota: wanted_quota(group.quota, group.no_quota),
+            }),
+            iam: state::Iam {
+                policies: declared.iam_policies,
+                users: map_values(declared.iam_users, |user| state::IamUser {
+                    policies: user.policies,
+                    disabled: user.disabled,
+                }),
+                groups: map_values(declared.iam_groups, |group| state::IamGroup {
+                    policies: group.policies,
+                    members: group.members,
+                }),
+            },
+            discovery: declared.discovery,
             links: link_change(declared.links),
             limits: Vec::from_iter(declared.limits.into_iter().map(|limit| {
                 let DeclaredLimit { kind, name, requests_per_second, bytes_per_second } = limit;

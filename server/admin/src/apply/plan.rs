@@ -1,5 +1,6 @@
 //! Compares a state file with the cluster.
 
+mod members;
 mod restrictions;
 
 use super::change::{Change, Step, UserUpdate};
@@ -7,8 +8,10 @@ use crate::{AdminError, Code, apply::Prune, error::fail};
 use bytesize::ByteSize;
 use holdfast_core::chunker::ChunkerProfile;
 use holdfast_gateway_bucket::{BucketView, buckets, policy};
+use holdfast_gateway_files::NewSpace;
 use holdfast_gateway_identity::{
-    Identities, OWNER, Records, User, administrators::AdminRole, current, devices,
+    Identities, OWNER, Records, User, administrators::AdminRole, current, devices, discovery::Discovery,
+    groups,
 };
 use holdfast_meta_raft_machine::{
     ask::{AccountOf, LookAt},
@@ -51,13 +54,23 @@ pub(super) async fn plan(meta: &Meta, state: &State, prune: &[Prune]) -> Result<
     let (changes, conflicts) = Default::default();
     let mut planner =
         Planner { state, prune, records: identities.records.clone(), identities, changes, conflicts };
-    let mut warnings = Vec::new();
+    let mut warnings = Vec::from_iter(planner.unrestricted_users_warning());
+    if let Some(mode) = state.discovery.filter(|mode| *mode != Discovery::of_cluster(&planner.records)) {
+        planner.push(
+            "discovery.update",
+            "cluster",
+            format!("{mode:?}").to_lowercase(),
+            Step::SetDiscovery(mode),
+        );
+    }
     planner.cluster_link_policy();
     planner.policies();
     for (name, wanted) in &state.users {
         let quota = meta.ask(AccountOf { owner: name.clone() }).await?.map(|account| account.quota);
         planner.user(name, wanted, quota);
     }
+    planner.groups(meta).await?;
+    planner.iam();
     state.keys.iter().for_each(|(access, wanted)| planner.key(access, wanted));
     for (name, wanted) in &state.buckets {
         let look = meta.ask(LookAt { bucket: name.clone(), seen: None, key: None }).await?;
@@ -203,6 +216,9 @@ impl Planner<'_> {
     }
 
     fn key(&mut self, access: &str, wanted: &state::Key) {
+        if let Some(user) = members::iam_user_name(&wanted.user) {
+            return self.iam_key(access, user, wanted);
+        }
         self.require_user(&wanted.user, &format!("key {access}"));
         let stored = self.records.access_key(access);
         let step = Step::CreateKey {
@@ -226,7 +242,16 @@ impl Planner<'_> {
     fn new_bucket(&mut self, name: &str, wanted: &state::Bucket, chunker: ChunkerProfile) {
         let mut config =
             BucketConfig { owner: wanted.owner.clone().unwrap_or_default(), ..BucketConfig::default() };
-        if !config.owner.is_empty() {
+        if let Some(group) = groups::name_of(&config.owner) {
+            if !self.has_group(group) {
+                self.conflicts
+                    .push(format!("bucket {name}: the group {group:?} is unknown: add a [[group]]"));
+            }
+            config = NewSpace::named(name.to_owned()).config(config.owner.clone());
+            if wanted.versioning == Some(false) {
+                config.versioning = Versioning::Off;
+            }
+        } else if !config.owner.is_empty() {
             self.require_user(&config.owner, &format!("bucket {name}"));
         }
         let mut parts = vec![format!("owner {}", owner_name(&config.owner))];

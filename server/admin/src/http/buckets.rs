@@ -4,7 +4,7 @@ use super::{Answer, Problem};
 use crate::{
     Admin,
     buckets::{BucketRename, BucketSetting, BucketShown, NewBucket, OfOwner, PolicyDraft, PolicyVerdict},
-    people::HandOver,
+    hand_over::{BucketHandOver, HandOverEffects, HandedOver},
     users::Search,
 };
 use axum::{
@@ -17,7 +17,7 @@ pub fn routes() -> OpenApiRouter<Admin> {
     OpenApiRouter::new()
         .routes(routes!(list_buckets, create_bucket))
         .routes(routes!(bucket, rename_bucket, delete_bucket))
-        .routes(routes!(hand_bucket_over))
+        .routes(routes!(preview_hand_over, hand_bucket_over))
         .routes(routes!(bucket_setting, set_bucket_setting))
         .routes(routes!(check_policy_text))
 }
@@ -64,14 +64,25 @@ async fn delete_bucket(State(admin): State<Admin>, Path(name): Path<String>) -> 
     admin.delete_bucket(name).await.map(Json)
 }
 
+/// A dry run of a hand-over: the access keys that it affects, and the settings that stop working.
+#[utoipa::path(get, path = "/v1/buckets/{bucket}/hand-over", params(("bucket" = String, Path), BucketHandOver),
+    responses((status = 200, body = HandOverEffects), (status = 400, body = Problem)))]
+async fn preview_hand_over(
+    State(admin): State<Admin>,
+    Path(name): Path<String>,
+    Query(order): Query<BucketHandOver>,
+) -> Answer<HandOverEffects> {
+    admin.preview_hand_over(name, order).await.map(Json)
+}
+
 /// Gives a bucket and its objects to a new owner. Its ACLs stop working. Its policy and its shares stay.
-#[utoipa::path(post, path = "/v1/buckets/{bucket}/hand-over", params(("bucket" = String, Path)), request_body = HandOver,
-    responses((status = 200, body = BucketShown), (status = 400, body = Problem)))]
+#[utoipa::path(post, path = "/v1/buckets/{bucket}/hand-over", params(("bucket" = String, Path)), request_body = BucketHandOver,
+    responses((status = 200, body = HandedOver), (status = 400, body = Problem)))]
 async fn hand_bucket_over(
     State(admin): State<Admin>,
     Path(name): Path<String>,
-    Json(order): Json<HandOver>,
-) -> Answer<BucketShown> {
+    Json(order): Json<BucketHandOver>,
+) -> Answer<HandedOver> {
     admin.hand_bucket_over(name, order).await.map(Json)
 }
 

@@ -135,3 +135,70 @@ async fn an_administrator_changes_and_resets_an_owners_caps() {
         assert_eq!(created.is_ok(), is_created);
     }
 }
+
+#[tokio::test]
+async fn groups_team_spaces_and_iam_users_are_applied_once_and_then_changed() {
+    let service = Service::start().await;
+    let run = async |state: Value| apply(&service, "uid:0", json!({ "state": state })).await;
+    let state = json!({
+        "users": { "ann": {} },
+        "groups": { "design": { "members": ["ann"], "quota": 1000 } },
+        "iam_policies": { "read": READ },
+        "iam_users": { "app": { "policies": ["read", "AmazonS3ReadOnlyAccess"] } },
+        "iam_groups": { "apps": { "members": ["app"] } },
+        "keys": { "app-key": { "user": "holdfast:app", "secret_key": "the-secret-key" } },
+        "buckets": { "drawings": { "owner": "group:design" } },
+        "discovery": "exact",
+    });
+    let request = parse(json!({ "state": state, "dry_run": true }));
+    let warnings = service.admin.apply(&origin("uid:0"), request).await.expect("a plan").warnings.concat();
+    assert!(warnings.contains("without a policy") && warnings.contains("ann"), "{warnings}");
+    assert_eq!(run(state.clone()).await.expect("the state applies").len(), 10);
+    assert!(run(state).await.expect("the state applies").is_empty());
+    assert_eq!(service.admin.bucket("drawings".to_owned()).await.expect("the space").versioning, "enabled");
+
+    let less =
+        json!({ "groups": { "design": { "members": [] } }, "iam_users": { "APP": { "policies": [] } } });
+    assert_eq!(run(less).await.expect("the state applies"), ["group.update design", "iam-user.update APP"]);
+    let group = service.admin.user_group("design".to_owned()).await.expect("the group");
+    assert_eq!((group.members, group.quota), (0, Some(1000)));
+    for conflict in [
+        json!({ "groups": { "design": { "members": ["nobody"] } } }),
+        json!({ "buckets": { "other": { "owner": "group:none" } } }),
+        json!({ "iam_users": { "app": { "policies": ["none"] } } }),
+        json!({ "iam_users": { "app": {}, "App": {} } }),
+        json!({ "iam_groups": { "apps": { "members": ["nobody"] } } }),
+        json!({ "iam_users": { "b": {} }, "keys": { "app-key": { "user": "holdfast:b", "secret_key": "another-secret" } } }),
+    ] {
+        assert_eq!(code(run(conflict.clone()).await), Code::StateConflict, "{conflict}");
+    }
+}
+
+#[tokio::test]
+async fn a_hand_over_keeps_the_root_accounts_keys_until_they_are_removed() {
+    let service = Service::start().await;
+    let state = json!({
+        "users": { "ann": {}, "bob": {} },
+        "iam_users": { "app": {} },
+        "keys": { "app-key": { "user": "holdfast:app", "secret_key": "the-secret-key" } },
+        "buckets": { "uploads": {} },
+    });
+    apply(&service, "uid:0", json!({ "state": state })).await.expect("the state applies");
+    for (order, access, kept) in [
+        (json!({ "to": "ann" }), "kept", true),
+        (json!({ "to": "bob" }), "kept", true),
+        (json!({ "to": "bob", "keep_root_access": false }), "lost", false),
+        (json!({ "to": "holdfast" }), "gained", false),
+    ] {
+        let preview = service.admin.preview_hand_over("uploads".to_owned(), parse(order.clone())).await;
+        let preview = json!(preview.expect("a preview"));
+        let root = json!({ "owner": "holdfast", "access": access, "keys": 1, "holders": ["app"] });
+        assert_eq!(preview["affected"][0], root, "{order}");
+        let done = service.admin.hand_bucket_over("uploads".to_owned(), parse(order.clone())).await;
+        let done = json!(done.expect("a hand-over"));
+        assert_eq!(
+            (&done["owner"], &done["root_access"], &done["effects"]),
+            (&order["to"], &json!(kept), &preview)
+        );
+    }
+}

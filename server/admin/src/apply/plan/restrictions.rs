@@ -5,7 +5,6 @@ use crate::AdminError;
 use bytesize::ByteSize;
 use holdfast_gateway_bucket::{buckets::is_hidden, grants::ADMIN_LINK_POLICY};
 use holdfast_gateway_identity::{
-    groups,
     link_policy::{LinkPolicy, LinkPolicyChange},
     rate_limits::{LimitKind, RateLimit},
 };
@@ -93,13 +92,14 @@ impl Planner<'_> {
             let exists = match kind {
                 _ if is_removal => true,
                 LimitKind::User if name.contains(':') => {
-                    self.identities.iam_users_named(name).iter().any(|user| user.id == *name)
+                    super::members::iam_user_name(name).is_some_and(|user| state.iam.users.contains_key(user))
+                        || self.identities.iam_users_named(name).iter().any(|user| user.id == *name)
                 }
                 LimitKind::User => {
                     self.require_user(name, &title);
                     true
                 }
-                LimitKind::Group | LimitKind::Members => self.identities.is_subject(&groups::subject(name)),
+                LimitKind::Group | LimitKind::Members => self.has_group(name),
                 LimitKind::Bucket => {
                     let stored = meta.ask(BucketNamed { name: name.clone() }).await?;
                     state.buckets.contains_key(name) || (stored.is_some() && !is_hidden(name))

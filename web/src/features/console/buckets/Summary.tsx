@@ -3,7 +3,7 @@ import { groupOf, ownerLabel } from '../../../api';
 import { formatBytes, formatDateTime, formatNumber } from '../../../lib/format';
 import { t } from '../../../lib/i18n';
 import { navigate, routes } from '../../../lib/router';
-import { displayName, Notice, ProgressBar, TextField } from '../../../ui';
+import { displayName, Notice, ProgressBar } from '../../../ui';
 import { setGroupQuota, setUserQuota } from '../people/model';
 import {
   admin,
@@ -20,7 +20,8 @@ import {
 import { ROOT_OWNER, type Bucket } from './bucket';
 import { BucketQuota } from './BucketQuota';
 import { DisplayName } from './DisplayName';
-import { Owner, OWNER_HINT } from './parts';
+import { HandOverDialog } from './HandOverDialog';
+import { Owner } from './parts';
 
 interface DialogProps {
   bucket: Bucket;
@@ -67,31 +68,6 @@ function QuotaDialog({ bucket: { owner, owner_quota }, onClose }: DialogProps) {
   );
 }
 
-function HandOverDialog({ bucket, onClose }: DialogProps) {
-  const [to, setTo] = useState('');
-  return (
-    <ConfirmChange
-      title={t('Hand over {name}?', { name: bucket.name })}
-      confirmLabel={t('Hand over')}
-      done={t('Bucket handed over')}
-      onConfirm={() =>
-        admin.POST('/v1/buckets/{bucket}/hand-over', {
-          params: { path: { bucket: bucket.name } },
-          body: { to: to.trim() },
-        })
-      }
-      onClose={onClose}
-    >
-      <p>
-        {t(
-          "The bucket and all its objects get a new owner, and count against that owner's quota. The current owner loses access. ACLs stop working; the policy stays. So do the shares, but those of a disabled or deleted owner are suspended until they are adopted.",
-        )}
-      </p>
-      <TextField label={t('New owner')} hint={OWNER_HINT} isRequired autoFocus value={to} onChange={setTo} />
-    </ConfirmChange>
-  );
-}
-
 function DeleteDialog({ bucket, onClose }: DialogProps) {
   async function remove() {
     await admin.DELETE('/v1/buckets/{bucket}', { params: { path: { bucket: bucket.name } } });
@@ -119,7 +95,7 @@ function DeleteDialog({ bucket, onClose }: DialogProps) {
 }
 
 export function Summary({ bucket }: { bucket: Bucket }) {
-  const [dialog, setDialog] = useState<'quota' | 'hand-over' | 'delete'>();
+  const [dialog, setDialog] = useState<'quota' | 'hand-over' | 'root-access' | 'delete'>();
   const hasAccount = bucket.owner !== ROOT_OWNER;
   const used = useUsedBytes(bucket.owner);
   const quota = bucket.owner_quota;
@@ -142,6 +118,7 @@ export function Summary({ bucket }: { bucket: Bucket }) {
         <Facts
           facts={[
             [t('Owner'), <Owner bucket={bucket} />],
+            [t('Keys of the root account'), bucket.root_access && t('Keep access')],
             [t('Quota'), quota == null ? t('No limit') : formatBytes(quota)],
             [t("Used by the owner's buckets"), used !== undefined && formatBytes(used)],
           ]}
@@ -152,12 +129,16 @@ export function Summary({ bucket }: { bucket: Bucket }) {
         <div className="row wrap card-actions">
           {hasAccount && <ChangeButton onPress={() => setDialog('quota')}>{t('Set quota')}</ChangeButton>}
           <ChangeButton onPress={() => setDialog('hand-over')}>{t('Hand over')}</ChangeButton>
+          {bucket.root_access && (
+            <ChangeButton onPress={() => setDialog('root-access')}>{t('End their access')}</ChangeButton>
+          )}
         </div>
       </Section>
       <BucketQuota bucket={bucket} />
       <DisplayName bucket={bucket} />
       {dialog === 'quota' && <QuotaDialog {...props} />}
       {dialog === 'hand-over' && <HandOverDialog {...props} />}
+      {dialog === 'root-access' && <HandOverDialog {...props} endsRootAccess />}
       {dialog === 'delete' && <DeleteDialog {...props} />}
     </div>
   );

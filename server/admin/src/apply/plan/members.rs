@@ -1,0 +1,185 @@
+//! Plans groups, and the IAM users, groups, policies and keys of the root account. None of them is pruned.
+
+use super::{Planner, Step, is_same_json};
+use crate::{
+    AdminError,
+    apply::iam::{self, IamStep},
+};
+use bytesize::ByteSize;
+use holdfast_gateway_identity::{OWNER, groups, iam::Kind};
+use holdfast_meta_raft_machine::ask::AccountOf;
+use holdfast_meta_raft_server::Meta;
+use holdfast_server_config::{flags::Quota, state};
+use std::collections::BTreeSet;
+
+/// Names that the warning about users without a policy lists.
+const NAMES_SHOWN: usize = 20;
+
+/// The IAM user of the root account that `holdfast:NAME` means.
+pub(super) fn iam_user_name(user: &str) -> Option<&str> {
+    user.strip_prefix(OWNER)?.strip_prefix(':')
+}
+
+impl Planner<'_> {
+    pub(super) fn has_group(&self, name: &str) -> bool {
+        self.state.groups.contains_key(name) || groups::exists(&self.records, name)
+    }
+
+    pub(super) async fn groups(&mut self, meta: &Meta) -> Result<(), AdminError> {
+        let state = self.state;
+        for (name, wanted) in &state.groups {
+            let subject = groups::subject(name);
+            if self.records.was_deleted(&subject) {
+                self.conflicts
+                    .push(format!("group {name}: a group of this name was deleted: choose another name"));
+            } else if !groups::exists(&self.records, name) {
+                self.push("group.create", name, "", Step::CreateGroup);
+            }
+            let quota = meta.ask(AccountOf { owner: subject }).await?.map(|account| account.quota);
+            if let Some(Quota(bytes)) = wanted.quota.filter(|Quota(bytes)| *bytes != quota) {
+                let shown = bytes.map_or_else(|| "none".to_owned(), |bytes| ByteSize(bytes).to_string());
+                self.push("group.update", name, format!("quota {shown}"), Step::SetGroupQuota(bytes));
+            }
+            if let Some(members) = &wanted.members {
+                self.members(name, members);
+            }
+        }
+        Ok(())
+    }
+
+    fn members(&mut self, group: &str, wanted: &BTreeSet<String>) {
+        let stored: BTreeSet<String> = self.identities.members_of(group, None).map(str::to_owned).collect();
+        for user in stored.difference(wanted) {
+            if !groups::is_mapped(&self.records, group, user) {
+                self.push("group.update", group, format!("remove {user}"), Step::RemoveMember(user.clone()));
+            }
+        }
+        for user in wanted.difference(&stored) {
+            // No file can list the users who come from a provider, and they are never pruned.
+            if self.identities.users.get(user).is_none_or(|known| known.user.external.is_none()) {
+                self.require_user(user, &format!("group {group}"));
+            }
+            self.push("group.update", group, format!("add {user}"), Step::AddMember(user.clone()));
+        }
+    }
+
+    pub(super) fn iam(&mut self) {
+        let state = self.state;
+        self.require_distinct("policy", state.iam.policies.keys());
+        self.require_distinct("user", state.iam.users.keys());
+        self.require_distinct("group", state.iam.groups.keys());
+        for (name, document) in &state.iam.policies {
+            let action = match iam::policy(&self.records, name) {
+                Some(stored) if is_same_json(stored.document(), document) => continue,
+                Some(_) => "iam-policy.update",
+                None => "iam-policy.create",
+            };
+            self.push(action, name, "", Step::Iam(IamStep::PutPolicy(document.clone())));
+        }
+        for (name, wanted) in &state.iam.users {
+            let was_disabled = iam::entity(&self.records, Kind::User, name).is_some_and(|user| user.disabled);
+            self.iam_entity(Kind::User, name, wanted.policies.as_ref(), None);
+            if let Some(disabled) = wanted.disabled.filter(|disabled| *disabled != was_disabled) {
+                let detail = if disabled { "disabled" } else { "enabled" };
+                self.push("iam-user.update", name, detail, Step::SetIamUserDisabled(disabled));
+            }
+        }
+        for (name, wanted) in &state.iam.groups {
+            self.iam_entity(Kind::Group, name, wanted.policies.as_ref(), wanted.members.as_ref());
+        }
+    }
+
+    fn require_distinct<'n>(&mut self, kind: &str, names: impl Iterator<Item = &'n String>) {
+        let mut seen = BTreeSet::new();
+        for name in names.filter(|name| !seen.insert(name.to_ascii_lowercase())) {
+            self.conflicts
+                .push(format!("IAM {kind} {name}: it is declared twice, because IAM names ignore case"));
+        }
+    }
+
+    fn require_iam_user(&mut self, user: &str, needed_by: &str) {
+        if !self.state.iam.users.contains_key(user) && iam::entity(&self.records, Kind::User, user).is_none()
+        {
+            self.conflicts
+                .push(format!("{needed_by}: the IAM user {user:?} is unknown: add an [[iam_user]]"));
+        }
+    }
+
+    fn iam_entity(
+        &mut self,
+        kind: Kind,
+        name: &str,
+        policies: Option<&BTreeSet<String>>,
+        members: Option<&BTreeSet<String>>,
+    ) {
+        let (title, stored) = (format!("IAM {kind} {name}"), iam::entity(&self.records, kind, name));
+        // `None` stands for a policy that this run creates.
+        let mut arns = BTreeSet::new();
+        for policy in policies.into_iter().flatten() {
+            let is_new =
+                self.state.iam.policies.contains_key(policy) && iam::policy(&self.records, policy).is_none();
+            let arn = iam::policy_arn(&self.records, policy).filter(|_| !is_new);
+            if arn.is_none() && !is_new {
+                self.conflicts
+                    .push(format!("{title}: the policy {policy:?} is unknown: add an [[iam_policy]]"));
+            }
+            arns.insert(arn);
+        }
+        members.into_iter().flatten().for_each(|user| self.require_iam_user(user, &title));
+        let (attached, stored_members) = stored
+            .as_ref()
+            .map(|stored| (stored.attached.clone(), stored.members.clone()))
+            .unwrap_or_default();
+        let attached: BTreeSet<Option<String>> = attached.into_iter().map(Some).collect();
+        let lower = |names: &BTreeSet<String>| {
+            BTreeSet::from_iter(names.iter().map(|name| name.to_ascii_lowercase()))
+        };
+        let policies = policies.filter(|_| arns != attached).cloned();
+        let members = members.filter(|members| lower(members) != lower(&stored_members)).cloned();
+        let parts = [
+            policies.as_ref().map(|names| format!("policies {:?}", Vec::from_iter(names))),
+            members.as_ref().map(|names| format!("members {:?}", Vec::from_iter(names))),
+        ];
+        let detail = Vec::from_iter(parts.into_iter().flatten()).join(", ");
+        let action = match (kind == Kind::User, stored.is_some()) {
+            (_, true) if detail.is_empty() => return,
+            (true, true) => "iam-user.update",
+            (true, false) => "iam-user.create",
+            (false, true) => "iam-group.update",
+            (false, false) => "iam-group.create",
+        };
+        self.push(action, name, detail, Step::Iam(IamStep::PutEntity { kind, policies, members }));
+    }
+
+    pub(super) fn iam_key(&mut self, access: &str, user: &str, wanted: &state::Key) {
+        self.require_iam_user(user, &format!("key {access}"));
+        let step = Step::Iam(IamStep::PutKey { user: user.to_owned(), secret: wanted.secret.clone() });
+        match self.records.access_key(access) {
+            None => self.push("key.create", access, format!("user {}", wanted.user), step),
+            Some(key) if !key.user.eq_ignore_ascii_case(&iam::holder(user)) => self.conflicts.push(format!(
+                "key {access}: it belongs to {}: delete it first, or choose another",
+                key.user
+            )),
+            Some(key) if key.secret != wanted.secret => self.push("key.update", access, "new secret", step),
+            Some(_) => {}
+        }
+    }
+
+    /// In other stores, a user without a policy may do nothing.
+    pub(super) fn unrestricted_users_warning(&self) -> Option<String> {
+        let unrestricted = self.state.users.iter().filter(|(name, wanted)| {
+            let stored = self.identities.users.get(name.as_str()).map(|known| &known.user);
+            let attached = wanted.policies.as_ref().or(stored.map(|user| &user.attached));
+            attached.is_none_or(BTreeSet::is_empty) && stored.is_none_or(|user| user.policies.is_empty())
+        });
+        let names: Vec<&str> = unrestricted.map(|(name, _)| name.as_str()).collect();
+        let more = if names.len() > NAMES_SHOWN { " and others" } else { "" };
+        (!names.is_empty()).then(|| {
+            format!(
+                "users without a policy have full access to their own accounts, and can create buckets and keys: {}{more}. \
+                 Set `policies` to limit them",
+                names[..names.len().min(NAMES_SHOWN)].join(", ")
+            )
+        })
+    }
+}
