@@ -67,10 +67,12 @@ fn put_policy(records: &mut Records, name: &str, document: &str) -> Result<(), I
         versions: BTreeMap::new(),
         default: 0,
         tags: BTreeMap::new(),
+        original: None,
     });
     stored.default = stored.versions.keys().next_back().map_or(1, |last| last.saturating_add(1));
     stored.versions.insert(stored.default, (document.to_owned(), now));
     stored.updated_ms = now;
+    stored.original = None;
     if stored.versions.len() > VERSIONS_MAX {
         stored.versions.pop_first();
     }
