@@ -127,6 +127,9 @@ image_root() { # directory
     strip -o "$root/usr/bin/holdfast" "$bin/holdfast"
     install /bin/busybox "$root/usr/bin"
     /bin/busybox --list | grep -vx busybox | while read -r file; do ln -s busybox "$root/usr/bin/$file"; done
+    # The commands that Compose files for MinIO run.
+    ln -s holdfast "$root/usr/bin/minio"
+    install "$repo"/deploy/image/{curl,mc} "$root/usr/bin"
     ldd "$root"/usr/bin/{holdfast,busybox} | grep -oP '/\S+(?= \(0x)' | sort -u |
         while read -r file; do install -D "$file" "$root$file"; done
     # Not this machine's bundle, which may hold private authorities.

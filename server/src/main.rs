@@ -29,7 +29,8 @@ fn main() -> ExitCode {
     let mut files = rustix::process::getrlimit(rustix::process::Resource::Nofile);
     files.current = files.maximum;
     let _as_it_was = rustix::process::setrlimit(rustix::process::Resource::Nofile, files);
-    let matches = args::command_line().get_matches_from(args::with_server_options_last(std::env::args_os()));
+    let words = config::minio::without_program_name(std::env::args_os());
+    let matches = args::command_line().get_matches_from(args::with_server_options_last(words));
     let (args, server) = args::parse(&matches).unwrap_or_else(|error| error.exit());
     logging::init();
     let _traces = matches!(args.command, Command::Dev(_) | Command::Server(_)).then(traces::start);

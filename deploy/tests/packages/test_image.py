@@ -4,7 +4,7 @@ import contextlib
 import json
 import secrets
 import shutil
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -41,7 +41,7 @@ class Container:
     def client(self) -> Client:
         return Client(self.state()["pid"], self.inside("cat", "/data/credentials.toml"))
 
-    def start(self) -> None:
+    def start(self, command: Sequence[str] = (), variables: Sequence[str] = ()) -> None:
         """Replaces the container with a new one from a fresh copy of the image. Only the volume stays."""
         self.delete()
         shutil.rmtree(self.bundle, ignore_errors=True)
@@ -52,6 +52,9 @@ class Container:
         config = json.loads((self.bundle / "config.json").read_text())
         config["process"] |= {"terminal": False, "capabilities": {}}
         config["process"].pop("rlimits", None)
+        config["process"]["env"] += variables
+        if command:
+            config["process"]["args"][1:] = command
         config["root"]["readonly"] = True
         volume = {"destination": "/data", "type": "bind", "source": str(self.volume), "options": ["bind"]}
         config["mounts"] = [mount for mount in config["mounts"] if mount["destination"] != "/data"] + [volume]
@@ -119,6 +122,23 @@ def test_first_start_needs_no_settings(container: Container) -> None:
     container.client().expect_web_app()
     assert "/setup#" in container.inside("cat", "/data/setup-link")
     eventually(lambda: container.inside("holdfast", "status"), 60)
+
+
+def test_a_compose_service_for_minio_needs_only_the_image(work: Path, layout: Path) -> None:
+    container, password = Container(work, f"{layout}:{tag(layout)}"), secrets.token_hex(12)
+    try:
+        command = ["minio", "server", "/data", "--console-address", ":9001"]
+        container.start(command, ["MINIO_ROOT_USER=admin", f"MINIO_ROOT_PASSWORD={password}"])
+        container.inside("mc", "ready", "local")
+        container.inside("curl", "-f", "http://localhost:9000/minio/health/live")
+        with pytest.raises(Failure):
+            container.inside("curl", "-f", "http://localhost:9000/minio/health/unknown")
+        client = Client(container.state()["pid"], f'access_key = "admin"\nsecret_key = "{password}"\n')
+        client.s3("first", put="")
+        client.round_trip("first/object", BODY)
+        client.expect_no_secret(container.log.read_text())
+    finally:
+        container.delete()
 
 
 def test_names_resolve_with_dns(work: Path, container: Container) -> None:

@@ -14,7 +14,7 @@ use holdfast_gateway_identity::{
 };
 use holdfast_gateway_policy::{Caller, Effect, Policy, Request};
 use holdfast_gateway_signon::ProviderError;
-use holdfast_meta_raft_machine::records::AuditClass;
+use holdfast_meta_raft_machine::{cluster_version::MINIO_COMPATIBILITY, records::AuditClass};
 use hyper::StatusCode;
 use std::{collections::BTreeMap, net::IpAddr};
 
@@ -23,6 +23,12 @@ const LIFE_MIN_S: u64 = 900;
 const LIFE_S: u64 = 3600;
 const LIFE_OF_TOKENS_S: u64 = 12 * 3600;
 const LIFE_OF_TOKENS_MAX_S: u64 = 36 * 3600;
+
+/// The longest session of AssumeRole without a role, as in MinIO.
+const LIFE_WITHOUT_ROLE_MAX_S: u64 = 365 * 24 * 3600;
+
+/// The account number in AWS's examples, which clients of MinIO copy into their placeholders.
+const EXAMPLE_ACCOUNT: &str = "123456789012";
 
 /// Bytes of a session's policy, as in AWS.
 const POLICY_BYTES_MAX: usize = 2048;
@@ -105,6 +111,21 @@ fn role_arn(params: &Params) -> Result<&str, Refusal> {
     let arn = need(params, "RoleArn")?;
     let names_role = arn.strip_prefix("arn:aws:iam::").is_some_and(|rest| rest.contains(":role/"));
     names_role.then_some(arn).ok_or_else(|| Refusal::invalid("Request ARN is invalid"))
+}
+
+/// Whether `arn` is empty or a placeholder, as MinIO's clients send it. Anything that may be meant as a real role is
+/// not: a caller who mistypes a role must get an error, and not a session with other rights.
+fn is_placeholder(identities: &Identities, account: &str, arn: &str) -> bool {
+    let own_roles = identities.accounts.get(account).map(|found| &found.roles);
+    let name = arn.rsplit(['/', ':']).next().unwrap_or_default();
+    if own_roles.is_some_and(|roles| roles.contains_key(name)) {
+        return false;
+    }
+    let is_example = arn.split(':').nth(4) == Some(EXAMPLE_ACCOUNT)
+        && !identities.accounts.contains_key(EXAMPLE_ACCOUNT)
+        && own_roles.is_none_or(|roles| roles.is_empty());
+    let resembles_role = arn.contains("aws:iam") || arn.contains(":role/") && !arn.starts_with("arn:minio:");
+    is_example || !resembles_role
 }
 
 fn life_s(params: &Params, default: u64, max: u64) -> Result<u64, Refusal> {
@@ -302,14 +323,7 @@ impl Iam {
                 Ok(answer)
             }
             "GetSessionToken" => {
-                // Who has a session already does not get another by it.
-                let holder = match (who, holder) {
-                    (Who::Owner, Some(access)) => self.identities.directory.root_session_holder(&access),
-                    (Who::User(principal), Some(holder)) if principal.kind != PrincipalKind::AssumedRole => {
-                        Holder::Principal { name: holder, id: principal.id.clone() }
-                    }
-                    _ => return Err(Refusal::denied("Cannot call GetSessionToken with session credentials")),
-                };
+                let holder = self.own_holder(who, holder, "GetSessionToken")?;
                 let life = life_s(params, LIFE_OF_TOKENS_S, LIFE_OF_TOKENS_MAX_S)?;
                 let made = self.temporary(holder, Limit::Own(None), source, now_ms + life * 1000).await?;
                 let mut answer = Xml::default();
@@ -317,7 +331,9 @@ impl Iam {
                 Ok(answer)
             }
             "AssumeRole" => {
-                let role_arn = role_arn(params)?;
+                let given = params.get("RoleArn").map_or("", String::as_str);
+                let has_role = !is_placeholder(&self.identities.directory.now(), account, given);
+                let role_arn = if has_role { role_arn(params)? } else { "*" };
                 let global = Global { who, peer: Some(peer), now_ms };
                 let asked =
                     Assumption { action: "sts:AssumeRole", role_arn, caller, params, claims: None, global };
@@ -325,6 +341,13 @@ impl Iam {
                     Who::User(principal) => principal.effect(&asked),
                     Who::Owner | Who::Anonymous => None,
                 };
+                if !has_role {
+                    let holder = self.own_holder(who, holder, "AssumeRole without a role")?;
+                    if own == Some(Effect::Deny) {
+                        return Err(may_not(arn, "sts:AssumeRole", role_arn));
+                    }
+                    return self.assume_own_rights(holder, source, (account, arn), params, now_ms).await;
+                }
                 let restricted = matches!(who, Who::User(principal) if principal.is_restricted());
                 let identities = self.identities.directory.now();
                 let granted = granted(&identities, &asked, arn, |_, of_role| {
@@ -353,6 +376,47 @@ impl Iam {
                 format!("Could not find operation {other} for version 2011-06-15"),
             )),
         }
+    }
+
+    /// The holder of a session with the caller's own rights. A session cannot get one: it would outlive its limits.
+    fn own_holder(&self, who: &Who, holder: Option<String>, action: &str) -> Result<Holder, Refusal> {
+        match (who, holder) {
+            (Who::Owner, Some(access)) => Ok(self.identities.directory.root_session_holder(&access)),
+            (Who::User(principal), Some(holder)) if principal.kind != PrincipalKind::AssumedRole => {
+                Ok(Holder::Principal { name: holder, id: principal.id.clone() })
+            }
+            _ => Err(Refusal::denied(format!("Cannot call {action} with session credentials"))),
+        }
+    }
+
+    /// AssumeRole without a role: a session with the caller's own rights, which a session policy can only reduce.
+    async fn assume_own_rights(
+        &self,
+        holder: Holder,
+        source: Option<SourceKey>,
+        (account, arn): (&str, &str),
+        params: &Params,
+        now_ms: u64,
+    ) -> Result<Xml, Refusal> {
+        let limit = session_policy(params, &self.identities.directory.now(), account)?;
+        let life = life_s(params, LIFE_S, LIFE_WITHOUT_ROLE_MAX_S)?;
+        // Older gateways reject a root session that has a policy.
+        let is_limited_root =
+            matches!(holder, Holder::Owner | Holder::RootKey(_)) && !matches!(limit, Limit::Own(None));
+        if is_limited_root
+            && !self.meta.has_version(MINIO_COMPATIBILITY).await.map_err(IdentityError::from)?
+        {
+            return Err(Refusal::invalid(
+                "The root key can use a session policy after all hosts are upgraded",
+            ));
+        }
+        let made = self.temporary(holder, limit, source, now_ms + life * 1000).await?;
+        let mut answer = Xml::default();
+        show(&mut answer, &made);
+        answer.node("AssumedRoleUser", |xml| {
+            xml.text("Arn", arn).text("AssumedRoleId", &made.access);
+        });
+        Ok(answer)
     }
 
     /// The claims of a token from a provider that the cached identities know.

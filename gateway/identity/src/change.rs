@@ -467,6 +467,10 @@ pub async fn put_webhook(meta: &Meta, webhook: &Webhook) -> Result<(), IdentityE
         }
         Some(_) | None => {}
     }
+    if webhook.format != crate::targets::EventFormat::S3 {
+        let version = holdfast_meta_raft_machine::cluster_version::MINIO_COMPATIBILITY;
+        crate::revocation::require_version(meta, version).await?;
+    }
     change(meta, |records| write(records, Webhook::path(&webhook.name), webhook)).await
 }
 

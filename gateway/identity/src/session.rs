@@ -213,11 +213,18 @@ pub async fn resolve(
     let (session_ms, identities) = (Some(token.began_ms), &*directory.now());
     let limit = |account: &str| token.limit.read(identities, account);
     let has_ended = |id: &str| is_cut_off(&identities.records, id, token.began_ms);
+    // With a session policy, root is an ordinary account, because no policy is evaluated for `Who::Owner`.
+    let root = || {
+        limit(OWNER_ACCOUNT).map_or(Who::Owner, |limit| {
+            let account = Principal::account("", OWNER_ACCOUNT, Vec::new());
+            let name = "root".to_owned();
+            Who::User(Arc::new(Principal { name, session_ms, limits: vec![limit], ..account }))
+        })
+    };
     match token.holder {
-        Holder::Owner | Holder::RootKey(_) if limit(OWNER_ACCOUNT).is_some() => Err(BadToken::Invalid),
         // A root session ends with the key that asked for it.
-        Holder::Owner => directory.founding_key_works().then_some(Who::Owner).ok_or(BadToken::Invalid),
-        Holder::RootKey(key) => directory.root_secret(&key).map(|_| Who::Owner).ok_or(BadToken::Invalid),
+        Holder::Owner => directory.founding_key_works().then(root).ok_or(BadToken::Invalid),
+        Holder::RootKey(key) => directory.root_secret(&key).map(|_| root()).ok_or(BadToken::Invalid),
         Holder::Principal { name, id } => {
             let found = identities.principal(&name).filter(|principal| principal.id == id);
             let principal = found.ok_or(BadToken::Invalid)?;

@@ -6,6 +6,16 @@ pub use broker::{BrokerAddress, BrokerKind, Sasl};
 use holdfast_meta_raft_machine::{ask::BackupPackAccess, records::BackupTarget};
 use holdfast_meta_raft_server::{Meta, MetaError};
 use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The format of the events that a webhook or broker gets: Amazon S3's or MinIO's.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum EventFormat {
+    #[default]
+    S3,
+    Minio,
+}
 
 /// A webhook of operators', as the metadata keeps it.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -15,6 +25,8 @@ pub struct Webhook {
     /// A webhook's bearer token, or a broker's password or token.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<String>,
+    #[serde(default)]
+    pub format: EventFormat,
 }
 
 impl Webhook {

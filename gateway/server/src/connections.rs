@@ -118,6 +118,7 @@ pub async fn serve(
             listener,
             Arc::new(WebRoutes {
                 base: web_path,
+                availability: minio.availability.clone(),
                 app,
                 dav: Dav::new(files),
                 links: links.clone(),
@@ -399,7 +400,10 @@ impl Connections {
         meter: Meter,
     ) -> Result<Response<s3s::Body>, s3s::HttpError> {
         let response = match &self.web {
-            Some(web) => meter.scope(web.answer(peer, request)).await,
+            Some(web) => match crate::minio_health::web_probe(&request, &web.availability) {
+                Some(response) => response,
+                None => meter.scope(web.answer(peer, request)).await,
+            },
             None => meter.scope(self.front.answer(peer, request)).await?,
         };
         if !meter.is_used() || hyper::body::Body::is_end_stream(response.body()) {

@@ -1,5 +1,6 @@
 //! The paths below `/minio/` on the S3 port that MinIO's clients call. All other paths belong to a bucket of that name.
 
+use crate::minio_health::{AvailabilityCheck, MinioProbe};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use holdfast_gateway_common::Operation;
@@ -20,6 +21,7 @@ pub type MinioAdmin = Arc<dyn Fn(Parts, Option<Bytes>) -> BoxFuture<'static, Res
 /// The handlers that `server/node` supplies.
 pub struct MinioRoutes {
     pub admin: MinioAdmin,
+    pub availability: AvailabilityCheck,
 }
 
 fn is_admin(path: &str) -> bool {
@@ -28,11 +30,15 @@ fn is_admin(path: &str) -> bool {
 
 /// Whether [`MinioRoutes`] answers a request in path style. It runs for each S3 request.
 pub(crate) fn is_reserved(request: &Request<RequestBody>) -> bool {
-    is_admin(request.uri().path())
+    is_admin(request.uri().path()) || MinioProbe::of(request).is_some()
 }
 
 impl MinioRoutes {
     pub(crate) async fn answer(&self, request: Request<RequestBody>) -> Response<s3s::Body> {
+        if let Some(probe) = MinioProbe::of(&request) {
+            Operation::set(request.extensions(), "Health");
+            return probe.answer(&self.availability);
+        }
         Operation::set(request.extensions(), "MinioAdmin");
         let (head, body) = request.into_parts();
         let body = read_whole(body, MINIO_BODY_MAX, sender(&head.extensions)).await.ok();

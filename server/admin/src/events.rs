@@ -2,6 +2,7 @@
 
 use crate::{Admin, AdminError, Code};
 use holdfast_gateway_bucket::versions::version_id;
+pub use holdfast_gateway_identity::targets::EventFormat;
 use holdfast_gateway_identity::{change, targets::Webhook};
 use holdfast_meta_raft_machine::{
     ask::{BucketNamed, JournalFrom},
@@ -30,6 +31,8 @@ pub struct WebhookShown {
     pub url: String,
     /// Whether it is sent a token.
     pub has_token: bool,
+    #[serde(default)]
+    pub format: EventFormat,
 }
 
 impl From<Webhook> for WebhookShown {
@@ -39,6 +42,7 @@ impl From<Webhook> for WebhookShown {
             has_token: webhook.token.is_some(),
             name: webhook.name,
             url: webhook.url,
+            format: webhook.format,
         }
     }
 }
@@ -51,6 +55,8 @@ pub struct WebhookOrder {
     pub url: String,
     /// A webhook's bearer token, or a broker's password or token.
     pub token: Option<String>,
+    /// The format of its events. The default is `s3`.
+    pub format: Option<EventFormat>,
 }
 
 /// A change of a bucket.
@@ -130,8 +136,8 @@ impl Admin {
     /// Makes a webhook, or gives one another address.
     pub async fn create_webhook(&self, order: WebhookOrder) -> Result<WebhookShown, AdminError> {
         let meta = self.metadata();
-        let WebhookOrder { name, url, token } = order;
-        let webhook = Webhook { name, url, token };
+        let WebhookOrder { name, url, token, format } = order;
+        let webhook = Webhook { name, url, token, format: format.unwrap_or_default() };
         change::put_webhook(&meta, &webhook).await?;
         Ok(webhook.into())
     }

@@ -100,7 +100,17 @@ pub fn run(command: ConfigCommand, json: bool) -> ExitCode {
 /// # Errors
 /// With all errors in the file, or if `--join` would start a new, separate system instead of joining one.
 pub fn single_host(server: &ServerArgs) -> Result<Config, ConfigError> {
-    let config = server.source.single_host()?;
+    let config = if server.minio.directories.is_empty() {
+        if server.source.env && std::env::var_os("MINIO_ROOT_USER").is_some() {
+            tracing::warn!(
+                "MINIO_ROOT_USER and MINIO_ROOT_PASSWORD are read only by \"holdfast server DIR\""
+            );
+        }
+        server.source.single_host()?
+    } else {
+        let file = File::with_variables("the environment", "", Some(server.minio.settings()?));
+        Config::read(file).map(Checked::logged)?
+    };
     if server.join.is_some() {
         let text =
             format!("{}: --join needs a file with `roles`, and this one has none", server.source.name());
@@ -128,7 +138,12 @@ pub fn cluster_host(server: &ServerArgs) -> Result<HostConfig, ConfigError> {
         tracing::warn!("--accept-lost has no effect on a cluster host: use \"holdfast device replace\"");
     }
     warn_about_token(server);
+    if !server.minio.directories.is_empty() {
+        return Err(ConfigError(vec!["a cluster host takes no DIR argument: set HOLDFAST_DATA".to_owned()]));
+    }
     let config = server.source.cluster_host()?;
+    crate::minio::refuse_data(config.devices.iter().map(PathBuf::as_path))
+        .map_err(|error| ConfigError(vec![error]))?;
     Ok(HostConfig { resources: server.resources.or(&config.resources), ..config })
 }
 

@@ -163,9 +163,12 @@ pub struct RecoverArgs {
 
 /// Arguments of `holdfast server`.
 #[derive(Debug, ClapArgs)]
+#[command(mut_arg("config", |config| config.required_unless_present("directories")))]
 pub struct ServerArgs {
     #[command(flatten)]
     pub source: crate::check::Source,
+    #[command(flatten)]
+    pub minio: crate::minio::MinioArgs,
     /// Join the cluster through this metadata member; ignored if the host has already joined
     #[arg(long, value_name = "HOST:PORT", requires = "token")]
     pub join: Option<String>,

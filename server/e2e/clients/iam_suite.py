@@ -332,4 +332,29 @@ def pages():
     assert [page["Policies"] for page in one_by_one] == [[one] for one in iam.list_policies()["Policies"]]
 
 
-run(users, pages, groups_and_policies, whole_accounts, roles, facts_of_callers, regions, tokens)
+def without_a_role():
+    placeholder = {"RoleArn": "arn:xxx:xxx:xxx:xxxx", "RoleSessionName": "app"}
+    reads = policy("s3:GetObject")
+    for s3, pair, bucket in [(alice, pairs[1], "own-rights"), (owner, pairs[0], "root-rights")]:
+        s3.create_bucket(Bucket=bucket)
+        own = client(pair, "sts")
+        session(own.assume_role(DurationSeconds=365 * 86400, **placeholder)).put_object(Bucket=bucket, Key="k", Body=b"x")
+        limited = own.assume_role(Policy=reads, **placeholder)
+        assert read(session(limited), bucket, "k") == b"x"
+        fails("AccessDenied", 403, session(limited).put_object, Bucket=bucket, Key="k", Body=b"y")
+        fails("AccessDenied", 403, session(limited, "sts").assume_role, **placeholder)
+        fails("AccessDenied", 403, session(limited, "iam").list_users)
+    fails("ValidationError", 400, sts.assume_role, DurationSeconds=365 * 86400 + 1, **placeholder)
+    account = sts.get_caller_identity()["Account"]
+    fails("AccessDenied", 403, sts.assume_role, RoleArn=f"arn:aws:iam::{account}:role/mistyped", RoleSessionName="app")
+    iam.create_user(UserName="reader-app")
+    iam.put_user_policy(UserName="reader-app", PolicyName="reads", PolicyDocument=reads)
+    key = key_of("reader-app")
+    wide = session(client(key, "sts").assume_role(Policy=policy("s3:*"), **placeholder))
+    assert read(wide, "own-rights", "k") == b"x"
+    fails("AccessDenied", 403, wide.put_object, Bucket="own-rights", Key="k", Body=b"y")
+    iam.delete_access_key(UserName="reader-app", AccessKeyId=key[0])
+    fails("InvalidToken", 400, wide.get_object, Bucket="own-rights", Key="k")
+
+
+run(users, pages, groups_and_policies, whole_accounts, roles, facts_of_callers, regions, tokens, without_a_role)

@@ -1,5 +1,6 @@
 //! Every host assesses the cluster in the background. Probes and metrics answer from the latest result, without waiting.
 
+mod availability;
 mod clock;
 mod host_load;
 mod key_service;

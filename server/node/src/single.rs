@@ -24,6 +24,7 @@ use holdfast_server_config::{
     credentials::{self, Keys},
     host_identity::HostIdentity,
     identity::{Identity, has_metadata},
+    minio,
 };
 use holdfast_storage_node_server::Device;
 use prometheus::Registry;
@@ -52,6 +53,8 @@ pub struct SingleHost {
 /// # Errors
 /// If it cannot start, or fails while it runs.
 pub async fn run(mut config: Config, join: Option<(String, String)>) -> Result<(), SystemError> {
+    minio::refuse_data(config.devices.iter().map(|device| device.dir.as_path()))
+        .map_err(SystemError::Cluster)?;
     let lock = lock(&config.data)?;
     add_existing_dev_devices(&mut config);
     let host = config.host();

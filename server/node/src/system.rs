@@ -70,8 +70,16 @@ pub fn io_at(path: impl AsRef<std::path::Path>) -> impl FnOnce(io::Error) -> Sys
 /// # Errors
 /// Where another process has it.
 pub fn lock(data: &Path) -> Result<DirLock, SystemError> {
-    durable::create_dir(data).map_err(io_at(data))?;
-    let lock = DirLock::acquire(data).map_err(io_at(data))?;
+    holdfast_server_config::minio::refuse_data([data]).map_err(SystemError::Cluster)?;
+    let explain = |error: io::Error| match error.kind() == io::ErrorKind::PermissionDenied {
+        true => SystemError::Cluster(format!(
+            "{}: {error}. Make it writable for the server's user, which is 10001 in the container image",
+            data.display()
+        )),
+        false => io_at(data)(error),
+    };
+    durable::create_dir(data).map_err(explain)?;
+    let lock = DirLock::acquire(data).map_err(explain)?;
     lock.ok_or_else(|| SystemError::InUse(data.display().to_string()))
 }
 

@@ -7,7 +7,7 @@ use crate::args::{
 use holdfast_gateway_identity::administrators::AdminRole;
 use holdfast_server_admin::{
     client::{AdminClient, Fallback, Target, TargetOptions, encoded},
-    events::WebhookOrder,
+    events::{EventFormat, WebhookOrder},
     remotes::RemoteOrder,
     users::{KeyChange, KeyOrder, RootKeyRotation, UserChange, UserOrder},
 };
@@ -385,8 +385,10 @@ async fn remote(client: &AdminClient, json: bool, command: RemoteCommand) -> Res
 
 async fn webhook(client: &AdminClient, json: bool, command: WebhookCommand) -> Result<(), SystemError> {
     let answer: Value = match command {
-        WebhookCommand::Create { name, url, secret } => {
-            client.send(Method::POST, "/v1/webhooks", &WebhookOrder { name, url, token: secret }).await?
+        WebhookCommand::Create { name, url, secret, format } => {
+            let format = (format == "minio").then_some(EventFormat::Minio);
+            let order = WebhookOrder { name, url, token: secret, format };
+            client.send(Method::POST, "/v1/webhooks", &order).await?
         }
         WebhookCommand::List => client.send(Method::GET, "/v1/webhooks", &()).await?,
         WebhookCommand::Delete { name } => {
@@ -402,6 +404,6 @@ async fn webhook(client: &AdminClient, json: bool, command: WebhookCommand) -> R
             answer
         }
     };
-    show(json, &["name", "url", "arn", "has_token"], answer);
+    show(json, &["name", "url", "arn", "has_token", "format"], answer);
     Ok(())
 }

@@ -2,7 +2,7 @@
 
 use super::{kafka::Kafka, nats::Nats};
 use holdfast_gateway_common::outbound;
-use holdfast_gateway_identity::targets::{BrokerAddress, BrokerKind, Webhook};
+use holdfast_gateway_identity::targets::{BrokerAddress, BrokerKind, EventFormat, Webhook};
 use std::{error::Error, time::Duration};
 use tokio::{sync::OnceCell, time::timeout};
 
@@ -67,6 +67,10 @@ impl Sender {
         Self { target, http, broker: OnceCell::new() }
     }
 
+    pub fn format(&self) -> EventFormat {
+        self.target.format
+    }
+
     pub fn is_broker(&self) -> bool {
         !matches!(self.broker.get(), None | Some(Ok(None)))
     }
@@ -99,7 +103,10 @@ impl Sender {
     async fn post(&self, body: String) -> Result<(), Failure> {
         let mut request = self.http.post(&self.target.url).header("content-type", "application/json");
         if let Some(token) = &self.target.token {
-            request = request.bearer_auth(token);
+            // MinIO sends a token of two words, such as "Basic abc", as the whole header.
+            let has_scheme = self.format() == EventFormat::Minio && token.split_whitespace().count() == 2;
+            request =
+                if has_scheme { request.header("authorization", token) } else { request.bearer_auth(token) };
         }
         let response = request.body(body).send().await;
         let status = response.map_err(|error| Failure::Unavailable(outbound::explain(error)))?.status();

@@ -16,6 +16,7 @@ mod growth;
 mod health;
 mod hosts;
 mod index_dir;
+mod minio_start;
 mod pool_set;
 mod pools;
 mod recovery;

@@ -33,6 +33,22 @@ fn told(dir: &Path, arguments: &[&str]) -> (Server, Hook, Client) {
 }
 
 #[test]
+fn a_target_can_get_minios_format() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (server, hook, client) = told(dir.path(), &[]);
+    let url = format!("http://{}", hook.address);
+    server.order(&["webhook", "create", "hook", &url, "--format", "minio", "--secret", "Basic abc"]);
+    assert_eq!(configure(&client, "news", "hook", "<Event>s3:ObjectCreated:*</Event>"), 200);
+    client.with_headers("PUT", "/news/scans/a", &[("x-amz-meta-order", "7")], b"x");
+    eventually("the event came", || !hook.taken.lock().expect("a lock").is_empty());
+    let (token, event) = hook.taken.lock().expect("a lock")[0].clone();
+    assert_eq!(token, "Basic abc");
+    assert_eq!(event["EventName"], "s3:ObjectCreated:Put");
+    assert_eq!(event["Key"], "news/scans/a");
+    assert_eq!(event["Records"][0]["s3"]["object"]["userMetadata"]["X-Amz-Meta-Order"], "7");
+}
+
+#[test]
 fn events_are_told_in_order_until_they_are_taken() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let data = dir.path().join("data");

@@ -49,7 +49,8 @@ pub(super) async fn start(
     let recording = recorder::run(meta, host.id, engine.metrics().clone(), move || monitor.raw_stored());
     duties.spawn(recording.map(Ok));
     let console = console::admin_api(host.admin.get().cloned(), host.remote.clone(), health, &gateway);
-    let minio = MinioRoutes { admin: minio::admin_api(&gateway, console.clone()) };
+    let availability = host.watch.monitor.availability();
+    let minio = MinioRoutes { admin: minio::admin_api(&gateway, console.clone()), availability };
     let files = Files::new(gateway, host.config.door.url(address), host.config.door.public_url.is_some());
     let public_sync_address = host.config.door.public_sync_address.clone();
     let mut endpoints = Endpoints { s3_url: host.config.door.url(address), sync: None, public_sync_address };

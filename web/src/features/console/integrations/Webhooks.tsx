@@ -2,7 +2,7 @@ import { useMutation } from '@tanstack/react-query';
 import { useState } from 'react';
 import { unwrap, type AdminSchemas } from '../../../api';
 import { t } from '../../../lib/i18n';
-import { Button, Dialog, displayName, ErrorNotice, Notice, TextField } from '../../../ui';
+import { Button, Checkbox, Dialog, displayName, ErrorNotice, Notice, TextField } from '../../../ui';
 import {
   admin,
   ChangeDialog,
@@ -30,9 +30,11 @@ export function WebhookDialog({
   const [name, setName] = useState('');
   const [url, setUrl] = useState('');
   const [token, setToken] = useState('');
+  const [isMinio, setIsMinio] = useState(false);
   const exists = all.data?.some((other) => other.name === name.trim());
   async function create() {
-    const body = { name: name.trim(), url: url.trim(), token: token || undefined };
+    const format: Webhook['format'] = isMinio ? 'minio' : 's3';
+    const body = { name: name.trim(), url: url.trim(), token: token || undefined, format };
     const created = await unwrap(admin.POST('/v1/webhooks', { body }));
     onCreated?.(created);
   }
@@ -66,6 +68,9 @@ export function WebhookDialog({
         value={token}
         onChange={setToken}
       />
+      <Checkbox isSelected={isMinio} onChange={setIsMinio}>
+        {t('Send events in MinIO’s format')}
+      </Checkbox>
       {exists && <ReplaceNotice name={name.trim()} />}
       <ErrorNotice error={all.error} />
     </ChangeDialog>
@@ -112,6 +117,11 @@ const COLUMNS: Column<Webhook>[] = [
     title: t('Token or password'),
     desktopOnly: true,
     cell: ({ has_token }) => (has_token ? t('Stored') : t('None')),
+  },
+  {
+    title: t('Event format'),
+    desktopOnly: true,
+    cell: ({ format }) => (format === 'minio' ? 'MinIO' : 'S3'),
   },
   {
     title: t('Actions'),
