@@ -196,7 +196,8 @@ impl Admin {
             set_root_access(&meta, &view, document).await?;
         }
         change_owner(&meta, view.bucket.id, &to).await?;
-        if !effects.root_access && root_access::is_kept(&view.config) {
+        // Back with the root account, the document stays, so that uploads with an ACL header are still accepted.
+        if !effects.root_access && !to.is_empty() && root_access::is_kept(&view.config) {
             set_root_access(&meta, &view, None).await?;
         }
         Ok(HandedOver { bucket: self.bucket(name).await?, effects })
