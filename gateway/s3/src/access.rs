@@ -435,7 +435,8 @@ impl Scene {
     /// who is nobody changes no more than objects.
     pub fn check_stranger(&self, operation: &str) -> S3Result<()> {
         // The system's owner mends what tenants have locked.
-        if self.is_cross_account() && !matches!(self.who, Who::Owner) && operation.ends_with("BucketPolicy") {
+        let is_stranger = self.auth.bucket().is_some_and(|bucket| !bucket.is_own_account(&self.who));
+        if is_stranger && !matches!(self.who, Who::Owner) && operation.ends_with("BucketPolicy") {
             return Err(s3_error!(
                 MethodNotAllowed,
                 "The specified method is not allowed against this resource."
