@@ -4,6 +4,7 @@
 
 mod action;
 mod decision;
+mod minio;
 mod policy_request;
 
 pub use action::{Action, Grant};
@@ -88,6 +89,11 @@ impl AuthContext {
     /// Whether the caller has identity policies. If so, it may do only what they allow.
     pub fn is_restricted(&self) -> bool {
         matches!(&self.who, Who::User(principal) if principal.is_restricted())
+    }
+
+    /// Whether the caller's policies have MinIO's meaning, with the rights that MinIO implies.
+    pub fn has_minio_rules(&self) -> bool {
+        matches!(&self.who, Who::User(principal) if principal.minio_name.is_some())
     }
 
     /// Whether the bucket belongs to another account than the caller's.

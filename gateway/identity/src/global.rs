@@ -20,7 +20,7 @@ impl Global<'_> {
         match key {
             "aws:username" => match self.who {
                 Who::User(principal) if principal.kind == PrincipalKind::AssumedRole => {}
-                Who::User(principal) => visit(&principal.name),
+                Who::User(principal) => visit(principal.minio_name.as_ref().unwrap_or(&principal.name)),
                 Who::Owner => visit(OWNER),
                 Who::Anonymous => {}
             },

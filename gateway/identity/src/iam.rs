@@ -2,6 +2,7 @@
 
 use super::{
     change::{ID_LETTERS, random_text},
+    minio::MinioUser,
     principal::{Principal, PrincipalKind, Read, read_policy},
     records::{Map, Records, entries},
 };
@@ -84,6 +85,8 @@ pub struct Entity {
     /// A user whose keys and sessions do not work. The IAM API cannot change this.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub disabled: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub minio: Option<MinioUser>,
 }
 
 /// A policy that several entities share.
@@ -100,6 +103,9 @@ pub struct Managed {
     pub default: u32,
     #[serde(default)]
     pub tags: BTreeMap<String, String>,
+    /// The MinIO policy that it was translated from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub original: Option<String>,
 }
 
 impl Managed {
@@ -209,6 +215,7 @@ impl Role {
             session_ms: None,
             policies: self.policies.clone(),
             limits: self.limits.iter().cloned().chain(limit).collect(),
+            minio_name: None,
             groups: BTreeSet::new(),
         }
     }
@@ -235,6 +242,10 @@ pub struct Account {
     groups: Map<Group>,
     /// `USER/GROUP`, with the group's name in lower case.
     memberships: Map<()>,
+    /// `PARENT/SERVICE_ACCOUNT`, in lower case.
+    services: Map<()>,
+    /// The parent of each service account, both in lower case.
+    parents: Map<String>,
     pub roles: Map<Role>,
 }
 
@@ -322,28 +333,73 @@ impl Account {
         boundary.chain((!self.owner_policies.is_empty()).then(|| self.owner_policies.clone())).collect()
     }
 
+    /// The service accounts of a user, by name in lower case.
+    pub fn service_accounts_of(&self, user: &str) -> Vec<String> {
+        let prefix = format!("{}/", user.to_ascii_lowercase());
+        entries(&self.services, &prefix, None).map(|(name, ())| name.to_owned()).collect()
+    }
+
+    /// Indexes a user, and then its service accounts, which have its rights.
     fn index_user(&mut self, records: &Records, name: &str) {
-        let Some(entity) = self.entity(records, Kind::User, name).filter(|user| !user.disabled) else {
-            self.users.remove_mut(name);
-            return;
-        };
+        self.index_one_user(records, name);
+        for service in self.service_accounts_of(name) {
+            self.index_one_user(records, &service);
+        }
+    }
+
+    fn index_one_user(&mut self, records: &Records, name: &str) {
+        let entity = self.entity(records, Kind::User, name);
+        if let Some(parent) = self.parents.get(name).cloned() {
+            self.services.remove_mut(&format!("{parent}/{name}"));
+            self.parents.remove_mut(name);
+        }
+        if let Some((parent, _)) = entity.as_ref().and_then(|user| user.minio.as_ref()?.parent()) {
+            let parent = parent.to_ascii_lowercase();
+            self.services.insert_mut(format!("{parent}/{name}"), ());
+            self.parents.insert_mut(name.to_owned(), parent);
+        }
+        match entity.filter(|user| !user.disabled).and_then(|user| self.principal_of(user)) {
+            Some(principal) => self.users.insert_mut(name.to_owned(), Arc::new(principal)),
+            None => {
+                self.users.remove_mut(name);
+            }
+        }
+    }
+
+    /// `None` for a service account whose parent is disabled or deleted.
+    fn principal_of(&self, entity: Entity) -> Option<Principal> {
         let mut policies = self.policies_of(&entity);
         policies.extend(self.groups_of(&entity.name).flat_map(|group| group.policies.iter().cloned()));
-        let principal = Principal {
+        let mut limits = self.limits_of(&entity);
+        limits.extend(entity.minio.iter().flat_map(MinioUser::limits));
+        let mut own_arn = arn(&self.number, Kind::User, &entity.path, &entity.name);
+        let mut tags = entity.tags;
+        if let Some((name, id)) = entity.minio.as_ref().and_then(MinioUser::parent) {
+            let is_service = self.parents.contains_key(&name.to_ascii_lowercase());
+            let parent = self.user(name).filter(|parent| parent.id == id && !is_service)?;
+            // Policies that are attached to the service account itself can only deny.
+            policies.extend(parent.policies.iter().cloned());
+            limits.push(parent.policies.clone());
+            limits.extend(parent.limits.iter().cloned());
+            // A bucket policy that names the parent binds its service accounts too.
+            own_arn.clone_from(&parent.arn);
+            tags.clone_from(&parent.tags);
+        }
+        Some(Principal {
             kind: PrincipalKind::User,
             canonical: self.canonical.clone(),
             account: self.number.clone(),
-            arn: arn(&self.number, Kind::User, &entity.path, &entity.name),
+            arn: own_arn,
             role: None,
             session_ms: None,
             policies,
-            limits: self.limits_of(&entity),
+            limits,
             groups: BTreeSet::new(),
             name: entity.name,
             id: entity.id,
-            tags: entity.tags,
-        };
-        self.users.insert_mut(name.to_owned(), Arc::new(principal));
+            tags,
+            minio_name: entity.minio.map(|minio| minio.username),
+        })
     }
 
     /// Returns the users whose permissions have changed.
@@ -458,6 +514,36 @@ mod tests {
                 "{change:?}"
             );
             assert!(Arc::ptr_eq(&other, &user(&identities, "other").expect("it exists")), "{change:?}");
+        }
+    }
+
+    #[test]
+    fn a_service_account_follows_its_parent() {
+        use serde_json::json;
+        let user = |name: &str, id: &str, policy: &str, disabled: bool, minio: serde_json::Value| {
+            let attached = [format!("arn:aws:iam::aws:policy/AmazonS3{policy}Access")];
+            let record = json!({
+                "name": name, "path": "/", "id": id, "created_ms": 0, "attached": attached, "disabled": disabled,
+                "minio": minio
+            });
+            (record_key(crate::OWNER_ACCOUNT, "user", name), Some(record.to_string()))
+        };
+        let service = json!({"username": "Bob", "service": {"parent_id": "1"}});
+        let mut identities = crate::Identities::default();
+        identities.apply(vec![user("app", "0", "Full", false, service)]);
+        for (id, policy, disabled, expected) in [
+            ("1", "Full", false, Some(Some(Effect::Allow))),
+            ("1", "ReadOnly", false, Some(Some(Effect::Deny))),
+            ("1", "Full", true, None),
+            ("2", "Full", false, None),
+        ] {
+            identities.apply(vec![user("Bob", id, policy, disabled, json!(null))]);
+            let app = identities.principal(&format!("{}:app", crate::OWNER_ACCOUNT));
+            assert_eq!(
+                app.map(|app| app.effect(&Asked("s3:PutObject"))),
+                expected,
+                "{id} {policy} {disabled}"
+            );
         }
     }
 

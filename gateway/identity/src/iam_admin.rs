@@ -186,12 +186,21 @@ pub async fn set_disabled(
     .await
 }
 
-/// Deletes the keys of an IAM user, and ends its STS sessions.
+/// Deletes the keys of an IAM user and of its service accounts, and ends their STS sessions.
 ///
 /// # Errors
 /// As [`set_disabled`].
 pub async fn sign_out(meta: &Meta, account: &str, name: &str) -> Result<(), IdentityError> {
     require_version(meta, CREDENTIAL_REVOCATION).await?;
+    let identities = crate::current(meta).await?;
+    let services = identities.accounts.get(account).map(|found| found.service_accounts_of(name));
+    for service in services.unwrap_or_default() {
+        sign_out_one(meta, account, &service).await?;
+    }
+    sign_out_one(meta, account, name).await
+}
+
+async fn sign_out_one(meta: &Meta, account: &str, name: &str) -> Result<(), IdentityError> {
     let step = |records: &mut Records| {
         let user: Entity = read(records, &record_key(account, Kind::User, name), "user")?;
         cut_off(records, &user.id, unix_ms());

@@ -36,6 +36,7 @@ pub mod kms;
 pub mod link_policy;
 pub mod logins;
 pub mod mailed_links;
+pub mod minio;
 pub mod pause;
 mod principal;
 pub mod rate_limits;

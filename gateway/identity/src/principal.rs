@@ -64,6 +64,8 @@ pub struct Principal {
     pub limits: Vec<Vec<Read>>,
     /// The groups of an account, each as `group:NAME`.
     pub groups: BTreeSet<String>,
+    /// The value of `aws:username`, if its policies have MinIO's meaning.
+    pub minio_name: Option<String>,
 }
 
 impl Principal {
@@ -82,6 +84,7 @@ impl Principal {
             policies,
             limits: Vec::new(),
             groups: BTreeSet::new(),
+            minio_name: None,
         }
     }
 

@@ -1,16 +1,21 @@
 //! Imports MinIO's users, groups, policies and access keys as IAM entities of the account that owns the buckets.
 
+mod bucket_policy;
+pub mod entities;
 mod export;
 pub(crate) mod policy;
 mod records;
+mod renamed;
 
+pub use bucket_policy::bucket_policy;
 pub use export::Export;
+pub use policy::{Translated, translate};
 
 use crate::{Mode, Report};
 use async_recursion::async_recursion as boxed;
 use holdfast_gateway_common::clock::unix_ms;
-use holdfast_gateway_identity::{IdentityError, OWNER_ACCOUNT, change::change, current, root_key};
-use holdfast_meta_raft_machine::ask::AccessKeys;
+use holdfast_gateway_identity::{IdentityError, OWNER_ACCOUNT, Records, change::change, current, root_key};
+use holdfast_meta_raft_machine::{ask::AccessKeys, cluster_version::MINIO_COMPATIBILITY};
 use holdfast_meta_raft_server::Meta;
 use std::pin::Pin;
 
@@ -25,6 +30,20 @@ const BATCH_BYTES: usize = 128 << 10;
 pub struct Keys<'a> {
     pub source: &'a str,
     pub target: &'a str,
+}
+
+/// Reports what an import into an empty Holdfast would not carry over.
+pub fn check(export: &Export, source_key: &str, report: &Report) {
+    let stored = Records::default();
+    let context = records::Context {
+        account: OWNER_ACCOUNT,
+        stored: &stored,
+        root_keys: &[],
+        source_key,
+        now_ms: unix_ms(),
+    };
+    let planned = records::plan(export, &context, report).len();
+    report.count().identities += planned as u64;
 }
 
 /// # Errors
@@ -74,6 +93,12 @@ pub async fn import(
             }
             _ => changes.push((key, text)),
         }
+    }
+    if mode == Mode::Copy && !changes.is_empty() && !meta.has_version(MINIO_COMPATIBILITY).await? {
+        // Older gateways know neither service accounts nor MinIO's reading of policies.
+        return Err(IdentityError::Busy(
+            "the cluster is being upgraded: import users after all hosts are upgraded",
+        ));
     }
     let mut rest = &changes[..];
     while mode == Mode::Copy && !rest.is_empty() {

@@ -181,7 +181,8 @@ impl Scene {
     /// Whether it may do something to an upload in progress. Whoever began it may, where no policy denies that.
     pub fn may_to_upload(&self, action: Action, key: &str, upload: Option<&Extra>) -> bool {
         let initiator = upload.and_then(|extra| extra.documents.get(INITIATOR));
-        let began = !self.has_minio_rules() && initiator.is_some_and(|arn| self.who.arn() == Some(arn));
+        let initiator = initiator.filter(|_| !self.has_minio_rules());
+        let began = initiator.is_some_and(|arn| self.who.arn() == Some(arn));
         began && !self.is_denied(action, key) || self.is_allowed(action, Grant::None, Some(key), None)
     }
 

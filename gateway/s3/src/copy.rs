@@ -95,7 +95,7 @@ impl Source {
     /// Where the caller may not read the source's tags, or not write them.
     fn check_tags(&self, scene: &Scene, object: &Object, target: &str) -> S3Result<()> {
         let tags = &object.extra.tags;
-        if tags.is_empty() {
+        if tags.is_empty() || scene.has_minio_rules() {
             return Ok(());
         }
         let read =

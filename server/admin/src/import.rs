@@ -4,11 +4,11 @@ use crate::{Admin, AdminError, Code, audit::Origin};
 use base64::{Engine, engine::general_purpose::STANDARD};
 use holdfast_gateway_identity::IdentityError;
 use holdfast_gateway_migrate::{
-    Mode, Report,
+    Mode, Renames, Report,
     iam::{self, Export, Keys},
 };
 use serde::{Deserialize, Serialize};
-use std::sync::mpsc;
+use std::{collections::BTreeMap, sync::mpsc};
 use utoipa::ToSchema;
 
 #[derive(Clone, Copy, Serialize, Deserialize, ToSchema)]
@@ -34,6 +34,9 @@ pub struct ImportRequest {
     /// Removes what an earlier import created and the export no longer has.
     #[serde(default)]
     pub mirror: bool,
+    /// The new names of buckets, by their old names. Resources in policies follow them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub renames: BTreeMap<String, String>,
 }
 
 impl ImportRequest {
@@ -44,7 +47,14 @@ impl ImportRequest {
             Mode::Verify => ImportMode::Verify,
         };
         let (source_access_key, target_access_key) = (keys.source.to_owned(), keys.target.to_owned());
-        Self { export: STANDARD.encode(export), source_access_key, target_access_key, mode, mirror }
+        Self {
+            export: STANDARD.encode(export),
+            source_access_key,
+            target_access_key,
+            mode,
+            mirror,
+            renames: BTreeMap::new(),
+        }
     }
 }
 
@@ -69,12 +79,13 @@ impl Admin {
         origin: &Origin,
         request: ImportRequest,
     ) -> Result<Imported, AdminError> {
-        let export = match read_export(request.export).await {
+        let mut export = match read_export(request.export).await {
             Err(error) if matches!(request.mode, ImportMode::Copy) => {
                 return Err(origin.record_refusal(&self.metadata(), "user.migrate", error).await);
             }
             read => read?,
         };
+        export.renames = Renames(request.renames);
         let (sender, problems) = mpsc::channel();
         let report = Report::new(move |found| {
             let _receiver_outlives_the_import =

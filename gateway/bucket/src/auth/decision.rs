@@ -79,7 +79,11 @@ pub fn allowed(
 
 pub fn own_policies(asked: &PolicyRequest<'_>) -> Option<Effect> {
     let Who::User(principal) = &asked.auth.who else { return None };
-    if principal.minio_name.is_some() { super::minio::effect(principal, asked) } else { principal.effect(asked) }
+    if principal.minio_name.is_some() {
+        super::minio::effect(principal, asked)
+    } else {
+        principal.effect(asked)
+    }
 }
 
 fn granted(who: &Who, bucket: &BucketView, grant: Grant, object: Option<&Extra>) -> bool {

@@ -51,6 +51,10 @@ impl<'a> PolicyRequest<'a> {
         Self { auth, action, resource, object, by_name: false }
     }
 
+    pub fn with_action(&self, action: Action) -> Self {
+        Self { action, ..*self }
+    }
+
     /// The same request, matching only statements that name the caller itself or everyone.
     pub fn by_name(&self) -> Self {
         Self { by_name: true, ..*self }

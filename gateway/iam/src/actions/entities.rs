@@ -124,6 +124,7 @@ fn create(call: &Call<'_>, kind: Kind, records: &mut Records) -> Outcome {
         session_max_s: session_s(call)?.unwrap_or(SESSION_S),
         boundary: boundary.map(str::to_owned),
         disabled: false,
+        minio: None,
     };
     add(records, call, kind, name, &made)?;
     Ok(one(call, kind, &made))

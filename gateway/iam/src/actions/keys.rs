@@ -38,7 +38,12 @@ fn status(key: &Key) -> &'static str {
 
 fn create(call: &Call<'_>, records: &mut Records) -> Outcome {
     let (holder, name) = whose(call, records)?;
-    if keys_of(records, &holder).len() >= KEYS_MAX {
+    // Keys that came from MinIO do not count, because it has no such limit.
+    let is_imported = |access: &str| {
+        let record = records.parse::<serde_json::Value>(&format!("key/{access}"));
+        record.is_some_and(|record| record["tags"]["migrated-from"] == "minio")
+    };
+    if records.access_keys_of(&holder).filter(|access| !is_imported(access)).count() >= KEYS_MAX {
         return Err(Refusal::limit(format!("Cannot exceed quota for AccessKeysPerUser: {KEYS_MAX}")));
     }
     let Pair { access, secret } = Pair::random();

@@ -112,6 +112,7 @@ fn create(call: &Call<'_>, records: &mut Records) -> Outcome {
         versions: BTreeMap::from([(1, (document.to_owned(), call.now_ms))]),
         default: 1,
         tags: call.tags()?,
+        original: None,
     };
     add(records, call, "policy", name, &policy)?;
     let mut answer = Xml::default();

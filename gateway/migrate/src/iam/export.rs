@@ -1,5 +1,6 @@
 //! Reads the ZIP file that `mc admin cluster iam export` writes.
 
+use crate::Renames;
 use flate2::read::DeflateDecoder;
 use rawzip::{CompressionMethod, ZipArchive};
 use serde::{Deserialize, de::DeserializeOwned};
@@ -18,6 +19,8 @@ pub struct Export {
     pub(super) group_policies: BTreeMap<String, Mapping>,
     /// Of users from LDAP.
     pub(super) external_policies: BTreeMap<String, Mapping>,
+    /// The buckets that get another name, which the policies follow.
+    pub renames: Renames,
 }
 
 #[derive(Deserialize)]
@@ -42,6 +45,12 @@ pub(super) struct ServiceAccount {
     /// Limits the parent's rights.
     pub session_policy: Option<Value>,
     pub expiration: Option<String>,
+    pub name: Option<String>,
+    pub description: Option<String>,
+    /// The directory groups of a parent from LDAP.
+    pub groups: Option<Vec<String>>,
+    #[serde(default)]
+    pub claims: Value,
 }
 
 #[derive(Deserialize)]
@@ -67,6 +76,7 @@ impl Export {
                 user_policies: json(&files, "user_mappings.json")?,
                 group_policies: json(&files, "group_mappings.json")?,
                 external_policies: json(&files, "stsuser_mappings.json")?,
+                renames: Renames(BTreeMap::new()),
             })
         };
         parse()

@@ -6,6 +6,8 @@ use std::collections::BTreeSet;
 
 pub struct Translated {
     pub document: String,
+    /// The policy as it was given, with its lists sorted.
+    pub original: String,
     /// Allowed actions that have no meaning in Holdfast, such as `admin:*`.
     pub dropped: Vec<String>,
 }
@@ -18,10 +20,13 @@ pub fn translate(policy: &Value) -> Result<Translated, String> {
         .iter()
         .any(|prefix| text.contains(&format!("\"{prefix}")) || text.contains(&format!("${{{prefix}")))
     {
-        return Err("it uses claims from OpenID Connect or LDAP".to_owned());
+        return Err("it uses claims from OpenID Connect or LDAP: write a policy without them".to_owned());
     }
-    if ["aws:groups", "aws:userid"].iter().any(|key| text.to_ascii_lowercase().contains(key)) {
-        return Err("it uses aws:groups or aws:userid, which have different values in Holdfast".to_owned());
+    if ["aws:groups", "aws:userid", "aws:principaltype"]
+        .iter()
+        .any(|key| text.to_ascii_lowercase().contains(key))
+    {
+        return Err("it uses aws:groups, aws:userid or aws:principaltype, which have different values in Holdfast: write a policy without them".to_owned());
     }
     let (mut statements, mut dropped) = (Vec::new(), Vec::new());
     for mut statement in list(&policy["Statement"]) {
@@ -34,6 +39,7 @@ pub fn translate(policy: &Value) -> Result<Translated, String> {
             // In MinIO "all other actions" includes no IAM actions.
             let excluded = list(excluded)
                 .into_iter()
+                .map(|action| if action == "*" { "s3:*".into() } else { action })
                 .filter(is_s3_action)
                 .chain(["iam:*", "sts:*", "kms:*"].map(Value::from));
             fields["NotAction"] = excluded.collect();
@@ -52,7 +58,9 @@ pub fn translate(policy: &Value) -> Result<Translated, String> {
         }
         for (name, value) in fields {
             match &**name {
-                "Action" | "NotAction" => *value = with_implied(value, version_actions),
+                "Action" | "NotAction" => {
+                    *value = with_implied(&with_implied(value, plain_read), version_actions)
+                }
                 "Resource" | "NotResource" => *value = with_implied(value, bucket_of),
                 _ => {}
             }
@@ -68,10 +76,12 @@ pub fn translate(policy: &Value) -> Result<Translated, String> {
     let document = document.to_string();
     dropped.sort_unstable();
     check_policy(&document).map_err(|error| error.to_string())?;
-    Ok(Translated { document, dropped })
+    let mut original = policy.clone();
+    sort_strings(&mut original);
+    Ok(Translated { document, original: original.to_string(), dropped })
 }
 
-fn with_implied(patterns: &Value, implied: fn(&str) -> Vec<String>) -> Value {
+pub(super) fn with_implied(patterns: &Value, implied: fn(&str) -> Vec<String>) -> Value {
     let given: Vec<String> =
         list(patterns).iter().filter_map(|pattern| Some(pattern.as_str()?.to_owned())).collect();
     let all: BTreeSet<String> =
@@ -79,22 +89,24 @@ fn with_implied(patterns: &Value, implied: fn(&str) -> Vec<String>) -> Value {
     all.into_iter().collect()
 }
 
+/// In MinIO, `s3:GetObjectVersion` also covers the current version.
+fn plain_read(pattern: &str) -> Vec<String> {
+    Vec::from_iter((pattern == "s3:GetObjectVersion").then(|| "s3:GetObject".to_owned()))
+}
+
+pub(super) fn covers(pattern: &str, action: &str) -> bool {
+    matches(pattern.as_bytes(), action.as_bytes())
+}
+
 /// In MinIO, an action on an object also covers the object's versions.
 fn version_actions(pattern: &str) -> Vec<String> {
-    let actions = [
-        "GetObject",
-        "GetObjectAttributes",
-        "GetObjectTagging",
-        "PutObjectTagging",
-        "DeleteObject",
-        "DeleteObjectTagging",
-    ];
-    let covers = |action: &str| matches(pattern.as_bytes(), action.as_bytes());
+    let actions =
+        ["GetObject", "GetObjectTagging", "PutObjectTagging", "DeleteObject", "DeleteObjectTagging"];
     let pairs = actions
         .map(|action| (format!("s3:{action}"), format!("s3:{}", action.replace("Object", "ObjectVersion"))));
     pairs
         .into_iter()
-        .filter(|(plain, versioned)| covers(plain) && !covers(versioned))
+        .filter(|(plain, versioned)| covers(pattern, plain) && !covers(pattern, versioned))
         .map(|(_, versioned)| versioned)
         .collect()
 }
@@ -144,7 +156,7 @@ fn is_empty(value: &Value) -> bool {
 }
 
 /// A policy field holds one value or a list.
-fn list(value: &Value) -> Vec<Value> {
+pub(super) fn list(value: &Value) -> Vec<Value> {
     match value.as_array() {
         Some(values) => values.clone(),
         None => Vec::from_iter(Some(value.clone()).filter(|value| !value.is_null())),
@@ -162,7 +174,7 @@ mod tests {
             {"Effect": "Allow", "Action": "*", "Resource": "arn:aws:s3:::*", "Sid": "", "Condition": {}},
             {"Effect": "Deny", "Action": ["s3:ForceDeleteBucket", "s3:DeleteBucket"], "Resource": "arn:aws:s3:::*"},
         ]});
-        let Translated { document, dropped } = translate(&policy).expect("it can be translated");
+        let Translated { document, dropped, .. } = translate(&policy).expect("it can be translated");
         let expected = json!({"Version": "2012-10-17", "Statement": [
             {"Effect": "Allow", "Action": ["s3:*"], "Resource": ["arn:aws:s3:::*"]},
             {"Effect": "Deny", "Action": ["s3:DeleteBucket"], "Resource": ["arn:aws:s3:::*"]},

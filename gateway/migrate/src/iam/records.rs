@@ -4,15 +4,16 @@
 
 use super::{
     Export,
+    entities::{Parent, make_service_account, managed_policy, new_entity, set_service_policy},
     export::{Mapping, ServiceAccount},
-    policy::{Translated, has_statements, translate},
+    renamed,
 };
 use crate::{Report, listing::parse_time};
-use holdfast_gateway_common::clock::rfc3339_s;
 use holdfast_gateway_identity::{
     Key, Records,
     change::check_name,
-    iam::{Entity, Kind, Managed, arn, new_id, record_key},
+    iam::{Entity, Kind, Managed, arn, record_key},
+    minio::Service,
 };
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
@@ -20,8 +21,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Marks the entities that a later run may change or remove.
 const TAG: (&str, &str) = ("migrated-from", "minio");
-
-const FULL_ACCESS: &str = "arn:aws:iam::aws:policy/AmazonS3FullAccess";
 
 pub struct Context<'a> {
     pub account: &'a str,
@@ -40,9 +39,9 @@ struct Planner<'a> {
     records: Vec<(String, String)>,
     taken: BTreeSet<String>,
     /// The policies that are carried over, by name.
-    policies: BTreeMap<&'a str, Translated>,
-    /// The IAM users that stand for each MinIO user: itself, and its service accounts that have limits.
-    users: BTreeMap<&'a str, Vec<String>>,
+    policies: BTreeSet<&'a str>,
+    /// The users that are carried over, by name.
+    users: BTreeMap<&'a str, Entity>,
 }
 
 /// The records to write, and with `None` those that an earlier run wrote and the export no longer has.
@@ -61,7 +60,16 @@ pub fn plan(export: &Export, context: &Context<'_>, report: &Report) -> Vec<(Str
     keys.into_iter().for_each(|(access, key)| planner.add_key(access, key));
     let external = export.user_policies.keys().chain(export.external_policies.keys());
     for name in external.filter(|name| !export.users.contains_key(*name)) {
-        planner.problem("user", name, "it is not carried over: it signs in through LDAP or OpenID Connect");
+        let advice = "its sign-in through LDAP or OpenID Connect is not carried over: connect Holdfast to the provider, and give the user its policies there";
+        planner.problem("user", name, advice);
+    }
+    for (name, mapping) in export.group_policies.iter().filter(|(name, _)| !export.groups.contains_key(*name))
+    {
+        let advice = format!(
+            "it is a directory group, and only its members' access keys keep its policies: map it to {} in Holdfast's LDAP settings",
+            mapping.policy
+        );
+        planner.problem("group", name, advice);
     }
     // Keys are removed before their users, and users before their policies.
     let stored = [
@@ -130,47 +138,44 @@ impl<'a> Planner<'a> {
     fn add_policies(&mut self) {
         let export = self.export;
         let mappings = export.user_policies.values().chain(export.group_policies.values());
-        let used: BTreeSet<&str> = mappings.flat_map(names).collect();
+        let used: BTreeSet<&str> =
+            mappings.chain(export.external_policies.values()).flat_map(names).collect();
         for (name, policy) in &export.policies {
             let is_built_in =
                 ["consoleAdmin", "diagnostics", "readonly", "readwrite", "writeonly"].contains(&&**name);
-            if (used.contains(&**name) || !is_built_in)
-                && let Some(translated) = self.add_policy(name, policy)
-            {
-                self.policies.insert(name, translated);
+            if (used.contains(&**name) || !is_built_in) && self.add_policy(name, policy).is_some() {
+                self.policies.insert(name);
             }
         }
     }
 
-    fn add_policy(&mut self, name: &str, policy: &Value) -> Option<Translated> {
-        let refused = |error| self.problem("policy", name, format!("it is not carried over: {error}"));
-        let translated = translate(policy).map_err(refused).ok()?;
+    fn renamed(&self, kind: &str, name: &str, policy: &Value) -> Result<Value, String> {
+        let (policy, warnings) = renamed::follow(policy, &self.export.renames)?;
+        warnings.into_iter().for_each(|warning| self.problem(kind, name, warning));
+        Ok(policy)
+    }
+
+    fn report_dropped(&self, kind: &str, name: &str, dropped: &[String]) {
+        if !dropped.is_empty() {
+            let actions = dropped.join(", ");
+            self.problem(kind, name, format!("Holdfast does not have these actions: {actions}. Use an administrator's account or the root key for administration"));
+        }
+    }
+
+    fn add_policy(&mut self, name: &str, policy: &Value) -> Option<()> {
         let key = record_key(self.context.account, "policy", name);
+        let built = self.renamed("policy", name, policy).and_then(|policy| {
+            managed_policy(name, &policy, self.stored::<Managed>(&key), self.context.now_ms)
+        });
+        let refused = |error| self.problem("policy", name, format!("it is not carried over: {error}"));
+        let (mut managed, dropped) = built.map_err(refused).ok()?;
         if !self.claim("policy", name, &key) {
             return None;
         }
-        if !translated.dropped.is_empty() {
-            self.problem(
-                "policy",
-                name,
-                format!("Holdfast does not have these actions: {}", translated.dropped.join(", ")),
-            );
-        }
-        let (old, now_ms) = (self.stored::<Managed>(&key), self.context.now_ms);
-        let managed =
-            old.clone().filter(|old| old.document() == translated.document).unwrap_or_else(|| Managed {
-                name: name.to_owned(),
-                path: "/".to_owned(),
-                id: old.map_or_else(|| new_id("ANPA"), |old| old.id),
-                description: String::new(),
-                created_ms: now_ms,
-                updated_ms: now_ms,
-                versions: [(1, (translated.document.clone(), now_ms))].into(),
-                default: 1,
-                tags: [(TAG.0.to_owned(), TAG.1.to_owned())].into(),
-            });
+        self.report_dropped("policy", name, &dropped);
+        managed.tags.insert(TAG.0.to_owned(), TAG.1.to_owned());
         self.push(key, &managed);
-        Some(translated)
+        Some(())
     }
 
     fn policy_arn(&self, name: &str) -> String {
@@ -178,18 +183,20 @@ impl<'a> Planner<'a> {
     }
 
     /// MinIO ignores the name of a policy that does not exist.
-    fn attached(&self, mapping: Option<&'a Mapping>) -> Vec<&'a str> {
-        mapping.into_iter().flat_map(names).filter(|name| self.export.policies.contains_key(*name)).collect()
+    fn attached(&self, mappings: &[Option<&'a Mapping>]) -> Vec<&'a str> {
+        let named = mappings.iter().copied().flatten().flat_map(names);
+        named.filter(|name| self.export.policies.contains_key(*name)).collect()
     }
 
-    fn entity(&self, kind: Kind, name: &str, mapping: Option<&'a Mapping>) -> Entity {
+    fn entity(&self, kind: Kind, name: &str, mappings: &[Option<&'a Mapping>]) -> Entity {
         let old = self.stored::<Entity>(&record_key(self.context.account, kind, name));
-        let id = old.as_ref().map_or_else(|| new_id(kind.id_prefix()), |old| old.id.clone());
-        let created_ms = old.as_ref().map_or(self.context.now_ms, |old| old.created_ms);
+        let new = new_entity(kind, name, self.context.now_ms);
+        let id = old.as_ref().map_or(&new.id, |old| &old.id).clone();
+        let created_ms = old.as_ref().map_or(new.created_ms, |old| old.created_ms);
         // A user who was disabled in Holdfast stays disabled.
         let disabled = old.as_ref().is_some_and(|old| old.disabled);
         let (carried, lost): (Vec<&str>, Vec<&str>) =
-            self.attached(mapping).into_iter().partition(|name| self.policies.contains_key(name));
+            self.attached(mappings).into_iter().partition(|name| self.policies.contains(name));
         // Inline policies and a boundary that were added in Holdfast stay, because they may restrict the user.
         let (mut policies, mut boundary) = old.map(|old| (old.policies, old.boundary)).unwrap_or_default();
         policies.retain(|name, _| !["expiration", "incomplete-migration"].contains(&&**name));
@@ -198,24 +205,19 @@ impl<'a> Planner<'a> {
             self.problem(
                 &kind.to_string(),
                 name,
-                format!("all access is denied, because the policy {} is missing", lost.join(", ")),
+                format!("all access is denied, because the policy {} is missing: attach a replacement, and delete the inline policy incomplete-migration", lost.join(", ")),
             );
-            policies.insert("incomplete-migration".to_owned(), deny_all(None));
+            policies.insert("incomplete-migration".to_owned(), deny_all());
         }
         Entity {
-            name: name.to_owned(),
-            path: "/".to_owned(),
             id,
             created_ms,
             policies,
             attached: carried.into_iter().map(|name| self.policy_arn(name)).collect(),
             tags: [(TAG.0.to_owned(), TAG.1.to_owned())].into(),
-            members: BTreeSet::new(),
-            trust: None,
-            description: String::new(),
-            session_max_s: 0,
             boundary,
             disabled,
+            ..new
         }
     }
 
@@ -236,82 +238,96 @@ impl<'a> Planner<'a> {
         for (name, user) in &self.export.users {
             let key = record_key(self.context.account, Kind::User, name);
             if self.claim("user", name, &key) {
-                self.push(key, &self.entity(Kind::User, name, self.export.user_policies.get(name)));
-                self.users.insert(name, vec![name.clone()]);
+                let entity = self.entity(Kind::User, name, &[self.export.user_policies.get(name)]);
+                self.push(key, &entity);
+                self.users.insert(name, entity);
                 keys.push((&**name, self.key(name, &user.secret_key, user.status == "enabled")));
             }
         }
         keys
     }
 
-    /// A service account becomes another key of its parent. With limits of its own, or under root, it becomes a user.
+    /// Whether `name` is MinIO's root user. The source key may be that user, or one of its service accounts.
+    fn is_root(&self, name: &str) -> bool {
+        let source = self.context.source_key;
+        name == self.export.service_accounts.get(source).map_or(source, |account| account.parent.as_str())
+    }
+
+    /// A service account becomes an IAM user that is named like its access key.
     fn add_service_account(
         &mut self,
         access: &'a str,
         account: &'a ServiceAccount,
     ) -> Option<(&'a str, Key)> {
-        let parent = self.export.users.get(&account.parent);
-        let is_under_root = parent.is_none() && account.parent == self.context.source_key;
-        if !is_under_root && !self.users.contains_key(&*account.parent) {
+        let (export, name) = (self.export, account.parent.as_str());
+        let key = record_key(self.context.account, Kind::User, access);
+        let has_claim = |claim: &str| !account.claims[claim].is_null();
+        let (listed, carried) = (export.users.get(name), self.users.get(name).cloned());
+        let mut mappings = Vec::new();
+        let parent = if has_claim("ldapUser") {
+            mappings.push(export.external_policies.get(name).or(export.user_policies.get(name)));
+            mappings.extend(account.groups.iter().flatten().map(|group| export.group_policies.get(group)));
+            let advice =
+                format!("it no longer follows the directory: delete it when {name} leaves or loses a group");
+            self.report.note(&format!("key {access}"), advice);
+            Parent::External(name)
+        } else if let Some(parent) = &carried {
+            Parent::User(parent)
+        } else if listed.is_some() || ["sub", "roleArn"].into_iter().any(has_claim) {
             self.problem(
                 "key",
                 access,
-                format!("it is not carried over, because its user {} was not carried over", account.parent),
+                format!(
+                    "it is not carried over, because its user {name} was not carried over: create a new key"
+                ),
             );
             return None;
-        }
-        let is_enabled = ["on", "enabled"].contains(&&*account.status)
-            && parent.is_none_or(|user| user.status == "enabled");
-        let limit = account.session_policy.as_ref().filter(|policy| has_statements(policy));
-        let expires_ms = account.expiration.as_deref().and_then(parse_time).filter(|ms| *ms > 0);
-        if !is_under_root && limit.is_none() && expires_ms.is_none() {
-            return Some((access, self.key(&account.parent, &account.secret_key, is_enabled)));
-        }
-        let key = record_key(self.context.account, Kind::User, access);
+        } else if self.is_root(name) {
+            Parent::Root(name)
+        } else {
+            self.problem("key", access, format!("it is not carried over, because its user {name} is unknown: if that is MinIO's root user, pass --source-root {name}"));
+            // An earlier run with the root key may have imported it.
+            self.taken.extend([key, format!("key/{access}")]);
+            return None;
+        };
         if !self.claim("user", access, &key) {
             return None;
         }
-        let mut user = self.entity(Kind::User, access, self.export.user_policies.get(&account.parent));
-        user.attached.extend(is_under_root.then(|| FULL_ACCESS.to_owned()));
-        user.policies.extend(expires_ms.map(|ms| ("expiration".to_owned(), deny_all(Some(ms)))));
-        if let Some(limit) = limit {
-            let name = format!("limit-{access}");
-            match self.add_policy(&name, limit) {
-                Some(_) => user.boundary = Some(self.policy_arn(&name)),
-                None => drop(user.policies.insert("incomplete-migration".to_owned(), deny_all(None))),
+        let mut user = self.entity(Kind::User, access, &mappings);
+        let mut service = Service {
+            expires_ms: account.expiration.as_deref().and_then(parse_time).filter(|ms| *ms > 0),
+            name: account.name.clone().unwrap_or_default(),
+            description: account.description.clone().unwrap_or_default(),
+            ..Service::default()
+        };
+        if let Some(policy) = &account.session_policy {
+            match self
+                .renamed("key", access, policy)
+                .and_then(|policy| set_service_policy(&mut service, &policy))
+            {
+                Ok(dropped) => self.report_dropped("key", access, &dropped),
+                Err(error) => {
+                    self.problem(
+                        "key",
+                        access,
+                        format!("all access is denied, because its policy is not carried over: {error}"),
+                    );
+                    service.limit = Some(deny_all());
+                }
             }
         }
-        if self.names_the_user(&account.parent, limit) {
-            self.problem(
-                "key",
-                access,
-                "all access is denied, because its policies use ${aws:username}, which has a different value in Holdfast",
-            );
-            user.policies.insert("incomplete-migration".to_owned(), deny_all(None));
-        }
+        make_service_account(&mut user, parent, service);
         self.push(key, &user);
-        self.users.entry(&account.parent).or_default().push(access.to_owned());
+        let is_enabled = ["on", "enabled"].contains(&&*account.status)
+            && listed.is_none_or(|user| user.status == "enabled");
         Some((access, self.key(access, &account.secret_key, is_enabled)))
-    }
-
-    /// Whether a policy of a service account depends on its parent's name.
-    fn names_the_user(&self, parent: &str, limit: Option<&Value>) -> bool {
-        let export = self.export;
-        let groups = export
-            .groups
-            .iter()
-            .filter(|(_, group)| group.members.iter().flatten().any(|member| member == parent));
-        let mappings =
-            groups.map(|(name, _)| export.group_policies.get(name)).chain([export.user_policies.get(parent)]);
-        let policies =
-            mappings.flat_map(|mapping| self.attached(mapping)).filter_map(|name| export.policies.get(name));
-        policies.chain(limit).any(|policy| policy.to_string().contains("aws:username"))
     }
 
     fn add_groups(&mut self) {
         for (name, group) in &self.export.groups {
-            let members = group.members.iter().flatten().filter_map(|member| self.users.get(&**member));
-            let members: BTreeSet<String> = members.flatten().cloned().collect();
+            let members =
+                group.members.iter().flatten().filter(|member| self.users.contains_key(member.as_str()));
+            let members: BTreeSet<String> = members.cloned().collect();
             let mapping = self.export.group_policies.get(name).filter(|_| group.status == "enabled");
             // MinIO allows any group name. Leaving a group out could drop a denial.
             let is_usable = |name: &str| {
@@ -333,7 +349,7 @@ impl<'a> Planner<'a> {
             }
             let key = record_key(self.context.account, Kind::Group, &new_name);
             self.taken.insert(key.clone());
-            self.push(key, &Entity { members, ..self.entity(Kind::Group, &new_name, mapping) });
+            self.push(key, &Entity { members, ..self.entity(Kind::Group, &new_name, &[mapping]) });
         }
     }
 
@@ -356,11 +372,7 @@ fn names(mapping: &Mapping) -> impl Iterator<Item = &str> {
     mapping.policy.split(',').map(str::trim).filter(|name| !name.is_empty())
 }
 
-/// A policy that denies everything, from a time on if one is given.
-fn deny_all(from_ms: Option<u64>) -> String {
-    let mut statement = json!({"Effect": "Deny", "Action": "*", "Resource": "*"});
-    if let Some(from_ms) = from_ms {
-        statement["Condition"] = json!({"DateGreaterThanEquals": {"aws:CurrentTime": rfc3339_s(from_ms)}});
-    }
+fn deny_all() -> String {
+    let statement = json!({"Effect": "Deny", "Action": "*", "Resource": "*"});
     json!({"Version": "2012-10-17", "Statement": [statement]}).to_string()
 }
