@@ -9,7 +9,7 @@ use super::{
 use holdfast_gateway_common::{Peer, clock::rfc3339_s};
 use holdfast_gateway_identity::{
     Global, Identities, IdentityError, OWNER_ACCOUNT, Principal, PrincipalKind, Who,
-    iam::{Provider, Role},
+    iam::{Entity, Kind, Provider, Role, record_key},
     session::{self, Holder, Limit, SourceKey, Temporary},
 };
 use holdfast_gateway_policy::{Caller, Effect, Policy, Request};
@@ -126,6 +126,14 @@ fn is_placeholder(identities: &Identities, account: &str, arn: &str) -> bool {
         && own_roles.is_none_or(|roles| roles.is_empty());
     let resembles_role = arn.contains("aws:iam") || arn.contains(":role/") && !arn.starts_with("arn:minio:");
     is_example || !resembles_role
+}
+
+/// Whether the caller is a service account, to which MinIO gives no temporary credentials.
+fn is_service_account(identities: &Identities, who: &Who) -> bool {
+    let Who::User(principal) = who else { return false };
+    let record = identities.records.get(&record_key(&principal.account, Kind::User, &principal.name));
+    let user = record.and_then(|text| serde_json::from_str::<Entity>(text).ok());
+    principal.kind == PrincipalKind::User && user.and_then(|user| user.minio?.service).is_some()
 }
 
 fn life_s(params: &Params, default: u64, max: u64) -> Result<u64, Refusal> {
@@ -343,7 +351,8 @@ impl Iam {
                 };
                 if !has_role {
                     let holder = self.own_holder(who, holder, "AssumeRole without a role")?;
-                    if own == Some(Effect::Deny) {
+                    if own == Some(Effect::Deny) || is_service_account(&self.identities.directory.now(), who)
+                    {
                         return Err(may_not(arn, "sts:AssumeRole", role_arn));
                     }
                     return self.assume_own_rights(holder, source, (account, arn), params, now_ms).await;
