@@ -114,6 +114,7 @@ def fill(work: Path) -> list[str]:
     for group, member in [("staff", "member"), ("closed", "former-member")]:
         minio.mc("admin group add m", group, member)
         minio.mc("admin policy attach m usual --group", group)
+    minio.mc("admin policy attach m readonly --user former-member")
     minio.mc("admin group disable m closed")
     expiry = (datetime.now(UTC) + timedelta(days=30)).strftime("%Y-%m-%d")
     services: dict[str, list[str | Path]] = {

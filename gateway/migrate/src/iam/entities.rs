@@ -8,7 +8,22 @@ use holdfast_gateway_identity::{
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-const FULL_ACCESS: &str = "arn:aws:iam::aws:policy/AmazonS3FullAccess";
+/// The policy of root's service accounts.
+pub const FULL_ACCESS: &str = "arn:aws:iam::aws:policy/AmazonS3FullAccess";
+
+/// The name of the inline policy of a disabled group.
+const GROUP_DISABLED: &str = "group-disabled";
+
+/// In MinIO, the members of a disabled group lose all rights, including those of their own policies.
+pub fn set_group_disabled(group: &mut Entity, disabled: bool) {
+    let denial = r#"{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"*","Resource":"*"}]}"#;
+    group.policies.remove(GROUP_DISABLED);
+    group.policies.extend(disabled.then(|| (GROUP_DISABLED.to_owned(), denial.to_owned())));
+}
+
+pub fn is_group_disabled(group: &Entity) -> bool {
+    group.policies.contains_key(GROUP_DISABLED)
+}
 
 /// The owner of a service account.
 #[derive(Clone, Copy)]

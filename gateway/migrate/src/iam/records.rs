@@ -328,7 +328,7 @@ impl<'a> Planner<'a> {
             let members =
                 group.members.iter().flatten().filter(|member| self.users.contains_key(member.as_str()));
             let members: BTreeSet<String> = members.cloned().collect();
-            let mapping = self.export.group_policies.get(name).filter(|_| group.status == "enabled");
+            let mapping = self.export.group_policies.get(name);
             // MinIO allows any group name. Leaving a group out could drop a denial.
             let is_usable = |name: &str| {
                 let key = record_key(self.context.account, Kind::Group, name);
@@ -349,7 +349,9 @@ impl<'a> Planner<'a> {
             }
             let key = record_key(self.context.account, Kind::Group, &new_name);
             self.taken.insert(key.clone());
-            self.push(key, &Entity { members, ..self.entity(Kind::Group, &new_name, &[mapping]) });
+            let mut entity = Entity { members, ..self.entity(Kind::Group, &new_name, &[mapping]) };
+            super::entities::set_group_disabled(&mut entity, group.status != "enabled");
+            self.push(key, &entity);
         }
     }
 
